@@ -36,9 +36,6 @@ from canopsis.store.mongo import client, migrations
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import Page, Query
 
-_SERVERS = Path(__file__).parents[1] / "tests" / "servers"
-sys.path[:0] = [str(_SERVERS)]
-
 FLIPPING = 2000
 """Entities of the run in which every event flips the alarm of its entity."""
 
@@ -51,7 +48,7 @@ _ROUNDS = 21
 def main() -> int:
     """Measure and print."""
     arguments = _arguments()
-    import servers  # noqa: PLC0415 - found by the path above
+    from tests.support import servers  # noqa: PLC0415 - only some runs need it
 
     with tempfile.TemporaryDirectory() as folder:
         database = servers.MongoDB(Path(folder) / "mongodb")

@@ -8,7 +8,6 @@ from __future__ import annotations
 import argparse
 import random
 import statistics
-import sys
 import tempfile
 import threading
 import time
@@ -23,12 +22,11 @@ import site_of_benchmark  # noqa: F401 - sets the path to the servers of the tes
 from canopsis.api.console import routes as console
 from canopsis.ops import wait
 
-sys.path.insert(0, str(Path(__file__).parents[1] / "tests" / "console"))
-
 if TYPE_CHECKING:
-    from console_site import ConsoleSite
     from playwright.sync_api import CDPSession, Page
-    from web import Web
+
+    from tests.console.console_site import ConsoleSite
+    from tests.support.web import Web
 
 AT_ONCE = 500
 PATIENCE = 120_000
@@ -90,7 +88,7 @@ class Changes:
 
 def event(number: int, state: int, output: str = "it is not well") -> dict[str, Any]:
     """Return a check of one of the hosts."""
-    from console_site import check  # noqa: PLC0415 - the path is set above
+    from tests.console.console_site import check  # noqa: PLC0415 - only some runs need it
 
     return check(f"host{number:05}.example.org", state, "service", output=f"{output} {random.random():.6f}")
 
@@ -194,8 +192,9 @@ def size() -> Rows:
 
 def measured(site: ConsoleSite, arguments: argparse.Namespace) -> Rows:
     """Yield all figures."""
-    from browser import visiting  # noqa: PLC0415 - the path is set above
     from playwright.sync_api import sync_playwright  # noqa: PLC0415
+
+    from tests.console.browser import visiting  # noqa: PLC0415 - only some runs need it
 
     fill(site, arguments.alarms)
     with sync_playwright() as playwright:
@@ -224,7 +223,7 @@ def main() -> None:
     parser.add_argument("--browser", default="/usr/bin/chromium", help="the program")
     arguments = parser.parse_args()
 
-    from console_site import running  # noqa: PLC0415 - the path is set above
+    from tests.console.console_site import running  # noqa: PLC0415 - only some runs need it
 
     with tempfile.TemporaryDirectory() as folder, running(Path(folder)) as site:
         for what, figure, wished in measured(site, arguments):

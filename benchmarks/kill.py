@@ -20,9 +20,6 @@ from typing import Any
 
 import filling
 import site_of_benchmark  # it sets the path of the next ones
-from chain_processes import Chain
-from feeding import Feed, check
-from servers import MongoDB, RabbitMQ
 
 from canopsis.engines.chain import default_chain
 from canopsis.ops import wait
@@ -30,6 +27,9 @@ from canopsis.store import metrics
 from canopsis.store.history import event_log, segments
 from canopsis.store.mongo import client, migrations
 from canopsis.store.mongo.client import Store
+from tests.servers.chain.feeding import Feed, check
+from tests.support.chain_processes import Chain
+from tests.support.servers import MongoDB, RabbitMQ
 
 ENTITIES = 40
 AT_ONCE = 10

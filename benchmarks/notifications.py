@@ -31,7 +31,7 @@ from canopsis.transport.connection import connect
 from canopsis.transport.publisher import ConfirmingPublisher
 
 # isort: split
-from receiver import Receiver  # site_of_benchmark sets the path
+from tests.support.receiver import Receiver
 
 RULES = 1000
 ALARMS_A_SECOND = 10_000 / 60

@@ -28,11 +28,10 @@ from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 if TYPE_CHECKING:
-    from servers import MongoDB, RabbitMQ
+    from tests.support.servers import MongoDB, RabbitMQ
 
 _CHECKOUT = Path(__file__).parents[1]
-_SERVERS = _CHECKOUT / "tests" / "servers"
-sys.path[:0] = [str(_SERVERS), str(_SERVERS / "chain"), str(_SERVERS / "api"), str(_CHECKOUT)]
+sys.path.insert(0, str(_CHECKOUT))
 
 READY_SECONDS = 60.0
 
@@ -113,9 +112,8 @@ def own_servers(folder: Path | None = None) -> Iterator[Site]:
 
 def servers_in(folder: Path) -> tuple[RabbitMQ, MongoDB]:
     """Return a broker and a database with their data in ``folder``, not started; the cache is that of a site."""
-    import servers  # noqa: PLC0415 - the path is set above
-
-    from plugins.module_utils.canopsis_capacity import GB, ROLE_MEMORY_MB, cache_gb  # noqa: PLC0415 - the path is set above
+    from plugins.module_utils.canopsis_capacity import GB, ROLE_MEMORY_MB, cache_gb  # noqa: PLC0415 - only some runs need it
+    from tests.support import servers  # noqa: PLC0415 - only some runs need it
 
     cache = cache_gb(HOST_GB * GB, ROLE_MEMORY_MB)
     return servers.RabbitMQ(folder / "rabbitmq"), servers.MongoDB(folder / "mongodb", cache_gb=cache)
@@ -137,7 +135,7 @@ def own_engines(
 
     ``prepare`` is given the database first, which is empty but for what ``site`` keeps.
     """
-    from chain_processes import Chain  # noqa: PLC0415 - the path is set above
+    from tests.support.chain_processes import Chain  # noqa: PLC0415 - only some runs need it
 
     with client.opened(site.store) as db:
         for name in {*db.list_collection_names()} - {*site.kept}:
@@ -162,7 +160,7 @@ def own_engines(
 @contextmanager
 def own_web(site: Site) -> Iterator[int]:
     """Run the web server over the servers of ``site`` (see ``for_web``); yields its port."""
-    from web import Web, add_server_user, add_users  # noqa: PLC0415 - the path is set above
+    from tests.support.web import Web, add_server_user, add_users  # noqa: PLC0415 - only some runs need it
 
     with client.opened(site.store) as db, tempfile.TemporaryDirectory() as folder:
         migrations.ensure(db)
@@ -185,27 +183,27 @@ class _Listener:
 
 def free_port() -> int:
     """Return a port that nobody listens on."""
-    import servers  # noqa: PLC0415 - the path is set above
+    from tests.support import servers  # noqa: PLC0415 - only some runs need it
 
     return int(servers.free_port())
 
 
 def for_web(site: Site) -> Site:
     """Return ``site`` with the database that the web server reads."""
-    from web import DATABASE  # noqa: PLC0415 - the path is set above
+    from tests.support.web import DATABASE  # noqa: PLC0415 - only some runs need it
 
     return replace(site, store=replace(site.store, database=DATABASE))
 
 
 def headers_of(role: str) -> dict[str, str]:
     """Return the headers that show who asks, as a user of ``role``."""
-    from web import key_of  # noqa: PLC0415 - the path is set above
+    from tests.support.web import key_of  # noqa: PLC0415 - only some runs need it
 
     return {"X-Canopsis-Authkey": key_of(role)}
 
 
 def grouped_alone(chain: ChainSettings) -> ChainSettings:
     """Return ``chain`` with one process an engine."""
-    from chain_processes import one_process_each  # noqa: PLC0415 - the path is set above
+    from tests.support.chain_processes import one_process_each  # noqa: PLC0415 - only some runs need it
 
     return one_process_each(chain)

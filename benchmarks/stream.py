@@ -21,13 +21,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import site_of_benchmark  # it sets the path of the next ones
-from chain_processes import Chain
-from feeding import Feed, check
 from figures import cpu_seconds, percentile, table
 from listening import COMPONENT, Crowd
 from pymongo.errors import PyMongoError
-from servers import MongoDB, RabbitMQ
-from web import DATABASE, Web, add_server_user, key_of
 
 from canopsis.ops import wait
 from canopsis.ops.prove.outages import tree_of
@@ -36,6 +32,10 @@ from canopsis.store.access.users import AuthKey, User
 from canopsis.store.mongo import client, migrations
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.settings import StoreSettings
+from tests.servers.chain.feeding import Feed, check
+from tests.support.chain_processes import Chain
+from tests.support.servers import MongoDB, RabbitMQ
+from tests.support.web import DATABASE, Web, add_server_user, key_of
 
 STREAMS_OF_A_USER = 10
 THREADS = 600

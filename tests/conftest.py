@@ -2,8 +2,9 @@
 
 import pytest
 from hypothesis import HealthCheck, settings
-from stages import Stages, stage_of
 from xdist.scheduler import LoadScopeScheduling
+
+from tests.support.stages import Stages, stage_of
 
 FIRST = ("molecule", "site", "servers/deploy", "console", "servers/chain", "lint", "types", "servers", "")
 """What takes longest begins first, so that no process is alone at the end."""

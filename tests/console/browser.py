@@ -6,13 +6,14 @@ import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Any
 
 from axe_playwright_python.sync_playwright import Axe
-from console_site import ConsoleSite
 from playwright.sync_api import Browser, ConsoleMessage, Locator, Page, expect
-from web import PASSWORD
+
+from tests.console.console_site import ConsoleSite
+from tests.support.checkout import ROOT
+from tests.support.web import PASSWORD
 
 PATIENCE = 60_000
 """Milliseconds that anything may take, on a busy machine too."""
@@ -20,7 +21,7 @@ PATIENCE = 60_000
 PLAIN = "console.test"
 """A name of this host that a browser does not trust as it trusts loopback: a page there is no secure context."""
 
-PICTURES = Path(__file__).parents[2] / "log" / "tests" / "console"
+PICTURES = ROOT / "log" / "tests" / "console"
 THEMES = ("light", "dark", "contrast", "safe")
 DESK = {"viewport": {"width": 1440, "height": 810}}
 PHONE: dict[str, Any] = {"viewport": {"width": 390, "height": 844}, "has_touch": True, "is_mobile": True}

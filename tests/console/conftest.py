@@ -4,10 +4,11 @@ import shutil
 import signal
 
 import pytest
-from browser import PLAIN, visiting
-from console_site import USUAL, check, ordinary_day, running
 from playwright.sync_api import sync_playwright
-from servers import HOST, eventually
+
+from tests.console.browser import PLAIN, visiting
+from tests.console.console_site import USUAL, check, ordinary_day, running
+from tests.support.servers import HOST, eventually
 
 # A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)

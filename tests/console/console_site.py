@@ -9,14 +9,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, eventually, start_engine
-from web import DATABASE, FILES, Web, add_server_user, add_users, write_files
-
 from canopsis.api.backend.broker import AmqpBroker
 from canopsis.api.backend.interfaces import Publication
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
 from canopsis.transport.topology import EVENTS
+from tests.support.servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, eventually, start_engine
+from tests.support.web import DATABASE, FILES, Web, add_server_user, add_users, write_files
 
 ENGINES = ("cleaner", "worker")
 

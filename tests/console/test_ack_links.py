@@ -8,13 +8,13 @@ from email.message import EmailMessage
 
 import pytest
 from aiosmtpd.controller import Controller
-from browser import visiting
-from console_site import check, serving
 from playwright.sync_api import expect
-from servers import HOST, SHORT_CHAIN, eventually, free_port, start_engine
-from web import write_files
 
 from canopsis.store import alarms
+from tests.console.browser import visiting
+from tests.console.console_site import check, serving
+from tests.support.servers import HOST, SHORT_CHAIN, eventually, free_port, start_engine
+from tests.support.web import write_files
 
 # What a browser leaves of the screen of a small phone.
 PHONE = {"viewport": {"width": 390, "height": 664}, "has_touch": True, "is_mobile": True}

@@ -8,11 +8,12 @@ from datetime import UTC, datetime
 from typing import Any
 
 import pytest
-from browser import visiting
-from console_site import check
 from playwright.sync_api import expect
-from servers import eventually
-from web import stored_alarm
+
+from tests.console.browser import visiting
+from tests.console.console_site import check
+from tests.support.servers import eventually
+from tests.support.web import stored_alarm
 
 WINDOWS = "/api/v1/maintenance-windows"
 END = datetime(2041, 1, 1, tzinfo=UTC)

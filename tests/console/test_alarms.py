@@ -7,14 +7,14 @@ import time
 import uuid
 
 import pytest
-from browser import PHONE, visiting
-from console_site import ConsoleSite, check
 from playwright.sync_api import expect
-from servers import eventually
 
 from canopsis.api.http.arguments import parameters_of, search_filters
 from canopsis.core.matching import search
 from canopsis.store.alarms import AlarmQuery
+from tests.console.browser import PHONE, visiting
+from tests.console.console_site import ConsoleSite, check
+from tests.support.servers import eventually
 
 SHIFT = 20
 MOST_KEYS = 60

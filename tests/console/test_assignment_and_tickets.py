@@ -4,11 +4,11 @@ import time
 import uuid
 
 import pytest
-from console_site import check
 from playwright.sync_api import expect
-from servers import eventually
 
 from canopsis.store import change_feed, notifications
+from tests.console.console_site import check
+from tests.support.servers import eventually
 
 
 @pytest.fixture

@@ -9,10 +9,11 @@ import uuid
 from typing import Any
 
 import pytest
-from browser import PHONE, Visitor, visiting
-from console_site import ConsoleSite, check, running
 from playwright.sync_api import expect
-from servers import eventually
+
+from tests.console.browser import PHONE, Visitor, visiting
+from tests.console.console_site import ConsoleSite, check, running
+from tests.support.servers import eventually
 
 NOTICES = """window.notices = [];
 window.Notification = class { static permission = "granted"; static async requestPermission() {}

@@ -4,9 +4,10 @@ import re
 import uuid
 
 import pytest
-from browser import visiting
-from console_site import check
 from playwright.sync_api import expect
+
+from tests.console.browser import visiting
+from tests.console.console_site import check
 
 
 @pytest.mark.parametrize("away", ["stream", "database"])

@@ -3,12 +3,12 @@
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from browser import visiting
 from playwright.sync_api import expect
 
 from canopsis.core.forecasts.forecast import Limit
 from canopsis.core.forecasts.trend import DAY
 from canopsis.store import forecasts
+from tests.console.browser import visiting
 
 
 @pytest.fixture

@@ -2,9 +2,10 @@
 
 import json
 
-from console_site import check
 from playwright.sync_api import expect
-from servers import eventually
+
+from tests.console.console_site import check
+from tests.support.servers import eventually
 
 
 def test_a_dead_letter_is_mended_and_replayed(admin, site):

@@ -5,10 +5,11 @@ import time
 from datetime import datetime
 
 import pytest
-from browser import PHONE, visiting
-from console_site import check
 from playwright.sync_api import expect
-from servers import eventually
+
+from tests.console.browser import PHONE, visiting
+from tests.console.console_site import check
+from tests.support.servers import eventually
 
 WINDOWS = "/api/v1/maintenance-windows"
 MARCH = "screen=maintenance&day=2041-03-15"

@@ -1,8 +1,9 @@
 """The on-call screen: rotas, their weeks and gaps, overrides and calendar files."""
 
 import pytest
-from browser import visiting
 from playwright.sync_api import expect
+
+from tests.console.browser import visiting
 
 API = "/api/v1"
 MARCH = "screen=on-call&item=duty-ops&day=2041-03-27"

@@ -1,10 +1,10 @@
 """Receivers in the console: the form of each notifier, and the result of a test."""
 
 import pytest
-from browser import visiting
 from playwright.sync_api import expect
 
 from canopsis.store import notifications, rules
+from tests.console.browser import visiting
 
 NAME = "screen-bot"
 WORDS = {

@@ -3,12 +3,12 @@
 import re
 
 import pytest
-from browser import PHONE, visiting
-from console_site import check
 from playwright.sync_api import expect
-from servers import eventually
 
 from canopsis.store import rules
+from tests.console.browser import PHONE, visiting
+from tests.console.console_site import check
+from tests.support.servers import eventually
 
 FILTERS, NOTIFICATIONS = "/api/v1/event-filters", "/api/v1/notification-rules"
 

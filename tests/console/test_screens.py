@@ -4,10 +4,10 @@ import re
 from pathlib import Path
 
 import pytest
-from browser import THEMES, visiting
 from playwright.sync_api import expect
 
 import canopsis
+from tests.console.browser import THEMES, visiting
 
 SCREENS = re.findall(r'name: "([\w-]+)"', (Path(canopsis.__file__).parent / "web" / "screens.js").read_text())
 

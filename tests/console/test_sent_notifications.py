@@ -4,9 +4,7 @@ import time
 import uuid
 
 import pytest
-from browser import visiting
 from playwright.sync_api import expect
-from web import PASSWORD
 
 from canopsis.api.auth.passwords import hash_password
 from canopsis.core.rules.notification import Folded, Message
@@ -14,6 +12,8 @@ from canopsis.store import notifications
 from canopsis.store.access import users
 from canopsis.store.access.users import User
 from canopsis.store.notifications import Lane, digests
+from tests.console.browser import visiting
+from tests.support.web import PASSWORD
 
 SUBJECT = "2 messages: 2 critical"
 

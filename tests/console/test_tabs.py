@@ -5,11 +5,12 @@ import uuid
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
-from below_a_path import proxied
-from browser import PLAIN, Visitor, visiting
-from console_site import check
 from playwright.sync_api import expect
-from servers import HOST
+
+from tests.console.below_a_path import proxied
+from tests.console.browser import PLAIN, Visitor, visiting
+from tests.console.console_site import check
+from tests.support.servers import HOST
 
 
 @pytest.mark.long

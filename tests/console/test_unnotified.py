@@ -3,10 +3,10 @@
 import time
 
 import pytest
-from browser import PHONE, visiting
 from playwright.sync_api import expect
 
 from canopsis.store import alarms
+from tests.console.browser import PHONE, visiting
 
 
 @pytest.fixture

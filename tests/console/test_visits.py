@@ -5,16 +5,16 @@ from __future__ import annotations
 import re
 import uuid
 
-from below_a_path import proxied
-from browser import PHONE, visiting
-from console_site import ConsoleSite, check
 from playwright.sync_api import expect
-from servers import HOST, eventually
-from web import PASSWORD
 
 from canopsis.api.auth.passwords import hash_password
 from canopsis.store.access import users
 from canopsis.store.access.users import User
+from tests.console.below_a_path import proxied
+from tests.console.browser import PHONE, visiting
+from tests.console.console_site import ConsoleSite, check
+from tests.support.servers import HOST, eventually
+from tests.support.web import PASSWORD
 
 
 def add_newcomer(site: ConsoleSite) -> str:

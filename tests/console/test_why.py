@@ -4,16 +4,16 @@ import itertools
 import time
 
 import pytest
-from browser import PHONE, visiting
-from console_site import check
 from playwright.sync_api import expect
-from servers import eventually
 
 from canopsis.core.notifications.notice import EscalationRun, LogEntry, Notice, Page, Phase, Recipient, notice_id
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.store import notifications
 from canopsis.store.mongo import write
 from canopsis.store.notifications import notices
+from tests.console.browser import PHONE, visiting
+from tests.console.console_site import check
+from tests.support.servers import eventually
 
 RULE = "/api/v1/notification-rules/why-ops"
 STEPS = [{"after": "15m", "to": ["rota:why-ops/2", "why-chat"]}]

@@ -1,6 +1,6 @@
 """The floors of the house: pyproject.toml says which room may import which."""
 
-from checkout import run
+from tests.support.checkout import run
 
 
 def test_an_import_only_goes_down():

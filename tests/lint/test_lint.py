@@ -1,7 +1,8 @@
 """Tools that read the whole checkout: each must have nothing to say."""
 
 import pytest
-from checkout import files, run, shell_files
+
+from tests.support.checkout import files, run, shell_files
 
 
 @pytest.mark.parametrize("arguments", [("check", "."), ("format", "--check", ".")], ids=["check", "format"])

@@ -4,7 +4,8 @@ import os
 import subprocess
 
 import pytest
-from checkout import ROOT
+
+from tests.support.checkout import ROOT
 
 SHORT = ("preflight", "cluster3")
 """Those that `all` runs; each of the others takes minutes too, and runs when the stage is named."""

@@ -1,4 +1,4 @@
-"""Simulate days of on-call duty and check them. Run it from the checkout, with PYTHONPATH=tests."""
+"""Simulate days of on-call duty and check them. Run it from the checkout."""
 
 from __future__ import annotations
 
@@ -14,19 +14,19 @@ from functools import partial
 from pathlib import Path
 
 import canopsis
-from paging_simulator.generator import generate_day
-from paging_simulator.oracle import VIOLATION_KINDS, check_day
-from paging_simulator.runner import Summary, run_days, simulate
-from paging_simulator.timeline import format_timeline
+from tests.paging_simulator.generator import generate_day
+from tests.paging_simulator.oracle import VIOLATION_KINDS, check_day
+from tests.paging_simulator.runner import Summary, run_days, simulate
+from tests.paging_simulator.timeline import format_timeline
 
-TESTS = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 RELEASES = ("5e6e166",)
 DAYS_PER_TASK = 250
 SEEDS_SHOWN = 8
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python -m paging_simulator", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python -m tests.paging_simulator", description=__doc__)
     parser.add_argument("--days", type=positive, default=1000, help="days to simulate; 1 prints its timeline")
     parser.add_argument("--seed", type=int, default=0, help="the seed of the first day; each next day has the next")
     parser.add_argument("--jobs", type=positive, default=1, help="processes to use")
@@ -43,15 +43,13 @@ def positive(text: str) -> int:
 
 def rerun_with_release(release: str) -> int:
     """Run this command again, with the release's code in place of the checkout's."""
-    archive = subprocess.run(
-        ["git", "archive", release, "canopsis"], cwd=TESTS.parent, capture_output=True, check=False
-    )
+    archive = subprocess.run(["git", "archive", release, "canopsis"], cwd=ROOT, capture_output=True, check=False)
     if archive.returncode:
         sys.exit(f"This clone lacks the commit {release}. Run: git fetch --unshallow")
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
-        environment = os.environ | {"PYTHONPATH": os.pathsep.join([folder, str(TESTS)])}
-        command = [sys.executable, "-m", f"paging_simulator.pipelines.names_{release}", *sys.argv[1:]]
+        environment = os.environ | {"PYTHONPATH": os.pathsep.join([folder, str(ROOT)])}
+        command = [sys.executable, "-m", f"tests.paging_simulator.pipelines.names_{release}", *sys.argv[1:]]
         return subprocess.run(command, cwd=folder, env=environment, check=False).returncode
 
 
@@ -86,7 +84,7 @@ def main() -> int:
     arguments = parse_arguments()
     # Collecting garbage less often saves a tenth of the time.
     gc.set_threshold(50_000)
-    runs_checkout = Path(canopsis.__file__).resolve().parents[1] == TESTS.parent
+    runs_checkout = Path(canopsis.__file__).resolve().parents[1] == ROOT
     if arguments.release and runs_checkout:
         return rerun_with_release(arguments.release)
     if arguments.days == 1 and not arguments.json:

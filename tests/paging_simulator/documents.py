@@ -12,7 +12,7 @@ from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota as StoredRota
 from canopsis.core.rules import rule_set
 from canopsis.core.rules.rule import parse
-from paging_simulator.scenario import Override, Rota, Rule, Site, Window, clock
+from tests.paging_simulator.scenario import Override, Rota, Rule, Site, Window, clock
 
 MIDNIGHT = datetime(2026, 3, 4, tzinfo=UTC).timestamp()
 """The start of every simulated day, in seconds since the epoch."""

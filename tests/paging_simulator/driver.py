@@ -30,10 +30,18 @@ from canopsis.core.grouping.links import RECOVERY_GRACE
 from canopsis.core.grouping.node import BASE_FIELDS, fields_read, node_of
 from canopsis.core.maintenance import maintenance_window
 from canopsis.core.rules.rule_set import RuleSet
-from paging_simulator import documents, scenario
-from paging_simulator.documents import MIDNIGHT
-from paging_simulator.observations import Action, CitedMessage, Explanation, ListedAlarm, Message, Observations, Row
-from paging_simulator.scenario import DAY, HOUR, Day, host_of
+from tests.paging_simulator import documents, scenario
+from tests.paging_simulator.documents import MIDNIGHT
+from tests.paging_simulator.observations import (
+    Action,
+    CitedMessage,
+    Explanation,
+    ListedAlarm,
+    Message,
+    Observations,
+    Row,
+)
+from tests.paging_simulator.scenario import DAY, HOUR, Day, host_of
 
 GROUPING_BEAT = 1.0
 SENDER_BEAT = 2.0

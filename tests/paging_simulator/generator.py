@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
-from paging_simulator.scenario import (
+from tests.paging_simulator.scenario import (
     CRITICAL,
     DAY,
     HOUR,

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from math import inf
 
-from paging_simulator.observations import Observations
-from paging_simulator.oracle.duties import Duty
-from paging_simulator.oracle.model import DayModel
-from paging_simulator.oracle.report import Violation
-from paging_simulator.scenario import Day
+from tests.paging_simulator.observations import Observations
+from tests.paging_simulator.oracle.duties import Duty
+from tests.paging_simulator.oracle.model import DayModel
+from tests.paging_simulator.oracle.report import Violation
+from tests.paging_simulator.scenario import Day
 
 
 def acknowledged_problem_got_worse(violation: Violation, duty: Duty) -> bool:

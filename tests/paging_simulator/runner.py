@@ -8,12 +8,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from importlib import import_module
 
-from paging_simulator.driver import Simulation
-from paging_simulator.generator import generate_day
-from paging_simulator.known_faults import classify
-from paging_simulator.observations import Observations
-from paging_simulator.oracle import check_day
-from paging_simulator.scenario import Act, Day
+from tests.paging_simulator.driver import Simulation
+from tests.paging_simulator.generator import generate_day
+from tests.paging_simulator.known_faults import classify
+from tests.paging_simulator.observations import Observations
+from tests.paging_simulator.oracle import check_day
+from tests.paging_simulator.scenario import Act, Day
 
 
 @dataclass
@@ -50,7 +50,7 @@ class Summary:
 
 def simulate(day: Day, release: str = "") -> Observations:
     """Play a day on this checkout's pipeline, or on that of the release which is on the path."""
-    adapter = import_module(f"paging_simulator.pipelines.{f'release_{release}' if release else 'current'}")
+    adapter = import_module(f"tests.paging_simulator.pipelines.{f'release_{release}' if release else 'current'}")
     return Simulation(day, adapter.Pipeline).run()
 
 

@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from dataclasses import fields
 from math import inf
 
-from paging_simulator.observations import Message, Observations
-from paging_simulator.oracle.report import Violation
-from paging_simulator.scenario import STATE_NAMES, Act, AskWhy, Day, Operation, Report, SaveRule, Site, clock
+from tests.paging_simulator.observations import Message, Observations
+from tests.paging_simulator.oracle.report import Violation
+from tests.paging_simulator.scenario import STATE_NAMES, Act, AskWhy, Day, Operation, Report, SaveRule, Site, clock
 
 
 def format_timeline(day: Day, observations: Observations, violations: list[Violation]) -> str:

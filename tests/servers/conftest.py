@@ -4,7 +4,8 @@ import resource
 import signal
 
 import pytest
-from servers import MongoDB, RabbitMQ, emptied
+
+from tests.support.servers import MongoDB, RabbitMQ, emptied
 
 # A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -11,8 +11,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from canopsis.ops.wait import until
+from tests.support.checkout import ROOT
 
-CHECKOUT = Path(__file__).resolve().parents[2]
+CHECKOUT = ROOT
 PARTS = ("build-install.sh", "packages", "requirements", "canopsis", "setup.cfg", "pyproject.toml")
 TIMEOUT = 600.0
 CACHE = "var/cache"

@@ -8,10 +8,10 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from building import copy_checkout
-from local_site import LocalSite, free_ports
 
 from canopsis.ops.prefix import Prefix
+from tests.site.building import copy_checkout
+from tests.site.local_site import LocalSite, free_ports
 
 # A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)

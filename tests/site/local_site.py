@@ -28,8 +28,9 @@ from canopsis.ops.host.supervisor import RUNNING, Program, Supervisor
 from canopsis.ops.prefix import Prefix
 from canopsis.store.mongo.client import Store, opened
 from canopsis.transport.connection import Connection, connect
+from tests.support.checkout import ROOT
 
-CHECKOUT = Path(__file__).resolve().parents[2]
+CHECKOUT = ROOT
 HOST = "127.0.0.1"
 PORTS = 32
 """A site uses its base port and those that follow."""

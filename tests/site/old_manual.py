@@ -6,9 +6,9 @@ import time
 import uuid
 from contextlib import suppress
 
-from checkout import git
-from local_site import COMMAND_SECONDS, HOST, eventually, run
-from old_program import PASSWORD, check, fields
+from tests.site.local_site import COMMAND_SECONDS, HOST, eventually, run
+from tests.site.old_program import PASSWORD, check, fields
+from tests.support.checkout import git
 
 RELEASE = "7970308"
 PROGRAM = (
@@ -26,7 +26,7 @@ LEFT_OUT = {
     r"rabbitmqctl (set|delete)|\S*python - ": "a server's own command, which blocks senders or cannot be undone",
     r"\./run-tests.sh|PYTHONPATH": "develops Canopsis, and uses no site",
     r"curl --cacert": "needs a site with TLS, and names no path",
-    r"amtool": "is no part of a site; test_web_alertmanager.py runs it",
+    r"amtool": "is no part of a site; tests/servers/api/test_alertmanager.py runs it",
 }
 KINDS = ("notification-rules", "event-filters", "tables", "mappers", "views", "me/keys", "users", "roles")
 RESTARTS = r"(service|hypcontrol) .*(start|stop)$"

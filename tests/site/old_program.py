@@ -7,11 +7,10 @@ from contextlib import closing
 from http.client import HTTPConnection
 from urllib.parse import quote, urlencode
 
-from local_site import HOST, eventually
-
 from canopsis.ops.config_files import files
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
+from tests.site.local_site import HOST, eventually
 
 PASSWORD = "a password of then"
 SOURCE = {"connector": "old", "connector_name": "program"}

@@ -13,16 +13,15 @@ from dataclasses import dataclass, field
 from types import TracebackType
 from typing import Any
 
-from local_site import LocalSite, eventually
-from logged import logged
-from whole_alarm import steps_of
-
 from canopsis.errors import TransportError
 from canopsis.ops import settings
 from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect_with_retry
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
+from tests.site.local_site import LocalSite, eventually
+from tests.support.logged import logged
+from tests.support.whole_alarm import steps_of
 
 RATE = 200
 """Events a second."""

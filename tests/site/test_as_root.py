@@ -7,7 +7,8 @@ import pwd
 from pathlib import Path
 
 import pytest
-from local_site import processes_of
+
+from tests.site.local_site import processes_of
 
 USER = "canopsis"
 

@@ -7,12 +7,12 @@ import shutil
 import subprocess
 
 import pytest
-from building import change_comment
-from local_site import CHECKOUT, free_ports
-from test_update import AS_USER, USER, OldSite
 
 from canopsis.ops.prefix import Prefix
 from canopsis.store.mongo.settings import DAY
+from tests.site.building import change_comment
+from tests.site.local_site import CHECKOUT, free_ports
+from tests.site.test_update import AS_USER, USER, OldSite
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 

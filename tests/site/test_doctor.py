@@ -5,9 +5,9 @@ import os
 import signal
 
 import pytest
-from local_site import COMMAND_SECONDS, eventually, run
 
 from canopsis.ops.host import daemon
+from tests.site.local_site import COMMAND_SECONDS, eventually, run
 
 pytestmark = pytest.mark.long
 

@@ -7,8 +7,9 @@ import signal
 from collections import Counter
 
 import pytest
-from local_site import LocalSite, eventually, processes_of
-from steady_load import RATE, under_load
+
+from tests.site.local_site import LocalSite, eventually, processes_of
+from tests.site.steady_load import RATE, under_load
 
 pytestmark = pytest.mark.long
 

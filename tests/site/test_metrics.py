@@ -8,7 +8,8 @@ from pathlib import Path
 from urllib.parse import quote
 
 import pytest
-from local_site import LocalSite, eventually
+
+from tests.site.local_site import LocalSite, eventually
 
 HOST = socket.gethostname()
 FRESH = 120.0

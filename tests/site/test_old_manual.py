@@ -6,11 +6,11 @@ import subprocess
 
 import pytest
 import yaml
-from checkout import ROOT, files
-from old_manual import PARSED, lines, matches, pages, released
 
 from canopsis.cli import prove
 from canopsis.deploy.playbooks import playbooks
+from tests.site.old_manual import PARSED, lines, matches, pages, released
+from tests.support.checkout import ROOT, files
 
 pytestmark = pytest.mark.long
 

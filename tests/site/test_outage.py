@@ -8,8 +8,9 @@ import threading
 import uuid
 
 import pytest
-from local_site import LocalSite, eventually, status_of
-from steady_load import RATE, under_load
+
+from tests.site.local_site import LocalSite, eventually, status_of
+from tests.site.steady_load import RATE, under_load
 
 pytestmark = pytest.mark.long
 

@@ -19,9 +19,10 @@ from pathlib import Path
 from threading import Thread
 
 import pytest
-from building import CHECKOUT, Builder, change, change_comment, copy_checkout, leftovers, tree
-from local_site import free_ports
-from own_wheels import make_wheel
+
+from tests.site.building import CHECKOUT, Builder, change, change_comment, copy_checkout, leftovers, tree
+from tests.site.local_site import free_ports
+from tests.support.own_wheels import make_wheel
 
 pytestmark = pytest.mark.long
 

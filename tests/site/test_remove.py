@@ -6,7 +6,8 @@ import os
 from pathlib import Path
 
 import pytest
-from building import Builder, tree
+
+from tests.site.building import Builder, tree
 
 PORT_BASE = 21440
 

@@ -7,7 +7,8 @@ import re
 from pathlib import Path
 
 import pytest
-from local_site import LocalSite
+
+from tests.site.local_site import LocalSite
 
 pytestmark = pytest.mark.long
 

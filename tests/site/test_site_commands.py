@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 
 import pytest
-from checkout import ROOT
-from local_site import LocalSite, eventually, status_of
 
 from canopsis.ops.host.supervisor import RUNNING
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.settings import Retention
+from tests.site.local_site import LocalSite, eventually, status_of
+from tests.support.checkout import ROOT
 
 SERVICES = ("mongodb", "rabbitmq-server", "collectd", "amqp2engines", "webserver")
 PROGRAMS = {

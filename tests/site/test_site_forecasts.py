@@ -4,9 +4,9 @@ import shutil
 import time
 
 import pytest
-from local_site import eventually
 
 from canopsis.ops.forecasts import gauges, history
+from tests.site.local_site import eventually
 
 pytestmark = pytest.mark.long
 

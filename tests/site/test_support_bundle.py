@@ -3,11 +3,11 @@
 import json
 import tarfile
 
-import log_secrets
 import pytest
 import yaml
 
 from canopsis.store import rules
+from tests.site import log_secrets
 
 pytestmark = pytest.mark.long
 

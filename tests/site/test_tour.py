@@ -9,9 +9,9 @@ from typing import Any
 
 import kombu
 import pytest
-from local_site import LocalSite, eventually
 
 from canopsis.transport.topology import ALERTS
+from tests.site.local_site import LocalSite, eventually
 
 PLUGIN = "/usr/lib/nagios/plugins/check_load"
 HOST = socket.gethostname()

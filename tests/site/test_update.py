@@ -14,11 +14,11 @@ from contextlib import contextmanager, suppress
 from http.client import HTTPException
 
 import pytest
-from local_site import BUILD_SECONDS, CHECKOUT, LocalSite, eventually, free_ports, run
-from old_manual import Reader
-from old_program import PASSWORD, Program, check, lost
 
 from canopsis.ops.prefix import Prefix
+from tests.site.local_site import BUILD_SECONDS, CHECKOUT, LocalSite, eventually, free_ports, run
+from tests.site.old_manual import Reader
+from tests.site.old_program import PASSWORD, Program, check, lost
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 

@@ -1,6 +1,6 @@
 """The code keeps to its types: Python's under mypy --strict, the console's under tsc. Tests need none."""
 
-from checkout import run
+from tests.support.checkout import run
 
 
 def test_mypy():

@@ -11,7 +11,8 @@ from pathlib import Path
 import jinja2
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests.support.checkout import ROOT
+
 TEMPLATE = ROOT / "roles/supervisor/templates/canopsis.service.j2"
 SYSTEMCTL = """#!/bin/sh
 echo "$*" >>"{folder}/asked"

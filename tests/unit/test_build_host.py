@@ -12,10 +12,11 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.checkout import ROOT
+
 # A shell has what it runs in the background ignore Ctrl-C, and the commands would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
-ROOT = Path(__file__).resolve().parents[2]
 PARTS = ("common", "files", "distribution", "verbs", "checks", "site")
 LOOPBACK_ALONE = ["unshare", "--net", "bash", "-c", 'ip link set lo up && exec "$@"', "-"]
 

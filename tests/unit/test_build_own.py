@@ -9,9 +9,10 @@ import venv
 from pathlib import Path
 
 import pytest
-from own_wheels import make_wheel
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests.support.checkout import ROOT
+from tests.support.own_wheels import make_wheel
+
 PARTS = ("common", "files", "distribution", "python", "package")
 LAY = "STAGE=$PREFIX/stage WORK=$PREFIX TOOLS=$PYTHON; load_package canopsis; lay_own_packages"
 

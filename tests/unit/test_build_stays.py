@@ -1,12 +1,12 @@
 """Packages that stay where the next version could not go on with what is stored."""
 
 import subprocess
-from pathlib import Path
 
 import bson
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests.support.checkout import ROOT
+
 SCRIPT = """
 set -euo pipefail
 for part in common files distribution package; do . "$HERE/packages/lib/$part.sh"; done

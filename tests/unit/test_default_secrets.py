@@ -9,7 +9,8 @@ from typing import Any
 
 import pytest
 import yaml
-from checkout import ROOT, files
+
+from tests.support.checkout import ROOT, files
 
 # Written in parts, so that this file is not found by its own tests.
 DEFAULT, GUEST, KEY = "change" + "me", "guest" + ":guest", "PRIVATE" + " KEY"

@@ -1,30 +1,29 @@
 """Simulated days of on-call duty keep the paging guarantee, and the oracle that says so can be trusted."""
 
 import json
-import os
 import subprocess
 import sys
 from dataclasses import replace
 from math import inf
 
 import pytest
-from checkout import ROOT
-from paging_simulator import scenario
-from paging_simulator.generator import generate_day
-from paging_simulator.known_faults import KNOWN_FAULTS
-from paging_simulator.observations import CitedMessage, Prediction
-from paging_simulator.oracle import VIOLATION_KINDS, check_day
-from paging_simulator.runner import run_days, simulate
-from paging_simulator.scenario import CRITICAL, HOUR, MINUTE, OK, AskWhy, Day, Host, Report, Rota, Rule, Step
+
+from tests.paging_simulator import scenario
+from tests.paging_simulator.generator import generate_day
+from tests.paging_simulator.known_faults import KNOWN_FAULTS
+from tests.paging_simulator.observations import CitedMessage, Prediction
+from tests.paging_simulator.oracle import VIOLATION_KINDS, check_day
+from tests.paging_simulator.runner import run_days, simulate
+from tests.paging_simulator.scenario import CRITICAL, HOUR, MINUTE, OK, AskWhy, Day, Host, Report, Rota, Rule, Step
+from tests.support.checkout import ROOT
 
 INCIDENTS = {"single_problem", "worsening_problem", "dips", "crash_loop", "storm", "chain_of_causes", "flapping_switch"}
 ACTIONS = {"ack", "ackremove", "snooze", "cancel"}
 
 
 def run_python(*arguments):
-    environment = os.environ | {"PYTHONPATH": str(ROOT / "tests")}
     command = [sys.executable, *arguments]
-    return subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
+    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
 
 
 @pytest.fixture(scope="module")
@@ -33,7 +32,7 @@ def summary():
 
 
 def test_generated_days_keep_the_guarantee(summary):
-    assert summary.violations == {}, "replay one with: PYTHONPATH=tests python -m paging_simulator --days 1 --seed SEED"
+    assert summary.violations == {}, "replay one with: python -m tests.paging_simulator --days 1 --seed SEED"
 
 
 def test_days_that_once_broke_the_guarantee_keep_it():
@@ -51,14 +50,14 @@ def test_generated_days_exercise_every_check(summary):
 
 
 def test_the_oracle_imports_nothing_from_the_product():
-    result = run_python("-c", "import sys, paging_simulator.oracle; print(*sys.modules)")
+    result = run_python("-c", "import sys, tests.paging_simulator.oracle; print(*sys.modules)")
     modules = result.stdout.split()
-    assert "paging_simulator.oracle.lower_bound" in modules, result.stderr
+    assert "tests.paging_simulator.oracle.lower_bound" in modules, result.stderr
     assert [name for name in modules if name.partition(".")[0] == "canopsis"] == []
 
 
 def test_one_day_is_replayed_as_a_timeline():
-    result = run_python("-m", "paging_simulator", "--days", "1", "--seed", "3")
+    result = run_python("-m", "tests.paging_simulator", "--days", "1", "--seed", "3")
     assert result.returncode == 0, result.stderr
     assert result.stdout.startswith("Seed 3: ")
     assert " reports critical" in result.stdout
@@ -66,7 +65,7 @@ def test_one_day_is_replayed_as_a_timeline():
 
 @pytest.mark.long
 def test_the_oracle_finds_the_known_faults_of_release_5e6e166():
-    result = run_python("-m", "paging_simulator", "--days", "1500", "--release", "5e6e166", "--json")
+    result = run_python("-m", "tests.paging_simulator", "--days", "1500", "--release", "5e6e166", "--json")
     assert result.returncode == 1, result.stderr
     assert set(json.loads(result.stdout)["faults"]) == {fault.__name__ for fault in KNOWN_FAULTS}
 

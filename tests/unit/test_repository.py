@@ -25,8 +25,8 @@ from canopsis.core.events.event import routing_key
 from canopsis.core.events.normalise import normalise
 from canopsis.core.events.warnings import Warnings
 from canopsis.engines.chain import default_chain
+from tests.support.checkout import ROOT
 
-ROOT = Path(__file__).resolve().parents[2]
 CODE = ("canopsis", "plugins")
 CHECKED = (*CODE, "tests", "benchmarks", "molecule")
 TEXTS = (*CHECKED, "docs", "inventories", "packages", "playbooks", "requirements", "roles", ".ci")

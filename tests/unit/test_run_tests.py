@@ -9,8 +9,9 @@ import sys
 from pathlib import Path
 
 import pytest
-from checkout import ROOT
-from stages import noted
+
+from tests.support.checkout import ROOT
+from tests.support.stages import noted
 
 CLEAN, DIRTY, OTHER = ("a", False), ("a", True), ("b", False)
 UNIT, LINT = {"unit": {"result": "ok", "seconds": 1}}, {"lint": {"result": "failed", "seconds": 2}}
@@ -32,7 +33,7 @@ def test_another_commit_or_a_tree_that_is_none_begins_anew(begun, ended):
 @pytest.fixture
 def scratch(tmp_path):
     """A small checkout without a repository, with the script, one test and the Python environment of this run."""
-    for name in ("run-tests.sh", "tests/conftest.py", "tests/stages.py", "tests/checkout.py"):
+    for name in ("run-tests.sh", "tests/conftest.py", "tests/support/stages.py", "tests/support/checkout.py"):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         shutil.copy(ROOT / name, tmp_path / name)
     (tmp_path / "tests/unit").mkdir()

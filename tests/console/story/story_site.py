@@ -10,12 +10,6 @@ from dataclasses import replace
 from math import inf
 from pathlib import Path
 
-from chain_processes import EngineProcess
-from console_site import ConsoleSite, serving
-from logged import logged
-from servers import eventually
-from story_launcher import Controls
-
 from canopsis.core.entities.entity import id_of, partition_of
 from canopsis.engines.chain import default_chain
 from canopsis.engines.notification_sender.turns import CLAIM_SECONDS
@@ -24,6 +18,11 @@ from canopsis.runtime.settings import ProcessSettings
 from canopsis.store import alarms, entities, notifications
 from canopsis.store.coordination import leases
 from canopsis.store.entities import timers as entity_timers
+from tests.console.console_site import ConsoleSite, serving
+from tests.console.story.story_launcher import Controls
+from tests.support.chain_processes import EngineProcess
+from tests.support.logged import logged
+from tests.support.servers import eventually
 
 PARTITIONS = 2
 PATIENCE = 240.0

@@ -6,13 +6,12 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
-from browser import Visitor
-from clocked import at
-from receiver import Receiver
-from story_scenes import HOSTS, POLLERS, WEB, WINDOW, Alert, Scene, rules
-from story_site import StorySite
-
 from canopsis.core.alarms.status import STATES
+from tests.console.browser import Visitor
+from tests.console.story.story_scenes import HOSTS, POLLERS, WEB, WINDOW, Alert, Scene, rules
+from tests.console.story.story_site import StorySite
+from tests.support.clocked import at
+from tests.support.receiver import Receiver
 
 Json = dict[str, Any]
 

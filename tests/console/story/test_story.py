@@ -11,13 +11,14 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
-from browser import visiting
-from clocked import at
-from config_site import assert_export_makes_the_same_site
-from receiver import Receiver
-from story_scenes import SATURDAY, SCENES, START, WINTER
-from story_site import Kills, Point, story_site
-from story_telling import Telling
+
+from tests.console.browser import visiting
+from tests.console.story.story_scenes import SATURDAY, SCENES, START, WINTER
+from tests.console.story.story_site import Kills, Point, story_site
+from tests.console.story.story_telling import Telling
+from tests.support.clocked import at
+from tests.support.config_site import assert_export_makes_the_same_site
+from tests.support.receiver import Receiver
 
 KILLS = {"batch": 28, "beat": 15, "delivery": 7}
 """Fifty in all. Beats and deliveries have few points, so chance alone would spare them."""

@@ -5,12 +5,12 @@ The oracle imports nothing from Canopsis. It knows the generated operations, and
 
 from __future__ import annotations
 
-from paging_simulator.observations import Observations
-from paging_simulator.oracle import alarm_list, lower_bound, updates, upper_bound, why
-from paging_simulator.oracle.duties import find_duties
-from paging_simulator.oracle.model import DayModel
-from paging_simulator.oracle.report import VIOLATION_KINDS, Report
-from paging_simulator.scenario import Day
+from tests.paging_simulator.observations import Observations
+from tests.paging_simulator.oracle import alarm_list, lower_bound, updates, upper_bound, why
+from tests.paging_simulator.oracle.duties import find_duties
+from tests.paging_simulator.oracle.model import DayModel
+from tests.paging_simulator.oracle.report import VIOLATION_KINDS, Report
+from tests.paging_simulator.scenario import Day
 
 __all__ = ["VIOLATION_KINDS", "check_day"]
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from math import inf
 
-from paging_simulator.oracle.duties import Duty
-from paging_simulator.oracle.guarantee import BEAT, FEW_SECONDS, GROUPING_WAIT, SHORT_BREAK
-from paging_simulator.oracle.model import AlarmModel, DayModel, spans_of
-from paging_simulator.oracle.periods import NEVER, Periods, between, union
-from paging_simulator.oracle.report import Report
-from paging_simulator.oracle.topology import down_or_recovering, host_down, hosts_above, proven_reachable
-from paging_simulator.scenario import CRITICAL, OK, UNKNOWN
+from tests.paging_simulator.oracle.duties import Duty
+from tests.paging_simulator.oracle.guarantee import BEAT, FEW_SECONDS, GROUPING_WAIT, SHORT_BREAK
+from tests.paging_simulator.oracle.model import AlarmModel, DayModel, spans_of
+from tests.paging_simulator.oracle.periods import NEVER, Periods, between, union
+from tests.paging_simulator.oracle.report import Report
+from tests.paging_simulator.oracle.topology import down_or_recovering, host_down, hosts_above, proven_reachable
+from tests.paging_simulator.scenario import CRITICAL, OK, UNKNOWN
 
 
 def first_lasting(periods: Periods) -> float | None:

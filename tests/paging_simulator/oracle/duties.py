@@ -12,13 +12,13 @@ from functools import cached_property
 from itertools import takewhile
 from math import inf
 
-from paging_simulator.observations import Message
-from paging_simulator.oracle.guarantee import BEAT, SEVERITY, SHORT_BREAK, YOUNG_CAUSE_WAIT
-from paging_simulator.oracle.model import AlarmModel, DayModel, Membership, RuleVersion
-from paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, next_after, union
-from paging_simulator.oracle.staff import Roster, merge_rosters
-from paging_simulator.oracle.topology import down_or_recovering, host_down, hosts_above
-from paging_simulator.scenario import STATE_NAMES, Rule
+from tests.paging_simulator.observations import Message
+from tests.paging_simulator.oracle.guarantee import BEAT, SEVERITY, SHORT_BREAK, YOUNG_CAUSE_WAIT
+from tests.paging_simulator.oracle.model import AlarmModel, DayModel, Membership, RuleVersion
+from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, next_after, union
+from tests.paging_simulator.oracle.staff import Roster, merge_rosters
+from tests.paging_simulator.oracle.topology import down_or_recovering, host_down, hosts_above
+from tests.paging_simulator.scenario import STATE_NAMES, Rule
 
 SURELY_SHORT = SHORT_BREAK - 2 * BEAT
 SURELY_LONG = SHORT_BREAK + 2 * BEAT

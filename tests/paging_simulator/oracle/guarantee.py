@@ -1,6 +1,6 @@
 """The numbers of the guarantee in docs/how-it-works.md, in seconds."""
 
-from paging_simulator.scenario import CRITICAL, MINUTE, OK, UNKNOWN, WARNING
+from tests.paging_simulator.scenario import CRITICAL, MINUTE, OK, UNKNOWN, WARNING
 
 SEVERITY = {OK: 0, WARNING: 1, UNKNOWN: 2, CRITICAL: 3}
 

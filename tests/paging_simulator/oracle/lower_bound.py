@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from math import inf
 
-from paging_simulator.oracle.duties import Duty
-from paging_simulator.oracle.guarantee import (
+from tests.paging_simulator.oracle.duties import Duty
+from tests.paging_simulator.oracle.guarantee import (
     BEAT,
     FEW_SECONDS,
     GROUPING_WAIT,
@@ -16,11 +16,11 @@ from paging_simulator.oracle.guarantee import (
     SHARED_PAGE,
     STAYED_DOWN,
 )
-from paging_simulator.oracle.model import AlarmModel, DayModel
-from paging_simulator.oracle.periods import NEVER, Periods, between, union
-from paging_simulator.oracle.report import Report
-from paging_simulator.oracle.staff import Roster, merge_rosters
-from paging_simulator.scenario import MINUTE
+from tests.paging_simulator.oracle.model import AlarmModel, DayModel
+from tests.paging_simulator.oracle.periods import NEVER, Periods, between, union
+from tests.paging_simulator.oracle.report import Report
+from tests.paging_simulator.oracle.staff import Roster, merge_rosters
+from tests.paging_simulator.scenario import MINUTE
 
 
 def first_overrun(duty: Duty, unmet: Periods, bound: float = FEW_SECONDS, retried: Periods = NEVER) -> float | None:

@@ -11,11 +11,11 @@ from functools import cached_property
 from itertools import groupby
 from math import inf
 
-from paging_simulator.observations import Action, ListedAlarm, Message, Observations
-from paging_simulator.oracle.guarantee import BEAT, FLAPPING_DELAY, HEAD_START, SEVERITY, SHORT_BREAK, STAYED_DOWN
-from paging_simulator.oracle.periods import NEVER, Periods, Span, between, next_after, union
-from paging_simulator.oracle.staff import Staff
-from paging_simulator.scenario import (
+from tests.paging_simulator.observations import Action, ListedAlarm, Message, Observations
+from tests.paging_simulator.oracle.guarantee import BEAT, FLAPPING_DELAY, HEAD_START, SEVERITY, SHORT_BREAK, STAYED_DOWN
+from tests.paging_simulator.oracle.periods import NEVER, Periods, Span, between, next_after, union
+from tests.paging_simulator.oracle.staff import Staff
+from tests.paging_simulator.scenario import (
     DAY,
     OK,
     Day,

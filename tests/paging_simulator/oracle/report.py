@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, field
 
-from paging_simulator.oracle.model import AlarmModel
+from tests.paging_simulator.oracle.model import AlarmModel
 
 VIOLATION_KINDS = {
     "missed_page": "An alarm was due, but nobody responsible was reached and it was not marked.",

@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from functools import lru_cache
 from itertools import pairwise
 
-from paging_simulator.oracle.periods import ALWAYS, NEVER, Periods
-from paging_simulator.scenario import DAY, Day, Outage, Override, Rota
+from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods
+from tests.paging_simulator.scenario import DAY, Day, Outage, Override, Rota
 
 Roster = dict[str, Periods]
 """Destinations, each with the periods in which it is meant."""

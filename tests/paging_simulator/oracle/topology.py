@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from paging_simulator.oracle.guarantee import BEAT, RECOVERY_WAIT
-from paging_simulator.oracle.model import AlarmModel, DayModel, spans_of
-from paging_simulator.oracle.periods import Periods, between, next_after
-from paging_simulator.scenario import CRITICAL, DAY, OK, UNKNOWN
+from tests.paging_simulator.oracle.guarantee import BEAT, RECOVERY_WAIT
+from tests.paging_simulator.oracle.model import AlarmModel, DayModel, spans_of
+from tests.paging_simulator.oracle.periods import Periods, between, next_after
+from tests.paging_simulator.scenario import CRITICAL, DAY, OK, UNKNOWN
 
 
 def host_down(model: DayModel, host: str) -> Periods:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from math import inf
 
-from paging_simulator.observations import Message
-from paging_simulator.oracle.duties import Duty
-from paging_simulator.oracle.guarantee import BEAT, FEW_SECONDS
-from paging_simulator.oracle.model import AlarmModel, DayModel
-from paging_simulator.oracle.periods import NEVER, between
-from paging_simulator.oracle.report import Report
-from paging_simulator.scenario import DAY, STATE_NAMES
+from tests.paging_simulator.observations import Message
+from tests.paging_simulator.oracle.duties import Duty
+from tests.paging_simulator.oracle.guarantee import BEAT, FEW_SECONDS
+from tests.paging_simulator.oracle.model import AlarmModel, DayModel
+from tests.paging_simulator.oracle.periods import NEVER, between
+from tests.paging_simulator.oracle.report import Report
+from tests.paging_simulator.scenario import DAY, STATE_NAMES
 
 LABEL = re.compile(r"\b(resolved|ok|warning|critical|unknown)\b", re.IGNORECASE)
 """The first of these words in a subject is what a reader takes for the state."""

@@ -8,9 +8,9 @@ from itertools import pairwise
 from math import inf, log2
 from typing import NamedTuple
 
-from paging_simulator.observations import Message
-from paging_simulator.oracle.duties import SURELY_LONG, SURELY_SHORT, Duty, matching_periods, shown_state
-from paging_simulator.oracle.guarantee import (
+from tests.paging_simulator.observations import Message
+from tests.paging_simulator.oracle.duties import SURELY_LONG, SURELY_SHORT, Duty, matching_periods, shown_state
+from tests.paging_simulator.oracle.guarantee import (
     BEAT,
     FEW_SECONDS,
     LONGEST_RETRY_PAUSE,
@@ -19,9 +19,9 @@ from paging_simulator.oracle.guarantee import (
     STAYED_DOWN,
     YOUNG_CAUSE_WAIT,
 )
-from paging_simulator.oracle.model import AlarmModel, DayModel
-from paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, next_after, union
-from paging_simulator.oracle.report import Report
+from tests.paging_simulator.oracle.model import AlarmModel, DayModel
+from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, next_after, union
+from tests.paging_simulator.oracle.report import Report
 
 
 @dataclass

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from paging_simulator.observations import Explanation, Prediction
-from paging_simulator.oracle.duties import Duty
-from paging_simulator.oracle.guarantee import BEAT, FEW_SECONDS, LONGEST_RETRY_PAUSE
-from paging_simulator.oracle.model import AlarmModel, DayModel
-from paging_simulator.oracle.periods import next_after
-from paging_simulator.oracle.report import Report
-from paging_simulator.scenario import DAY, AskWhy, Outage, clock
+from tests.paging_simulator.observations import Explanation, Prediction
+from tests.paging_simulator.oracle.duties import Duty
+from tests.paging_simulator.oracle.guarantee import BEAT, FEW_SECONDS, LONGEST_RETRY_PAUSE
+from tests.paging_simulator.oracle.model import AlarmModel, DayModel
+from tests.paging_simulator.oracle.periods import next_after
+from tests.paging_simulator.oracle.report import Report
+from tests.paging_simulator.scenario import DAY, AskWhy, Outage, clock
 
 
 def check_explanation(model: DayModel, explanation: Explanation, duties: dict[str, list[Duty]], report: Report) -> None:

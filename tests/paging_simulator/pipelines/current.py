@@ -19,9 +19,9 @@ from canopsis.core.notifications.why.explanation import Delivery
 from canopsis.core.notifications.why.forecast import Scenario, forecast
 from canopsis.core.notifications.why.summary import NotificationSummary, label_cause_messages, rules_that_grouped
 from canopsis.engines.notification_sender.options import SenderOptions
-from paging_simulator import documents
-from paging_simulator.observations import Prediction
-from paging_simulator.pipelines.why import deliveries_of, predictions_of
+from tests.paging_simulator import documents
+from tests.paging_simulator.observations import Prediction
+from tests.paging_simulator.pipelines.why import deliveries_of, predictions_of
 
 RESULTS = {"waiting": DeliveryResult.PENDING, "sent": DeliveryResult.DELIVERED, "failed": DeliveryResult.FAILED}
 

@@ -45,4 +45,4 @@ def add_current_names() -> None:
 
 if __name__ == "__main__":
     add_current_names()
-    runpy.run_module("paging_simulator", run_name="__main__")
+    runpy.run_module("tests.paging_simulator", run_name="__main__")

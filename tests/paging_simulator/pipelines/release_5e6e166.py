@@ -14,9 +14,9 @@ from canopsis.core.why.summary import Record, folded_by
 
 from canopsis.core.alarms.alert import alert_body
 from canopsis.core.rules.notification import KIND, USUAL, happened
-from paging_simulator import documents
-from paging_simulator.observations import Prediction
-from paging_simulator.pipelines.why import deliveries_of, predictions_of
+from tests.paging_simulator import documents
+from tests.paging_simulator.observations import Prediction
+from tests.paging_simulator.pipelines.why import deliveries_of, predictions_of
 
 
 class Pipeline:

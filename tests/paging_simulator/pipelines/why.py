@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from canopsis.core.notifications.why.explanation import Delivery
 from canopsis.core.notifications.why.summary import NotificationSummary
-from paging_simulator.documents import MIDNIGHT
-from paging_simulator.observations import Prediction
+from tests.paging_simulator.documents import MIDNIGHT
+from tests.paging_simulator.observations import Prediction
 
 
 def deliveries_of(outbox, alarm_id: str, through: str = "") -> list[Delivery]:

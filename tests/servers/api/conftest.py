@@ -4,14 +4,14 @@ import time
 from dataclasses import replace
 
 import pytest
-from servers import emptied, patient
-from web import DATABASE, Tap, Web, add_server_user, add_users
 
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.core.rules.kinds import kinds
 from canopsis.store import rules
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import opened
+from tests.support.servers import emptied, patient
+from tests.support.web import DATABASE, Tap, Web, add_server_user, add_users
 
 
 @pytest.fixture(scope="module")

@@ -8,8 +8,8 @@ from http.cookies import SimpleCookie
 from typing import Any
 from urllib.parse import urlsplit
 
-from servers import HOST
-from web import Web
+from tests.support.servers import HOST
+from tests.support.web import Web
 
 ME = "/api/v1/me"
 

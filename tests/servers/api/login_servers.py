@@ -18,7 +18,8 @@ from xml.sax.saxutils import escape
 
 from joserfc import jwt
 from joserfc.jwk import KeySet, RSAKey
-from servers import HOST, free_port
+
+from tests.support.servers import HOST, free_port
 
 CLIENT, SECRET = "canopsis", "one+one: the secret of canopsis"
 

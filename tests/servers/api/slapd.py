@@ -8,9 +8,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 import ldap3
-from certificates import make_certificates
 from ldap3.core.exceptions import LDAPExceptionError
-from servers import HOST, Server, free_port, locate
+
+from tests.support.certificates import make_certificates
+from tests.support.servers import HOST, Server, free_port, locate
 
 SUFFIX = "dc=example,dc=org"
 PEOPLE = f"ou=people,{SUFFIX}"

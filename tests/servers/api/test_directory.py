@@ -5,8 +5,6 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from servers import HOST
-from slapd import ALIAS, GROUPS, PASSWORD, PEOPLE, SEARCHER, SUFFIX, Slapd, person
 
 from canopsis.api.auth.external_users import Accounts
 from canopsis.api.auth.logins import PasswordLogin
@@ -16,6 +14,8 @@ from canopsis.api.backend.database import MongoDatabase
 from canopsis.api.login_settings import LdapSettings
 from canopsis.errors import LoginServerError
 from canopsis.store.access import users
+from tests.servers.api.slapd import ALIAS, GROUPS, PASSWORD, PEOPLE, SEARCHER, SUFFIX, Slapd, person
+from tests.support.servers import HOST
 
 
 @pytest.fixture(scope="module")

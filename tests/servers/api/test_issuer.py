@@ -7,7 +7,6 @@ from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 from joserfc.jwk import ECKey
-from login_servers import CLIENT, SECRET, Issuer
 
 from canopsis.api.auth.external_users import Accounts
 from canopsis.api.auth.providers.oidc import OpenIdConnect
@@ -15,6 +14,7 @@ from canopsis.api.backend.database import MongoDatabase
 from canopsis.api.login_settings import OidcSettings
 from canopsis.errors import RequestError
 from canopsis.store.access.users import User
+from tests.servers.api.login_servers import CLIENT, SECRET, Issuer
 
 CALLBACK = "https://canopsis.example/api/v1/login/oidc/callback"
 UNKNOWN = (

@@ -8,12 +8,13 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from servers import eventually
-from web import key_of
+
+from tests.support.checkout import ROOT
+from tests.support.servers import eventually
+from tests.support.web import key_of
 
 pytestmark = pytest.mark.long
 
-ROOT = Path(__file__).resolve().parents[3]
 FETCH = """
 set -euo pipefail
 for part in common files distribution package; do . "$HERE/packages/lib/$part.sh"; done

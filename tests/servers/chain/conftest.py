@@ -9,10 +9,6 @@ from pathlib import Path
 
 import pytest
 from amqp.exceptions import NotFound
-from chain_processes import Chain, with_options
-from feeding import Alerts, Feed
-from logged import logged
-from servers import MongoDB, RabbitMQ, emptied, eventually, patient
 
 from canopsis.engines.chain import default_chain
 from canopsis.engines.registry import registry
@@ -26,6 +22,10 @@ from canopsis.transport.connection import Connection, connect
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.topology import declare
+from tests.servers.chain.feeding import Alerts, Feed
+from tests.support.chain_processes import Chain, with_options
+from tests.support.logged import logged
+from tests.support.servers import MongoDB, RabbitMQ, emptied, eventually, patient
 
 BEAT_SECONDS = 1.0
 

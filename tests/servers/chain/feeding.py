@@ -8,14 +8,13 @@ import uuid
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from servers import eventually
-
 from canopsis.errors import TransportError
 from canopsis.transport.connection import Connection, connect
 from canopsis.transport.consumer import Consumer
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.topology import ALERTS, EVENTS
+from tests.support.servers import eventually
 
 Event = dict[str, Any]
 

@@ -2,14 +2,13 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-from chain_processes import one_process_each
-from feeding import check
-from servers import eventually
-
 from canopsis.engines.chain import default_chain
 from canopsis.engines.registry import registry
 from canopsis.ops.backup import backlog
 from canopsis.store.coordination import leases
+from tests.servers.chain.feeding import check
+from tests.support.chain_processes import one_process_each
+from tests.support.servers import eventually
 
 
 def test_a_mark_follows_the_chain_and_passes_twice_where_events_are_moved():

@@ -5,10 +5,6 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 
-from feeding import check
-from logged import logged
-from servers import eventually
-
 from canopsis.engines.perfdata import Perfdata
 from canopsis.engines.registry import registry
 from canopsis.runtime.contract import Batch, Context, Effects
@@ -16,6 +12,9 @@ from canopsis.runtime.manifest import Registry
 from canopsis.store import metrics
 from canopsis.store.history import event_log, events
 from canopsis.store.mongo.operations import Insert
+from tests.servers.chain.feeding import check
+from tests.support.logged import logged
+from tests.support.servers import eventually
 
 
 class Clumsy(Perfdata):

@@ -5,7 +5,6 @@ from __future__ import annotations
 import threading
 
 import pytest
-from servers import MongoDB
 
 from canopsis.errors import StoreError
 from canopsis.runtime.monitoring.health import Health
@@ -13,6 +12,7 @@ from canopsis.runtime.write_retry import RetryingStore
 from canopsis.store import alarms
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Delete, Insert, Upsert
+from tests.support.servers import MongoDB
 
 KEY_NOT_FOUND, INTERRUPTED = 211, 11601
 """What a mongod with passwords says a moment after its start; what one says whose operation was ended."""

@@ -9,11 +9,6 @@ from itertools import pairwise
 from typing import Any
 
 import pytest
-from chain_processes import one_process_each, one_process_for_all, with_options
-from feeding import check
-from logged import logged
-from servers import eventually
-from whole_alarm import steps_of
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.engines.chain import default_chain
@@ -23,6 +18,11 @@ from canopsis.store import alarms, metrics, rules
 from canopsis.store.rules import RuleUpdate
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import COLLECTD
+from tests.servers.chain.feeding import check
+from tests.support.chain_processes import one_process_each, one_process_for_all, with_options
+from tests.support.logged import logged
+from tests.support.servers import eventually
+from tests.support.whole_alarm import steps_of
 
 FILTER = "event-filter"
 

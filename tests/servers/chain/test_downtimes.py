@@ -4,9 +4,6 @@ from __future__ import annotations
 
 import time
 
-from feeding import check
-from servers import eventually
-
 from canopsis.core.events.normalise import normalise
 from canopsis.core.maintenance.maintenance_window import KIND
 from canopsis.engines.context import ContextEngine
@@ -15,6 +12,8 @@ from canopsis.runtime.contract import Batch
 from canopsis.store import alarms, entities, rules
 from canopsis.store.coordination.fences import UNFENCED
 from canopsis.store.mongo import write
+from tests.servers.chain.feeding import check
+from tests.support.servers import eventually
 
 
 def downtime(host, **facts):

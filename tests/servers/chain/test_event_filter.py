@@ -6,17 +6,17 @@ import time
 from typing import Any
 
 import pytest
-from feeding import check
-from logged import logged
-from servers import eventually
-from test_chain import FILTER, GROUPINGS
-from test_failures import check_everything, load_on
-from whole_alarm import steps_of
 
 from canopsis.core.entities.entity import partition_of
 from canopsis.engines.chain import default_chain
 from canopsis.store import rules
 from canopsis.store.rules import RuleUpdate
+from tests.servers.chain.feeding import check
+from tests.servers.chain.test_chain import FILTER, GROUPINGS
+from tests.servers.chain.test_failures import check_everything, load_on
+from tests.support.logged import logged
+from tests.support.servers import eventually
+from tests.support.whole_alarm import steps_of
 
 PARTITIONS = 4
 IN_FORCE_SECONDS = 2.0

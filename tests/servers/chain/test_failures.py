@@ -10,15 +10,15 @@ from typing import Any
 from uuid import uuid4
 
 import pytest
-from chain_processes import one_process_each
-from feeding import Feed, check
-from servers import drop, eventually
-from whole_alarm import steps_of
 
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.client import opened
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import EVENTS
+from tests.servers.chain.feeding import Feed, check
+from tests.support.chain_processes import one_process_each
+from tests.support.servers import drop, eventually
+from tests.support.whole_alarm import steps_of
 
 ENTITIES = 40
 PACE_SECONDS = 0.05

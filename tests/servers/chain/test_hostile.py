@@ -8,15 +8,14 @@ import time
 from pathlib import Path
 from typing import Any
 
-from feeding import check
-from hostile import EXPIRATION, HEADERS, MODE, Raw, long, nested, pair, send, short, with_headers
-from logged import logged
-from servers import eventually
-
 from canopsis.runtime.messages.poison_messages import MAX_CRASHES, SUSPECT_REDELIVERIES
 from canopsis.transport.connection import connect
 from canopsis.transport.consumer import Consumer
 from canopsis.transport.topology import DEAD, EVENTS
+from tests.servers.chain.feeding import check
+from tests.support.hostile import EXPIRATION, HEADERS, MODE, Raw, long, nested, pair, send, short, with_headers
+from tests.support.logged import logged
+from tests.support.servers import eventually
 
 MORTAL = Path(__file__).with_name("mortal_process.py")
 GOOD = json.dumps(check("good", 2, event_id="good")).encode()

@@ -7,12 +7,6 @@ from typing import Any
 import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.handlers import Mailbox
-from chain_processes import with_options
-from feeding import check
-from logged import logged
-from receiver import Receiver
-from servers import eventually, free_port
-from test_chain import GROUPINGS
 
 from canopsis.core.rules.notification import KIND
 from canopsis.engines.chain import default_chain
@@ -20,6 +14,12 @@ from canopsis.engines.notification_sender import turns
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import RuleUpdate
+from tests.servers.chain.feeding import check
+from tests.servers.chain.test_chain import GROUPINGS
+from tests.support.chain_processes import with_options
+from tests.support.logged import logged
+from tests.support.receiver import Receiver
+from tests.support.servers import eventually, free_port
 
 PATTERN = {"connector": "test"}
 

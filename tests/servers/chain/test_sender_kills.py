@@ -15,13 +15,8 @@ from dataclasses import dataclass, replace
 from http.server import BaseHTTPRequestHandler
 from pathlib import Path
 
-import mortal_sender
 import msgspec
 import pytest
-from chain_processes import ROOT
-from mortal_sender import KINDS, Clock
-from receiver import Receiver
-from servers import patient
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import snapshot_alert
@@ -30,6 +25,11 @@ from canopsis.engines.notification_sender.turns import CLAIM_SECONDS
 from canopsis.store import alarms, change_feed, notifications, rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.rules import RuleUpdate
+from tests.servers.chain import mortal_sender
+from tests.servers.chain.mortal_sender import KINDS, Clock
+from tests.support.chain_processes import ROOT
+from tests.support.receiver import Receiver
+from tests.support.servers import patient
 
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "2015"))
 LIMIT = 3

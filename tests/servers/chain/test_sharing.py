@@ -6,9 +6,6 @@ import json
 import time
 
 import pytest
-from feeding import check
-from servers import eventually
-from whole_alarm import steps_of
 
 from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
@@ -21,6 +18,9 @@ from canopsis.runtime.partitions.assignment import Instance, Lease
 from canopsis.store import alarms
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import write
+from tests.servers.chain.feeding import check
+from tests.support.servers import eventually
+from tests.support.whole_alarm import steps_of
 
 NOW = time.time()
 

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from feeding import check
-from servers import eventually
-
 from canopsis.api.compatibility.label_matchers import pattern_of, read
 from canopsis.core.maintenance.maintenance_window import KIND, MaintenanceWindow
 from canopsis.store import alarms, rules
+from tests.servers.chain.feeding import check
+from tests.support.servers import eventually
 
 
 def test_it_covers_by_severity_facts_and_tags_and_lets_go_of_what_gets_worse(site, feed):

@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import time
 
-from chain_processes import with_options
-from feeding import check
-from servers import eventually
-from services import serving
-from ticket_systems import Glpi, JiraCloud
-
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.engines.chain import default_chain
 from canopsis.store import change_feed, rules
 from canopsis.store.notifications import tickets
 from canopsis.store.rules import RuleUpdate
+from tests.servers.chain.feeding import check
+from tests.support.chain_processes import with_options
+from tests.support.servers import eventually
+from tests.support.services import serving
+from tests.support.ticket_systems import Glpi, JiraCloud
 
 
 def test_two_rules_make_one_ticket_an_operator_another_and_the_end_closes_both(site, feed):

@@ -7,11 +7,6 @@ import time
 from typing import Any
 
 import pytest
-from chain_processes import with_options
-from feeding import Event, check
-from logged import log, logged, made
-from servers import eventually
-from whole_alarm import steps_of
 
 from canopsis.core.alarms.steps import MAX_INLINE_STEPS
 from canopsis.core.events.normalise import normalise
@@ -25,6 +20,11 @@ from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import write
 from canopsis.store.mongo.client import Store
+from tests.servers.chain.feeding import Event, check
+from tests.support.chain_processes import with_options
+from tests.support.logged import log, logged, made
+from tests.support.servers import eventually
+from tests.support.whole_alarm import steps_of
 
 NOW = time.time()
 

@@ -8,7 +8,6 @@ from contextlib import closing
 from dataclasses import replace
 
 import pytest
-from servers import RabbitMQ, eventually, locate
 
 from canopsis.errors import TransportError
 from canopsis.ops import rabbitmqctl
@@ -17,6 +16,7 @@ from canopsis.ops.upgrade.broker_move import Move
 from canopsis.transport import topology, verbatim
 from canopsis.transport.connection import connect
 from canopsis.transport.verbatim import RawMessage
+from tests.support.servers import RabbitMQ, eventually, locate
 
 pytestmark = pytest.mark.long
 

@@ -6,11 +6,12 @@ import sys
 from pathlib import Path
 
 import pytest
-from servers import free_port
+
+from tests.support.checkout import ROOT
+from tests.support.servers import free_port
 
 pytestmark = pytest.mark.long
 
-ROOT = Path(__file__).resolve().parents[3]
 HOSTS = """
 canopsis:
   vars: {{canopsis_prefix: {prefix}, preflight_disk_gb: 999999, ansible_become_method: ansible.builtin.su}}

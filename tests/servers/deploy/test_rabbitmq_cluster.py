@@ -17,8 +17,6 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from plugin_loader import load
-from servers import HOST, RabbitMQ, eventually, free_port, locate
 
 from canopsis.errors import TransportError
 from canopsis.transport.connection import connect, connect_with_retry
@@ -26,6 +24,8 @@ from canopsis.transport.consumer import Consumer
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.topology import DEAD, declare, depth, queue_name, site_topology
+from tests.support.plugin_loader import load
+from tests.support.servers import HOST, RabbitMQ, eventually, free_port, locate
 
 MODULE, USERS = load("modules", "canopsis_rabbitmq_cluster"), load("modules", "canopsis_rabbitmq")
 

@@ -10,10 +10,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from plugin_loader import load
-from servers import HOST, MongoDB, Server, eventually
 
 from canopsis.ops import wait
+from tests.support.plugin_loader import load
+from tests.support.servers import HOST, MongoDB, Server, eventually
 
 MODULE = load("modules", "canopsis_replica_set")
 

@@ -16,19 +16,19 @@ import yaml
 from ansible.parsing.dataloader import DataLoader
 from ansible.plugins.loader import init_plugin_loader
 from ansible.template import Templar, trust_as_template
-from plugin_loader import load
 from pymongo.errors import PyMongoError
-from servers import HOST, MongoDB, RabbitMQ
 
 from canopsis.errors import StoreError, TransportError
 from canopsis.store.mongo.client import opened, store_errors
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
+from tests.support.checkout import ROOT
+from tests.support.plugin_loader import load
+from tests.support.servers import HOST, MongoDB, RabbitMQ
 
 pytestmark = pytest.mark.long
 
-ROOT = Path(__file__).resolve().parents[3]
 os.environ.setdefault("ANSIBLE_FILTER_PLUGINS", str(ROOT / "plugins" / "filter"))
 init_plugin_loader()
 

@@ -16,9 +16,10 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.checkout import ROOT
+
 pytestmark = pytest.mark.long
 
-ROOT = Path(__file__).resolve().parents[3]
 SHARE = "canopsis/deploy/share/"
 PARTS = set(re.findall(r'^    "([^"]+)",$', (ROOT / "setup.py").read_text(), re.MULTILINE))
 # With the checkout in its path pip would find Canopsis installed.

@@ -8,18 +8,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
-from logged import logged
-from servers import MongoDB, RabbitMQ, emptied, eventually, start_engine
-
-# What those rooms know of messages and of the web server is not said again here.
-sys.path += [str(Path(__file__).parents[1] / room) for room in ("chain", "api")]
-
-from share import TOTAL
-from watching import Watch
-from web import DATABASE, FILES, Web, add_users, write_files
 
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.client import Store
+from tests.servers.fuzz.share import TOTAL
+from tests.servers.fuzz.watching import Watch
+from tests.support.logged import logged
+from tests.support.servers import MongoDB, RabbitMQ, emptied, eventually, start_engine
+from tests.support.web import DATABASE, FILES, Web, add_users, write_files
 
 _ENGINES = ("cleaner", "worker")
 

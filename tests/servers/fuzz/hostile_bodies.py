@@ -12,8 +12,8 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-from mutations import encoded, mistyped, mutated, torn
-from real_events import START, Event, event, mark_of
+from tests.servers.fuzz.mutations import encoded, mistyped, mutated, torn
+from tests.servers.fuzz.real_events import START, Event, event, mark_of
 
 KIB, MIB = 1 << 10, 1 << 20
 

@@ -7,7 +7,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from random import Random
 
-from hostile import (
+from tests.servers.fuzz.hostile_bodies import Bodies, Body
+from tests.support.hostile import (
     CONTENT_TYPE,
     CORRELATION,
     ENCODING,
@@ -25,7 +26,6 @@ from hostile import (
     pair,
     short,
 )
-from hostile_bodies import Bodies, Body
 
 USER_ID, APP_ID, CLUSTER_ID, MORE_FLAGS = 0x0010, 0x0008, 0x0004, 0x0001
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field, replace
 from random import Random
 from urllib.parse import quote, quote_plus
 
-from hostile_bodies import Bodies, Body
-from mutations import torn
+from tests.servers.fuzz.hostile_bodies import Bodies, Body
+from tests.servers.fuzz.mutations import torn
 
 EVENTS, CLASSIC = "/api/v1/events", "/event"
 

@@ -7,8 +7,8 @@ import socket
 from dataclasses import dataclass, field
 from typing import Any
 
-from hostile_requests import Request
-from servers import HOST
+from tests.servers.fuzz.hostile_requests import Request
+from tests.support.servers import HOST
 
 _PATIENCE = 60.0
 

@@ -6,12 +6,12 @@ import sys
 from typing import Any
 
 import pytest
-from messages import LONG, MARKED, PROBLEM, SORTS, failure, send
-from servers import HOST, free_port
-from services import KEY, Request, Said, Service, demand, json_of, serving, text
 
 from canopsis.errors import InputError
 from canopsis.notifiers.notifier import MASK, notifier_of
+from tests.support.messages import LONG, MARKED, PROBLEM, SORTS, failure, send
+from tests.support.servers import HOST, free_port
+from tests.support.services import KEY, Request, Said, Service, demand, json_of, serving, text
 
 
 class Gotify(Service):

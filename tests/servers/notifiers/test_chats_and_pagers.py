@@ -5,7 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from messages import (
+
+from canopsis.core.notifications.context import MessageContext
+from canopsis.notifiers.notifier import MASK, notifier_of
+from tests.support.messages import (
     ACK_LINK,
     END,
     GROUP,
@@ -21,10 +24,7 @@ from messages import (
     message,
     send,
 )
-from services import KEY, Jsm, Mattermost, PagerDuty, Said, Slack, Teams, Telegram, serving
-
-from canopsis.core.notifications.context import MessageContext
-from canopsis.notifiers.notifier import MASK, notifier_of
+from tests.support.services import KEY, Jsm, Mattermost, PagerDuty, Said, Slack, Teams, Telegram, serving
 
 SERVICES = {"slack": Slack, "mattermost": Mattermost, "teams": Teams, "telegram": Telegram}
 SERVICES |= {"pagerduty": PagerDuty, "jsm": Jsm}

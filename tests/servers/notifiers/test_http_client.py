@@ -10,10 +10,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 import pytest
-from servers import HOST
 
 from canopsis.errors import HttpError
 from canopsis.http_client import Client
+from tests.support.servers import HOST
 
 OK = b"HTTP/1.1 200 OK\r\n"
 

@@ -15,12 +15,12 @@ from typing import Any
 import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import SMTP, AuthResult, Envelope, LoginPassword, Session
-from messages import ACK_LINK, DIGEST, LINK, MARKED, PAGE, RUNBOOK
-from servers import free_port
 
 from canopsis.core.rules.notification import Message
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.mail import NOTIFIER, build_email, deliver
+from tests.support.messages import ACK_LINK, DIGEST, LINK, MARKED, PAGE, RUNBOOK
+from tests.support.servers import free_port
 
 ALERT = {"alarm_id": "a1", "component": "web", "output": "no answer: é", "state": 2, "team": "ops"}
 

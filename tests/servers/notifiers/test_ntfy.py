@@ -8,10 +8,24 @@ from dataclasses import dataclass
 from typing import Any
 
 import pytest
-from messages import ACK_LINK, END, LINK, LONG, MARKED, MARKUP, PAGE, PROBLEM, RUNBOOK, SORTS, failure, message, send
-from servers import HOST, Server, listening, locate
 
 from canopsis.http_client import Client
+from tests.support.messages import (
+    ACK_LINK,
+    END,
+    LINK,
+    LONG,
+    MARKED,
+    MARKUP,
+    PAGE,
+    PROBLEM,
+    RUNBOOK,
+    SORTS,
+    failure,
+    message,
+    send,
+)
+from tests.support.servers import HOST, Server, listening, locate
 
 TOKEN = "tk_" + "s3cret".ljust(29, "0")
 PASSWORD = "correct horse é"

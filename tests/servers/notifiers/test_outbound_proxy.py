@@ -15,13 +15,13 @@ from unittest import mock
 from urllib.parse import urlsplit
 
 import pytest
-from messages import PROBLEM, failure, send
-from receiver import Receiver
-from servers import HOST, free_port
 
 from canopsis.api.auth.providers.fetch import fetch
 from canopsis.api.login_settings import ServerSettings
 from canopsis.outbound_proxy import NO_PROXY, ProxySettings, set_site_proxy
+from tests.support.messages import PROBLEM, failure, send
+from tests.support.receiver import Receiver
+from tests.support.servers import HOST, free_port
 
 NAME = "hooks.example.test"
 USER, PASSWORD = "canopsis", "p@ss:wörd/1"

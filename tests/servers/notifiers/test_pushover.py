@@ -8,12 +8,12 @@ from typing import Any
 from urllib.parse import parse_qsl
 
 import pytest
-from messages import EMPTY, END, GROUP, LINK, LONG, PROBLEM, TEST, failure, message, send
-from services import Request, Said, Service, demand, serving
 
 from canopsis.core.notifications.context import MessageContext
 from canopsis.errors import InputError
 from canopsis.notifiers.notifier import notifier_of
+from tests.support.messages import EMPTY, END, GROUP, LINK, LONG, PROBLEM, TEST, failure, message, send
+from tests.support.services import Request, Said, Service, demand, serving
 
 TOKEN, USER_KEY = "S3CRET" + "a" * 24, "S3CRET" + "u" * 24
 MARK = {"author": "alice"}

@@ -8,10 +8,10 @@ from typing import Any
 from urllib.parse import parse_qsl
 
 import pytest
-from messages import ACK_LINK, DIGEST, END, LINK, LONG, PAGE, PROBLEM, STORM, TEST, failure, message, send
-from services import KEY, Request, Said, Service, demand, fields, json_of, list_of, serving, text
 
 from canopsis.notifiers.phones import sms
+from tests.support.messages import ACK_LINK, DIGEST, END, LINK, LONG, PAGE, PROBLEM, STORM, TEST, failure, message, send
+from tests.support.services import KEY, Request, Said, Service, demand, fields, json_of, list_of, serving, text
 
 ONE, TWO, THREE = NUMBERS = ["+33600000001", "+33600000002", "+33600000003"]
 PASSWORD = f"{KEY} &é"

@@ -10,12 +10,12 @@ from urllib.parse import parse_qsl
 import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import SMTP, AuthResult
-from messages import PROBLEM
-from servers import HOST, free_port
-from services import KEY, Request, Said, Service, demand, serving
 
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.mail import NOTIFIER
+from tests.support.messages import PROBLEM
+from tests.support.servers import HOST, free_port
+from tests.support.services import KEY, Request, Said, Service, demand, serving
 
 USER, PASSWORD = "canopsis@example.org", "pâté-€-1"
 SCOPE = "https://outlook.office365.com/.default"

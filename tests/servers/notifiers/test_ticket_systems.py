@@ -6,14 +6,14 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from messages import EMPTY, END, LINK, LONG, MARKUP, PROBLEM, STORM, TEST, message
-from services import KEY, Said, serving
-from ticket_systems import Glpi, JiraCloud, JiraDataCenter, ServiceNow, TicketHook, TicketSystem
 
 from canopsis.core.rules.notification import Filed, Message
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.notifier import TicketReceipt, notifier_of
 from canopsis.notifiers.tickets.jira import SEARCH_INDEX_DELAY
+from tests.support.messages import EMPTY, END, LINK, LONG, MARKUP, PROBLEM, STORM, TEST, message
+from tests.support.services import KEY, Said, serving
+from tests.support.ticket_systems import Glpi, JiraCloud, JiraDataCenter, ServiceNow, TicketHook, TicketSystem
 
 SEARCHED = (JiraCloud, JiraDataCenter, Glpi, ServiceNow)
 ACK = message("ack")

@@ -10,12 +10,12 @@ from urllib.parse import parse_qsl
 from xml.etree import ElementTree
 
 import pytest
-from messages import DIGEST, END, LONG, MARKED, PROBLEM, TEST, failure, message, send
-from services import KEY, Request, Said, Service, demand, serving
 
 from canopsis.core.notifications.context import MessageContext
 from canopsis.errors import InputError
 from canopsis.notifiers.phones import twilio_voice
+from tests.support.messages import DIGEST, END, LONG, MARKED, PROBLEM, TEST, failure, message, send
+from tests.support.services import KEY, Request, Said, Service, demand, serving
 
 KIND = "twilio_voice"
 ACCOUNT, CALL = f"AC{'1' * 32}", f"CA{'2' * 32}"

@@ -12,12 +12,12 @@ from email.utils import formatdate
 from typing import Any
 
 import pytest
-from receiver import Receiver
-from servers import free_port
 
 from canopsis.core.rules.notification import Folded, Message
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.webhook import NOTIFIER, deliver
+from tests.support.receiver import Receiver
+from tests.support.servers import free_port
 
 ALERT = {"alarm_id": "a1", "component": "web", "resource": None, "output": "no answer", "tags": ["x"]}
 

@@ -5,11 +5,11 @@ import tempfile
 from pathlib import Path
 
 import pytest
-from scratch_host import HYPCONTROL, LISTEN, SUPERVISORD, Host
-from servers import free_port
 
 from canopsis.ops.host import daemon, orphans
 from canopsis.ops.prefix import Prefix
+from tests.servers.ops.scratch_host import HYPCONTROL, LISTEN, SUPERVISORD, Host
+from tests.support.servers import free_port
 
 
 @pytest.fixture

@@ -8,15 +8,14 @@ import sys
 from dataclasses import dataclass
 from typing import Any
 
-from scratch_host import Host
-from servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, drop, free_port
-
 from canopsis.engines.registry import registry
 from canopsis.ops.wait import until
 from canopsis.store.mongo.client import opened
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import depth
+from tests.servers.ops.scratch_host import Host
+from tests.support.servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, drop, free_port
 
 DATABASE = "site"
 USER, PASSWORD = "engines", "a password of the test"

@@ -14,8 +14,9 @@ from canopsis.ops.host import daemon, orphans, processes
 from canopsis.ops.host.supervisor import Supervisor
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.wait import until
+from tests.support.checkout import ROOT
 
-_TEMPLATE = Path(__file__).parents[3] / "roles" / "supervisor" / "templates" / "supervisord.conf.j2"
+_TEMPLATE = ROOT / "roles" / "supervisor" / "templates" / "supervisord.conf.j2"
 UMASK = next(line for line in _TEMPLATE.read_text().splitlines() if line.startswith("umask="))
 
 SUPERVISORD = f"""
@@ -52,7 +53,7 @@ class Host:
 
     prefix: Prefix
     said: list[str] = field(default_factory=list)
-    checkout: Path = Path(__file__).parents[3]
+    checkout: Path = ROOT
     """The source that its commands and programs run."""
 
     def say(self, line: str):

@@ -10,7 +10,6 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from http_server import reply, serving, speaking
 
 from canopsis.errors import SiteAwayError, SiteError
 from canopsis.ops.client.apiclient import Api
@@ -18,6 +17,7 @@ from canopsis.ops.client.settings import ClientSettings
 from canopsis.ops.host import probes
 from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix
+from tests.servers.ops.http_server import reply, serving, speaking
 
 
 def echo(request: BaseHTTPRequestHandler):

@@ -10,9 +10,6 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from full_site import DATABASE, PASSWORD, USER, add_user
-from remote_servers import S3Server, SftpServer
-from servers import HOST, drop, eventually, patient
 
 from canopsis.cli.main import main
 from canopsis.ops.backup import record
@@ -24,6 +21,9 @@ from canopsis.store.coordination import leases
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import opened
 from canopsis.store.mongo.settings import DAY, Retention
+from tests.servers.ops.full_site import DATABASE, PASSWORD, USER, add_user
+from tests.support.remote_servers import S3Server, SftpServer
+from tests.support.servers import HOST, drop, eventually, patient
 
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "1"))
 OWN = ("leases", "audit")

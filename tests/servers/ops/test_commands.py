@@ -17,9 +17,6 @@ from pathlib import Path
 import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.handlers import Sink
-from full_site import KEY, Site, lay, prepare
-from scratch_host import SUPERVISORD, Host
-from servers import HOST, eventually, free_port
 
 from canopsis.ops import settings as ops_settings
 from canopsis.ops.host import advisories, daemon, processes
@@ -28,10 +25,13 @@ from canopsis.store.mongo import client, migrations
 from canopsis.store.mongo.settings import DAY, Retention
 from canopsis.transport.connection import connect
 from canopsis.transport.publisher import ConfirmingPublisher
+from tests.servers.ops.full_site import KEY, Site, lay, prepare
+from tests.servers.ops.scratch_host import SUPERVISORD, Host
+from tests.support.checkout import ROOT
+from tests.support.servers import HOST, eventually, free_port
 
 pytestmark = pytest.mark.long
 
-ROOT = Path(__file__).resolve().parents[3]
 _MODULE = """
 import json, sys
 import canopsis_user

@@ -9,12 +9,12 @@ from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 
 import pytest
-from scratch_host import SERVICES, Host
-from servers import free_port
 
 from canopsis.errors import SiteError
 from canopsis.ops.host import daemon, processes, services, supervisor
 from canopsis.ops.wait import until
+from tests.servers.ops.scratch_host import SERVICES, Host
+from tests.support.servers import free_port
 
 pytestmark = pytest.mark.long
 

@@ -8,12 +8,12 @@ import shutil
 from pathlib import Path
 
 import pytest
-from scratch_host import LISTEN, SERVICES, WAIT, Host
-from servers import free_port
 
 from canopsis.errors import ConfigError
 from canopsis.ops.host import daemon, hypcontrol, orphans, programs, services
 from canopsis.ops.wait import until
+from tests.servers.ops.scratch_host import LISTEN, SERVICES, WAIT, Host
+from tests.support.servers import free_port
 
 STAMP = """
 import pathlib, signal, sys, time

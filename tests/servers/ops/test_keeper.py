@@ -5,12 +5,12 @@ from __future__ import annotations
 import signal
 
 import pytest
-from scratch_host import SERVICES, Host
-from servers import eventually
 
 from canopsis.cli import status
 from canopsis.ops.host import daemon, keeper, processes
 from canopsis.ops.host.supervisor import Supervisor
+from tests.servers.ops.scratch_host import SERVICES, Host
+from tests.support.servers import eventually
 
 pytestmark = pytest.mark.long
 

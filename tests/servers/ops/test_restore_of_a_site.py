@@ -12,9 +12,6 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from full_site import DATABASE, KEY, lay, prepare
-from scratch_host import SUPERVISORD, Host
-from servers import HOST, eventually, patient, replica_set
 
 from canopsis.cli.main import main
 from canopsis.ops.host import daemon
@@ -26,11 +23,15 @@ from canopsis.store.mongo.settings import DAY
 from canopsis.transport.connection import connect
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
+from tests.servers.ops.full_site import DATABASE, KEY, lay, prepare
+from tests.servers.ops.scratch_host import SUPERVISORD, Host
+from tests.support.checkout import ROOT
+from tests.support.servers import HOST, eventually, patient, replica_set
 
 pytestmark = pytest.mark.long
 
 RELEASE = "5e6e166"
-CHECKOUT = Path(__file__).parents[3]
+CHECKOUT = ROOT
 ALARMS = 200
 SETTINGS = {
     "tables/owners": {"rows": {"web1": {"team": "équipe.web"}}},

@@ -10,13 +10,13 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from scratch_host import LISTEN, WAIT
-from servers import free_port
 
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.host import daemon, processes, services
 from canopsis.ops.host.supervisor import Supervisor
 from canopsis.ops.wait import until
+from tests.servers.ops.scratch_host import LISTEN, WAIT
+from tests.support.servers import free_port
 
 
 def test_start_starts_supervisord_and_the_service(host):

@@ -20,10 +20,11 @@ from pathlib import Path
 from typing import IO
 
 import pytest
-from http_server import reply, serving
-from scratch_host import Host
 
 from canopsis.ops.prefix import Prefix, become_owner
+from tests.servers.ops.http_server import reply, serving
+from tests.servers.ops.scratch_host import Host
+from tests.support.checkout import ROOT
 
 ALARM = {
     "_id": "a1",
@@ -77,8 +78,7 @@ def begin(host: Host, module: str, *argv: str, **streams: int) -> subprocess.Pop
     run = f"import sys; from canopsis.cli.{module} import main; sys.exit(main())"
     return subprocess.Popen(
         [sys.executable, "-c", run, *argv],
-        env=os.environ
-        | {"CANOPSIS_PREFIX": str(host.prefix.path), "PYTHONPATH": str(Path(__file__).parents[3]), "COLUMNS": ""},
+        env=os.environ | {"CANOPSIS_PREFIX": str(host.prefix.path), "PYTHONPATH": str(ROOT), "COLUMNS": ""},
         start_new_session=True,
         **streams,
     )

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 from pymongo import MongoClient, monitoring
-from servers import MongoDB, emptied
 
 from canopsis.store.mongo.client import Store
+from tests.support.servers import MongoDB, emptied
 
 
 class Commands(monitoring.CommandListener):

@@ -5,9 +5,9 @@ from __future__ import annotations
 from datetime import UTC, datetime
 
 import msgspec
-from clockwork import START, Clockwork
 
 from canopsis.store import notifications
+from tests.servers.store.clockwork import START, Clockwork
 
 MINUTE = 60
 CRITICAL = {"connector": "icinga", "state": 2}

@@ -1,7 +1,6 @@
 """Alarms are found by the facts of their entities and by their marks: in the database as in a stream."""
 
 import pytest
-from clockwork import Clockwork
 
 from canopsis.api.http.arguments import read_object
 from canopsis.core.alarms.steps import MAX_INLINE_STEPS
@@ -9,6 +8,7 @@ from canopsis.core.entities.scope import Scope
 from canopsis.errors import InputError
 from canopsis.store import alarms
 from canopsis.store.alarms import counts as groups
+from tests.servers.store.clockwork import Clockwork
 
 MARK = {"author": "ann", "message": "", "t": 1.0}
 WINDOW = {"window": "sunday", "type": "maintenance", "reason": "", "author": "ann", "until": None}

@@ -1,11 +1,11 @@
 """A worker dies between two writes of a batch, and the next one gets the batch again."""
 
 import pytest
-from clockwork import Clockwork
 
 from canopsis.store import notifications
 from canopsis.store.coordination.fences import UNFENCED
 from canopsis.store.mongo import write
+from tests.servers.store.clockwork import Clockwork
 
 
 @pytest.fixture

@@ -1,11 +1,11 @@
 """What is known of an entity reaches its alarms and the rules. Numbers are those of Canopsis 4's acceptance cases."""
 
 import pytest
-from clockwork import Clockwork
 
 from canopsis.store import entities
 from canopsis.store.coordination import leases
 from canopsis.store.entities import timers as entity_timers
+from tests.servers.store.clockwork import Clockwork
 
 HOST, DISK = "component:web", "resource:web/disk"
 

@@ -7,7 +7,6 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from conftest import explained, plans, values
 
 from canopsis.core.events.event import Event, to_document
 from canopsis.core.events.normalise import normalise
@@ -23,6 +22,7 @@ from canopsis.store.history.events import EventQuery
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import Page, Paging
 from canopsis.store.mongo.write import apply
+from tests.servers.store.conftest import explained, plans, values
 
 NOW = time.time() // 3600 * 3600 - 1800
 """Half past the hour before: the database drops what is older than a site keeps it."""

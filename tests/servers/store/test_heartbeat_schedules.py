@@ -3,9 +3,9 @@
 from datetime import UTC, datetime
 
 import pytest
-from clockwork import START, Clockwork
 
 from canopsis.store import rules
+from tests.servers.store.clockwork import START, Clockwork
 
 JOB = "shop/export"
 MINUTE, HOUR = 60, 3600

@@ -4,7 +4,6 @@ import random
 import time
 
 import pytest
-from logged import log, made
 
 from canopsis.api.http.arguments import read_object
 from canopsis.core.entities import selection
@@ -18,6 +17,7 @@ from canopsis.store.entities import members
 from canopsis.store.history import events
 from canopsis.store.mongo.field_names import escaped
 from canopsis.store.mongo.query import Listing, restrict_to_scope, scope_expression
+from tests.support.logged import log, made
 
 HOSTS = ("sw1", "sw2", "a/b", "web1", "web2", "db1", "db2", "$x")
 TERMS = (

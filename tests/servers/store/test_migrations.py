@@ -7,9 +7,7 @@ import time
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from logged import log, made
 from pymongo import MongoClient
-from servers import eventually
 
 from canopsis.errors import SiteError, StoreError
 from canopsis.store.coordination import leases
@@ -17,6 +15,8 @@ from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.expiry import UNLIMITED, pending_cuts
 from canopsis.store.mongo.settings import DAY, Retention
+from tests.support.logged import log, made
+from tests.support.servers import eventually
 
 NEXT = migrations.VERSION + 1
 """The version of a release to come."""

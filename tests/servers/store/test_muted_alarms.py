@@ -1,7 +1,8 @@
 """Windows, flapping and delays, from the stored rule through the beat to the notification."""
 
 import pytest
-from clockwork import START, Clockwork
+
+from tests.servers.store.clockwork import START, Clockwork
 
 HOUR = 3600
 NIGHT = {"start": "2037-10-24T22:00", "stop": "2037-10-25T06:00", "timezone": "Europe/Paris"}

@@ -5,9 +5,9 @@ from __future__ import annotations
 import random
 
 import pytest
-from paging_site import CRITICAL, MINUTE, TO_SECOND, PagingSite, at
 
 from canopsis.store import alarms, notifications
+from tests.servers.store.paging_site import CRITICAL, MINUTE, TO_SECOND, PagingSite, at
 
 
 @pytest.fixture

@@ -9,7 +9,6 @@ from datetime import UTC, datetime, timedelta
 import msgspec
 import pytest
 from pymongo import MongoClient
-from servers import eventually
 
 from canopsis.errors import InputError
 from canopsis.store import dead_letters
@@ -17,6 +16,7 @@ from canopsis.store.access import sessions, users
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.client import ping
+from tests.support.servers import eventually
 
 ANN = User(
     name="ann", roles=["operator"], password="$argon2id$x", authkeys=[AuthKey("site", "aa11"), AuthKey("ci", "bb22")]

@@ -10,7 +10,6 @@ from functools import partial
 from typing import Any
 
 import pytest
-from conftest import EXPLAINED, examined, explained, stages
 from msgspec.structs import replace
 
 from canopsis.errors import InputError
@@ -23,6 +22,7 @@ from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Page, Paging
 from canopsis.store.mongo.write import apply
+from tests.servers.store.conftest import EXPLAINED, examined, explained, stages
 
 START = datetime(2026, 1, 1, tzinfo=UTC)
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import random
 
 import pytest
-from clockwork import Clockwork
 
 from canopsis.store import alarms
 from canopsis.store.history import event_log
+from tests.servers.store.clockwork import Clockwork
 
 LOOKUP = 6
 """Seconds within which grouping learns of a host's check."""

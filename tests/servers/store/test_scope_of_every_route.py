@@ -13,14 +13,14 @@ from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode
 
 import pytest
-from clocked import Clocked
-from clockwork import Clockwork
-from web import DOCUMENT, key_of
 
 from canopsis.api.backend.broker import AmqpBroker
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.store import alarms, notifications
 from canopsis.store.mongo.query import Page
+from tests.servers.store.clockwork import Clockwork
+from tests.support.clocked import Clocked
+from tests.support.web import DOCUMENT, key_of
 
 FOREIGN_HOST = "vault9"
 FOREIGN = (FOREIGN_HOST, "foreign-")

@@ -9,8 +9,6 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from conftest import plans, values
-from servers import eventually
 
 from canopsis.core.rules.notification import BY_HAND, Filed, Message
 from canopsis.engines.notification_sender import MANIFEST, NotificationSender, SenderOptions, threads, turns
@@ -29,6 +27,8 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import Lane, NotificationQuery, digests, lanes, tickets
 from canopsis.store.rules import RuleUpdate
 from canopsis.transport.settings import AmqpSettings
+from tests.servers.store.conftest import plans, values
+from tests.support.servers import eventually
 
 NOW = 1_800_000_000.0
 ROOM = Lane("receiver", "room")

@@ -3,9 +3,9 @@
 from datetime import UTC, datetime
 
 import pytest
-from clockwork import Clockwork
 
 from canopsis.store import entities
+from tests.servers.store.clockwork import Clockwork
 
 SOURCE, OF_SOURCE = "connector:icinga/poller1", "poller1/icinga events"
 WEB = {"component": "web"}

@@ -1,13 +1,13 @@
 """Alarms of heartbeats and silent entities have a team, so that the address alarm:team reaches somebody."""
 
 import pytest
-from clockwork import Clockwork
 
 from canopsis.core.entities import selection
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError
 from canopsis.store.entities import members
+from tests.servers.store.clockwork import Clockwork
 
 SOURCE, SOURCE_ALARM = "connector:icinga/poller1", "poller1/icinga events"
 BACKUP = "heartbeats/backup"

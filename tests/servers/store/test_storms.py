@@ -6,7 +6,6 @@ from collections.abc import Iterable
 
 import msgspec
 import pytest
-from clockwork import Clockwork
 
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.rules.notification import USUAL
@@ -15,6 +14,7 @@ from canopsis.store import alarms, change_feed, notifications
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import migrations, write
 from canopsis.store.notifications import notices
+from tests.servers.store.clockwork import Clockwork
 
 SWITCHES = [f"sw-par-{number:02}" for number in range(1, 7)]
 HOSTS = {f"host{number:03}": SWITCHES[0] if number < 60 else SWITCHES[1 + number % 5] for number in range(300)}

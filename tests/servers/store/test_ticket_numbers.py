@@ -6,9 +6,6 @@ import json
 from dataclasses import replace
 
 import pytest
-from messages import END, PROBLEM, TEST, message
-from services import Said, serving
-from ticket_systems import TicketHook
 
 from canopsis.core.rules.notification import Message
 from canopsis.engines.alarm import ticket_numbers
@@ -19,6 +16,9 @@ from canopsis.runtime.context import StoreContext
 from canopsis.store.mongo.client import Store
 from canopsis.store.notifications import Lane
 from canopsis.store.notifications.tickets import COLLECTION
+from tests.support.messages import END, PROBLEM, TEST, message
+from tests.support.services import Said, serving
+from tests.support.ticket_systems import TicketHook
 
 NOW = 1_800_000_000.0
 ACK, LAST = replace(message("ack"), id="n2"), replace(END, id="n3")

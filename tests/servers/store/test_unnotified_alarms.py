@@ -1,12 +1,12 @@
 """The mark "nobody notified", which is written directly to the database while a worker holds the alarm in memory."""
 
 import pytest
-from clockwork import Clockwork
 
 from canopsis.api.http.arguments import read_object
 from canopsis.core.entities.scope import Scope
 from canopsis.core.health import UnnotifiedAlarms
 from canopsis.store import alarms
+from tests.servers.store.clockwork import Clockwork
 
 
 @pytest.fixture

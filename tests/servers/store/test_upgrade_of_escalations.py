@@ -10,12 +10,12 @@ from dataclasses import replace
 from pathlib import Path
 
 import msgspec
-import paging_site
 import pytest
-from checkout import ROOT
-from paging_site import MINUTE, PagingSite
 
 from canopsis.store.mongo import migrations
+from tests.servers.store import paging_site
+from tests.servers.store.paging_site import MINUTE, PagingSite
+from tests.support.checkout import ROOT
 
 pytestmark = pytest.mark.long
 

@@ -10,7 +10,6 @@ from uuid import uuid4
 import pytest
 from bson.errors import InvalidDocument
 from pymongo.errors import BulkWriteError, DocumentTooLarge, OperationFailure
-from servers import MongoDB, eventually
 
 from canopsis.errors import Fenced, StoreError
 from canopsis.runtime import write_retry
@@ -20,6 +19,7 @@ from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import opened, ping
 from canopsis.store.mongo.operations import Delete, Document, Guarded, Insert, Operation, Upsert
 from canopsis.store.mongo.write import WriteCounts, apply, apply_guarded
+from tests.support.servers import MongoDB, eventually
 
 
 def alarm(number: int, entity: str | None = None, **fields: Any) -> Document:

@@ -6,10 +6,10 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
-from servers import RabbitMQ
 
 from canopsis.transport.connection import Connection, connect
 from canopsis.transport.topology import DEAD, declare, site_topology
+from tests.support.servers import RabbitMQ
 
 Connect = Callable[[], Connection]
 

@@ -8,13 +8,13 @@ from collections.abc import Callable
 from dataclasses import replace
 
 import pytest
-from servers import eventually
 
 from canopsis.errors import TransportError
 from canopsis.transport.connection import Connection, connect, connect_with_retry
 from canopsis.transport.consumer import Consumer, Delivery
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import depth, queue_name
+from tests.support.servers import eventually
 
 Connect = Callable[[], Connection]
 

@@ -7,13 +7,13 @@ import time
 from collections.abc import Callable
 
 import pytest
-from servers import eventually
 
 from canopsis.errors import InputError, TransportError
 from canopsis.transport.connection import Connection, connect, connect_with_retry
 from canopsis.transport.consumer import Consumer, Delivery
 from canopsis.transport.publisher import MAX_BODY, ConfirmingPublisher
 from canopsis.transport.topology import depth, queue_name
+from tests.support.servers import eventually
 
 Connect = Callable[[], Connection]
 

@@ -5,8 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 
 import pytest
-from certificates import make_certificates
-from servers import HOST, RabbitMQ, eventually, free_port, listening
 
 from canopsis.errors import TransportError
 from canopsis.transport.connection import connect
@@ -14,6 +12,8 @@ from canopsis.transport.consumer import Consumer
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.settings import AmqpSettings
 from canopsis.transport.topology import DEAD, declare, depth, site_topology
+from tests.support.certificates import make_certificates
+from tests.support.servers import HOST, RabbitMQ, eventually, free_port, listening
 
 pytestmark = pytest.mark.long
 

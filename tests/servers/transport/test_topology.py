@@ -7,7 +7,6 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
-from servers import eventually
 
 from canopsis.errors import TransportError
 from canopsis.transport.connection import Connection, connect
@@ -26,6 +25,7 @@ from canopsis.transport.topology import (
     queue_name,
     site_topology,
 )
+from tests.support.servers import eventually
 
 Connect = Callable[[], Connection]
 RAW = {"cleaner_events": (EVENTS, "#"), "collectdgw": (COLLECTD, "collectd"), "dead_letters": (DEAD, "#")}

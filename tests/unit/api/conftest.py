@@ -1,7 +1,8 @@
 """An application over fakes."""
 
 import pytest
-from api_fakes import Api
+
+from tests.unit.api.api_fakes import Api
 
 
 @pytest.fixture

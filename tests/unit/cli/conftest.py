@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from pathlib import Path
 from typing import Any
 
 import pytest
-from cli_fakes import Asked, FakeApi
 
 from canopsis.ops.client import apiclient
 from canopsis.ops.client.apiclient import ApiResponse
@@ -18,10 +15,8 @@ from canopsis.store.access import audit, users
 from canopsis.store.access.audit import Entry
 from canopsis.store.access.users import User
 from canopsis.store.mongo import client
-
-sys.path.insert(0, str(Path(__file__).parents[1] / "ops"))
-
-from ops_scratch import make_prefix
+from tests.support.ops_scratch import make_prefix
+from tests.unit.cli.cli_fakes import Asked, FakeApi
 
 
 @pytest.fixture

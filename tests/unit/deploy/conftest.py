@@ -10,8 +10,7 @@ from pathlib import Path
 import pytest
 
 from canopsis.cli import deploy
-
-ROOT = Path(__file__).resolve().parents[3]
+from tests.support.checkout import ROOT
 
 
 @pytest.fixture

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import os
-from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -12,8 +11,8 @@ import pytest
 
 from canopsis.errors import InputError
 from canopsis.notifiers.notifier import MASK, notifier_of, notifiers
+from tests.support.checkout import ROOT
 
-ROOT = Path(__file__).parents[3]
 URL = "https://hooks.example.org:8443/room/T0KEN?key=S3CRET"
 WEBHOOK = {"url": URL, "headers": {"Authorization": "Bearer S3CRET"}, "timeout": 5}
 SHOWN = {"url": f"https://hooks.example.org:8443/{MASK}", "headers": {"Authorization": MASK}, "timeout": 5}

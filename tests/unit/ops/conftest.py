@@ -1,7 +1,8 @@
 """Fixtures: the prefix of a full host."""
 
 import pytest
-from ops_scratch import make_prefix
+
+from tests.support.ops_scratch import make_prefix
 
 
 @pytest.fixture

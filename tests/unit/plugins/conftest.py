@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import pytest
-from plugin_loader import load
+
+from tests.support.plugin_loader import load
 
 
 @pytest.fixture(scope="session")

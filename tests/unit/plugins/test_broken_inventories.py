@@ -10,7 +10,8 @@ from typing import Any
 
 import pytest
 import yaml
-from test_sample_inventories import ROOT, SAMPLES, Filters, read
+
+from tests.unit.plugins.test_sample_inventories import ROOT, SAMPLES, Filters, read
 
 Tree = dict[str, Any]
 Change = Callable[[Path], None]

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
 import pytest
 from ansible.module_utils.canopsis_inventory import PORTS, Inventory, check, is_canopsis_variable, options_of
 from ansible.module_utils.canopsis_values import Option, is_address
 
-ROOT = Path(__file__).resolve().parents[3]
+from tests.support.checkout import ROOT
+
 TIERS = ("mongodb", "rabbitmq", "engines", "webserver", "collectd")
 SPECS = {
     "argument_specs": {

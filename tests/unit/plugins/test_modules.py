@@ -5,16 +5,15 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Callable, Iterator
-from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 import pytest
 import yaml
 
-MODULES = sorted(
-    path.stem for path in (Path(__file__).resolve().parents[3] / "plugins" / "modules").glob("canopsis_*.py")
-)
+from tests.support.checkout import ROOT
+
+MODULES = sorted(path.stem for path in (ROOT / "plugins" / "modules").glob("canopsis_*.py"))
 EXPECTED = {
     "broker_move",
     "versions",
@@ -94,7 +93,7 @@ def test_secrets_are_masked(module_of, name):
 
 @modules
 def test_check_mode_is_supported(name):
-    path = Path(__file__).resolve().parents[3] / "plugins" / "modules" / f"{name}.py"
+    path = ROOT / "plugins" / "modules" / f"{name}.py"
     calls = [node for node in ast.walk(ast.parse(path.read_text())) if isinstance(node, ast.Call)]
     made = [call for call in calls if isinstance(call.func, ast.Name) and call.func.id == "AnsibleModule"]
     assert made

@@ -2,9 +2,9 @@
 
 import pytest
 from ansible.module_utils import canopsis_mongodb_exposure
-from plugin_loader import load
 
 from canopsis.ops.host import advisories
+from tests.support.plugin_loader import load
 
 FILTERS = load("filter", "canopsis_mongodb").FilterModule().filters()
 GROUPS = {"canopsis": ["db1", "web1"], "mongodb": ["db1"]}

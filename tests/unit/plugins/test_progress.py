@@ -8,12 +8,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from plugin_loader import load
 
 from canopsis.deploy.folder import configuration
 from canopsis.ops.wait import until
+from tests.support.checkout import ROOT
+from tests.support.plugin_loader import load
 
-ROOT = Path(__file__).resolve().parents[3]
 progress = load("callback", "canopsis_progress")
 
 

@@ -12,7 +12,8 @@ from ansible.parsing.dataloader import DataLoader
 from ansible.vars.hostvars import HostVars
 from ansible.vars.manager import VariableManager
 
-ROOT = Path(__file__).resolve().parents[3]
+from tests.support.checkout import ROOT
+
 SAMPLES = sorted(path.name for path in (ROOT / "inventories").iterdir() if (path / "hosts.yml").is_file())
 TIERS = ("mongodb", "rabbitmq", "engines", "webserver", "collectd")
 Filters = dict[str, Callable[..., Any]]

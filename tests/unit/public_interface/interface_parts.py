@@ -19,8 +19,9 @@ from typing import Any, ParamSpec, TypeVar
 from unittest import mock
 
 import yaml
-from interface_json_fields import printed_fields
-from interface_snapshot import REPOSITORY, REQUIRED, Interface
+
+from tests.unit.public_interface.interface_json_fields import printed_fields
+from tests.unit.public_interface.interface_snapshot import REPOSITORY, REQUIRED, Interface
 
 # The HTTP API
 

@@ -26,7 +26,12 @@ _DESCRIBE_WORKING_DIRECTORY = "--describe"
 
 def describe(checkout: Path) -> Interface:
     """Return the interface of the checkout that ``canopsis`` is imported from."""
-    from interface_parts import describe_commands, describe_openapi, describe_python, describe_roles  # noqa: PLC0415
+    from tests.unit.public_interface.interface_parts import (  # noqa: PLC0415
+        describe_commands,
+        describe_openapi,
+        describe_python,
+        describe_roles,
+    )
 
     return describe_openapi() | describe_commands(checkout) | describe_roles(checkout) | describe_python(checkout)
 
@@ -67,11 +72,11 @@ def take_snapshot(commit: str) -> None:
     """Describe ``commit`` in a process of its own, which imports that commit's code."""
     with tempfile.TemporaryDirectory() as checkout:
         archive = subprocess.run(["git", "archive", commit], cwd=REPOSITORY, check=True, stdout=subprocess.PIPE)
-        subprocess.run(["tar", "-x", "-C", checkout], input=archive.stdout, check=True)
+        subprocess.run(["tar", "-x", "--anchored", "--exclude=tests", "-C", checkout], input=archive.stdout, check=True)
         described = subprocess.run(
             [sys.executable, Path(__file__).resolve(), _DESCRIBE_WORKING_DIRECTORY],
             cwd=checkout,
-            env=os.environ | {"PYTHONPATH": checkout},
+            env=os.environ | {"PYTHONPATH": f"{checkout}:{REPOSITORY}"},
             check=True,
             stdout=subprocess.PIPE,
         )

@@ -5,8 +5,6 @@ from importlib import import_module
 
 import msgspec
 import pytest
-from interface_parts import public_modules
-from interface_snapshot import RELEASES, REPOSITORY, describe, find_breaks, from_text
 
 from canopsis.api.app import RESOURCES
 from canopsis.api.reference.names import FORMER_SCHEMA_NAMES, SCHEMA_NAMES
@@ -15,6 +13,8 @@ from canopsis.api.reference.openapi import document
 from canopsis.core.rules.notification import USUAL, Escalation, NotificationRule, Telling
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.notifier import tls_context
+from tests.unit.public_interface.interface_parts import public_modules
+from tests.unit.public_interface.interface_snapshot import RELEASES, REPOSITORY, describe, find_breaks, from_text
 
 ENDPOINTS = [endpoint for resource in RESOURCES for endpoint in resource.endpoints]
 

@@ -6,7 +6,6 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 from typing import Any
 
 import yaml
@@ -14,8 +13,8 @@ import yaml
 from canopsis.engines.chain import default_chain
 from canopsis.ops.config_files import explain
 from canopsis.runtime.settings import EngineSettings
+from tests.support.checkout import ROOT
 
-ROOT = Path(__file__).resolve().parents[3]
 ROLES = ROOT / "roles"
 HOW_TO_WRITE = "run: PYTHONPATH=$PWD .venv/bin/python tests/unit/roles/tables.py"
 BEGIN, END = "<!-- variables -->\n", "<!-- end of variables -->\n"

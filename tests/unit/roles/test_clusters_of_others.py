@@ -8,12 +8,12 @@ from configparser import ConfigParser
 from typing import Any
 
 import pytest
-import tables
 from ansible.module_utils.canopsis_endpoint import one_line
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar, trust_as_template
 
 from canopsis.ops.config_files import ini, model
+from tests.unit.roles import tables
 
 AMQP = "amqps://site:am%40qp@b1:5671,b2:5671/their%2Fhost"
 MONGODB = "mongodb://people:mongo@d1,d2:27018/alarms?replicaSet=theirs&authSource=staff&tls=true"

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import pytest
-from test_clusters_of_others import OWN, sections
+
+from tests.unit.roles.test_clusters_of_others import OWN, sections
 
 
 def console_url(web_host: dict[str, object], **options: str) -> str:

@@ -1,10 +1,10 @@
 """Ansible needs static YAML, so role variables repeat settings. They must agree with the declaration."""
 
 import pytest
-import tables
 from jinja2.nativetypes import NativeEnvironment
 
 from canopsis.ops.config_files import explain, value_types
+from tests.unit.roles import tables
 
 SETTINGS = {
     "collectd_amqp_vhost": "master.virtual_host",

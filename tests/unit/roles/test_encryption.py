@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-import tables
 import yaml
-from test_clusters_of_others import OWN, THEIRS, sections, written
+
+from tests.unit.roles import tables
+from tests.unit.roles.test_clusters_of_others import OWN, THEIRS, sections, written
 
 CA = "/opt/canopsis/etc/ssl/ca.pem"
 SERVERS: dict[str, Any] = {

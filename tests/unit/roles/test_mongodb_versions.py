@@ -1,11 +1,12 @@
 """What the role does differently by the version of MongoDB."""
 
 import pytest
-import tables
 import yaml
 from ansible.plugins.filter.core import FilterModule
 from ansible.plugins.test import core
 from jinja2 import ChainableUndefined, Environment
+
+from tests.unit.roles import tables
 
 ROLE = tables.ROLES / "mongodb"
 

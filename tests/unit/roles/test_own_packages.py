@@ -8,8 +8,9 @@ import sys
 from pathlib import Path
 
 import pytest
-import tables
 import yaml
+
+from tests.unit.roles import tables
 
 pytestmark = pytest.mark.long
 

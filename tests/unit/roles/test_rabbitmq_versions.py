@@ -1,10 +1,11 @@
 """What the role configures differently by the version of RabbitMQ."""
 
 import pytest
-import tables
 from ansible.plugins.filter.core import FilterModule
 from ansible.plugins.test import core
 from jinja2 import Environment
+
+from tests.unit.roles import tables
 
 
 @pytest.mark.parametrize(("release", "limits"), [("3.10.8-1.1-a", []), ("4.0.5-6-a", [128 * 2**20])])

@@ -8,8 +8,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import tables
 import yaml
+
+from tests.unit.roles import tables
 
 ROOT = tables.ROLES.parent
 VERBS = {

@@ -8,13 +8,13 @@ import sys
 from pathlib import Path
 
 import pytest
-import tables
 import yaml
 from ansible.errors import AnsibleError
 from ansible.parsing.vault import VaultLib, VaultSecret
-from plugin_loader import load
 
 from canopsis.deploy.folder import VARIABLES, init
+from tests.support.plugin_loader import load
+from tests.unit.roles import tables
 
 ROOT = tables.ROLES.parent
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml"))

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import tables
 from ansible.parsing.dataloader import DataLoader
 from ansible.template import Templar
+
+from tests.unit.roles import tables
 
 
 def archive(playbooks: str) -> Path:

@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-ROOT = Path(__file__).resolve().parents[3]
+from tests.support.checkout import ROOT
+
 PLAIN, ENCRYPTED = "net:\n  port: 27017\n", "net:\n  tls:\n    mode: requireTLS\n"
 
 

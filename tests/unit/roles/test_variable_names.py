@@ -1,10 +1,11 @@
 """A variable given with ``-e`` overrides task variables and facts, so their names must differ from the settings'."""
 
 import pytest
-import tables
 import yaml
 from ansible.module_utils.canopsis_inventory import SITE
-from plugin_loader import load
+
+from tests.support.plugin_loader import load
+from tests.unit.roles import tables
 
 ROOT = tables.ROLES.parent
 FILES = [*sorted(tables.ROLES.glob("*/tasks/*.yml")), *sorted((ROOT / "playbooks").rglob("*.yml"))]

@@ -1,7 +1,8 @@
 """Servers that the modules of the runtime see."""
 
 import pytest
-from runtime_fakes import Servers
+
+from tests.unit.runtime.runtime_fakes import Servers
 
 
 @pytest.fixture

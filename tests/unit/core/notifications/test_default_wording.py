@@ -7,10 +7,10 @@ from dataclasses import replace
 from zoneinfo import ZoneInfo
 
 import pytest
-from messages import GROUP, LINK, PROBLEM, message
 
 from canopsis.notifiers.texts import tone_of
 from canopsis.notifiers.webhook import body_of
+from tests.support.messages import GROUP, LINK, PROBLEM, message
 
 CREATED = 1_800_000_000.0
 RUNBOOK = "https://wiki.example.org/disk"

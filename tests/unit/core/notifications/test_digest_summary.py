@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import json
 
-from messages import GROUP, message
-
 from canopsis.core.notifications import webhook_subjects
 from canopsis.core.notifications.message import DigestItem
 from canopsis.engines.notification_sender.digests import build_digest
 from canopsis.notifiers.texts import severity_of
 from canopsis.notifiers.webhook import body_of
+from tests.support.messages import GROUP, message
 
 
 def alarm(host, service, *happened, **facts):

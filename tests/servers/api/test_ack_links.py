@@ -1,0 +1,335 @@
+"""Acknowledgement links, from the sender that signs them to the events that they publish. The database is real."""
+
+from __future__ import annotations
+
+import itertools
+import json
+from dataclasses import replace
+from typing import Any
+from unittest.mock import Mock
+from xml.etree import ElementTree
+
+import msgspec
+import pytest
+
+from canopsis.api.ack_links.texts import ENGLISH, FRENCH
+from canopsis.api.app import build_app
+from canopsis.api.backend.interfaces import Backend
+from canopsis.api.http.call import EXTENSION, create_site
+from canopsis.api.settings import WebSettings
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.notifications.ack_links import LIFETIME
+from canopsis.core.notifications.context import MessageContext
+from canopsis.core.notifications.message import DigestItem, Message
+from canopsis.core.notifications.notification_settings import NO_SETTINGS, NotificationSettings
+from canopsis.engines.notification_sender.links import LinkBuilder
+from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.errors import StoreError, TransportError
+from canopsis.runtime.context import StoreContext
+from canopsis.store import alarms, rules
+from canopsis.store.access import audit, users
+from canopsis.store.access.users import User
+from canopsis.store.notifications import ack_links
+from tests.support.web import add_users, key_of, stored_alarm
+
+NOW = 1_800_000_000.0
+SITE = "https://canopsis.example.org"
+SETTINGS = WebSettings(secret="a secret")
+BROWSER = {"Accept": "text/html,*/*;q=0.8"}
+ACK = {"author": "bob", "message": "", "t": NOW}
+CAUSE = {"alarm_id": "a1", "name": "web1/disk", "by": "parent", "detail": "", "via": "a1"}
+GROUP = {"alarms": 2, "hosts": 2, "burning": 2, "state": 2, "by": "parent", "detail": ""}
+
+
+class Broker:
+    def __init__(self):
+        self.events: list[dict[str, Any]] = []
+        self.confirms = True
+
+    def publish(self, publications):
+        for publication in publications:
+            decoded = json.loads(publication.body)
+            self.events += decoded if isinstance(decoded, list) else [decoded]
+        if not self.confirms:
+            raise TransportError("no confirmation")
+
+
+class Site:
+    """The alarm a1, the receiver ``room``, and the contact and operator ``alice``."""
+
+    def __init__(self, app, database, db):
+        self.db, self.now, self.broker = db, NOW, Broker()
+        self._ids = itertools.count()
+        backend = Backend(database, self.broker, lambda: self.now, lambda: f"id{next(self._ids):03}")
+        app.extensions[EXTENSION] = create_site(SETTINGS, backend, app.extensions[EXTENSION].endpoints)
+        self.client = app.test_client()
+        self.save_rule("receiver", "room", notifier="slack")
+        self.save_rule("contact", "alice", to=["room"])
+        users.save(db, User(name="alice", roles=["operator"], mail="Alice@example.org"))
+        self.save_alarm(1)
+
+    def save_rule(self, kind: str, name: str, **fields: Any):
+        rules.put(self.db, rules.RuleUpdate(kind, {"id": name} | fields))
+
+    def save_alarm(self, number: int, **fields: Any):
+        self.db[alarms.COLLECTION].replace_one({"_id": f"a{number}"}, stored_alarm(number, **fields), upsert=True)
+
+    def change_alice(self, **fields: Any):
+        self.db[users.COLLECTION].update_one({"_id": "alice"}, {"$set": fields})
+
+    def add_links(self, message: Message, destination: str = "room", settings=NO_SETTINGS, option=SITE) -> Message:
+        builder = LinkBuilder(SenderOptions(console_url=option), settings, StoreContext(self.db, self.now))
+        return builder.add_links(message, destination, self.now)
+
+    def issue(self, contact: str = "alice", destination: str = "room") -> str:
+        """Return the path of the link in a new message about a1."""
+        message = replace(message_about(), id=f"n{next(self._ids)}", context=MessageContext(contact=contact))
+        return self.add_links(message, destination).ack_link.removeprefix(SITE)
+
+    def published(self, *fields: str) -> list[tuple[Any, ...]]:
+        return [tuple(event.get(field) for field in fields) for event in self.broker.events]
+
+    def audit_trail(self) -> list[dict[str, Any]]:
+        return audit.listing(self.db, audit.AuditQuery()).data
+
+
+def message_about(*happened: str, occasion: str = "update", **fields: Any) -> Message:
+    alert = snapshot_alert(msgspec.convert(stored_alarm(1, **fields), Alarm))
+    return Message(
+        "n1", "r", happened or ("opened",), "subject", None, alert, context=MessageContext(occasion=occasion)
+    )
+
+
+@pytest.fixture(scope="module")
+def app():
+    """Building the routes is slow, so each test only attaches its own backend to them."""
+    return build_app(SETTINGS, Backend(Mock(), Mock(), float, str))
+
+
+@pytest.fixture
+def site(app, database, db):
+    return Site(app, database, db)
+
+
+def test_the_setting_overrides_the_option_and_no_address_means_no_links(site):
+    settings = NotificationSettings(id="default", console_url="https://ops.example.org/canopsis/console")
+    message = site.add_links(message_about(), settings=settings)
+    assert message.link == "https://ops.example.org/canopsis/console?screen=alarms&item=a1"
+    base, _, token = message.ack_link.rpartition("/")
+    assert (base, len(token), token.isalnum()) == ("https://ops.example.org/canopsis/ack", 26, True)
+    assert site.add_links(message_about(), option="") == message_about()
+
+
+@pytest.mark.parametrize(
+    ("message", "has_link"),
+    [
+        pytest.param(message_about(), True, id="problem"),
+        pytest.param(message_about("flapping", state=0, status=3), True, id="flapping"),
+        pytest.param(message_about("statedec", state=0, followers=GROUP), True, id="active followers"),
+        pytest.param(message_about(ack=ACK, occasion="new_followers"), True, id="late followers"),
+        pytest.param(message_about("ack", ack=ACK), False, id="acknowledged"),
+        pytest.param(message_about("statedec", state=0), False, id="recovered"),
+        pytest.param(message_about("resolve"), False, id="resolved"),
+        pytest.param(message_about("test"), False, id="test"),
+        pytest.param(replace(message_about(), folded=(DigestItem("n", "a1", "", ()),)), False, id="digest"),
+    ],
+)
+def test_only_a_message_about_an_untaken_problem_has_a_link(site, message, has_link):
+    linked = site.add_links(message)
+    assert linked.link
+    assert bool(linked.ack_link) == has_link
+
+
+@pytest.mark.parametrize(
+    ("notifier", "recipients", "authors"),
+    [
+        ("webhook", [], []),
+        ("mail", ["alice@example.org"], [("alice",)]),
+        ("mail", ["alice@example.org", "bob@example.org"], [("rule:r",)]),
+    ],
+)
+def test_a_rule_with_a_notifier_has_a_link_only_in_mail(site, notifier, recipients, authors):
+    site.save_rule("notification-rule", "r", notifier=notifier, settings={"to": recipients})
+    if path := site.issue(contact="", destination=""):
+        site.client.post(path)
+    assert (bool(path), site.published("author")) == (bool(authors), authors)
+
+
+def test_a_repeated_delivery_carries_the_same_link_and_extends_it(site):
+    first = site.add_links(message_about()).ack_link
+    site.now += LIFETIME
+    assert site.add_links(message_about()).ack_link == first
+    assert site.client.post(first.removeprefix(SITE)).status_code == 200
+
+
+def test_opening_a_link_shows_the_alarm_as_text_and_changes_nothing(site):
+    site.save_alarm(1, output="<b>full</b> {author}")
+    path = site.issue()
+    assert site.client.head(path).status_code == 200
+    page = site.client.get(f"{path}?utm_source=mail")
+    assert "&lt;b&gt;full&lt;/b&gt; {author}" in page.text
+    assert (page.headers["Cache-Control"], page.headers["Referrer-Policy"]) == ("no-store", "no-referrer")
+    assert (site.broker.events, site.audit_trail()) == ([], [])
+    assert site.client.post(path).status_code == 200
+
+
+def test_a_post_without_fields_acknowledges_as_the_recipient(site):
+    response = site.client.post(site.issue())
+    assert (response.status_code, response.mimetype, response.text) == (200, "text/plain", "Acknowledged by alice.\n")
+    assert site.published("event_type", "alarm_id", "author", "from_message") == [("ack", "a1", "alice", "room")]
+    [entry] = site.audit_trail()
+    assert entry.items() >= {"user": "alice", "via": "link", "right": "alarms:act", "status": 200}.items()
+    assert (entry["path"], entry["after"]["alarm_id"]) == ("/ack/***", "a1")
+
+
+def test_snooze_takes_one_of_the_offered_durations(site):
+    path = site.issue()
+    assert site.client.post(path, data={"snooze": "99999999"}).json["field"] == "snooze"
+    assert "Snoozed for 1 h by alice." in site.client.post(path, data={"snooze": "3600"}, headers=BROWSER).text
+    assert site.published("event_type", "duration") == [("snooze", 3600)]
+
+
+@pytest.mark.parametrize(
+    ("contact", "name", "author"), [("", "", "room"), ("", "alice", "alice (via room)"), ("alice", "bob", "alice")]
+)
+def test_a_typed_name_never_passes_for_a_user(site, contact, name, author):
+    site.client.post(site.issue(contact), data={"name": name})
+    assert site.published("author") == [(author,)]
+
+
+def test_a_mattermost_button_names_who_clicked_and_shows_them_every_result(site):
+    path = site.issue(contact="")
+    click = {"user_id": "u1", "user_name": "sam", "channel_id": "c1", "post_id": "p1", "type": "button"}
+    first, second = site.client.post(path, json=click), site.client.post(path, json=click)
+    assert first.json == {"ephemeral_text": "Acknowledged by sam (via room)."}
+    assert (second.status_code, "already used" in second.json["ephemeral_text"]) == (200, True)
+
+
+def revoke_links(site: Site):
+    add_users(site.db)
+    statuses = [
+        site.client.delete("/api/v1/ack-links", headers={"X-Canopsis-Authkey": key_of(role)}).status_code
+        for role in ("operator", "admin")
+    ]
+    assert statuses == [403, 200]
+    assert site.client.get(site.issue()).status_code == 200
+
+
+def limit_alice_to(site: Site, *entities: str):
+    site.save_rule("role", "web", rights=["alarms:act"], perimeter=list(entities))
+    site.change_alice(roles=["web"])
+
+
+OBSTACLES = {
+    "expired": (lambda site: setattr(site, "now", NOW + LIFETIME), 410, "has expired"),
+    "revoked": (revoke_links, 404, "altered or revoked"),
+    "disabled user": (lambda site: site.change_alice(enabled=False), 403, "account alice is disabled"),
+    "reader": (lambda site: site.change_alice(roles=["reader"]), 403, "alice is not allowed"),
+    "out of scope": (lambda site: limit_alice_to(site, "db1"), 403, "alice is not allowed"),
+    "deleted contact": (lambda site: rules.delete(site.db, "contact", "alice", None), 403, "alice, which has been"),
+    "deleted receiver": (lambda site: rules.delete(site.db, "receiver", "room", None), 403, "room, which has been"),
+    "resolved": (lambda site: site.save_alarm(1, open=False), 409, "is resolved"),
+    "acknowledged": (lambda site: site.save_alarm(1, ack=ACK), 409, "bob has already acknowledged"),
+}
+
+
+@pytest.mark.parametrize("obstacle", OBSTACLES)
+def test_a_link_that_no_longer_applies_does_nothing_and_says_why(site, obstacle):
+    arrange, status, reason = OBSTACLES[obstacle]
+    path = site.issue()
+    arrange(site)
+    for response in (site.client.get(path), site.client.post(path), site.client.post(path, headers=BROWSER)):
+        assert (response.status_code, reason in response.text) == (status, True), response.text
+        assert "<form" not in response.text
+        assert "disk 1 is full" not in response.text
+    assert site.broker.events == []
+
+
+def test_an_altered_link_does_nothing(site):
+    path, other = site.issue(), site.issue()
+    last_changed = path[:-1] + ("a" if path[-1] != "a" else "b")
+    for altered in (last_changed, path[:-1], f"{path}é", other[:-16] + path[-16:]):
+        response = site.client.post(altered)
+        assert (response.status_code, "altered" in response.text) == (404, True)
+    assert site.broker.events == []
+
+
+def test_a_link_works_once(site):
+    path = site.issue()
+    site.client.post(path)
+    response = site.client.post(path, data={"snooze": "900"})
+    assert (response.status_code, response.text) == (410, "This link was already used: alice acknowledged the alarm.\n")
+    assert len(site.broker.events) == 1
+    assert [entry["status"] for entry in site.audit_trail()] == [410, 200]
+
+
+def test_a_link_survives_a_broker_outage_and_its_retry_counts_once(site):
+    path = site.issue()
+    site.broker.confirms = False
+    failed = site.client.post(path)
+    assert (failed.status_code, "still works" in failed.text) == (503, True)
+    site.broker.confirms = True
+    assert site.client.post(path).status_code == 200
+    first, second = site.published("event_id")
+    assert first == second
+
+
+def test_a_database_outage_is_explained_on_the_page(site, monkeypatch):
+    def fail(*_arguments):
+        raise StoreError("unavailable")
+
+    path = site.issue()
+    monkeypatch.setattr(ack_links, "get", fail)
+    page = site.client.get(path)
+    assert (page.status_code, page.mimetype, "Try again" in page.text) == (503, "text/html", True)
+
+
+def test_acknowledging_a_cause_includes_its_followers(site):
+    site.save_alarm(2, cause=CAUSE)
+    site.client.post(site.issue())
+    assert site.published("alarm_id", "with_cause") == [("a1", None), ("a2", True)]
+
+
+def test_an_acknowledged_cause_is_acknowledged_again_only_for_active_followers(site):
+    site.save_alarm(1, ack=ACK)
+    site.save_alarm(2, cause=CAUSE, ack=ACK, with_cause=["ack"])
+    site.save_alarm(3, cause=CAUSE, state=0)
+    path = site.issue()
+    assert site.client.post(path).status_code == 409
+    site.save_alarm(3, cause=CAUSE)
+    assert site.client.post(path).status_code == 200
+    assert site.published("alarm_id") == [("a1",), ("a3",)]
+
+
+def test_a_user_with_a_scope_sees_and_acknowledges_only_their_followers(site):
+    site.save_alarm(2, cause=CAUSE)
+    site.save_alarm(3, cause=CAUSE)
+    limit_alice_to(site, "web3")
+    path = site.issue()
+    page = site.client.get(path).text
+    assert ("web3" in page, "web1" in page) == (True, False)
+    site.client.post(path)
+    assert site.published("alarm_id", "with_cause") == [("a3", None)]
+
+
+def test_the_page_follows_the_language_of_the_browser(site):
+    assert FRENCH.keys() == ENGLISH.keys()
+    path = site.issue()
+    assert "Acquitter" in site.client.get(path, headers={"Accept-Language": "fr-FR,en;q=0.8"}).text
+    assert "Acknowledge" in site.client.get(path, headers={"Accept-Language": "de"}).text
+
+
+def test_in_a_call_only_the_key_1_acknowledges_and_every_result_is_spoken(site):
+    path = f"{site.issue()}/voice/fr"
+
+    def press(key: str) -> ElementTree.Element:
+        response = site.client.post(path, data={"CallSid": f"CA{'0' * 32}", "From": "+15555550100", "Digits": key})
+        assert (response.status_code, response.mimetype) == (200, "text/xml")
+        return ElementTree.fromstring(response.text)  # noqa: S314 - our own output
+
+    assert press("2").findtext("Gather/Say") == "Appuyez sur 1 pour acquitter."
+    assert site.broker.events == []
+    assert press("1").findtext("Say") == "Acquittée par alice."
+    assert "déjà servi" in press("1").findtext("Say")
+    assert site.published("event_type") == [("ack",)]

@@ -1,0 +1,309 @@
+"""Keys, sessions and roles over the real database, through two processes of the web server."""
+
+from __future__ import annotations
+
+import hashlib
+import http.client
+import re
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import msgspec
+import pytest
+
+from canopsis.api.app import RESOURCES
+from canopsis.api.auth.cache import CACHE_TTL
+from canopsis.api.auth.passwords import hash_password
+from canopsis.api.http.call import Endpoint
+from canopsis.store.access import sessions, users
+from canopsis.store.access.users import AuthKey, User
+from canopsis.store.mongo.client import Store
+from tests.support.servers import eventually
+from tests.support.web import PASSWORD, ROLES, WORKERS, Answer, Web, key_of
+
+GUARDED = [endpoint for resource in RESOURCES for endpoint in resource.endpoints if endpoint.role is not None]
+MANY = 12
+"""Requests that reach both processes, as good as surely."""
+
+
+def name_of(endpoint: Endpoint) -> str:
+    return f"{endpoint.method} {endpoint.path}"
+
+
+def path_of(endpoint: Endpoint) -> str:
+    return re.sub(r"<(path:)?[^>]*>", "component:x", endpoint.path)
+
+
+def login(web: Web, name: str = "some-operator", password: str = PASSWORD, address: str = "127.0.0.1") -> Answer:
+    """Log in, as seen from ``address`` by a proxy that the site trusts."""
+    body = {"username": name, "password": password}
+    return web.call("POST", "/api/v1/login", None, body, headers={"X-Forwarded-For": address})
+
+
+def me(web: Web, headers: dict[str, str]) -> set[int]:
+    """Return the statuses that a session gets, from both processes."""
+    return {web.call("GET", "/api/v1/me", None, headers=headers).status for _ in range(MANY)}
+
+
+def cookie_of(answer: Answer) -> dict[str, str]:
+    assert answer.status == 200, answer.data
+    return {"Cookie": answer.headers["Set-Cookie"].split(";")[0]}
+
+
+def add_user(db: Store, name: str, **facts: Any) -> str:
+    """Make a user with a key, and return the key."""
+    key = f"key-of-{name}-{time.monotonic_ns()}"
+    users.save(db, User(name=name, authkeys=[AuthKey("main", hashlib.sha256(key.encode()).hexdigest())], **facts))
+    return key
+
+
+def with_key(web: Web, key: str) -> int:
+    return web.call("GET", "/api/v1/me", None, headers={"X-Canopsis-Authkey": key}).status
+
+
+def test_nobody_gets_in(web, tap):
+    for endpoint in GUARDED:
+        answer = web.call(endpoint.method, path_of(endpoint), None)
+        assert answer.status == 401, name_of(endpoint)
+        assert answer.headers["WWW-Authenticate"] == 'Bearer realm="canopsis"', name_of(endpoint)
+        assert web.call(endpoint.method, path_of(endpoint), "stranger").status == 401, name_of(endpoint)
+    assert tap.messages() == []
+
+
+@pytest.mark.parametrize("role", ROLES)
+def test_a_role_may_what_it_may(web, tap, role):
+    for endpoint in GUARDED:
+        answer = web.call(endpoint.method, path_of(endpoint), role)
+        allowed = ROLES.index(role) >= ROLES.index(endpoint.role)
+        assert (answer.status == 403) is not allowed, name_of(endpoint)
+        assert answer.status < 500, name_of(endpoint)
+    assert tap.messages() == []
+
+
+class TestKeys:
+    """Keys are looked up, remembered for a few seconds, and can be taken away."""
+
+    def test_a_new_key_works_at_once(self, web, site_db):
+        key = add_user(site_db, "new", roles=["reader"])
+        assert {with_key(web, key) for _ in range(MANY)} == {200}
+
+    def test_what_is_changed_about_a_key_counts_soon(self, web, site_db):
+        """Both processes remember an answer for some seconds: all changes are waited for at once."""
+        gone = {
+            name: add_user(site_db, name, roles=["reader"]) for name in ("disabled", "deleted", "without", "rotated")
+        }
+        rising = add_user(site_db, "rises", roles=["reader"])
+        [found] = [user for user in users.listing(site_db) if user.name == "rises"]
+
+        def act():
+            return web.call("POST", "/api/v1/alarms/none/ack", None, headers={"X-Canopsis-Authkey": rising}).status
+
+        assert {with_key(web, key) for key in gone.values()} == {200}
+        assert with_key(web, "key of tomorrow") == 401
+        assert act() == 403
+        add_user(site_db, "disabled", roles=["reader"], enabled=False)
+        users.change(site_db, "deleted", lambda _user: None)
+        users.save(site_db, User(name="without", roles=["reader"]))
+        second = add_user(site_db, "rotated", roles=["admin"])
+        digest = hashlib.sha256(b"key of tomorrow").hexdigest()
+        users.save(site_db, User(name="late", authkeys=[AuthKey("main", digest)]))
+        users.save(site_db, User(name="rises", roles=["operator"], authkeys=found.authkeys))
+        for key in gone.values():
+            eventually(lambda key=key: {with_key(web, key) for _ in range(MANY)} == {401}, CACHE_TTL + 30)
+        eventually(lambda: {with_key(web, "key of tomorrow") for _ in range(MANY)} == {200}, CACHE_TTL + 30)
+        eventually(lambda: {act() for _ in range(MANY)} == {404}, CACHE_TTL + 30)
+        assert with_key(web, second) == 200
+
+    @pytest.mark.parametrize("place", ["X-Canopsis-Authkey", "Authorization", "query"])
+    def test_each_place_of_a_key(self, web, place):
+        key = key_of("reader")
+        path = f"/api/v1/me?authkey={key}" if place == "query" else "/api/v1/me"
+        values = {"X-Canopsis-Authkey": key, "Authorization": f"Bearer {key}"}
+        headers = {place: values[place]} if place in values else {}
+        assert web.call("GET", path, None, headers=headers).json["data"][0]["name"] == "some-reader"
+
+
+class TestSessions:
+    """A session is in the database: every process knows it, and knows when it is over."""
+
+    def test_both_processes_know_it(self, web):
+        headers = cookie_of(login(web))
+        answers = [web.call("GET", "/api/v1/me", None, headers=headers) for _ in range(MANY)]
+        assert {answer.json["data"][0]["name"] for answer in answers} == {"some-operator"}
+
+    def test_the_end_is_the_end_in_both(self, web):
+        headers = cookie_of(login(web))
+        assert web.call("POST", "/api/v1/logout", None, headers=headers).status == 200
+        assert {web.call("GET", "/api/v1/me", None, headers=headers).status for _ in range(MANY)} == {401}
+
+    def test_it_is_over_when_its_time_is(self, web, site_db):
+        headers = cookie_of(login(web))
+        token = headers["Cookie"].split("=", 1)[1].rpartition(".")[0]
+        digest = hashlib.sha256(token.encode()).hexdigest()
+        assert sessions.find(site_db, digest) is not None
+        site_db[sessions.COLLECTION].update_one({"_id": digest}, [{"$set": {"expires": "$created"}}])
+        assert web.call("GET", "/api/v1/me", None, headers=headers).status == 401
+
+    def test_it_lasts_as_long_as_the_file_says(self, web, site_db):
+        headers = cookie_of(login(web, "some-admin"))
+        token = headers["Cookie"].split("=", 1)[1].rpartition(".")[0]
+        found = sessions.find(site_db, hashlib.sha256(token.encode()).hexdigest())
+        assert found is not None
+        assert (found["expires"] - found["created"]).total_seconds() == pytest.approx(3600.0)
+
+    def test_the_database_has_no_token(self, web, site_db):
+        headers = cookie_of(login(web))
+        token = headers["Cookie"].split("=", 1)[1].rpartition(".")[0]
+        assert token not in str(list(site_db[sessions.COLLECTION].find()))
+
+    def test_a_disabled_user_is_out(self, web, site_db):
+        [found] = [user for user in users.listing(site_db) if user.name == "some-reader"]
+        users.save(site_db, User(name="leaver", roles=["reader"], password=found.password))
+        headers = cookie_of(login(web, "leaver"))
+        users.save(site_db, User(name="leaver", roles=["reader"], password=found.password, enabled=False))
+        eventually(
+            lambda: {web.call("GET", "/api/v1/me", None, headers=headers).status for _ in range(MANY)} == {401},
+            CACHE_TTL + 30,
+        )
+        assert login(web, "leaver").status == 401
+
+    @pytest.mark.parametrize("change", ["password", "made anew", "deleted", "disabled and enabled"])
+    def test_a_session_ends_with_its_password_or_user(self, web, site_db, change):
+        name = f"over {change}"
+        [some] = [user for user in users.listing(site_db) if user.name == "some-reader"]
+        old = User(name=name, roles=["reader"], password=some.password)
+        users.save(site_db, old)
+        headers = cookie_of(login(web, name))
+        assert me(web, headers) == {200}
+        if change in ("made anew", "deleted"):
+            users.change(site_db, name, lambda _user: None)
+        if change == "disabled and enabled":
+            users.save(site_db, msgspec.structs.replace(old, enabled=False))
+            users.save(site_db, old)
+        elif change != "deleted":
+            users.save(site_db, User(name=name, roles=["admin"], password=hash_password("another horse")))
+        eventually(lambda: me(web, headers) == {401}, CACHE_TTL + 30)
+        assert site_db.sessions.find_one({"user": name}) is None
+
+    def test_a_session_from_before_a_change_behind_our_back_ends(self, web, site_db):
+        [some] = [user for user in users.listing(site_db) if user.name == "some-reader"]
+        users.save(site_db, User(name="behind", password=some.password))
+        headers = cookie_of(login(web, "behind"))
+        site_db.users.update_one({"_id": "behind"}, {"$set": {"password": hash_password("another horse")}})
+        eventually(lambda: me(web, headers) == {401}, CACHE_TTL + 30)
+
+    def test_a_new_password_counts_at_once_everywhere(self, web, site_db):
+        users.save(site_db, User(name="changes", password=hash_password(PASSWORD)))
+        assert me(web, cookie_of(login(web, "changes"))) == {200}
+        users.save(site_db, User(name="changes", password=hash_password("another horse")))
+        assert me(web, cookie_of(login(web, "changes", "another horse"))) == {200}
+
+    @pytest.mark.parametrize(
+        ("headers", "status"),
+        [
+            ({}, 403),
+            ({"Origin": "http://evil.example"}, 403),
+            ({"X-Requested-With": "x"}, 404),
+        ],
+    )
+    def test_a_write_shows_where_it_comes_from(self, web, headers, status):
+        cookie = cookie_of(login(web))
+        assert web.call("POST", "/api/v1/alarms/none/ack", None, headers=cookie | headers).status == status
+
+    def test_a_write_from_our_own_page(self, web):
+        headers = cookie_of(login(web)) | {"Origin": f"http://127.0.0.1:{web.port}"}
+        assert web.call("POST", "/api/v1/alarms/none/ack", None, headers=headers).status == 404
+
+
+class TestPasswords:
+    """Wrong passwords, and many logins at once."""
+
+    @pytest.mark.parametrize(
+        ("name", "password"),
+        [("some-reader", "wrong"), ("nobody", PASSWORD), ("some-reader\0", PASSWORD), ("$ne", "x")],
+    )
+    def test_a_wrong_one_is_refused(self, web, name, password):
+        answer = login(web, name, password)
+        assert answer.status in (400, 401)
+        assert "Set-Cookie" not in answer.headers
+
+    @pytest.mark.parametrize("name", [{"$ne": None}, ["some-admin"], None, 5])
+    def test_a_query_in_place_of_a_name_is_refused(self, web, name):
+        answer = web.post("/api/v1/login", {"username": name, "password": PASSWORD}, None)
+        assert (answer.status, answer.json["field"]) == (400, "username")
+
+    def test_many_wrong_ones_have_to_wait(self, web):
+        answers = [login(web, "victim", "wrong", "192.0.2.1") for _ in range(10)]
+        assert [answer.status for answer in answers[:5]] == [401] * 5
+        assert 429 in {answer.status for answer in answers}
+        assert all(int(answer.headers["Retry-After"]) >= 1 for answer in answers if answer.status == 429)
+
+    def test_five_are_free_for_the_whole_site(self, web):
+        with ThreadPoolExecutor(4) as pool:
+            answers = list(pool.map(lambda _: login(web, "target", "wrong", "192.0.2.2").status, range(16)))
+        # Where the machine is so busy that seconds go by, one more is heard after a second, two, four.
+        assert 5 <= answers.count(401) < 5 * WORKERS
+        assert set(answers) <= {401, 429, 503}
+
+    @pytest.mark.long
+    def test_from_many_addresses_an_account_is_slowed(self, web):
+        addresses = [f"198.51.100.{number}" for number in range(20)] * 2
+        assert [login(web, "spread", "wrong", address).status for address in addresses].count(401) < 20
+
+    @pytest.mark.long
+    def test_a_stranger_does_not_lock_the_administrator_out(self, web):
+        assert login(web, "some-admin", address="203.0.113.1").status == 200
+        for number in range(30):
+            login(web, "some-admin", "wrong", f"203.0.113.{100 + number % 10}")
+        assert login(web, "some-admin", "wrong", "203.0.113.100").status == 429
+        assert login(web, "some-admin", address="203.0.113.1").status == 200
+
+    @pytest.mark.long
+    def test_a_flood_of_logins_leaves_the_others_fast(self, web):
+        done = threading.Event()
+
+        def flood(number: int):
+            while not done.is_set():
+                login(web, f"flood{number}", "wrong", f"10.1.{number}.1")
+
+        with ThreadPoolExecutor(24) as pool:
+            running = [pool.submit(flood, number) for number in range(24)]
+            times = []
+            for _ in range(20):
+                begin = time.monotonic()
+                assert web.get("/api/v1/alarms").status == 200
+                times.append(time.monotonic() - begin)
+            done.set()
+        for each in running:
+            each.result()
+        assert sorted(times)[10] < 1.0, times
+
+    @pytest.mark.long
+    def test_many_logins_do_not_hold_the_others_up(self, web):
+        with ThreadPoolExecutor(8) as pool:
+            logins = [pool.submit(login, web) for _ in range(8)]
+            assert web.get("/api/v1/healthz", None).status == 200
+            answers = [each.result() for each in logins]
+        assert {answer.status for answer in answers} <= {200, 503}
+        assert 200 in {answer.status for answer in answers}
+
+
+def test_a_cookie_does_not_travel_in_plain_text_once_it_is_secure(web):
+    headers = {"X-Forwarded-Proto": "https", "Content-Type": "application/json"}
+    body = {"username": "some-admin", "password": PASSWORD}
+    answer = web.call("POST", "/api/v1/login", None, body, headers=headers)
+    assert "Secure" in answer.headers["Set-Cookie"]
+
+
+def test_a_key_over_a_kept_connection_is_asked_each_time(web):
+    connection = http.client.HTTPConnection("127.0.0.1", web.port, timeout=20)
+    statuses = []
+    for key in (key_of("reader"), "another", key_of("reader")):
+        connection.request("GET", "/api/v1/me", headers={"X-Canopsis-Authkey": key})
+        answer = connection.getresponse()
+        answer.read()
+        statuses.append(answer.status)
+    connection.close()
+    assert statuses == [200, 401, 200]

@@ -1,0 +1,178 @@
+"""Small posts of events: a burst waits, and the fast path answers as the application does."""
+
+import http.client
+import json
+import socket
+import ssl
+from collections import Counter
+from contextlib import ExitStack, closing
+
+import pytest
+
+from canopsis.api.auth.providers.authkey import digest
+from canopsis.api.http.body import SMALL_POST
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
+from tests.support.certificates import make_certificates
+from tests.support.servers import HOST, eventually, listening
+from tests.support.web import Web, key_of
+
+PATH = "/api/v1/events"
+
+
+def event(number=0, **more):
+    return json.dumps({"connector": "c", "connector_name": "n", "component": f"h{number}", "state": 2} | more).encode()
+
+
+def head(path=PATH, key=None, more=""):
+    key = key or key_of("operator")
+    return f"POST {path} HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nX-Canopsis-Authkey: {key}\r\n{more}"
+
+
+def post(body, **facts):
+    return f"{head(**facts)}Content-Length: {len(body)}\r\n\r\n".encode() + body
+
+
+def chunked(body):
+    return f"{head()}Transfer-Encoding: chunked\r\n\r\n{len(body):x}\r\n".encode() + body + b"\r\n0\r\n\r\n"
+
+
+def answer(sock):
+    with closing(http.client.HTTPResponse(sock)) as found:
+        found.begin()
+        return found.status, {name: value for name, value in found.getheaders() if name != "Date"}, found.read()
+
+
+def ask(sock, data):
+    sock.sendall(data)
+    return answer(sock)
+
+
+@pytest.fixture
+def sock(web):
+    """One connection, and so one process."""
+    with socket.create_connection((HOST, web.port), timeout=30) as found:
+        yield found
+
+
+@pytest.mark.parametrize(
+    ("senders", "request_of", "status"),
+    [
+        (1200, lambda n: post(event(n)), 202),
+        (200, lambda n: chunked(event(n)), 202),
+        (200, lambda n: post(event(n), path="/api/v4/event"), 200),
+        (200, lambda n: post(b"h%d\tdisk\t2\tfull" % n, path="/api/v1/sources/nsca/n"), 202),
+    ],
+    ids=["more than the server has connections", "in chunks", "Centreon", "a source"],
+)
+def test_senders_of_one_second_are_all_accepted(web, tap, senders, request_of, status):
+    with ExitStack() as stack:
+        socks = []
+        for number in range(senders):
+            socks.append(stack.enter_context(socket.create_connection((HOST, web.port), timeout=30)))
+            socks[-1].sendall(request_of(number))
+        assert Counter(answer(each)[0] for each in socks) == {status: senders}
+    assert Counter(each["component"] for each in tap.events()) == {f"h{number}": 1 for number in range(senders)}
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        event(event_id="e", timestamp=1_700_000_000),
+        event(event_id="e", timestamp=1_700_000_000, perf_data="what"),
+        b"[%s,{}]" % event(event_id="e", timestamp=1_700_000_000),
+        event(state="purple"),
+        b"{",
+        b"[]",
+        b"",
+    ],
+    ids=["good", "with a warning", "partly refused", "refused", "no JSON", "no event", "empty"],
+)
+def test_a_known_head_changes_neither_answer_nor_message(tap, sock, body, request):
+    first = ask(sock, post(body, more=f"X-Unknown: {request.node.name}\r\n")), tap.messages()
+    assert ask(sock, post(event()))[0] == 202
+    assert (ask(sock, post(body)), tap.messages()[1:]) == first
+
+
+@pytest.mark.usefixtures("tap")
+def test_a_known_head_lets_nobody_else_in(sock):
+    for other, status in ({"key": "guessed"}, 401), ({"key": key_of("reader")}, 403), ({"path": f"{PATH}?x=1"}, 400):
+        assert ask(sock, post(event()))[0] == 202
+        assert ask(sock, post(event(), **other))[0] == status
+
+
+@pytest.mark.usefixtures("tap")
+def test_a_key_ends_although_it_is_used_without_a_pause(site_db, sock):
+    users.save(site_db, User(name="cron", roles=["operator"], authkeys=[AuthKey("main", digest("of-cron"))]))
+    assert ask(sock, post(event(), key="of-cron"))[0] == 202
+    site_db[users.COLLECTION].delete_one({"_id": "cron"})
+    eventually(lambda: ask(sock, post(event(), key="of-cron"))[0] == 401, 20)
+
+
+def test_an_idempotency_key_is_looked_up_each_time(tap, sock):
+    sent = post(event(), more="Idempotency-Key: once\r\n")
+    assert len({ask(sock, sent)[2] for _ in range(3)}) == len(tap.events()) == 1
+
+
+def test_what_the_broker_does_not_take_is_named(tap, sock):
+    assert ask(sock, post(event()))[0] == 202
+    tap.close()
+    status, headers, body = ask(sock, post(event(event_id="e")))
+    assert (status, headers["Retry-After"], headers["Content-Type"]) == (503, "2", "application/problem+json")
+    assert json.loads(body)["data"] == [{"index": 0, "event_id": "e", "status": "unknown"}]
+
+
+def test_posts_in_one_piece_keep_their_order(tap, sock):
+    sock.sendall(b"".join(post(event(n)) for n in range(5)) + post(event(5), more="Connection: close\r\n"))
+    assert b"".join(iter(lambda: sock.recv(65536), b"")).count(b"HTTP/1.1 202") == 6
+    assert [each["component"] for each in tap.events()] == [f"h{n}" for n in range(6)]
+
+
+def test_a_body_may_wait_for_continue(tap, sock):
+    for _ in range(2):
+        sock.sendall(post(event(), more="Expect: 100-continue\r\n").removesuffix(event()))
+        assert sock.recv(100) == b"HTTP/1.1 100 Continue\r\n\r\n"
+        assert ask(sock, event())[0] == 202
+    assert len(tap.events()) == 2
+
+
+def test_chunks_that_turn_out_large_are_read_whole(tap, sock):
+    text = "".join(map(str, range(SMALL_POST)))[: 2 * SMALL_POST]
+    assert ask(sock, chunked(event(long_output=text)))[0] == 202
+    assert [each["long_output"] for each in tap.events()] == [text]
+
+
+@pytest.mark.parametrize("sent", [post(event() + b"  ")[:-2], chunked(event())[:-5] + b"zz\r\n"], ids=["cut", "broken"])
+def test_a_body_that_is_not_whole_is_not_published(tap, sock, sent):
+    sock.sendall(sent)
+    sock.shutdown(socket.SHUT_WR)
+    assert (answer(sock)[0], tap.events()) == (400, [])
+
+
+@pytest.mark.usefixtures("tap")
+def test_each_post_has_its_line_without_the_key(web, sock):
+    for _ in range(5):
+        assert ask(sock, post(event(), path=f"/event?atomic=1&authkey={key_of('operator')}"))[0] == 202
+    line = '"POST /event?atomic=1&authkey=*** HTTP/1.1" 202 '
+    eventually(lambda: (web.prefix / "access.log").read_text().count(line) == 5, 10)
+
+
+@pytest.mark.usefixtures("site_db")
+def test_a_burst_over_tls(tmp_path, rabbitmq, mongodb, tap, monkeypatch):
+    make_certificates(tmp_path)
+    context = ssl.create_default_context(cafile=tmp_path / "ca.pem")
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    server = Web(tmp_path, options=("--certfile", f"{tmp_path}/server.pem", "--keyfile", f"{tmp_path}/server.key"))
+    monkeypatch.setattr(server, "is_alive", lambda: listening(server.port))
+    server.start(rabbitmq, mongodb)
+    with ExitStack() as stack:
+        stack.callback(server.stop)
+        socks = []
+        for _ in range(100):
+            plain = socket.create_connection((HOST, server.port), timeout=60)
+            socks.append(stack.enter_context(context.wrap_socket(plain, server_hostname=HOST)))
+            assert ask(socks[-1], post(event()))[0] == 202
+        for each in socks:
+            each.sendall(post(event()))
+        assert {answer(each)[0] for each in socks} == {202}
+    assert len(tap.events()) == 200

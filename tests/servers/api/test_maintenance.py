@@ -1,0 +1,231 @@
+"""Maintenance windows over a real database: saving, scopes, lists, periods, ending and the preview."""
+
+from __future__ import annotations
+
+import pytest
+
+from canopsis.api.maintenance import preview
+from canopsis.core.entities.entity import id_of
+from tests.support.clocked import Clocked, at
+from tests.support.web import stored_alarm
+
+PATH = "/maintenance-windows"
+NOW = at("2026-03-25T12:00:00Z")
+ONCE = {"hosts": ["web1"], "stop": "2026-03-25T14:00:00Z"}
+NIGHTLY = {
+    "hosts": ["web1"],
+    "timezone": "Europe/Paris",
+    "start": "2026-03-01T22:00",
+    "stop": "2026-03-02T06:00",
+    "rrule": "FREQ=DAILY",
+}
+
+
+@pytest.fixture
+def site(database, db, monkeypatch):
+    monkeypatch.setattr(preview, "TIME_LIMIT", 600.0)
+    made = Clocked(database, db, NOW)
+    made.add_role("web", ["maintenance_windows:*", "alarms:read"], ["web*", "a%2Fb", "db1/backup"])
+    made.add_role("planner", ["maintenance_windows:*"], [])
+    return made
+
+
+def put(site, name, window, role="operator"):
+    return site.data("PUT", f"{PATH}/{name}", window, role)[0]
+
+
+def ids(site, query="", role="reader"):
+    return [each["id"] for each in site.data("GET", f"{PATH}?{query}", role=role)]
+
+
+def periods(site, since, until, role="reader"):
+    found = site.data("GET", f"/maintenance-periods?from={since}&to={until}", role=role)
+    return [(each["window"], each["start"], each["stop"]) for each in found]
+
+
+def test_an_operator_makes_a_window_and_the_site_fills_in_the_rest(site):
+    answer = site.call("POST", PATH, ONCE)
+    [made] = answer.json["data"]
+    assert (answer.status, answer.headers["Location"]) == (201, f"/api/v1{PATH}/{made['id']}")
+    assert (made["start"], made["requested_by"]) == ("2026-03-25T12:00:00Z", "some-operator")
+    assert (made["active"], made["next"]) == (True, {"start": NOW, "stop": NOW + 7200})
+    assert site.call("POST", PATH, ONCE, "reader").status == 403
+
+
+def test_a_window_that_would_be_over_already_or_recurs_without_a_start_is_refused(site):
+    assert site.call("POST", PATH, ONCE | {"stop": "2026-03-25T11:00:00Z"}).json["field"] == "stop"
+    assert site.call("POST", PATH, ONCE | {"rrule": "FREQ=DAILY"}).json["field"] == "start"
+
+
+@pytest.mark.parametrize("several", [False, True])
+def test_a_replace_keeps_the_filled_fields_that_it_leaves_out(site, several):
+    put(site, "w", ONCE)
+    site.data("POST", f"{PATH}/w/comments", {"message": "begun"})
+    site.now += 600
+    sent = ONCE | {"id": "w", "reason": "new", "requested_by": ""}
+    site.data("PUT", *((PATH, {"data": [sent]}) if several else (f"{PATH}/w", sent)), role="admin")
+    [found] = site.data("GET", f"{PATH}/w")
+    assert (found["reason"], found["start"], found["requested_by"]) == ("new", "2026-03-25T12:00:00Z", "some-operator")
+    assert found["comments"] == [{"author": "some-operator", "message": "begun", "t": NOW}]
+
+
+def test_the_oldest_comment_gives_way(site):
+    put(site, "w", ONCE | {"comments": [{"author": "a", "message": str(each), "t": 1} for each in range(200)]})
+    [found] = site.data("POST", f"{PATH}/w/comments", {"message": "last"})
+    assert [each["message"] for each in found["comments"]] == [*map(str, range(1, 200)), "last"]
+
+
+def test_the_list_parts_windows_by_time(site):
+    put(site, "running", ONCE)
+    put(site, "over", ONCE | {"start": "2026-03-20T10:00:00Z", "stop": "2026-03-20T11:00:00Z"})
+    put(site, "later", ONCE | {"start": "2026-03-25T13:00:00Z", "stop": "2026-03-25T15:00:00Z", "type": "inactive"})
+    put(site, "nightly", NIGHTLY)
+    put(site, "off", ONCE | {"start": "2026-03-25T11:00:00Z", "stop": "2026-03-25T13:00:00Z", "enabled": False})
+    assert ids(site) == ["nightly", "later", "running", "off", "over"]
+    assert ids(site, "when=current") == ["nightly", "off", "running", "later"]
+    assert [ids(site, f"when={each}") for each in ("active", "upcoming", "ended")] == [
+        ["running"],
+        ["nightly", "later"],
+        ["over"],
+    ]
+    assert ids(site, "when=upcoming&type=maintenance") == ["nightly"]
+    site.now = at("2026-03-25T23:00:00Z")
+    assert (ids(site, "when=active"), ids(site, "when=upcoming")) == (["nightly"], [])
+
+
+def test_ended_windows_cost_nothing(site, db):
+    over = ONCE | {"start": "2026-03-20T10:00:00Z", "stop": "2026-03-20T11:00:00Z"}
+    site.data("PUT", PATH, {"data": [over | {"id": f"over{number}"} for number in range(300)]})
+    put(site, "nightly", NIGHTLY)
+    db.command("profile", 2)
+    for path in (f"{PATH}?limit=5", f"{PATH}?when=upcoming", f"{PATH}?when=ended&limit=5", "/maintenance-periods"):
+        site.data("GET", path)
+    assert periods(site, "2026-03-01T00:00:00Z", "2026-03-02T00:00:00Z") != []
+    db.command("profile", 0)
+    reads = db["system.profile"].with_options(read_concern=type(db.read_concern)()).find({"ns": f"{db.name}.rules"})
+    assert 0 < max(each.get("docsExamined", 0) for each in reads) < 20
+
+
+@pytest.mark.parametrize(
+    ("covers", "field"),
+    [
+        ({"hosts": ["web1", "a/b"], "entities": ["resource:db1/backup"]}, None),
+        ({"hosts": ["web1", "db1"]}, "hosts"),
+        ({"entities": ["resource:db1/disk"]}, "entities"),
+        ({"hosts": ["web1"], "pattern": {"component": "web2"}}, "pattern"),
+    ],
+)
+def test_a_scope_limits_what_its_user_makes_previews_and_sees(site, covers, field):
+    window = covers | {"stop": ONCE["stop"]}
+    for path in (PATH, f"{PATH}/preview"):
+        answer = site.call("POST", path, window, "web")
+        assert (answer.status == 403, answer.json.get("field")) == (field is not None, field)
+    put(site, "w", window)
+    seen = field is None
+    assert ("w" in ids(site, role="web")) is seen
+    assert any(each[0] == "w" for each in periods(site, NOW, NOW + 1, "web")) is seen
+    assert site.call("GET", f"{PATH}/w", role="web").status == (200 if seen else 404)
+
+
+def test_a_user_with_a_scope_cannot_touch_a_window_beyond_it(site):
+    put(site, "w", ONCE | {"hosts": ["db1"]})
+    assert site.call("PUT", f"{PATH}/w", ONCE, "web").status == 403
+    assert site.data("PUT", PATH, {"data": [ONCE | {"id": "w"}]}, "web")[0]["outcome"] == "refused"
+    tries = [("PATCH", "", {}), ("DELETE", "", None), ("POST", "/end", None), ("POST", "/comments", {"message": "x"})]
+    assert {site.call(method, f"{PATH}/w{more}", body, "web").status for method, more, body in tries} == {404}
+    assert site.data("GET", f"{PATH}/w")[0]["rev"] == 1
+
+
+def test_periods_follow_the_clock_change_and_say_when_there_are_more(site):
+    put(site, "nightly", NIGHTLY)
+    put(site, "pause", {"hosts": ["db1"], "type": "pause"})
+    assert periods(site, "2026-03-28T12:00:00Z", "2026-03-30T12:00:00Z") == [
+        ("pause", NOW, None),
+        ("nightly", at("2026-03-28T21:00:00Z"), at("2026-03-29T04:00:00Z")),
+        ("nightly", at("2026-03-29T20:00:00Z"), at("2026-03-30T04:00:00Z")),
+    ]
+    assert site.call("GET", "/maintenance-periods?limit=3").json["exact"] is False
+    assert site.call("GET", "/maintenance-periods?from=2&to=1").json["field"] == "to"
+
+
+def test_ending_keeps_what_has_run(site):
+    put(site, "once", ONCE)
+    put(site, "nightly", NIGHTLY)
+    assert site.call("POST", f"{PATH}/nightly/end").status == 409
+    site.now += 60
+    assert site.data("POST", f"{PATH}/once/end")[0]["next"] is None
+    site.now = at("2026-03-25T23:00:00Z")
+    assert site.data("POST", f"{PATH}/nightly/end")[0]["active"] is False
+    assert periods(site, NOW, "2026-03-27T12:00:00Z") == [
+        ("once", NOW, NOW + 60),
+        ("nightly.20260325T2100Z", at("2026-03-25T21:00:00Z"), site.now),
+        ("nightly", at("2026-03-26T21:00:00Z"), at("2026-03-27T05:00:00Z")),
+    ]
+
+
+def entity(host, service=None, **facts):
+    kind = "resource" if service else "component"
+    return {"_id": id_of(host, service), "type": kind, "name": service or host, "component": host} | facts
+
+
+@pytest.fixture
+def hosts(db):
+    db.entities.insert_many(
+        [
+            entity("web1", infos={"site": "paris", "app%2Ename": "shop"}, tags=["a"]),
+            entity("web1", "disk", team="storage", tags=["b"], connectors=["connector:nagios/n1"]),
+            entity("web1", "link", infos={"site": "lyon"}),
+            entity("web2", infos={"site": "lyon"}),
+            entity("web2", "disk"),
+            entity("web3", infos={"site": "paris"}, deleted=True),
+        ]
+    )
+    paris = {"infos": {"site": "paris", "app.name": "shop"}, "team": "storage", "tags": ["b", "a"]}
+    lyon = {"infos": {"site": "lyon"}}
+    db.alarms.insert_many([stored_alarm(1, **paris), stored_alarm(2, **lyon), stored_alarm(3, open=False, **paris)])
+
+
+@pytest.mark.usefixtures("hosts")
+@pytest.mark.parametrize(
+    ("covers", "names", "entities", "alarms"),
+    [
+        ({"hosts": ["web2", "web1"]}, ["web1", "web2"], 5, ["a1", "a2"]),
+        ({"entities": ["component:web1"]}, ["web1"], 1, []),
+        ({"pattern": {"infos.site": "paris"}}, ["web1"], 2, ["a1"]),
+        ({"pattern": {"infos.site": "paris", "team": "storage"}}, ["web1"], 1, ["a1"]),
+        ({"pattern": {"infos.app.name": "shop", "infos.site": "lyon"}}, ["web1"], 1, []),
+        ({"pattern": {"$not": {"infos.site": "paris"}}}, ["web1", "web2"], 3, ["a2"]),
+        ({"pattern": {"tags": {"$all": ["a", "b"]}}}, ["web1"], 1, ["a1"]),
+        ({"pattern": {"connector": "nagios", "resource": "disk"}}, ["web1", "web2"], 2, ["a1", "a2"]),
+        ({"pattern": {"state": 3}, "entities": ["resource:web1/link"]}, ["web1", "web2"], 2, ["a2"]),
+    ],
+)
+def test_the_preview_finds_what_the_window_covers(site, covers, names, entities, alarms):
+    [found] = site.data("POST", f"{PATH}/preview", covers | {"stop": ONCE["stop"]}, "reader")
+    assert (found["hosts"], found["entities"], found["exact"]) == (
+        {"total": len(names), "names": names},
+        entities,
+        True,
+    )
+    assert [each["_id"] for each in found["alarms"]["items"]] == alarms
+    assert (found["alarms"]["total"], found["alarms"]["critical"]) == (len(alarms), int("a1" in alarms))
+
+
+@pytest.mark.usefixtures("hosts")
+def test_the_preview_names_typos_and_periods_and_saves_nothing(site):
+    window = NIGHTLY | {"hosts": ["web1", "wbe2", "web3"], "entities": ["resource:web1/dsik"]}
+    [found] = site.data("POST", f"{PATH}/preview", window)
+    assert found["unknown"] == {"total": 3, "names": ["wbe2", "web3", "resource:web1/dsik"]}
+    assert [(each["stop"] - each["start"]) / 3600 for each in found["periods"]] == [8, 8, 8, 7, 8, 8, 8, 8, 8, 8]
+    assert ids(site) == []
+
+
+@pytest.mark.usefixtures("hosts")
+def test_the_preview_shows_no_alarm_to_who_may_not_read_them(site):
+    assert site.data("POST", f"{PATH}/preview", ONCE, "planner")[0]["alarms"]["total"] == 0
+
+
+@pytest.mark.usefixtures("hosts")
+def test_a_preview_that_runs_out_of_time_says_so(site, monkeypatch):
+    monkeypatch.setattr(preview, "TIME_LIMIT", 0.0)
+    assert site.data("POST", f"{PATH}/preview", ONCE)[0]["exact"] is False

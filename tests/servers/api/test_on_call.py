@@ -1,0 +1,228 @@
+"""Contacts, rotas and ``canopsis on-call``, with the API and a real database behind them."""
+
+from __future__ import annotations
+
+import json
+import re
+from types import SimpleNamespace
+
+import pytest
+
+from canopsis.api.on_call import rotas
+from canopsis.cli import on_call
+from canopsis.cli.main import main
+from canopsis.formats.config_as_code import documents_of
+from canopsis.ops.client.apiclient import Api, ApiResponse
+from canopsis.ops.client.settings import ClientSettings
+from tests.support.checkout import ROOT
+from tests.support.clocked import Clocked, at
+from tests.support.web import key_of
+
+MANUAL = ROOT / "docs" / "on-call.md"
+NOW = at("2026-03-25T12:00:00Z")
+DAY = 86_400
+OPS = {"id": "ops", "members": ["alice", "bob"], "start": "2026-03-23T09:00", "timezone": "Europe/Paris"}
+PEOPLE = [
+    {"kind": "contact", "id": name, "name": name.title(), "to": ["alarm:owner"]}
+    for name in ("alice", "bob", "some-operator")
+]
+SITE = [*PEOPLE, {"kind": "rota"} | OPS]
+TONIGHT = {"start": "2026-03-25T17:00:00Z", "stop": "2026-03-26T08:00:00Z"}
+OVERRIDES = "/rotas/ops/overrides"
+
+
+@pytest.fixture
+def site(database, db):
+    made = Clocked(database, db, NOW)
+    made.add_role("web", ["*:*"], ["web*"])
+    apply(made, SITE)
+    return made
+
+
+def apply(site, items, **more):
+    """Return the changes, which must all be good."""
+    [plan] = site.data("POST", "/config/apply", {"items": items} | more, "admin")
+    assert [each for each in plan["changes"] if each["action"] == "refuse"] == []
+    return [f"{each['action']} {each['id']}" for each in plan["changes"]]
+
+
+def first(site, when="2026-03-25T20:00:00Z"):
+    return site.data("GET", f"/on-call?at={when}", role="reader")[0]["first"]["id"]
+
+
+def refusal(site, method, path, body=None, role="admin"):
+    answer = site.call(method, path, body, role)
+    return f"{answer.status} {answer.json['detail']}"
+
+
+def test_an_operator_takes_tonight_and_applying_the_rota_keeps_that(site):
+    [added] = site.data("POST", OVERRIDES, TONIGHT)
+    assert (added["contact"], added["by"], first(site)) == ("some-operator",) * 3
+    assert apply(site, SITE) == []
+    declared = {"contact": "bob"} | TONIGHT
+    assert apply(site, [SITE[-1] | {"overrides": [declared]}]) == ["change ops"]
+    assert apply(site, [SITE[-1] | {"every": "2w"}]) == ["change ops"]
+    assert first(site) == "some-operator"
+    [exported] = site.data("GET", "/config?kind=rota&format=json", role="admin")[0]["items"]
+    assert exported["overrides"] == [{"contact": "bob", "start": "2026-03-25T18:00", "stop": "2026-03-26T09:00"}]
+    site.data("PUT", "/rotas", {"data": [OPS | {"overrides": []}]}, "admin")
+    assert site.data("GET", OVERRIDES) == [added]
+    site.data("DELETE", f"{OVERRIDES}/{added['id']}")
+    assert first(site) == "alice"
+    assert refusal(site, "DELETE", f"{OVERRIDES}/{added['id']}").startswith("404 the rota ops has no override")
+
+
+def test_pruning_keeps_the_contact_who_stands_in(site):
+    site.data("POST", OVERRIDES, TONIGHT)
+    items = [*PEOPLE[:2], SITE[-1] | {"every": "2w"}]
+    assert "first change rota ops" in refusal(site, "POST", "/config/apply", {"items": items, "prune": True})
+
+
+def test_an_override_added_meanwhile_is_not_lost(site, monkeypatch):
+    real = rotas.prune_overrides
+
+    def overtaken(*given):
+        monkeypatch.setattr(rotas, "prune_overrides", real)
+        site.db.rules.update_one({"_id": "rota/ops"}, {"$inc": {"rev": 1}, "$set": {"rule.overrides": [other]}})
+        return real(*given)
+
+    other = {"contact": "bob", "by": "bob"} | TONIGHT
+    monkeypatch.setattr(rotas, "prune_overrides", overtaken)
+    site.data("POST", OVERRIDES, TONIGHT)
+    assert [each["contact"] for each in site.data("GET", OVERRIDES)] == ["bob", "some-operator"]
+
+
+@pytest.mark.parametrize(
+    ("method", "path", "role"),
+    [("POST", OVERRIDES, "reader"), ("PATCH", "/rotas/ops", "operator"), ("POST", OVERRIDES, "web")],
+)
+def test_it_takes_a_right_and_no_scope(site, method, path, role):
+    assert site.call(method, path, TONIGHT, role).status == 403
+
+
+def test_what_is_named_exists_and_stays(site):
+    assert "members[1]: 'bbo'" in refusal(site, "PATCH", "/rotas/ops", {"members": ["alice", "bbo"]})
+    assert "make nights first" in refusal(site, "POST", "/contacts", {"id": "team", "to": ["rota:nights"]})
+    assert "make some-admin first" in refusal(site, "POST", OVERRIDES, TONIGHT)
+    site.data("POST", OVERRIDES, TONIGHT)
+    for name in ("bob", "some-operator"):
+        assert "first change rota ops" in refusal(site, "DELETE", f"/contacts/{name}")
+    site.now += DAY
+    assert "in the future" in refusal(site, "POST", OVERRIDES, TONIGHT, "operator")
+    site.data("DELETE", "/contacts/some-operator", role="admin")
+    site.data("PATCH", "/rotas/ops", {"every": "1d"}, "admin")
+    site.now += 31 * DAY
+    site.data("POST", OVERRIDES, {"contact": "bob", "stop": "2026-06-01T00:00:00Z"})
+    assert [each["contact"] for each in site.data("GET", "/rotas/ops")[0]["overrides"]] == ["bob"]
+
+
+def test_a_circle_is_refused(site):
+    site.data("POST", "/contacts", {"id": "team", "to": ["rota:ops/2"]}, "admin")
+    said = refusal(site, "PATCH", "/contacts/bob", {"to": ["contact:team"]})
+    assert "contact:bob > contact:team > rota:ops > contact:bob is a circle" in said
+    assert "is a circle" in refusal(site, "POST", OVERRIDES, TONIGHT | {"contact": "team"})
+    assert "first change contact team" in refusal(site, "DELETE", "/rotas/ops")
+
+
+def test_one_file_makes_and_prunes_a_team_its_rota_and_its_members(site):
+    team = [
+        {"kind": "contact", "id": "a-team", "to": ["rota:db"]},
+        {"kind": "rota"} | OPS | {"id": "db", "members": ["carol"]},
+        PEOPLE[0] | {"id": "carol"},
+    ]
+    assert apply(site, team) == ["create carol", "create db", "create a-team"]
+    assert len(site.data("GET", "/contacts")) == 5
+    assert apply(site, SITE, prune=True) == ["delete a-team", "delete db", "delete carol"]
+
+
+@pytest.mark.parametrize(
+    ("path", "said"),
+    [
+        ("/rotas/ops/shifts?to=2028-01-01T00:00:00Z", "at most 366 days"),
+        ("/on-call?at=9999-01-01T00:00:00Z", "before 2199"),
+        ("/on-call-calendar", "either rota=ID or contact=ID"),
+        ("/on-call-calendar?contact=nobody", "404 there is no contact"),
+        ("/on-call-calendar?rota=none", "404 there is no rota"),
+    ],
+)
+def test_a_bad_question_is_told_why(site, path, said):
+    assert said in refusal(site, "GET", path)
+
+
+def test_a_new_rota_counts_covered_turns_and_a_stored_one_keeps_its_counting(site, db):
+    desk = {
+        "members": ["alice", "bob"],
+        "start": "2026-03-23T09:00:00Z",
+        "every": "1d",
+        "hours": ["Mon-Fri 09:00-18:00"],
+    }
+    assert site.data("PUT", "/rotas/desk", desk, "admin")[0]["turns"] == "covered"
+    db.rules.update_one({"_id": "rota/desk"}, {"$unset": {"rule.turns": ""}})
+    assert "turns" not in site.data("PUT", "/rotas/desk", desk | {"description": "Desk"}, "admin")[0]
+    assert "turns: all" in site.call("GET", "/config", role="admin").data.decode()
+
+
+def test_a_calendar_program_subscribes_with_a_key_in_the_address(site):
+    answer = site.client.get(f"/api/v1/on-call-calendar?contact=bob&authkey={key_of('reader')}")
+    assert (answer.mimetype, "SUMMARY:Second on call - ops" in answer.text) == ("text/calendar", True)
+
+
+def test_the_example_of_the_manual_is_applied_to_an_empty_site(database, db):
+    empty = Clocked(database, db, NOW)
+    example = re.search(r"```yaml\n(.*?)```", MANUAL.read_text(), re.DOTALL)[1]
+    assert len(apply(empty, list(documents_of("on-call.yml", [example])))) == 7
+    assert first(empty, "2026-01-05T08:00:00Z") == "alice"
+
+
+@pytest.fixture
+def run(site, monkeypatch, capsys):
+    """Run ``canopsis on-call`` as an operator in Paris; return its exit code and its lines without padding."""
+
+    def ask(_self, method, target, body, headers):
+        got = site.client.open(target, method=method, data=body, headers=headers)
+        return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)
+
+    def command(*argv):
+        code = main(["on-call", *argv])
+        return code, [re.sub("  +", " | ", line) for line in "".join(capsys.readouterr()).splitlines()]
+
+    monkeypatch.setattr(Api, "_ask", ask)
+    monkeypatch.setenv("TZ", "Europe/Paris")
+    monkeypatch.setattr(on_call, "Prefix", SimpleNamespace(find=lambda: None))
+    monkeypatch.setattr(on_call, "client", lambda _: ClientSettings(("http://site",), key_of("operator")))
+    monkeypatch.setattr(on_call, "time", SimpleNamespace(time=lambda: site.now))
+    return command
+
+
+def test_the_command_stands_in_over_a_clock_change(run, site, monkeypatch):
+    site.data("POST", "/rotas", {"id": "vendor"}, "admin")
+    monkeypatch.setattr(on_call, "_PAGE", 1)
+    assert run()[1][1:] == [
+        "ops | Alice | Bob | Mon 2026-03-30 09:00 CEST | Bob | -",
+        "vendor | NOBODY | - | - | - | now",
+    ]
+    [_, added] = run("override", "ops", "bob", "--from", "saturday 18:00", "--for", "1d")[1]
+    assert run("overrides", "ops")[1][1:] == [added]
+    assert run("shifts", "ops", "--until", "monday 09:00")[1][2:] == [
+        "Sat 2026-03-28 18:00 CET to Sun 18:00 CEST (23h) | Bob | Alice | override",
+        "Sun 2026-03-29 18:00 to Mon 09:00 CEST (15h) | Alice | Bob | turn",
+    ]
+    assert json.loads("".join(run("--at", "sunday 03:00", "--json")[1]).replace("|", ""))[0]["first"]["id"] == "bob"
+    assert run("remove", "ops", added[:8]) == (0, [f"{added[:8]}: removed"])
+    assert run("overrides", "ops")[1] == ["ops has no overrides"]
+
+
+def test_the_command_moves_shifts_to_a_rota_without_turns(run, site, tmp_path):
+    site.data("POST", "/rotas", {"id": "copy"}, "admin")
+    file = tmp_path / "ops.ics"
+    file.write_text("\n".join(run("export", "ops")[1]).replace("Bob", "Bobby"))
+    code, lines = run("import", "copy", str(file), "--days", "14", "--dry-run")
+    assert (code, lines[-1], site.data("GET", "/rotas/copy/overrides")) == (1, "nothing is saved", [])
+    assert any(each.startswith("On call - Bobby - ops | refused") for each in lines)
+    for _ in range(2):
+        code, lines = run("import", "copy", str(file), "--days", "14", "--name", "Bobby=bob")
+        assert (code, lines[-1]) == (0, "shifts saved: 3")
+    assert site.data("GET", "/rotas/copy")[0]["rev"] == 2
+    assert [each["contacts"] for each in site.data("GET", "/rotas/copy/shifts")] == [["alice"], ["bob"], ["alice"], []]
+    assert run("remove", "copy", "imported")[0] == 0
+    assert [each["reason"] for each in site.data("GET", "/rotas/copy/shifts")] == ["gap"]

@@ -1,0 +1,312 @@
+"""What the database knows, over HTTP: filters, order, pages, points, letters, status."""
+
+from __future__ import annotations
+
+import base64
+from datetime import UTC, datetime, timedelta
+from typing import Any
+from urllib.parse import quote
+
+import pytest
+from bson import Binary
+
+from canopsis.core.events.event import Event
+from canopsis.store import alarms, dead_letters, entities
+from canopsis.store.coordination import leases
+from canopsis.store.mongo import write
+from canopsis.store.mongo.operations import Insert
+from tests.support.logged import log, made
+from tests.support.servers import eventually
+from tests.support.web import Web, stored_alarm
+
+NOW = datetime.now(UTC).replace(microsecond=0)
+START = 1_000_000_000
+"""Time of the first event."""
+ENTITY = "resource:web1/disk%2Froot"
+WINDOW = f"from={NOW.timestamp() - 900:.0f}&to={NOW.timestamp() + 1:.0f}"
+PATH = f"/api/v1/metrics/{quote(ENTITY, safe='')}"
+
+
+def _measured(event_id: str, timestamp: float, items: list[dict[str, Any]]) -> Event:
+    return made(event_id, timestamp, component="web1", resource="disk/root", event_type="perf", perf_data_array=items)
+
+
+@pytest.fixture(scope="module", autouse=True)
+def stored(site_db):
+    """Ten alarms, events, entities, a metric, dead letters, two instances."""
+    mark = {"author": "ann", "message": "", "t": 1.0}
+    rows = [stored_alarm(number) for number in range(8)]
+    rows += [stored_alarm(8, ack=mark), stored_alarm(9, open=False, resolved=3000.0, state=0, status=0)]
+    site_db[alarms.COLLECTION].insert_many(rows)
+    for number in reversed(range(12)):
+        facts = {"event_type": "check", "state": number % 4} if number % 2 else {"event_type": "log"}
+        event = made(f"e{number}", START + number, component=f"web{number % 3}", output="text", **facts)
+        log(site_db, [event], NOW.timestamp() - number)
+    site_db[entities.COLLECTION].insert_many(
+        {
+            "_id": f"component:web{number}",
+            "type": "component",
+            "name": f"web{number}",
+            "component": f"web{number}",
+            "connectors": ["connector:nagios/n1"],
+            "parents": ["connector:nagios/n1"],
+            "created": 1000.0 + number,
+        }
+        for number in range(5)
+    )
+    values = {"/": 95.0, "C:\\ used.%": 1.0}
+    start = NOW.timestamp() - 600
+    for number in range(60):
+        items = [{"metric": "/", "value": values["/"] + number, "unit": "%"}]
+        log(site_db, [_measured(f"p{number}", start + 10 * number, items)], start)
+    log(
+        site_db, [_measured("last", NOW.timestamp() - 1, [{"metric": "C:\\ used.%", "value": 1.0, "unit": "%"}])], start
+    )
+    letters = [
+        {
+            "_id": f"d{number}",
+            "reason": f"not JSON: {number}",
+            "field": "body",
+            "engine": "cleaner_events",
+            "received": NOW - timedelta(hours=number),
+            "exchange": "canopsis.events",
+            "routing_key": "a.b.check.component.c",
+            "content_type": "application/json",
+            "message_id": f"m{number}",
+            "headers": {"source": "test", "x-death": [{"count": 1, "time": NOW}], "timestamp_in_ms": 5},
+            "body": Binary(b"\xff\x00" if number else b'{"a": '),
+        }
+        for number in range(3)
+    ]
+    write.apply(site_db, {dead_letters.COLLECTION: [Insert(letter) for letter in letters]})
+    facts = {"pid": 5, "engines": ["alarm"], "partitions": [0, 1], "counters": {"alarm": {"in": 3}}}
+    leases.announce(site_db, "worker", "h1", 1, facts)
+
+
+def ids(web: Web, path: str) -> list[str]:
+    answer = web.get(path)
+    assert answer.status == 200, answer.data
+    return [each["_id"] for each in answer.json["data"]]
+
+
+class TestAlarms:
+    """``GET /alarms``."""
+
+    def test_open_ones_newest_first(self, web):
+        assert ids(web, "/api/v1/alarms") == [f"a{number}" for number in reversed(range(9))]
+
+    @pytest.mark.parametrize(
+        ("query", "found"),
+        [
+            ("show=resolved", {9}),
+            ("show=all", set(range(10))),
+            ("state=1", {0, 3, 6}),
+            ("state=1,2", {0, 3, 6, 1, 4, 7}),
+            ("status=4", set()),
+            ("component=web3", {3}),
+            ("resource=disk&component=web4", {4}),
+            ("connector=nagios&connector_name=n2", set()),
+            ("entity_id=resource:web5/disk", {5}),
+            ("acked=true", {8}),
+            ("acked=false&state=3", {2, 5}),
+            ("tag=even&state=1", {0, 6}),
+            ("search=disk+3", {3}),
+            ("search=FULL+web7", {7}),
+            ("search=(95", set(range(9))),
+            ("search=disk.is", set()),
+            ("component=*eb3", {3}),
+            ("tag=ev*&state=1", {0, 6}),
+            ("acked_by=a*", {8}),
+            ("q=host:web*+-state:warning+not+web7+-acked_by:ann", {1, 2, 4, 5}),
+            ("from=1004&to=1006", {4, 5}),
+        ],
+    )
+    def test_filters(self, web, query, found):
+        assert set(ids(web, f"/api/v1/alarms?{query}")) == {f"a{number}" for number in found}
+
+    @pytest.mark.parametrize(
+        ("sort", "first"),
+        [("created", "a0"), ("-created", "a8"), ("component", "a0")],
+    )
+    def test_order(self, web, sort, first):
+        assert ids(web, f"/api/v1/alarms?sort={sort}")[0] == first
+
+    def test_every_sort_that_is_offered_works(self, web):
+        offered = web.get("/api/v1/openapi.json").json["paths"]
+        for path in ("alarms", "events", "entities", "dead-letters"):
+            parameters = offered[f"/api/v1/{path}"]["get"]["parameters"]
+            [names] = [each["schema"]["enum"] for each in parameters if each["name"] == "sort"]
+            for name in names:
+                # Some orders are those of an entity alone, some of resolved alarms.
+                more = {"events": "&entity_id=component:web1", "alarms": "&show=resolved" * ("resolved" in name)}
+                assert web.get(f"/api/v1/{path}?sort={name}{more.get(path, '')}").status == 200, (path, name)
+
+    def test_pages_do_not_overlap_and_know_the_total(self, web):
+        seen: list[str] = []
+        after = ""
+        for _ in range(3):
+            answer = web.get(f"/api/v1/alarms?sort=state&limit=4{after}").json
+            assert answer["total"] == 9
+            seen += [each["_id"] for each in answer["data"]]
+            after = f"&after={answer.get('next')}"
+        assert "next" not in answer
+        assert len(seen) == len(set(seen)) == 9
+
+    def test_no_row_only_the_total(self, web):
+        answer = web.get("/api/v1/alarms?limit=0").json
+        assert (answer["total"], answer["data"]) == (9, [])
+
+    def test_a_list_has_no_steps_an_alarm_has(self, web):
+        assert "steps" not in web.get("/api/v1/alarms?limit=1").json["data"][0]
+        [found] = web.get("/api/v1/alarms/a1").json["data"]
+        assert found["steps"][0]["e"] == "e1"
+
+    @pytest.mark.parametrize("name", ["ack", "cancel", "comment"])
+    def test_an_action_is_an_event_on_the_exchange(self, web, tap, name):
+        answer = web.post(f"/api/v1/alarms/a1/{name}", {"message": "looking"})
+        assert answer.status == 202, answer.data
+        [(key, _)] = [
+            (key, body) for key, body in tap.messages() if answer.json["data"][0]["event_id"].encode() in body
+        ]
+        assert key == f"canopsis.api.{name}.resource.web1.disk"
+
+
+class TestEvents:
+    """``GET /events``."""
+
+    def test_latest_received_first(self, web):
+        assert ids(web, "/api/v1/events?limit=3") == ["e0", "e1", "e2"]
+
+    @pytest.mark.parametrize(
+        ("query", "count"),
+        [
+            ("event_type=log", 6),
+            ("event_type=check,log", 12),
+            ("entity_id=component:web1", 4),
+            ("component=web2&state=1", 1),
+            (f"from={START + 3}&to={START + 5}", 2),
+            ("search=text", 12),
+            ("component=w*1&event_type=log", 2),
+            ("search=te*t&not=event_type:log&not=web0", 4),
+        ],
+    )
+    def test_filters(self, web, query, count):
+        assert len(ids(web, f"/api/v1/events?{query}")) == count
+
+    def test_times_are_written_as_dates(self, web):
+        [found] = web.get("/api/v1/events?limit=1").json["data"]
+        assert datetime.fromisoformat(found["received"]) == NOW
+
+
+def test_entities_are_found(web):
+    assert len(ids(web, "/api/v1/entities?type=component&limit=3")) == 3
+    assert ids(web, "/api/v1/entities?name=web2") == ["component:web2"]
+    assert ids(web, "/api/v1/entities?search=WEB3") == ["component:web3"]
+    assert len(ids(web, "/api/v1/entities?connector=connector:nagios/n1&parent=connector:nagios/n1")) == 5
+    assert ids(web, "/api/v1/entities?type=resource") == []
+
+
+class TestMetrics:
+    """``GET /metrics``."""
+
+    def test_which_there_are(self, web):
+        answer = web.get(f"/api/v1/metrics?entity_id={quote(ENTITY)}").json
+        assert {(each["entity_id"], each["metric"], each["unit"]) for each in answer["data"]} == {
+            (ENTITY, "/", "%"),
+            (ENTITY, "C:\\ used.%", "%"),
+        }
+        assert web.get("/api/v1/metrics?search=used").json["total"] == 1
+
+    @pytest.mark.parametrize("path", ["%2F", "/"])
+    def test_points(self, web, path):
+        answer = web.get(f"{PATH}/{path}?{WINDOW}")
+        assert answer.status == 200, answer.data
+        points = answer.json["data"]
+        assert len(points) == answer.json["total"] == 60
+        assert [value for _, value in points] == [95.0 + number for number in range(60)]
+        assert points == sorted(points)
+
+    def test_a_name_with_everything_in_it(self, web):
+        answer = web.get(f"{PATH}/C%3A%5C%20used.%25?{WINDOW}")
+        assert [value for _, value in answer.json["data"]] == [1.0]
+
+    @pytest.mark.parametrize(
+        ("aggregation", "value"), [("count", 60.0), ("min", 95.0), ("max", 154.0), ("avg", 124.5), ("last", 154.0)]
+    )
+    def test_an_interval_makes_one_of_many(self, web, aggregation, value):
+        answer = web.get(f"{PATH}/%2F?{WINDOW}&interval=400d&aggregation={aggregation}")
+        assert [each for _, each in answer.json["data"]] == [value]
+
+    def test_too_many_intervals_are_refused(self, web):
+        answer = web.get(f"{PATH}/%2F?from=-30d&interval=1")
+        assert (answer.status, answer.json["field"]) == (400, "interval")
+
+    def test_an_unknown_metric(self, web):
+        assert web.get(f"{PATH}/nothing").status == 404
+
+
+class TestDeadLetters:
+    """``/dead-letters``."""
+
+    def test_a_list_without_bodies(self, web):
+        assert ids(web, "/api/v1/dead-letters") == ["d0", "d1", "d2"]
+        assert "body" not in web.get("/api/v1/dead-letters").json["data"][0]
+
+    def test_filters(self, web):
+        assert ids(web, "/api/v1/dead-letters?search=2") == ["d2"]
+        minutes = 30 + (datetime.now(UTC) - NOW) // timedelta(minutes=1)
+        assert ids(web, f"/api/v1/dead-letters?from=-{minutes}m") == ["d0"]
+        assert ids(web, "/api/v1/dead-letters?engine=alarm") == []
+
+    def test_one_with_its_body(self, web):
+        [text] = web.get("/api/v1/dead-letters/d0").json["data"]
+        assert (text["body"], text["body_encoding"]) == ('{"a": ', "utf-8")
+        [binary] = web.get("/api/v1/dead-letters/d1").json["data"]
+        assert base64.b64decode(binary["body"]) == b"\xff\x00"
+
+    def test_a_replay_brings_the_bytes_back(self, web, tap):
+        answer = web.call("POST", "/api/v1/dead-letters/d1/replay")
+        assert answer.status == 202, answer.data
+        assert tap.messages() == [("a.b.check.component.c", b"\xff\x00")]
+        [letter] = web.get("/api/v1/dead-letters/d1").json["data"]
+        assert letter["replayed_by"] == "some-admin"
+        assert ids(web, "/api/v1/dead-letters?replayed=true") == ["d1"]
+        assert ids(web, "/api/v1/dead-letters?replayed=false") == ["d0", "d2"]
+
+    def test_an_operator_may_not(self, web):
+        assert web.post("/api/v1/dead-letters/d0/replay").status == 403
+
+
+class TestStatus:
+    """``GET /status``, ``/readyz``."""
+
+    def test_the_site_at_a_glance(self, web, site_db):
+        leases.announce(site_db, "worker", "h1", 1, {"pid": 5, "engines": ["alarm"], "partitions": [0, 1]})
+        [found] = web.get("/api/v1/status").json["data"]
+        assert found["healthy"] is True
+        assert [(each["process"], each["alive"], each["pid"]) for each in found["engines"]] == [("worker", True, 5)]
+        assert [each["partition"] for each in found["partitions"]] == [0, 1]
+        assert {each["name"]: each["reachable"] for each in found["servers"]} == {
+            "mongodb": True,
+            "rabbitmq-server": True,
+        }
+        assert all(each["version"] for each in found["servers"])
+        assert found["queues"] == []
+        leases.note_chain(site_db, {"worker": {"queues": ["Engine_missing.00"], "partitions": 0}})
+        [found] = web.get("/api/v1/status").json["data"]
+        assert {each["name"]: each["exists"] for each in found["queues"]} == {"Engine_missing.00": False}
+        assert [each["where"] for each in found["problems"]] == ["queue Engine_missing.00"]
+        site_db.leases.delete_one({"_id": "chain"})
+
+    def test_ready(self, web, tap):
+        assert tap.messages() == []
+        eventually(lambda: web.get("/api/v1/readyz", None).status == 200)
+
+
+def test_a_script_of_2015_finds_a_metric_its_points_and_the_last_event(web):
+    asked = {"_filter": {"component": "web1", "resource": "disk/root"}}
+    metrics = {each["name"]: each["_id"] for each in web.post("/context/metric", asked, "reader").json["data"]}
+    [series] = web.post("/perfdata", {"metric_id": metrics["/"]}, "reader").json["data"]
+    assert (len(series["points"]), series["meta"]["unit"]) == (60, "%")
+    [event] = web.get("/rest/events/event/nagios.n1.check.component.web1").json["data"]
+    assert event["id"] == "e7"

@@ -1,0 +1,80 @@
+"""An operator sends an alarm to a receiver: what the dispatcher is to hear, and what is refused."""
+
+from __future__ import annotations
+
+import hashlib
+
+import pytest
+
+from canopsis.core.notifications.changes import AlarmChange
+from canopsis.core.notifications.notice import new_notice
+from canopsis.core.rules.notification import BY_HAND
+from canopsis.store import change_feed
+from canopsis.store.access import users
+from canopsis.store.access.users import AuthKey, User
+from canopsis.store.notifications import notices
+from tests.support.servers import eventually
+from tests.support.web import key_of, stored_alarm
+
+RECEIVERS = {
+    "desk": {"notifier": "glpi", "settings": {"url": "https://glpi.example.org", "user_token": "S3CRET"}},
+    "room": {"notifier": "webhook", "settings": {"url": "https://chat.example.org/S3CRET"}},
+}
+TICKET = {"author": "canopsis", "message": "", "t": 1.0, "number": "17", "system": "desk"}
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _site(web, site_db):
+    for name, receiver in RECEIVERS.items():
+        assert web.call("PUT", f"/api/v1/receivers/{name}", body=receiver).status == 201
+    others = [stored_alarm(3, open=False), stored_alarm(4, tickets=[TICKET]), stored_alarm(5)]
+    site_db.alarms.insert_many([stored_alarm(1), stored_alarm(2), *others])
+    told = {"_id": new_notice(BY_HAND, "a5").id, "rule": BY_HAND, "alarm_id": "a5", "told": ["desk"]}
+    site_db[notices.COLLECTION].insert_one(told)
+
+
+@pytest.fixture
+def heard(site_db):
+    site_db[change_feed.COLLECTION].delete_many({})
+    return lambda: change_feed.unread(site_db, change_feed.NOTICES, AlarmChange, 10)[0]
+
+
+def send(web, alarm: str, receiver: str = "desk", role: str = "operator"):
+    return web.post(f"/api/v1/alarms/{alarm}/send", {"receiver": receiver}, role)
+
+
+@pytest.mark.parametrize(("alarm", "receiver"), [("a1", "desk"), ("a4", "room"), ("a5", "room")])
+def test_the_dispatcher_hears_of_it(web, heard, alarm, receiver):
+    answer = send(web, alarm, receiver)
+    assert answer.status == 202
+    event_id = answer.json["data"][0]["event_id"]
+    assert [(each.alarm_id, each.event_id, each.to) for each in heard()] == [(alarm, event_id, (receiver,))]
+
+
+@pytest.mark.parametrize(
+    ("asked", "status", "why"),
+    [
+        (("a1", "jira"), 400, "those that make tickets or page: desk"),
+        (("a1", "ann@example.org"), 400, "the id of a receiver"),
+        (("a1", "desk", "reader"), 403, "alarms:act"),
+        (("a9",), 404, "a9"),
+        (("a3",), 409, "it is resolved"),
+        (("a4",), 409, "it has the ticket 17 there"),
+        (("a5",), 409, "it was sent before"),
+    ],
+)
+def test_what_is_refused_says_why(web, heard, asked, status, why):
+    answer = send(web, *asked)
+    assert (answer.status, heard()) == (status, [])
+    assert why in answer.json["detail"]
+
+
+def test_a_scope_bounds_the_alarms_but_not_the_choice_of_systems(web, site_db, heard):
+    role = {"rights": ["alarms:read", "alarms:act"], "perimeter": ["web2"]}
+    assert web.call("PUT", "/api/v1/roles/web2", body=role).status == 201
+    key = AuthKey("main", hashlib.sha256(key_of("web2").encode()).hexdigest())
+    users.save(site_db, User(name="web2", roles=["web2"], authkeys=[key]))
+    eventually(lambda: web.get("/api/v1/tracking-receivers", "web2").status == 200)
+    assert web.get("/api/v1/tracking-receivers", "web2").json["data"] == [{"id": "desk", "notifier": "glpi"}]
+    assert [send(web, each, role="web2").status for each in ("a1", "a2")] == [404, 202]
+    assert [each.alarm_id for each in heard()] == ["a2"]

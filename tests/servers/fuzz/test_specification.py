@@ -1,0 +1,60 @@
+"""Whatever the specification allows or forbids, every answer is one that it tells, and none is a fault of ours.
+
+``CANOPSIS_TEST_CASES`` says how many requests are made up for each call, beside those at the edges of its schema.
+"""
+
+import json
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.servers.fuzz.share import SEED
+from tests.support.web import key_of
+
+pytestmark = pytest.mark.long
+
+CASES = int(os.environ.get("CANOPSIS_TEST_CASES", "3"))
+
+_CONFIG = Path(__file__).with_name("schemathesis.toml")
+_SCHEME = "authkey"
+"""The way to say who one is that is tried with each call; the others have tests of their own."""
+
+_TOLD = re.compile(r"\(in [\d.]+s\)| generated|Seed")
+
+
+def test_every_answer_is_one_that_the_specification_tells(site, tmp_path, progress):
+    document = site.web.get("/api/v1/openapi.json", "admin").json
+    for calls in document["paths"].values():
+        for call in calls.values():
+            call["security"] = [{_SCHEME: []}] if call["security"] else []
+            # With one key for all requests each but the first would be refused.
+            call["parameters"] = [each for each in call["parameters"] if each["in"] != "header"]
+    (tmp_path / "openapi.json").write_text(json.dumps(document))
+    (tmp_path / "schemathesis.toml").write_text(
+        _CONFIG.read_text() + f'\n[auth.openapi.{_SCHEME}]\napi_key = "{key_of("admin")}"\n'
+    )
+    before = site.pids()
+    run = subprocess.run(
+        [
+            *(sys.executable, "-m", "schemathesis.cli", "--config-file", "schemathesis.toml", "run", "openapi.json"),
+            *("--url", f"http://127.0.0.1:{site.web.port}", "--seed", str(SEED), "--max-examples", str(CASES)),
+            # Threads of several workers break each other's caches in Hypothesis.
+            *("--workers", "1"),
+        ],
+        cwd=tmp_path,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    for line in run.stdout.splitlines():
+        if _TOLD.search(line):
+            progress(f"specification: {line.strip()}")
+    found = run.stdout.partition("= FAILURES =")[2] or run.stdout
+    assert run.returncode == 0, found[:20_000] + run.stderr[-2000:]
+    [tried] = re.findall(r"(\d+) generated", run.stdout)
+    assert int(tried) > sum(map(len, document["paths"].values()))
+    assert site.pids() == before

@@ -1,0 +1,226 @@
+"""``canopsis why`` and the trial of notification rules: the engines, the API and the commands over one database."""
+
+from __future__ import annotations
+
+import json
+import time
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from canopsis.api.backend.database import MongoDatabase
+from canopsis.cli import rules
+from canopsis.cli.main import main
+from canopsis.cli.why import command
+from canopsis.core.rules.notification import USUAL, Folded, Message
+from canopsis.ops.client.apiclient import Api, ApiResponse
+from canopsis.ops.client.settings import ClientSettings
+from canopsis.store import notifications
+from canopsis.store.notifications import Lane, about_alarm, digests
+from tests.servers.store.clockwork import START, TELL, Clockwork
+from tests.support.clocked import Clocked
+from tests.support.web import key_of
+
+PROBLEMS = {"connector": "icinga", "state": {"$gt": 0}}
+OPS = {"pattern": PROBLEMS, "to": ["rota:ops"], "escalate": [{"after": "15m", "to": ["rota:ops/2", "chat"]}]}
+
+TOLD = """\
+CRITICAL web/disk ({name}), opened 00:00:07 CEST
+
+Delivered to: ann@example.org.
+Delivery FAILED to: the notifier of the rule hook.
+
+Messages
+  00:00:07  opened, stateinc [rule hook]  FAILED after 1 attempt: HTTP 404:  [2Jno such hook
+  00:00:12  opened to ann@example.org [rule ops]  delivered: 250 queued
+
+Next, unless somebody acknowledges
+  00:15:12 (in 14m59s)  nobody is on call for rota:ops/2 [rule ops]
+  00:15:12 (in 14m59s)  escalation to chat [rule ops]
+
+Events
+  00:00:07  stateinc, statusinc (event e1)
+    event filter owners: enrich
+    notification rule hook: told of opened, stateinc
+    notification rule ops: matched on opened, stateinc
+
+Decisions
+  00:00:08  the problem has not lasted long enough yet, until 00:00:12 [rule ops]
+  00:00:12  opened to ann@example.org [rule ops]
+
+Notification rules that do not match
+  dba: fails on team
+"""
+
+
+class Site(Clockwork):
+    """It is Saturday, a few seconds past midnight; Ann is on call alone."""
+
+    def __init__(self, database, db):
+        super().__init__(db)
+        self.web = Clocked(database, db, self.now)
+        self.web.add_role("shop", ["*:read"], ["web*"])
+        self.web.add_role("narrow", ["notifications:read"], [])
+        self.save("receiver", "chat", notifier="webhook", settings={"url": "http://127.0.0.1/"})
+        self.save("contact", "ann", to=["ann@example.org"])
+        self.save("rota", "ops", members=["ann"], start="2037-01-05T09:00:00Z")
+
+    def run(self, seconds: int):
+        for _ in range(seconds):
+            self.wait(1)
+
+    def deliver(self, receiver: str, settle, answer: str, *more):
+        for row in self.db[notifications.COLLECTION].find({"receiver": receiver or None, "state": "waiting"}):
+            assert settle(self.db, notifications.claim_one(self.db, row["_id"], self.now), answer, *more)
+        # The database stamps these by its own clock.
+        for state in ("sent", "failed"):
+            self.db[notifications.COLLECTION].update_many({"state": state}, [{"$set": {state: "$created"}}])
+
+    def why(self, name: str = "web/disk", role: str = "reader"):
+        self.web.now = self.now
+        return self.web.call("GET", f"/alarms/{self.alarm(name)['_id']}/why", role=role)
+
+
+@pytest.fixture
+def site(mongodb, store):
+    database = MongoDatabase(replace(mongodb.settings(), database=store.name))
+    yield Site(database, store)
+    database.close()
+
+
+@pytest.fixture(autouse=True)
+def in_paris():
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("TZ", "Europe/Paris")
+        time.tzset()
+        yield
+    time.tzset()
+
+
+@pytest.fixture
+def run(site, monkeypatch, capsys):
+    """Run a command as an operator in Paris; return its exit code and what it prints."""
+
+    def ask(_self, method, target, body, headers):
+        site.web.now = site.now
+        got = site.web.client.open(target, method=method, data=body, headers=headers)
+        return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)
+
+    monkeypatch.setattr(Api, "_ask", ask)
+    for module in (command, rules):
+        monkeypatch.setattr(module, "Prefix", SimpleNamespace(find=lambda: None))
+        monkeypatch.setattr(module, "client", lambda _: ClientSettings(("http://site",), key_of("operator")))
+        monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: site.now))
+    return lambda *argv: (main(argv), "".join(capsys.readouterr()))
+
+
+def test_why_tells_who_was_told_who_is_next_and_which_rules_met_the_alarm(site, run):
+    site.save("event-filter", "owners", type="enrich", pattern=PROBLEMS, actions=[{"type": "tags", "add": ["x"]}])
+    site.save("notification-rule", "ops", **OPS)
+    site.save("notification-rule", "hook", **TELL | {"pattern": PROBLEMS})
+    site.save("notification-rule", "dba", pattern={"team": "dba", "state": 2}, to=["chat"])
+    site.check(2, event_id="e1")
+    site.run(6)
+    site.deliver("ann@example.org", notifications.sent, "250 queued")
+    site.deliver("", notifications.failed, "HTTP 404: \x1b[2Jno\nsuch hook")
+    name = site.alarm()["display_name"]
+    code, text = run("why", "web/disk")
+    assert (code, text) == (0, TOLD.format(name=name))
+    assert run("why", name.lower()) == run("why", site.alarm()["_id"]) == (0, text)
+    assert json.loads(run("why", name, "--json")[1]) == site.why().json["data"][0]
+
+    site.wait(899)
+    site.deliver("chat", notifications.schedule_retry, "HTTP 429", site.now + 30)
+    site.act("ack")
+    site.run(1)
+    text = run("why", "web/disk")[1]
+    assert "00:15:12  escalation to chat [rule ops]  NOT YET DELIVERED, next attempt 00:15:42: HTTP 429" in text
+    assert (
+        "Held back\n  nobody is on call for rota:ops/2 [rule ops]\n  ann has acknowledged the alarm [rule ops]" in text
+    )
+    assert "Next" not in text
+
+
+def test_why_tells_that_no_rule_matches_and_why_a_resolved_alarm_told_nobody(site, run):
+    site.check(2, "web/disk /var")
+    assert "No notification rule matches this alarm.\nNobody was told.\n" in run("why", "web/disk /var")[1]
+    site.save("notification-rule", "ops", **OPS)
+    site.save("maintenance-window", "work", pattern={"component": "db"}, stop="2037-10-23T23:00:00Z")
+    site.check(2, "db")
+    text = run("why", "db")[1]
+    assert "Nobody was told.\n\nHeld back\n  the maintenance window work covers the alarm, until 01:00:00 [rule" in text
+    assert "maintenance window work applies, until 01:00:00" in text
+    site.check(0, "db")
+    site.wait(600)
+    found = site.why("db").json["data"][0]
+    assert (found["open"], found["matching"], found["unmatched"]) == (False, ["ops"], [])
+    assert [(each["reason"], each["detail"]) for each in found["held"]] == [("maintenance", "work")]
+    assert run("why", "db")[1].startswith("RESOLVED db")
+    code, text = run("why", "nothing/here")
+    assert (code, "no alarm 'nothing/here'" in text, "HOST/SERVICE" in text) == (1, True, True)
+
+
+def test_a_follower_shows_who_was_told_through_its_cause_within_the_scope(site, run):
+    site.save("notification-rule", "ops", **OPS | {"pattern": {"component": "web", "state": 2}, "to": ["chat"]})
+    site.save("notification-rule", "network", pattern={"component": "sw"}, to=["net@example.org"])
+    site.check(2, "web", parents=["sw"])
+    site.check(2, "sw")
+    site.run(6)
+    row = site.db[notifications.COLLECTION].find_one({"receiver": "chat"})
+    first = USUAL.message("digest", json.loads(row["alert"]))
+    lines = (Folded(row["_id"], row["alarm_id"], first.subject, first.happened),)
+    lane = Lane("receiver", "chat")
+    digests.add(site.db, lane, Message("digest", "", (), "many", None, first.alert, folded=lines), site.now)
+    digests.unsent(site.db, lane)
+    site.deliver("chat", notifications.sent, "HTTP 200")
+
+    text = run("why", "web")[1]
+    assert "about its cause sw: opened to chat [rule ops]  delivered in a digest: HTTP 200" in text
+    assert "(in 14m59s)  about its cause sw: escalation to chat" in text
+    assert "behind sw: the parent sw is down" in text
+    assert "net@example.org" not in text
+    assert [each["reason"] for each in site.why("web").json["data"][0]["next"]] == ["gap", "told"]
+    assert [each["reason"] for each in site.why("sw").json["data"][0]["next"]] == ["gap", "told"]
+
+    answer = site.why("web", "shop")
+    (found,) = answer.json["data"]
+    assert (found["withheld"], found["messages"], found["next"], found["unmatched"]) == (["cause", "rules"], [], [], [])
+    assert [each["reason"] for each in found["held"]] == ["folded"]
+    assert (b"chat" in answer.data, len(found["events"])) == (False, 2)
+    assert site.why("sw", "shop").status == 404
+    (found,) = site.why("web", "narrow").json["data"]
+    assert (found["withheld"], found["events"]) == (["events", "rules"], [])
+
+
+def test_of_a_long_series_of_messages_both_ends_are_read(store):
+    alert = {"alarm_id": "a", "entity_id": "x"}
+    rows = [notifications.waiting("r", alert | {"event_id": str(n)}, ["reminder"], START + n) for n in range(200)]
+    store[notifications.COLLECTION].insert_many([each.document for each in rows])
+    found, is_cut = about_alarm.deliveries(store, "a")
+    assert ([each.t - START for each in found], is_cut) == ([*range(25), *range(175, 200)], True)
+
+
+def test_a_trial_shows_every_stage_now_or_at_another_time(site, run, tmp_path):
+    site.save("maintenance-window", "work", pattern=PROBLEMS, start="2037-10-25T09:00:00Z", stop="2037-10-25T10:00:00Z")
+    site.check(2)
+    site.wait(60)
+    (tmp_path / "ops.json").write_text(json.dumps({"id": "ops"} | OPS))
+    attempt = ("rules", "try", str(tmp_path / "ops.json"), "--alarm", "web/disk")
+    assert run(*attempt)[1].splitlines() == [
+        "web/disk, rule ops",
+        *(f"  {name:<12}passed" for name in ("maintenance", "handled", "lasts", "schedule", "who", "folding")),
+        "  outbox      passed  opened to ann@example.org (for ann)",
+        "  if nobody acknowledges:",
+        "    00:01:04  opened to ann@example.org (for ann)",
+        "    00:16:04  nobody is on call for rota:ops/2",
+        "    00:16:04  escalation to chat",
+        "  subject: CRITICAL web disk",
+    ]
+    text = run(*attempt, "--at", "sunday 10:30")[1]
+    assert "maintenance HELD    the maintenance window work covers the alarm, until Sun 2037-10-25 11:00:00" in text
+    assert "    Sun 2037-10-25 11:00:00  opened to ann@example.org" in text
+    assert "lasts       passed" in run(*attempt, "--at", "yesterday 10:30")[1]
+    assert run(*attempt, "--at", "2050-01-01")[0] == 1
+    assert run("rules", "try", "--alarm", "web/disk") == (0, "web/disk: No notification rule matches this alarm.\n")
+    assert site.told() == []

@@ -1,0 +1,146 @@
+"""Configuration as code on real servers: a site with every kind, and the proof that its export makes the same site."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from canopsis.core.config_as_code.plan import Plan
+from canopsis.formats.config_as_code import documents_of, items_of
+from canopsis.ops.client import config
+from canopsis.ops.client.apiclient import Api
+from canopsis.ops.client.settings import ClientSettings
+from canopsis.store.mongo.client import Store
+from tests.support.servers import HOST, MongoDB, RabbitMQ
+from tests.support.web import FILES, Web, add_users, key_of
+
+SECRETS = ("s3cret-of-mail", "s3cret-of-path", "s3cret-of-header")
+ANY = {"component": {"$like": "web*"}}
+EVERY_KIND: list[dict[str, Any]] = [
+    {
+        "kind": "notification-rule",
+        "id": "by-mail",
+        "pattern": ANY,
+        "on": ["opened"],
+        "notifier": "mail",
+        "settings": {"to": ["ops@example.org"]},
+        "body": "{{ output }}\n\n  Température: élevée\n",
+    },
+    {
+        "kind": "notification-rule",
+        "id": "by-chat",
+        "pattern": {"state": {"$gte": 2}},
+        "on": ["opened", "resolve"],
+        "notifier": "webhook",
+        "settings": {"url": f"https://chat.invalid/{SECRETS[1]}", "headers": {"Authorization": SECRETS[2]}},
+    },
+    {
+        "kind": "mail-server",
+        "id": "default",
+        "host": "smtp.invalid",
+        "sender": "ops@example.org",
+        "user": "ops",
+        "password": SECRETS[0],
+    },
+    {"kind": "receiver", "id": "hook", "notifier": "webhook", "settings": {"url": f"https://b.invalid/{SECRETS[1]}"}},
+    {"kind": "notification-settings", "id": "default", "console_url": "https://c.invalid", "fallback": ["rota:ops"]},
+    {"kind": "contact", "id": "a-team", "to": ["rota:ops", "contact:zoe"]},
+    {"kind": "contact", "id": "zoe", "name": "Zoé", "to": ["hook"]},
+    {
+        "kind": "rota",
+        "id": "ops",
+        "members": ["zoe"],
+        "start": "2026-01-05T09:00",
+        "timezone": "Europe/Paris",
+        "hours": ["Mon-Fri 18:00-09:00"],
+        "overrides": [{"contact": "zoe", "start": "2026-03-28T18:00", "stop": "2026-03-29T09:00"}],
+    },
+    {"kind": "table", "id": "hosts", "rows": {"007": {"country": "NO", "os": "1.10", "load": 1.5, "code": "1e3"}}},
+    {
+        "kind": "event-filter",
+        "id": "owners",
+        "type": "enrich",
+        "pattern": ANY,
+        "actions": [{"type": "lookup", "table": "hosts", "key": "{{ component }}", "fields": {"os": "infos.os"}}],
+    },
+    {
+        "kind": "mapper",
+        "id": "door",
+        "pattern": {"door": {"$exists": True}},
+        "fields": {"component": "$.door", "state": "$.state"},
+        "tests": [
+            {"payload": {"door": "hall", "state": 2, "at": 1750000000000000001}, "events": [{"component": "hall"}]}
+        ],
+    },
+    {
+        "kind": "maintenance-window",
+        "id": "sundays",
+        "hosts": ["web1", "web2"],
+        "timezone": "Europe/Paris",
+        "start": "2026-03-22T22:00",
+        "stop": "2026-03-23T06:00",
+        "rrule": "FREQ=WEEKLY;BYDAY=SU",
+        "exceptions": ["2026-12-27"],
+    },
+    {"kind": "maintenance-window", "id": "paused", "hosts": ["web3"], "type": "pause"},
+    {"kind": "silence-rule", "id": "quiet", "pattern": ANY, "after": "10m"},
+    {"kind": "heartbeat", "id": "backup", "every": "1d"},
+    {"kind": "flapping-rule", "id": "nervous", "pattern": ANY, "changes": 4, "within": 600},
+    {"kind": "delay-rule", "id": "patient", "pattern": ANY, "problem_delay": "2m"},
+    {"kind": "grouping-rule", "id": "needs-db", "pattern": ANY, "by": "cause", "cause": {"component": "db1"}},
+    {"kind": "role", "id": "web-team", "rights": ["*:read", "alarms:act"], "perimeter": ["web*"]},
+    {"kind": "view", "id": "critical", "title": "Critical", "screen": "alarms", "query": {"q": "state:critical"}},
+]
+
+
+def api_of(web: Web, role: str = "admin") -> Api:
+    """Return the client that the commands use."""
+    return Api(ClientSettings((f"http://{HOST}:{web.port}",), key_of(role), timeout=300))
+
+
+def write_client_conf(web: Web, role: str = "admin"):
+    """Let the commands and the Ansible module reach ``web`` from its prefix."""
+    (web.prefix / "etc" / "client.conf").write_text(f"[api]\nurl=http://{HOST}:{web.port}\nauthkey={key_of(role)}\n")
+
+
+def export(web: Web, *, secrets: bool = False, **query: object) -> str:
+    """Return the export as one text."""
+    return "".join(each["content"] for each in config.export(api_of(web), query, secrets=secrets))
+
+
+def send(web: Web, verb: str, given: str | list[dict[str, Any]], role: str = "admin", **options: object) -> Plan:
+    """Plan or apply a YAML text or items."""
+    documents = documents_of("site.yml", [given]) if isinstance(given, str) else given
+    return config.send(api_of(web, role), verb, items_of("site.yml", documents), options)
+
+
+@contextmanager
+def empty_site(folder: Path, broker: RabbitMQ, database: MongoDB, off: str = "") -> Iterator[tuple[Web, Store]]:
+    """Run a web server over a new database that has nothing but users; ``off`` is a web service to turn off."""
+    with database.database("config_copy") as db:
+        add_users(db)
+        admin = db.client.admin
+        admin.command("createUser", db.name, pwd="a password", roles=[{"role": "readWrite", "db": db.name}])
+        storage = FILES["storage.conf"].replace("{database}", db.name).replace("= webserver", f"= {db.name}")
+        files = FILES | {"storage.conf": storage, "webserver.conf": FILES["webserver.conf"] + (off and f"{off} = 0\n")}
+        try:
+            with Web(folder, files=files, options=("--workers", "1")).running(broker, database) as web:
+                yield web, db
+        finally:
+            admin.command("dropUser", db.name)
+
+
+def assert_export_makes_the_same_site(source: Web, folder: Path, broker: RabbitMQ, database: MongoDB) -> str:
+    """Apply the export of ``source`` to an empty site: it must export the same and plan nothing. Return the export."""
+    whole = export(source, secrets=True, ended="true")
+    with empty_site(folder, broker, database) as (copy, _):
+        assert export(copy, ended="true") == ""
+        done = send(copy, "apply", whole)
+        assert (done.refused, done.applied) == ([], True)
+        assert export(copy, secrets=True, ended="true") == whole
+        for text in (whole, export(source, ended="true")):
+            again = send(copy, "plan", text, prune=True, prune_windows=True, ended=True)
+            assert (again.changes, again.unchanged) == ([], len(done.changes))
+    return whole

@@ -1,0 +1,610 @@
+"""Passwords, sessions, cookies, and who may write with one."""
+
+from __future__ import annotations
+
+import base64
+import subprocess
+import sys
+import threading
+from collections.abc import Iterable
+from concurrent.futures import ThreadPoolExecutor
+from ipaddress import ip_network
+from typing import Any
+
+import msgspec
+import pytest
+from argon2 import PasswordHasher
+from werkzeug.wrappers import Request
+
+from canopsis.api.auth import passwords
+from canopsis.api.auth.cache import CACHE_TTL, STALE_TTL, LookupCache
+from canopsis.api.auth.proxies import client_address, scheme_of
+from canopsis.api.auth.sessions import COOKIE
+from canopsis.api.auth.throttle import Throttle
+from canopsis.api.login_settings import HeaderSettings
+from canopsis.errors import InputError, RequestError, StoreError
+from canopsis.store.access.users import User, note_key
+from tests.unit.api.api_fakes import Api, FakeDatabase
+
+PASSWORD = "correct horse"
+HASH = PasswordHasher(time_cost=1, memory_cost=8, parallelism=1).hash(PASSWORD)
+"""A cheap one: a hash says itself what it costs to verify."""
+
+LOGIN = "/api/v1/login"
+RIGHT = {"username": "ann", "password": PASSWORD}
+
+
+@pytest.fixture(name="api")
+def with_ann():
+    """An application with the operator ann, who has a password. Time stands still for who has to wait."""
+    api = Api()
+    api.database.users["ann"] = User(name="ann", roles=["operator"], password=HASH)
+    return api
+
+
+def login(api: Api, name: str = "ann", password: str = PASSWORD) -> Any:
+    return api.post(LOGIN, {"username": name, "password": password}, None)
+
+
+def cookie(answer: Any) -> str:
+    return str(answer.headers["Set-Cookie"])
+
+
+class TestLogin:
+    """``/login``, ``/logout``, ``/me``."""
+
+    def test_a_right_password_begins_a_session(self, api):
+        answer = login(api)
+        assert answer.status_code == 200
+        [found] = answer.json["data"]
+        assert (found["name"], found["roles"], found["via"]) == ("ann", ["operator"], "session")
+        assert api.get("/api/v1/me", None).json["data"] == answer.json["data"]
+
+    def test_a_link_cannot_call_a_heartbeat_through_a_session(self, api):
+        login(api)
+        response = api.get("/api/v1/heartbeats/backup/ping", None)
+        assert (response.status_code, api.broker.events) == (403, [])
+        assert "only with an API key" in response.json["detail"]
+
+    def test_the_cookie_is_kept_from_scripts_and_other_sites(self, api):
+        found = cookie(login(api))
+        assert "HttpOnly" in found
+        assert "SameSite=Lax" in found
+        assert "Secure" not in found
+
+    def test_over_https_the_cookie_stays_there(self, api):
+        answer = api.post(LOGIN, {"username": "ann", "password": PASSWORD}, None, base_url="https://site")
+        assert "Secure" in cookie(answer)
+
+    def test_the_database_never_sees_the_token(self, api):
+        token = cookie(login(api)).split("=", 1)[1].split(".")[0]
+        assert len(token) >= 40
+        assert token not in "".join(api.database.sessions)
+
+    @pytest.mark.parametrize(
+        ("name", "password"), [("ann", "wrong"), ("bob", PASSWORD), ("ann", ""), ("some-admin", "")]
+    )
+    def test_a_wrong_one_is_refused_without_saying_which(self, api, name, password):
+        answer = login(api, name, password)
+        assert answer.status_code == 401
+        assert answer.json["detail"] == login(api, "nobody", "x").json["detail"]
+        assert "Set-Cookie" not in answer.headers
+
+    def test_a_disabled_user_is_refused(self, api):
+        api.database.users["ann"] = User(name="ann", roles=["operator"], password=HASH, enabled=False)
+        assert login(api).status_code == 401
+
+    def test_logging_out_ends_the_session(self, api):
+        login(api)
+        kept = api.client.get_cookie(COOKIE)
+        assert kept is not None
+        assert api.call("POST", "/api/v1/logout", None).status_code == 200
+        api.client.set_cookie(COOKIE, kept.value)
+        assert api.get("/api/v1/me", None).status_code == 401
+
+    def test_logging_out_everywhere_ends_all_sessions_of_the_user(self, api):
+        api.database.users["bob"] = User(name="bob", password=HASH)
+        for client, name in ((api.app.test_client(), "ann"), (api.app.test_client(), "bob")):
+            assert client.post(LOGIN, json=RIGHT | {"username": name}).status_code == 200
+        login(api)
+        assert len(api.database.sessions) == 3
+        assert api.call("POST", "/api/v1/logout?everywhere=true", None).status_code == 200
+        assert [each["user"] for each in api.database.sessions.values()] == ["bob"]
+        assert api.call("POST", "/api/v1/logout?everywhere=true", None).status_code == 200
+
+    def test_logging_out_without_a_session_is_no_error(self, api):
+        assert api.call("POST", "/api/v1/logout", None).status_code == 200
+
+    @pytest.mark.parametrize("value", ["", "junk", "a.b", "é", "x" * 4000])
+    def test_a_cookie_of_ours_alone_counts(self, api, value):
+        api.client.set_cookie(COOKIE, value)
+        assert api.get("/api/v1/me", None).status_code == 401
+        assert api.get("/api/v1/me", "reader").status_code == 200
+
+    def test_a_cookie_signed_elsewhere_does_not_count(self, api):
+        other = Api(secret="another secret")
+        other.database.users["ann"] = api.database.users["ann"]
+        login(other)
+        stolen = other.client.get_cookie(COOKIE)
+        assert stolen is not None
+        api.database.sessions.update(other.database.sessions)
+        api.client.set_cookie(COOKIE, stolen.value)
+        assert api.get("/api/v1/me", None).status_code == 401
+
+    @pytest.mark.parametrize(
+        "change",
+        [
+            {"password": "another"},
+            {"password": ""},
+            {"roles": ["reader"], "password": "made anew", "authkeys": []},
+        ],
+    )
+    def test_a_session_ends_with_its_password(self, api, change):
+        login(api)
+        old = api.database.users["ann"]
+        api.database.users["ann"] = msgspec.structs.replace(old, **change)
+        assert api.get("/api/v1/me", None).status_code == 401
+        api.database.users["ann"] = old
+        assert api.get("/api/v1/me", None).status_code == 401
+
+    def test_a_user_changed_while_logging_in_gets_no_session(self, api, monkeypatch):
+        def verify(_stored: str, _password: str) -> bool:
+            api.database.users["ann"] = msgspec.structs.replace(api.database.users["ann"], enabled=False)
+            return True
+
+        monkeypatch.setattr("canopsis.api.auth.providers.local.verify", verify)
+        assert login(api).status_code == 401
+        assert api.database.sessions == {}
+
+    def test_a_session_whose_user_is_gone_does_not_count(self, api):
+        login(api)
+        del api.database.users["ann"]
+        assert api.get("/api/v1/me", None).status_code == 401
+
+    @pytest.mark.parametrize(
+        ("body", "field"),
+        [
+            ({"username": "ann"}, "password"),
+            ({"password": "x"}, "username"),
+            ({"username": 1, "password": "x"}, "username"),
+            ([], "body"),
+        ],
+    )
+    def test_a_wrong_body_is_named(self, api, body, field):
+        answer = api.post(LOGIN, body, None)
+        assert (answer.status_code, answer.json["field"]) == (400, field)
+
+    def test_a_form_of_another_site_cannot_log_in(self, api):
+        assert api.call("POST", LOGIN, None, data={"username": "ann", "password": PASSWORD}).status_code == 415
+
+    def test_without_the_provider_there_is_no_login(self):
+        api = Api(providers=("authkey",))
+        answer = api.post(LOGIN, {"username": "ann", "password": PASSWORD}, None)
+        assert answer.status_code == 404
+        assert "turned off" in answer.json["detail"]
+        assert api.call("POST", "/api/v1/logout", None).status_code == 404
+
+    def test_many_wrong_passwords_have_to_wait(self, api):
+        answers = [login(api, password="wrong") for _ in range(7)]
+        assert [answer.status_code for answer in answers[:5]] == [401] * 5
+        assert answers[-1].status_code == 429
+        assert int(answers[-1].headers["Retry-After"]) >= 1
+        assert login(api).status_code == 429
+
+    def test_a_name_may_have_the_domain_of_windows_before_it(self, api):
+        assert login(api, r"EXAMPLE\ann").json["data"][0]["name"] == "ann"
+        api.database.users[r"EXAMPLE\ann"] = User(name=r"EXAMPLE\ann", password=HASH)
+        assert login(api, r"EXAMPLE\ann").json["data"][0]["name"] == r"EXAMPLE\ann"
+
+    def test_guesses_with_many_domains_are_guesses_of_one_name(self, api):
+        found = [login(api, rf"D{number}\ann", "wrong").status_code for number in range(7)]
+        assert (found[:5], found[-1]) == ([401] * 5, 429)
+
+    def test_right_ones_at_once_do_not_wait(self, api):
+        for _ in range(2):
+            with ThreadPoolExecutor(4) as pool:
+                answers = list(pool.map(lambda _: api.app.test_client().post(LOGIN, json=RIGHT), range(4)))
+            assert {answer.status_code for answer in answers} == {200}
+
+    def test_guesses_at_once_learn_nothing_after_the_first(self, api, monkeypatch):
+        monkeypatch.setattr("canopsis.api.auth.providers.local.verify", lambda _stored, password: password == PASSWORD)
+        guesses = [{"username": "ann", "password": f"guess {number}"} for number in range(30)] + [RIGHT]
+        with ThreadPoolExecutor(12) as pool:
+            answers = list(pool.map(lambda guess: api.app.test_client().post(LOGIN, json=guess), guesses))
+        found = [answer.status_code for answer in answers]
+        assert found[-1] == 429
+        assert found.count(401) < 5 + 12
+        assert 200 not in found
+
+    def test_no_database_no_login(self, api):
+        api.database.away = "gone"
+        assert login(api).status_code == 503
+
+
+class TestSameSite:
+    """A write with a cookie shows that it comes from a page of this site."""
+
+    @pytest.mark.parametrize(
+        "headers",
+        [{"X-Requested-With": "XMLHttpRequest"}, {"Origin": "http://localhost"}],
+    )
+    def test_a_page_of_this_site_may_write(self, api, headers):
+        login(api)
+        assert api.call("POST", "/api/v1/alarms/zz/ack", None, headers=headers).status_code == 404
+
+    @pytest.mark.parametrize(
+        "headers",
+        [
+            {},
+            {"Origin": "http://evil.example"},
+            {"Origin": "null"},
+            {"Origin": "http://localhost.evil.example"},
+            {"Origin": "https://localhost"},
+        ],
+    )
+    def test_a_page_of_another_site_may_not(self, api, headers):
+        login(api)
+        answer = api.call("POST", "/api/v1/alarms/zz/ack", None, headers=headers)
+        assert (answer.status_code, answer.json["field"]) == (403, "X-Requested-With")
+
+    def test_reading_needs_no_proof(self, api):
+        login(api)
+        assert api.get("/api/v1/alarms", None).status_code == 200
+
+    def test_a_key_needs_no_proof(self, api):
+        assert api.call("POST", "/api/v1/alarms/zz/ack", "operator").status_code == 404
+
+
+def basic(name: str, password: str = PASSWORD) -> dict[str, str]:
+    """Return the header of HTTP Basic."""
+    return {"Authorization": "Basic " + base64.b64encode(f"{name}:{password}".encode()).decode()}
+
+
+class TestBasic:
+    """A name and a password with each request, where that is on."""
+
+    @pytest.fixture(name="api")
+    def with_basic(self):
+        api = Api(providers=("authkey", "basic"))
+        api.database.users["ann"] = User(name="ann", roles=["operator"], password=HASH)
+        return api
+
+    def test_a_right_password_is_enough(self, api):
+        [found] = api.get("/api/v1/me", None, headers=basic("ann")).json["data"]
+        assert (found["name"], found["roles"], found["via"]) == ("ann", ["operator"], "basic")
+
+    @pytest.mark.parametrize(
+        "headers",
+        [
+            basic("ann", "wrong"),
+            basic("nobody"),
+            basic("", PASSWORD),
+            {"Authorization": "Basic"},
+            {"Authorization": "Basic ???"},
+            {"Authorization": "Basic " + base64.b64encode(b"ann").decode()},
+            {"Authorization": "Basic " + base64.b64encode(b"ann:\xff").decode()},
+        ],
+    )
+    def test_anything_else_is_refused(self, api, headers):
+        answer = api.get("/api/v1/me", None, headers=headers)
+        assert answer.status_code == 401
+        assert answer.headers["WWW-Authenticate"].startswith("Basic")
+
+    def test_who_says_nothing_is_told_all_ways(self, api):
+        answer = api.get("/api/v1/me", None)
+        assert answer.headers["WWW-Authenticate"] == 'Bearer realm="canopsis", Basic realm="canopsis", charset="UTF-8"'
+        assert "X-Canopsis-Authkey" in answer.json["detail"]
+        assert "HTTP Basic" in answer.json["detail"]
+        assert "basic" in api.get("/api/v1/openapi.json").json["components"]["securitySchemes"]
+
+    def test_a_right_one_is_remembered_however_the_name_is_typed(self, api, monkeypatch):
+        verified: list[str] = []
+        monkeypatch.setattr(
+            "canopsis.api.auth.providers.local.verify", lambda _stored, password: verified.append(password) or True
+        )
+        for _ in range(3):
+            [found] = api.get("/api/v1/me", None, headers=basic(r"EXAMPLE\ann")).json["data"]
+            assert found["name"] == "ann"
+        assert verified == [PASSWORD]
+
+    def test_wrong_ones_have_to_wait(self, api):
+        found = [api.get("/api/v1/me", None, headers=basic("ann", "wrong")).status_code for _ in range(7)]
+        assert (found[:5], found[-1]) == ([401] * 5, 429)
+
+    def test_a_right_one_is_verified_once_until_its_user_changes(self, api, monkeypatch):
+        verified: list[str] = []
+
+        def verify(_stored: str, password: str) -> bool:
+            verified.append(password)
+            return password == PASSWORD
+
+        monkeypatch.setattr("canopsis.api.auth.providers.local.verify", verify)
+        monkeypatch.setattr(LookupCache, "get", lambda _self, name: api.database.users.get(name))
+        for _ in range(3):
+            assert api.get("/api/v1/me", None, headers=basic("ann")).status_code == 200
+        assert verified == [PASSWORD]
+        api.database.users["ann"] = User(name="ann", roles=["operator"], password="another")
+        api.get("/api/v1/me", None, headers=basic("ann"))
+        assert verified == [PASSWORD] * 2
+
+    @pytest.mark.parametrize(
+        ("headers", "status"),
+        [
+            ({}, 404),
+            ({"Origin": "http://localhost"}, 404),
+            ({"X-Requested-With": "x", "Origin": "http://evil.example"}, 404),
+            ({"Origin": "http://evil.example"}, 403),
+            ({"Sec-Fetch-Site": "cross-site"}, 403),
+        ],
+    )
+    def test_a_page_of_another_site_may_not_write(self, api, headers, status):
+        answer = api.call("POST", "/api/v1/alarms/zz/ack", None, headers=basic("ann") | headers)
+        assert answer.status_code == status
+
+
+class TestThrottle:
+    """Who has to wait, and who does not wait for another."""
+
+    def let_in(self, throttle: Throttle, pairs: Iterable[tuple[str, str]]) -> int:
+        """Return how many of the wrong attempts, each a name and an address, were let through."""
+        let = 0
+        for name, address in pairs:
+            try:
+                throttle.check(name, address)
+                throttle.failed(name, address)
+                let += 1
+            except RequestError as refused:
+                assert int(refused.headers["Retry-After"]) >= 1
+        return let
+
+    def test_five_are_free(self):
+        assert self.let_in(Throttle(FakeDatabase()), [("ann", "a")] * 20) == 5
+
+    def test_the_wait_doubles(self):
+        database = FakeDatabase()
+        throttle = Throttle(database)
+        self.let_in(throttle, [("ann", "a")] * 5)
+        for wait in (1.0, 2.0, 4.0, 8.0):
+            database.clock += wait - 0.1
+            assert self.let_in(throttle, [("ann", "a")]) == 0
+            database.clock += 0.2
+            assert self.let_in(throttle, [("ann", "a")]) == 1
+
+    def test_a_right_password_begins_anew(self):
+        throttle = Throttle(FakeDatabase())
+        self.let_in(throttle, [("ann", "a")] * 4)
+        throttle.succeeded("ann", "a")
+        assert self.let_in(throttle, [("ann", "a")] * 20) == 5
+
+    def test_another_address_of_the_account_has_its_own_wait(self):
+        throttle = Throttle(FakeDatabase())
+        self.let_in(throttle, [("ann", "a")] * 20)
+        throttle.check("ann", "b")
+
+    def test_an_account_is_slowed_over_all_addresses(self):
+        attempts = [("ann", f"10.0.0.{number}") for number in range(20)] * 2
+        assert self.let_in(Throttle(FakeDatabase()), attempts) == 10
+
+    def test_an_address_that_was_right_once_does_not_wait_for_strangers(self):
+        throttle = Throttle(FakeDatabase())
+        throttle.succeeded("ann", "desk")
+        self.let_in(throttle, [("ann", f"10.0.0.{number}") for number in range(20)] * 2)
+        throttle.check("ann", "desk")
+        with pytest.raises(RequestError):
+            throttle.check("ann", "elsewhere")
+
+    def test_an_address_is_slowed_over_all_accounts(self):
+        assert self.let_in(Throttle(FakeDatabase()), [(f"user{number}", "a") for number in range(60)]) == 20
+
+    def test_of_many_at_once_each_is_told_by_itself(self):
+        database = FakeDatabase()
+        throttle = Throttle(database)
+        for _ in range(5):
+            throttle.failed("ann", "a")
+        with pytest.raises(RequestError) as refused:
+            throttle.failed("ann", "a")
+        assert refused.value.status == 429
+
+
+class TestProxies:
+    """Who is asked, as seen through those who are trusted."""
+
+    TRUSTED = (ip_network("10.0.0.0/24"), ip_network("::1"))
+
+    @pytest.mark.parametrize(
+        ("peer", "forwarded", "address"),
+        [
+            ("192.0.2.1", "198.51.100.7", "192.0.2.1"),
+            ("10.0.0.1", "198.51.100.7", "198.51.100.7"),
+            ("10.0.0.1", "1.1.1.1, 198.51.100.7", "198.51.100.7"),
+            ("10.0.0.1", "1.1.1.1, 198.51.100.7, 10.0.0.2", "198.51.100.7"),
+            ("10.0.0.1", "", "10.0.0.1"),
+            ("10.0.0.1", "junk", "10.0.0.1"),
+            ("10.0.0.1", "10.0.0.3", "10.0.0.3"),
+            ("::1", "2001:db8:0::1", "2001:db8::1"),
+            ("::ffff:10.0.0.1", "::ffff:198.51.100.7", "198.51.100.7"),
+        ],
+    )
+    def test_the_address_is_the_clients(self, peer, forwarded, address):
+        request = Request({"REMOTE_ADDR": peer, "HTTP_X_FORWARDED_FOR": forwarded})
+        assert client_address(request, self.TRUSTED) == address
+
+    @pytest.mark.parametrize(("peer", "scheme"), [("10.0.0.1", "https"), ("192.0.2.1", "http")])
+    def test_the_scheme_is_what_a_trusted_one_says(self, peer, scheme):
+        environ = {"REMOTE_ADDR": peer, "HTTP_X_FORWARDED_PROTO": "https", "wsgi.url_scheme": "http"}
+        assert scheme_of(Request(environ), self.TRUSTED) == scheme
+
+
+class TestProxyHeader:
+    """A header that says who asks."""
+
+    def test_only_a_trusted_proxy_is_believed(self):
+        settings = {"logins": (HeaderSettings(default_role="admin"),), "trusted_proxies": (ip_network("10.0.0.1"),)}
+        api = Api(providers=("authkey", "header"), **settings)
+        headers = {"X-Remote-User": "ann"}
+        for peer, status in (("192.0.2.1", 401), ("10.0.0.1", 200)):
+            answer = api.get("/api/v1/me", None, headers=headers, environ_base={"REMOTE_ADDR": peer})
+            assert answer.status_code == status
+
+
+def test_a_way_that_is_not_on_is_told(api):
+    for path in ("/api/v1/login/cas", "/api/v1/login/cas/callback"):
+        answer = api.get(path, None)
+        assert (answer.status_code, answer.json["field"]) == (404, "provider")
+
+
+class TestLookups:
+    """Answers are remembered for a few seconds, longer while the database is away."""
+
+    def make(self) -> tuple[LookupCache[User], list[float], list[str], list[bool]]:
+        clock, asked, away = [0.0], [], [False]
+        names: list[str] = asked
+
+        def lookup(key: str) -> User | None:
+            if away[0]:
+                raise StoreError("gone")
+            names.append(key)
+            return User(name=key) if key != "nobody" else None
+
+        return LookupCache(lookup, lambda: clock[0]), clock, names, away
+
+    def test_fresh_answers_are_not_asked_again(self):
+        lookups, clock, asked, _ = self.make()
+        lookups.get("ann")
+        clock[0] = CACHE_TTL - 0.1
+        lookups.get("ann")
+        assert asked == ["ann"]
+        clock[0] = CACHE_TTL + 0.1
+        lookups.get("ann")
+        assert asked == ["ann", "ann"]
+
+    def test_that_there_is_nobody_is_remembered_too(self):
+        lookups, _, asked, _ = self.make()
+        assert lookups.get("nobody") is None
+        assert lookups.get("nobody") is None
+        assert asked == ["nobody"]
+
+    def test_a_known_one_is_still_known_while_the_database_is_away(self):
+        lookups, clock, _, away = self.make()
+        lookups.get("ann")
+        away[0] = True
+        clock[0] = STALE_TTL - 1
+        found = lookups.get("ann")
+        assert found is not None
+        assert found.name == "ann"
+        clock[0] = STALE_TTL + 1
+        with pytest.raises(StoreError):
+            lookups.get("ann")
+
+    def test_a_known_one_does_not_wait_for_a_silent_database_and_follows_its_late_answer(self, monkeypatch):
+        monkeypatch.setattr("canopsis.api.backend.background_call.MAX_WAIT", 0.01)
+        clock, asked, speaks = [0.0], [], threading.Event()
+
+        def lookup(key):
+            asked.append(key)
+            return "in" if len(asked) == 1 else speaks.wait(30) and "out"
+
+        lookups = LookupCache(lookup, lambda: clock[0])
+        lookups.get("ann")
+        clock[0] = CACHE_TTL + 1
+        assert [lookups.get("ann") for _ in range(5)] == ["in"] * 5
+        speaks.set()
+        for thread in threading.enumerate():
+            if thread.name.startswith("errand"):
+                thread.join()
+        assert (lookups.get("ann"), asked) == ("out", ["ann", "ann"])
+
+    def test_an_answer_that_took_long_does_not_undo_a_younger_one(self):
+        clock = [0.0]
+
+        def lookup(key):
+            if clock[0]:
+                return "revoked"
+            clock[0] = 1.0
+            lookups.get(key, 0.0)
+            return "valid"
+
+        lookups = LookupCache(lookup, lambda: clock[0])
+        lookups.get("ann")
+        clock[0] = 1.5
+        assert lookups.get("ann") == "revoked"
+
+    def test_who_takes_no_old_answer_waits_for_a_slow_database(self, monkeypatch):
+        monkeypatch.setattr("canopsis.api.backend.background_call.MAX_WAIT", 0.0)
+        answers = iter(("old", "new"))
+        lookups = LookupCache(lambda _key: threading.Event().wait(0.05) or next(answers))
+        assert [lookups.get("ann", 0.0), lookups.get("ann", 0.0)] == ["old", "new"]
+
+    def test_an_unknown_one_is_not_taken_for_nobody(self):
+        lookups, clock, _, away = self.make()
+        lookups.get("nobody")
+        clock[0], away[0] = CACHE_TTL + 1, True
+        with pytest.raises(StoreError):
+            lookups.get("nobody")
+
+    def test_what_is_remembered_has_an_end(self, monkeypatch):
+        monkeypatch.setattr("canopsis.api.auth.cache._MAX_ENTRIES", 3)
+        lookups, _, _, _ = self.make()
+        for number in range(10):
+            lookups.get(str(number))
+        assert len(lookups._known) <= 3
+
+
+def test_a_request_does_not_wait_until_the_use_of_its_key_is_noted(monkeypatch):
+    monkeypatch.setattr("canopsis.api.backend.background_call.MAX_WAIT", 0.01)
+    api, speaks, noted = Api(), threading.Event(), threading.Event()
+    api.database.answers[note_key] = lambda *_use: (speaks.wait(30), noted.set())
+    assert api.get("/api/v1/me").status_code == 200
+    assert not noted.is_set()
+    speaks.set()
+    assert noted.wait(30)
+
+
+class TestPasswords:
+    """argon2."""
+
+    @pytest.mark.parametrize("password", ["", "1234567", "x" * 1025])
+    def test_too_short_and_too_long_are_refused(self, password):
+        with pytest.raises(InputError) as refused:
+            passwords.hash_password(password)
+        assert refused.value.field == "password"
+        assert password not in str(refused.value) or not password
+
+    @pytest.mark.parametrize("stored", ["", "junk", "$argon2id$junk", pytest.param(HASH[:-5], id="cut off")])
+    def test_what_is_no_hash_is_never_right(self, stored):
+        assert not passwords.verify(stored, "sixteen bytes!!!")
+
+    def test_what_is_stored_is_argon2id_as_dear_as_the_stand_in(self):
+        stored = passwords.hash_password(PASSWORD)
+        assert (
+            stored.rpartition("$")[0].rpartition("$")[0] == passwords._DUMMY_HASH.rpartition("$")[0].rpartition("$")[0]
+        )
+        assert passwords.verify(stored, PASSWORD)
+        assert not passwords.verify(stored, PASSWORD + " ")
+
+    def test_the_stand_in_hash_is_a_hash(self):
+        assert not passwords.verify(passwords._DUMMY_HASH, "anything")
+        assert "verify" not in passwords._DUMMY_HASH
+
+    def test_only_so_many_at_once(self, monkeypatch):
+        slots = threading.BoundedSemaphore(1)
+        monkeypatch.setattr(passwords, "_SLOTS", slots)
+        slots.acquire()
+        with pytest.raises(RequestError) as refused:
+            passwords.verify(HASH, PASSWORD)
+        assert refused.value.status == 503
+        assert refused.value.headers["Retry-After"]
+        slots.release()
+        assert passwords.verify(HASH, PASSWORD)
+        assert not passwords.verify(HASH, "wrong")
+
+
+def test_passwords_are_verified_where_a_site_runs_with_a_low_priority():
+    code = """
+import os
+from canopsis.api.auth.passwords import verify
+verify("", "a password")
+print(min(os.getpriority(os.PRIO_PROCESS, int(thread)) for thread in os.listdir("/proc/self/task")))
+"""
+    done = subprocess.run(["nice", "-n", "15", sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert int(done.stdout) >= 15

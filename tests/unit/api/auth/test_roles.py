@@ -1,0 +1,143 @@
+"""Roles, their rights and perimeters, and what a key takes away."""
+
+from __future__ import annotations
+
+import pytest
+
+from canopsis.api.http.call import Endpoint, lowest_roles
+from canopsis.core.entities.selection import Members
+from canopsis.core.role import Role
+from canopsis.errors import InputError
+from canopsis.store.access.users import AuthKey, User
+from canopsis.store.entities import members
+from tests.unit.api.api_fakes import Api, alarm, event, sha256
+
+WEB = Role(id="web-team", rights=["alarms:*", "events:create", "entities:read"], perimeter=["web*"])
+DATABASES = Role(id="databases", rights=["alarms:read"], perimeter=["db1", "db2/disk"])
+LOOKING = Role(id="looking", rights=["*:read"])
+READING = Role(id="auditor", rights=["audit:read"])
+
+
+@pytest.fixture(name="api")
+def with_roles():
+    """An application with roles of its own, and an alarm of ``resource:web1/disk``."""
+    api = Api()
+    api.database.roles = {each.id: each for each in (WEB, DATABASES, LOOKING, READING)}
+    api.database.documents["a1"] = alarm()
+    return api
+
+
+def status(api: Api, roles: list[str], method: str, path: str, *, limit: str | None = None, **options: object) -> int:
+    """Return what a user of ``roles`` gets, by a key that gives ``limit`` at most."""
+    return api.call(method, path, person(api, roles, limit), **options).status_code
+
+
+def person(api: Api, roles: list[str], limit: str | None = None) -> str:
+    """Make a user with a key, and return their name: each has another one, for keys are remembered for a while."""
+    name = f"ann{len(api.database.users)}"
+    key = AuthKey("main", sha256(f"key of {name}"), limit)
+    api.database.users[name] = User(name=name, roles=roles, authkeys=[key])
+    return name
+
+
+@pytest.mark.parametrize(
+    ("roles", "right", "allowed"),
+    [
+        (["reader"], ("GET", "/api/v1/alarms/a1"), True),
+        (["reader"], ("GET", "/api/v1/audit"), False),
+        (["reader", "auditor"], ("GET", "/api/v1/audit"), True),
+        (["auditor"], ("GET", "/api/v1/alarms/a1"), False),
+        (["auditor"], ("GET", "/api/v1/me"), True),
+        (["looking"], ("GET", "/api/v1/roles"), True),
+        (["looking"], ("POST", "/api/v1/alarms/a1/ack"), False),
+        (["web-team"], ("POST", "/api/v1/alarms/a1/ack"), True),
+        (["a role that is gone"], ("GET", "/api/v1/alarms/a1"), False),
+        ([], ("GET", "/api/v1/alarms/a1"), False),
+    ],
+)
+def test_a_user_may_do_what_one_of_their_roles_may(api, roles, right, allowed):
+    assert (status(api, roles, *right) != 403) is allowed
+
+
+def test_a_key_gives_no_more_than_its_own_role_and_its_user_has(api):
+    ack = ("POST", "/api/v1/alarms/a1/ack")
+    assert status(api, ["admin"], *ack, limit="reader") == 403
+    assert status(api, ["reader"], *ack, limit="admin") == 403
+    assert status(api, ["admin"], *ack, limit="web-team") == 202
+    assert status(api, ["databases"], "GET", "/api/v1/alarms/a1", limit="web-team") == 404
+
+
+def test_what_is_beyond_the_perimeter_is_not_there(api):
+    assert status(api, ["web-team"], "GET", "/api/v1/alarms/a1") == 200
+    assert status(api, ["databases"], "GET", "/api/v1/alarms/a1") == 404
+    assert status(api, ["databases", "web-team"], "GET", "/api/v1/alarms/a1") == 200
+    assert status(api, ["databases", "reader"], "GET", "/api/v1/alarms/a1") == 200
+
+
+def test_a_source_sends_events_of_its_perimeter_alone(api):
+    assert status(api, ["web-team"], "POST", "/api/v1/events", json=event()) == 202
+    assert status(api, ["web-team"], "POST", "/api/v1/events", json=event(component="db1")) == 400
+    answer = api.call("POST", "/api/v1/events", person(api, ["web-team"]), json=[event(), event(component="db1")])
+    assert [each["status"] for each in answer.json["data"]] == ["accepted", "refused"]
+
+
+def test_a_scope_by_facts_holds_for_items_actions_and_events(api):
+    api.database.answers[members.find] = lambda found: Members(frozenset({found.text.removeprefix("team:")}))
+    for host, statuses in (("web1", [200, 202, 202]), ("db1", [404, 404, 400])):
+        api.database.roles[host] = Role(id=host, rights=["*:*"], facts=[f"team:{host}"])
+        assert [
+            status(api, [host], "GET", "/api/v1/alarms/a1"),
+            status(api, [host], "POST", "/api/v1/alarms/a1/ack"),
+            status(api, [host], "POST", "/api/v1/events", json=event()),
+        ] == statuses
+    assert status(api, ["web1"], "GET", "/api/v1/dead-letters") == 403
+
+
+def test_a_scope_with_too_many_members_gives_nothing(api):
+    def refuse(_selection: object):
+        raise InputError("team", "all", "a rarer one")
+
+    api.database.answers[members.find] = refuse
+    api.database.roles["all"] = Role(id="all", rights=["*:*"], facts=["team:all"])
+    answer = api.call("GET", "/api/v1/alarms", person(api, ["all"]))
+    assert (answer.status_code, answer.json["field"]) == (403, "facts")
+
+
+def test_what_is_about_the_whole_site_is_closed_to_who_has_a_perimeter(api):
+    api.database.roles["web-team"] = Role(id="web-team", rights=["*:*"], perimeter=["web*"])
+    assert status(api, ["web-team"], "GET", "/api/v1/dead-letters") == 403
+    assert status(api, ["looking"], "GET", "/api/v1/dead-letters") == 200
+    [me] = api.call("GET", "/api/v1/me", person(api, ["web-team"])).json["data"]
+    assert "dead_letters:read" in me["bounded"]
+
+
+def test_what_is_ones_own_takes_no_right_and_views_have_no_perimeter(api):
+    for path in ("keys", "sessions"):
+        assert status(api, ["databases"], "GET", f"/api/v1/me/{path}") == 200
+        assert status(api, ["databases"], "GET", f"/api/v1/{path}") == 403
+    api.database.roles["databases"] = Role(id="databases", rights=["views:*"], perimeter=["db1"])
+    assert status(api, ["databases"], "GET", "/api/v1/views") == 200
+
+
+def test_calls_of_one_right_have_one_lowest_role():
+    facts = {"summary": "", "handler": lambda _call: None, "service": "alarms"}
+    one = Endpoint("GET", "/a", role="reader", **facts)
+    other = Endpoint("GET", "/b", role="admin", **facts)
+    with pytest.raises(ValueError, match="alarms:read"):
+        lowest_roles([one, other])
+
+
+@pytest.mark.parametrize("path", ["/api/v1/events", "/event", "/api/v4/event"])
+def test_a_downtime_takes_the_rights_for_windows_on_its_entity(api, path):
+    api.database.roles["planner"] = Role(id="planner", rights=["maintenance_windows:*"], perimeter=["web1", "db1"])
+    api.database.roles["sender"] = Role(id="sender", rights=["*:create"])
+    for roles, host, is_taken in (
+        (["operator"], "db2", True),
+        (["sender"], "web1", False),
+        (["sender", "planner"], "web1", True),
+        (["sender", "planner"], "web2", False),
+    ):
+        api.broker.published.clear()
+        sent = event(event_type="downtime", component=host, downtime_id=1, end=2e9, state=None)
+        answer = api.post(path, sent, person(api, roles))
+        assert (len(api.broker.events), "maintenance_windows:update" in answer.text) == (is_taken, not is_taken)

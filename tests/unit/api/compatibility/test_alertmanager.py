@@ -1,0 +1,167 @@
+"""What clients of Alertmanager read: all open alarms, however many pages they are."""
+
+from __future__ import annotations
+
+import json
+import re
+from typing import Any
+
+import msgspec
+import pytest
+
+from canopsis.api.compatibility.label_matchers import Matcher, labels_of, pattern_of, read
+from canopsis.api.compatibility.snoozes import id_of
+from canopsis.api.maintenance import windows
+from canopsis.core.alarms.alarm import Alarm, SnoozeMark
+from canopsis.core.matching import pattern
+from canopsis.core.role import Role
+from canopsis.store import alarms
+from canopsis.store.access.users import AuthKey, User
+from canopsis.store.alarms import AlarmQuery
+from canopsis.store.maintenance.windows import current
+from canopsis.store.mongo.query import Page
+from tests.unit.api.api_fakes import NOW, alarm, sha256
+
+
+def test_a_page_of_large_alarms_that_ends_early_is_not_the_last_one(api):
+    following: dict[str, tuple[str, str | None]] = {"": ("a1", "x"), "x": ("a2", "y"), "y": ("a3", None)}
+
+    def listing(query: AlarmQuery) -> Page:
+        name, after = following[query.paging.after]
+        return Page(3, [whole(name)], next=after)
+
+    api.database.answers[alarms.listing] = listing
+    assert [each["fingerprint"] for each in api.get("/api/v2/alerts").json] == ["a1", "a2", "a3"]
+
+
+def whole(name: str, **facts: Any) -> dict[str, Any]:
+    return alarm(_id=name, entity_id=f"resource:web1/{name}", resource=name, **facts)
+
+
+@pytest.fixture
+def three(api):
+    """Two alarms that burn, one of them snoozed, and one that is back to OK."""
+    snooze = {"author": "ann", "message": "lunch", "t": NOW, "until": NOW + 600}
+    found = [whole("a", state=2), whole("b", state=1, snooze=snooze), whole("c", state=0)]
+    api.database.answers[alarms.listing] = lambda _query: Page(3, found)
+    api.database.answers |= {current: lambda *_query: [], windows.get_all: lambda _ids: {}}
+    api.database.roles["acting"] = Role(id="acting", rights=["alertmanager:read", "alarms:act"])
+    api.database.users["bob"] = User(name="bob", roles=["acting"], authkeys=[AuthKey("main", sha256("key of bob"))])
+
+
+def sent(api) -> list[dict[str, Any]]:
+    """Return the events that were published."""
+    decoded = [json.loads(message.body) for message in api.broker.published]
+    return [event for each in decoded for event in (each if isinstance(each, list) else [each])]
+
+
+SILENCE = {"matchers": [{"name": "instance", "value": "web1"}], "endsAt": "2025-06-16T15:06:40.5Z", "comment": "later"}
+
+
+@pytest.mark.usefixtures("three")
+class TestClients:
+    def test_what_is_back_to_ok_is_no_alert(self, api):
+        assert [each["labels"]["alertname"] for each in api.get("/api/v2/alerts").json] == ["a", "b"]
+        groups = api.get("/api/v2/alerts/groups?silenced=false").json
+        assert [(each["labels"], len(each["alerts"])) for each in groups] == [({"alertname": "a"}, 1)]
+        assert api.get("/api/v2/receivers").json == [{"name": "canopsis"}]
+        assert api.get("/api/v2/alerts?receiver=other").json == []
+        assert len(api.get('/api/v2/alerts?filter="alertname"="a"').json) == 1
+
+    def test_a_user_without_the_right_for_windows_snoozes_the_alarms_that_match(self, api):
+        answer = api.post("/api/v2/silences", SILENCE, "bob")
+        assert answer.status_code == 200
+        events = [(each["event_type"], each["resource"], each["output"]) for each in sent(api)]
+        assert events == [("unsnooze", "b", "later"), ("snooze", "a", "later"), ("snooze", "b", "later")]
+        assert {each["duration"] for each in sent(api) if each["event_type"] == "snooze"} == {3600 * 24}
+        snooze = SnoozeMark("bob", "later", NOW, NOW + 3600 * 24)
+        assert answer.json == {"silenceID": id_of(snooze)}
+
+    @pytest.mark.parametrize(("comment", "said"), [("later", "later (ann)"), ("", "(ann)")])
+    def test_a_silence_says_who_made_it_where_that_is_not_who_asks(self, api, comment, said):
+        answer = api.post("/api/v2/silences", SILENCE | {"createdBy": "ann", "comment": comment}, "bob")
+        assert {each["output"] for each in sent(api)} == {said}
+        assert answer.json == {"silenceID": id_of(SnoozeMark("bob", said, NOW, NOW + 3600 * 24))}
+
+    def test_alarms_that_were_snoozed_together_are_one_silence(self, api):
+        [silence] = api.get("/api/v2/silences").json
+        assert (silence["createdBy"], silence["comment"]) == ("ann", "lunch")
+        assert api.get(f"/api/v2/silence/{silence['id']}").json == silence
+        assert api.get("/api/v2/alerts").json[1]["status"]["silencedBy"] == [silence["id"]]
+        assert api.call("DELETE", f"/api/v2/silence/{silence['id']}").status_code == 200
+        assert [(each["event_type"], each["resource"]) for each in sent(api)] == [("unsnooze", "b")]
+
+    @pytest.mark.parametrize(
+        ("changed", "status", "said"),
+        [
+            ({"endsAt": "yesterday"}, 400, "endsAt"),
+            ({"matchers": [{"name": "instance", "value": "db"}]}, 404, "no firing alarm matches"),
+            ({"matchers": [{"name": "instance", "value": "(", "isRegex": True}]}, 400, "instance"),
+            ({"matchers": [{"name": "instance", "value": "a)|(b", "isRegex": True}]}, 400, "instance"),
+            ({"matchers": [{"name": "team", "value": "ops", "isEqual": False}]}, 400, "demands a label"),
+            ({"startsAt": "soon"}, 400, "startsAt"),
+            ({"startsAt": "2025-06-17T00:00:00Z"}, 400, "endsAt"),
+            ({"startsAt": "2025-06-16T00:00:00Z"}, 403, "maintenance_windows:create"),
+            ({"id": "unknown"}, 404, "no silence unknown"),
+            ({"matchers": []}, 400, "matchers"),
+        ],
+    )
+    def test_an_error_is_a_text(self, api, changed, status, said):
+        answer = api.post("/api/v2/silences", SILENCE | changed, "bob")
+        assert (answer.status_code, answer.mimetype) == (status, "application/json")
+        assert said in answer.json
+
+    def test_an_error_is_a_problem_document_for_a_client_that_asks_for_one(self, api):
+        accept = {"Accept": "application/json, application/problem+json"}
+        answer = api.call("POST", "/api/v2/silences", json=SILENCE | {"startsAt": "soon"}, headers=accept)
+        assert (answer.mimetype, answer.json["field"]) == ("application/problem+json", "startsAt")
+
+
+@pytest.mark.usefixtures("three")
+def test_the_standard_parameters_and_quoted_names_are_taken(api):
+    answer = api.get('/api/v2/alerts?muted=true&unprocessed=false&receiver=can.*&filter="alertname"="a"')
+    assert answer.status_code == 200
+    assert [(each["fingerprint"], each["status"]["mutedBy"]) for each in answer.json] == [("a", [])]
+
+
+def test_an_alarm_in_maintenance_is_suppressed_by_its_window(api):
+    mark = {"window": "reboot", "type": "maintenance", "reason": "", "author": "", "until": None}
+    api.database.page = Page(1, [whole("a", maintenance=mark)])
+    [found] = api.get("/api/v2/alerts?active=false").json
+    assert (found["status"]["state"], found["status"]["silencedBy"]) == ("suppressed", ["reboot"])
+    assert api.get("/api/v2/alerts?silenced=false").json == []
+
+
+LABELLED = [
+    msgspec.convert(alarm(**facts), Alarm)
+    for facts in (
+        {},
+        {"resource": None, "state": 1},
+        {"team": "ops", "infos": {"site": "paris"}, "tags": ["team:db", "site:lyon", "severity:page"]},
+        {"infos": {"team": "db", "rack": 42, "spare": True}, "tags": ["site:lyon", "team:ops", "plain"]},
+        {"component": "a.b", "tags": ["team:ops", "site:a|b", "instance:web1:9100"]},
+    )
+]
+
+
+def test_the_fields_of_an_alarm_come_before_its_infos_and_these_before_its_tags():
+    found = [[labels_of(each).get(name) for name in ("team", "site", "rack", "severity")] for each in LABELLED[2:4]]
+    assert found == [["ops", "paris", None, "critical"], ["db", "lyon", "42", "critical"]]
+
+
+@pytest.mark.parametrize("name", ["alertname", "instance", "severity", "team", "site", "unknown"])
+def test_the_pattern_of_a_matcher_finds_the_alarms_whose_label_passes(name):
+    texts = ["", "ops", "db", "lyon", "web1", "disk", "warning", "a|b"]
+    expressions = [*texts, ".*", ".+", "^(ops|lyon)$", "^o.s$|^l.*", "(?i)^OPS", r"a\.b|a\|b", "ops|", "[^o].*", "w.*"]
+    for value, is_regex in [*((each, False) for each in texts), *((each, True) for each in expressions)]:
+        for is_equal in (True, False):
+            matcher = Matcher(name, value, is_regex, is_equal)
+            values = (labels_of(each).get(name, "") for each in LABELLED)
+            wanted = [bool(re.fullmatch(value, each) if is_regex else each == value) == is_equal for each in values]
+            assert list(map(pattern.compile(pattern_of([matcher])), LABELLED)) == wanted, matcher
+            assert read(matcher.text()) == matcher
+
+
+@pytest.mark.parametrize("text", ["rack=42", 'spare="true"', 'rack=~"41|42"'])
+def test_an_info_that_is_no_text_is_matched_as_its_label_is_written(text):
+    assert list(filter(pattern.compile(pattern_of([read(text)])), LABELLED)) == [LABELLED[3]]

@@ -1,0 +1,108 @@
+"""The page of the console and its files."""
+
+import gzip
+import json
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+import msgspec
+import pytest
+
+from canopsis.api.console import routes as console
+from canopsis.notifiers.notifier import notifiers
+from canopsis.store import alarms
+from canopsis.store.mongo.query import Page
+from tests.unit.api.api_fakes import DOCUMENT, alarm
+
+BROWSER = {"Accept": "text/html"}
+
+
+def test_a_browser_is_led_to_the_console(api):
+    assert api.get("/", None, headers=BROWSER).headers["Location"] == console.PAGE
+    wall = api.get("/?board=1&search=%C3%A9", None, headers=BROWSER)
+    assert (wall.status_code, wall.headers["Location"]) == (303, f"{console.PAGE}?board=1&search=%C3%A9")
+
+
+def test_the_page_names_files_that_there_are_and_runs_nothing_else(api):
+    answer = api.get(f"{console.PAGE}?screen=events&any=thing", None)
+    assert answer.status_code == 200
+    assert "unsafe" not in answer.headers["Content-Security-Policy"]
+    assert "default-src 'none'; script-src 'self'" in answer.headers["Content-Security-Policy"]
+    named = re.findall(r'(?:href|src)="(console/[^"]+)"', answer.text)
+    assert len(named) > 20
+    assert {api.get(f"/{path}", None).status_code for path in named} == {200}
+    assert f'src="../{named[-1]}"' in api.get(f"{console.PAGE}/", None).text
+
+
+def test_a_file_is_sent_packed_and_once(api):
+    path = f"{console.PAGE}/1/app.js"
+    packed = api.get(path, None, headers={"Accept-Encoding": "gzip"})
+    assert gzip.decompress(packed.data) == api.get(path, None).data
+    again = {"Accept-Encoding": "gzip", "If-None-Match": packed.headers["ETag"]}
+    assert api.get(path, None, headers=again).status_code == 304
+
+
+def test_the_description_of_the_api_is_sent_packed_and_once(api):
+    path = "/api/v1/openapi.json"
+    packed = api.get(path, headers={"Accept-Encoding": "gzip"})
+    assert gzip.decompress(packed.data) == api.get(path).data
+    again = api.get(path, headers={"Accept-Encoding": "gzip", "If-None-Match": packed.headers["ETag"]})
+    assert (again.status_code, again.data) == (304, b"")
+
+
+def test_a_long_answer_is_packed_for_who_takes_that(api):
+    api.database.answers[alarms.listing] = lambda _query: Page(99, [alarm(_id=f"a{number}") for number in range(99)])
+    plain, packed = (api.get("/api/v1/alarms", headers=given) for given in ({}, {"Accept-Encoding": "gzip"}))
+    assert gzip.decompress(packed.data) == plain.data
+    assert (packed.content_length, packed.vary.as_set()) == (len(packed.data), {"accept-encoding"})
+    assert len(packed.data) * 10 < len(plain.data)
+    short = api.get("/api/v1/me", headers={"Accept-Encoding": "gzip"})
+    assert short.content_encoding is None
+
+
+@pytest.mark.parametrize("name", ["nothing.js", "../api/app.py", "tsconfig.json", "vendor/LICENSES.md"])
+def test_nothing_else_is_served(api, name):
+    assert api.get(f"{console.PAGE}/1/{name}", None).status_code == 404
+
+
+@pytest.mark.parametrize(("spoken", "language"), [("fr-CH, fr;q=0.9", "fr"), ("de", "en"), ("en-GB", "en")])
+def test_the_page_is_in_a_language_of_the_reader(api, spoken, language):
+    assert f'<html lang="{language}"' in api.get(console.PAGE, None, headers={"Accept-Language": spoken}).text
+
+
+def test_only_files_of_this_release_are_kept_unasked(api):
+    kept = api.get(f"{console.PAGE}/{console.release()}/app.js", None).headers["Cache-Control"]
+    assert "immutable" in kept
+    assert api.get(f"{console.PAGE}/older/app.js", None).headers["Cache-Control"] == "no-cache"
+
+
+FORMS = re.compile(
+    r"/api/v1/(event-filters|(notification|silence|flapping|delay|grouping)-rules|heartbeats|mappers|tables"
+    r"|contacts|rotas(/.*)?|on-call-calendar"
+    r"|maintenance-windows(/.*)?|entities|roles|users|keys|me/.*|alarms/{alarm_id}/.*)"
+)
+"""The calls that the console has forms for."""
+
+
+def helps(schema: Mapping[str, Any], schemas: Mapping[str, Any]) -> Iterator[str]:
+    """Yield what a form says about its fields, and about those within them."""
+    schema = schemas[schema["$ref"].rpartition("/")[2]] if "$ref" in schema else schema
+    for field in schema.get("properties", {}).values():
+        if not field.get("deprecated"):
+            yield from (field[name] for name in ("title", "description") if name in field)
+            items = field.get("items", {})
+            for inner in items.get("anyOf", [items]):
+                yield from helps(inner, schemas)
+
+
+@pytest.mark.parametrize("language", console.languages())
+def test_every_help_text_of_a_form_is_translated(language):
+    schemas = DOCUMENT["components"]["schemas"]
+    calls = [call for path, verbs in DOCUMENT["paths"].items() if FORMS.fullmatch(path) for call in verbs.values()]
+    bodies = [each["schema"] for call in calls for each in call.get("requestBody", {}).get("content", {}).values()]
+    settings = [msgspec.json.schema(each.settings) for each in notifiers().things.values()]
+    texts = {text for body in bodies for text in helps(body, schemas)}
+    texts |= {text for each in settings for text in helps(each, each["$defs"])}
+    assert len(texts) > 50
+    assert sorted(texts - json.loads(console.read(f"languages/{language}.json").data).keys()) == []

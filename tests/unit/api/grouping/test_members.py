@@ -1,0 +1,183 @@
+"""Actions on a whole group, and grouping by hand."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+from msgspec import convert
+
+from canopsis.api.grouping import members
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.store import alarms
+from canopsis.store.coordination import tasks
+from canopsis.store.history import event_log
+from canopsis.store.mongo.query import Page
+from tests.unit.api.api_fakes import Api, alarm
+
+MARK = {"author": "ann", "message": "", "t": 1.0}
+BEHIND = {"alarm_id": "sw", "name": "sw", "by": "parent", "detail": "sw", "via": "sw"}
+ALL = {"with_followers": True}
+BULK = "/api/v1/alarms/actions"
+
+
+@pytest.fixture(autouse=True)
+def group(api):
+    """``sw`` is the cause of ``a``, ``b``, and ``c``, which is acknowledged."""
+    stored, kept = api.database.documents, {}
+    own = {"sw": {}, "a": {"cause": BEHIND}, "b": {"cause": BEHIND}, "c": {"cause": BEHIND, "ack": MARK}, "other": {}}
+    for name, facts in (own | {"past": {"open": False}}).items():
+        stored[name] = alarm(_id=name, component=name, display_name=name.upper(), **facts)
+    stored["K7QX-27AB"] = stored["other"]
+    api.database.answers |= {
+        alarms.summaries_by_ids: lambda ids: [convert(stored[each], Alarm) for each in ids if each in stored],
+        alarms.followers: lambda ids, _scope, most: [convert(stored[each], Alarm) for each in "abc" if "sw" in ids][
+            :most
+        ],
+        alarms.matching: lambda *_query: ["sw", "other"],
+        tasks.get: kept.get,
+        tasks.create: lambda task: kept.update({task["_id"]: task}),
+        tasks.sent: lambda *_facts: None,
+        event_log.outcomes: lambda *_events: {},
+    }
+
+
+def sent(api: Api, *fields: str) -> list[Any]:
+    return [tuple(each.get(name) for name in fields) if fields else each["alarm_id"] for each in api.broker.events]
+
+
+def test_a_folded_list_tells_lines_and_alarms(api):
+    api.database.page = Page(1, [alarm()], counts={"alarms": 481})
+    answer = api.get("/api/v1/alarms?fold=true").json
+    assert (answer["total"], answer["alarms"], api.database.query.fold) == (1, 481, True)
+
+
+def test_65_an_action_reaches_the_followers_only_if_asked_to(api):
+    api.post("/api/v1/alarms/sw/ack")
+    assert sent(api) == ["sw"]
+    api.broker.published.clear()
+    answer = api.post("/api/v1/alarms/sw/ack", ALL | {"message": "cable"})
+    assert sent(api, "component", "output") == [("sw", "cable"), ("a", "cable"), ("b", "cable")]
+    assert [(each["alarm_id"], each["event_id"]) for each in answer.json["data"]] == sent(api, "alarm_id", "event_id")
+
+
+@pytest.mark.parametrize("path", ["sw/ack", "actions"])
+def test_only_what_a_follower_gets_with_its_cause_is_marked_so(api, path):
+    bulk = {"action": "ack", "alarm_ids": ["sw"]} if path == "actions" else {}
+    api.post(f"/api/v1/alarms/{path}", ALL | bulk)
+    api.post("/api/v1/alarms/a/ack", ALL)
+    marked = [(each["alarm_id"], "with_cause" in each) for each in api.broker.events]
+    assert marked == [("sw", False), ("a", True), ("b", True), ("a", False)]
+
+
+def acknowledge(api: Api, how: str, alarm_id: str, parameters: dict[str, Any], **options: Any) -> list[Any]:
+    """Acknowledge by the ``single`` or the ``bulk`` route, and return the ids of the alarms that get an event."""
+    api.broker.published.clear()
+    if how == "bulk":
+        api.post(BULK, {"action": "ack", "alarm_ids": [alarm_id], "parameters": parameters, **options})
+    else:
+        api.post(f"/api/v1/alarms/{alarm_id}/ack", parameters | options)
+    return sent(api)
+
+
+@pytest.mark.parametrize("how", ["single", "bulk"])
+def test_an_ack_that_came_with_the_cause_can_be_replaced_by_an_explicit_one(api, how):
+    assert acknowledge(api, how, "c", {}) == []
+    api.database.documents["c"]["with_cause"] = ["ack"]
+    assert acknowledge(api, how, "c", {}) == ["c"]
+
+
+@pytest.mark.parametrize("how", ["single", "bulk"])
+def test_acknowledging_a_group_again_renews_the_cause_and_skips_acknowledged_followers(api, how):
+    followers = {"alarms": 3, "hosts": 3, "burning": 3, "state": 2, "by": "parent", "detail": "sw"}
+    api.database.documents["sw"] |= {"ack": MARK, "followers": followers}
+    api.database.documents["b"] |= {"ack": MARK, "with_cause": ["ack"]}
+    assert acknowledge(api, how, "sw", {}, **ALL) == ["sw", "a"]
+    assert acknowledge(api, how, "sw", {"until_ok": True}, **ALL) == ["sw", "a", "b"]
+
+
+@pytest.mark.parametrize("how", ["single", "bulk"])
+def test_an_ack_can_be_extended_until_ok_once(api, how):
+    acknowledge(api, how, "c", {"until_ok": True})
+    assert sent(api, "alarm_id", "until_ok") == [("c", True)]
+    api.database.documents["c"]["ack_until_ok"] = True
+    assert acknowledge(api, how, "c", {"until_ok": True}) == []
+
+
+def test_a_cause_that_is_acknowledged_does_not_keep_its_new_followers_from_it(api):
+    api.database.documents["sw"]["ack"] = MARK
+    assert api.post("/api/v1/alarms/sw/ack", ALL).status_code == 202
+    assert sent(api) == ["a", "b"]
+
+
+def test_an_action_that_applies_to_no_member_is_refused(api):
+    answer = api.post("/api/v1/alarms/sw/unsnooze", ALL)
+    assert (answer.status_code, sent(api)) == (409, [])
+    assert "it is not snoozed" in answer.json["detail"]
+
+
+def test_a_retry_sends_each_follower_the_same_event(api):
+    api.broker.away = "gone"
+    failed = api.post("/api/v1/alarms/sw/comment", ALL | {"message": "once"}).json
+    api.broker.away = ""
+    api.post("/api/v1/alarms/sw/comment", ALL | {"message": "once", "event_id": failed["event_id"]})
+    ids = [each["event_id"] for each in api.broker.events]
+    assert (ids, len(set(ids))) == ([each["event_id"] for each in failed["data"]], 4)
+
+
+def test_a_task_takes_each_member_once_and_fails_only_for_what_was_named_alone(api):
+    body = ALL | {"action": "ack", "alarm_ids": ["c", "a", "sw", "past", "none"]}
+    [task] = api.post(BULK, body).json["data"]
+    assert sent(api) == ["sw", "a", "b"]
+    assert task["alarm_ids"] == ["sw", "a", "b", "past", "none"]
+    assert [each["alarm_id"] for each in task["failures"]] == ["past", "none"]
+    first = sent(api, "alarm_id", "event_id")
+    api.broker.published.clear()
+    api.database.documents["a"]["ack"] = MARK
+    api.post(BULK, body | {"task_id": task["task_id"]})
+    assert sent(api, "alarm_id", "event_id")[:3] == first
+
+
+def test_too_many_followers_are_refused_rather_than_some_left_out(api, monkeypatch):
+    monkeypatch.setattr(members, "MAX_ALARMS_PER_ACTION", 3)
+    answer = api.post("/api/v1/alarms/sw/ack", ALL)
+    assert (answer.status_code, answer.json["field"], sent(api)) == (400, "with_followers", [])
+
+
+def test_a_cause_is_named_by_its_id_or_its_short_name(api):
+    api.post("/api/v1/alarms/a/group", {"cause": "k7qx-27ab"})
+    api.post(BULK, {"action": "group", "filter": {"team": "db"}, "parameters": {"cause": "K7QX-27AB"}})
+    assert sent(api, "alarm_id", "cause") == [("a", "other"), ("sw", "other")]
+
+
+@pytest.mark.parametrize(
+    ("cause", "status", "text"),
+    [
+        ("none", 400, "there is no such alarm"),
+        ("", 400, "there is no such alarm"),
+        ("past", 400, "this one is resolved"),
+        ("sw", 400, "its own cause"),
+        ("a", 409, "use lead on A"),
+    ],
+)
+def test_what_cannot_be_the_cause_is_refused(api, cause, status, text):
+    answer = api.post("/api/v1/alarms/sw/group", {"cause": cause})
+    assert (answer.status_code, text in answer.json["detail"]) == (status, True)
+    assert text in api.post(BULK, {"action": "group", "alarm_ids": ["sw"], "parameters": {"cause": cause}}).text
+    assert sent(api) == []
+
+
+def test_a_follower_that_takes_the_lead_leaves_its_cause_and_is_followed_by_it(api):
+    assert api.post("/api/v1/alarms/a/lead", {"message": "a loop"}, "operator").status_code == 202
+    assert sent(api, "event_type", "alarm_id", "cause", "output") == [
+        ("ungroup", "a", None, "a loop"),
+        ("group", "sw", "a", "a loop"),
+    ]
+
+
+def test_only_a_follower_of_an_open_cause_takes_the_lead(api):
+    api.database.documents["sw"]["open"] = False
+    for name, text in {"other": "follows no other", "past": "it is resolved", "a": "its cause is resolved"}.items():
+        answer = api.post(f"/api/v1/alarms/{name}/lead")
+        assert (answer.status_code, text in answer.json["detail"]) == (409, True)
+    assert sent(api) == []

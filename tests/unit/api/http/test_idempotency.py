@@ -1,0 +1,72 @@
+"""``Idempotency-Key``: done once, answered each time."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+import pytest
+
+from canopsis.store.coordination import idempotency_keys
+from canopsis.store.coordination.idempotency_keys import StoredResponse
+from tests.unit.api.api_fakes import Api, event
+
+EVENTS = "/api/v1/events"
+
+
+@pytest.fixture(name="api")
+def that_keeps_answers():
+    """An application that keeps answers."""
+    api, kept = Api(), dict[str, StoredResponse]()
+
+    def begin(key: str, digest: str, _now: datetime) -> StoredResponse | None:
+        known = kept.get(key)
+        kept.setdefault(key, StoredResponse(digest))
+        return known
+
+    api.database.answers[idempotency_keys.begin] = begin
+    api.database.answers[idempotency_keys.keep] = kept.__setitem__
+    api.database.answers[idempotency_keys.forget] = kept.pop
+    return api
+
+
+def test_the_same_request_is_done_once_for_each_user(api):
+    first, again, other = (
+        api.post(EVENTS, event(), role, headers={"Idempotency-Key": "k"}) for role in ("operator", "operator", "admin")
+    )
+    assert (again.status_code, again.data, again.content_type) == (202, first.data, first.content_type)
+    assert [each.headers.get("Idempotency-Replayed") for each in (first, again, other)] == [None, "true", None]
+    assert len(api.broker.events) == 2
+
+
+def test_another_request_under_the_key_is_refused(api):
+    headers = {"Idempotency-Key": "k"}
+    api.post(EVENTS, event(), headers=headers)
+    assert api.post(EVENTS, event(state=0), headers=headers).status_code == 422
+    assert api.post(f"{EVENTS}?atomic=true", event(), headers=headers).status_code == 422
+    assert api.post(EVENTS, event(), headers={"Idempotency-Key": "a key"}).json["field"] == "Idempotency-Key"
+    assert len(api.broker.events) == 1
+
+
+def test_a_request_that_is_not_answered_yet_is_not_done_again(api):
+    api.database.answers[idempotency_keys.begin] = lambda _key, digest, _now: StoredResponse(digest)
+    answer = api.post(EVENTS, event(), headers={"Idempotency-Key": "k"})
+    assert (answer.status_code, answer.headers["Retry-After"]) == (409, "2")
+    assert api.broker.events == []
+
+
+def test_what_failed_is_done_anew(api):
+    headers = {"Idempotency-Key": "k"}
+    assert api.post(EVENTS, event(state=9), headers=headers).status_code == 400
+    assert api.post(EVENTS, event(), headers=headers).status_code == 202
+
+
+def test_a_request_without_a_key_costs_nothing(api):
+    api.post(EVENTS, event())
+    assert api.database.calls_of(idempotency_keys.begin) == []
+
+
+def test_the_secret_of_a_new_key_is_not_kept(api):
+    headers = {"Idempotency-Key": "k"}
+    api.post("/api/v1/keys", {"id": "wall", "user": "nobody"}, headers=headers)
+    assert api.post("/api/v1/tables", {"id": ""}, headers=headers).status_code == 400
+    assert len(api.database.calls_of(idempotency_keys.begin)) == 1

@@ -1,0 +1,258 @@
+"""The OpenAPI document says what the application does."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from jsonschema import Draft202012Validator
+
+from canopsis.api.app import RESOURCES
+from canopsis.api.reference.openapi import document
+from canopsis.core.events.normalise import normalise
+from tests.support.checkout import ROOT
+from tests.unit.api.api_fakes import NOW, event, validator
+
+ENDPOINTS = [endpoint for resource in RESOURCES for endpoint in resource.endpoints]
+
+
+@pytest.fixture(name="served")
+def as_served(api):
+    """The document as a client gets it."""
+    found: dict[str, Any] = api.get("/api/v1/openapi.json", "reader").json
+    return found
+
+
+def test_every_route_of_the_application_is_in_it(api, served):
+    shown = {endpoint.path: endpoint.shown_path for endpoint in ENDPOINTS}
+    routes = {
+        (shown[rule.rule], method.lower())
+        for rule in api.app.url_map.iter_rules()
+        for method in (rule.methods or set()) - {"HEAD"}
+    }
+    calls = [(path, method, call) for path, calls in served["paths"].items() for method, call in calls.items()]
+    assert routes == {(path, method) for path, method, call in calls if not call.get("deprecated")}
+    urls = api.app.url_map.bind("localhost")
+    assert all(urls.test(path, method.upper()) for path, method, call in calls if call.get("deprecated"))
+    assert len(routes) > 20
+
+
+def test_it_lists_the_parameters_that_the_handlers_read(served):
+    names = {each["name"] for each in served["paths"]["/api/v1/alarms"]["get"]["parameters"]}
+    assert {"show", "state", "search", "sort", "limit", "after"} <= names
+
+
+def test_every_segment_of_a_path_is_a_parameter(served):
+    for path, calls in served["paths"].items():
+        for call in calls.values():
+            named = {each["name"] for each in call["parameters"] if each["in"] == "path"}
+            assert named == set(re.findall(r"{(\w+)}", path))
+
+
+def test_every_call_has_its_own_id_a_summary_and_answers(served):
+    calls = [call for calls in served["paths"].values() for call in calls.values()]
+    assert len({call["operationId"] for call in calls}) == len(calls)
+    assert all(call["summary"] and call["responses"] for call in calls)
+    assert all(call["responses"].keys() & {"200", "201", "202", "207", "303"} for call in calls)
+
+
+def test_roles_are_in_it(served):
+    assert served["paths"]["/api/v1/events"]["post"]["x-role"] == "operator"
+    assert served["paths"]["/api/v1/healthz"]["get"]["security"] == []
+
+
+def test_every_reference_leads_somewhere(served):
+    references: list[str] = []
+
+    def walk(node: object):
+        if isinstance(node, dict):
+            references.extend(value for name, value in node.items() if name == "$ref")
+            for value in node.values():
+                walk(value)
+        elif isinstance(node, list):
+            for value in node:
+                walk(value)
+
+    walk(served)
+    assert {"#/components/schemas/Event", "#/components/schemas/Problem"} <= set(references)
+    for reference in references:
+        assert reference.removeprefix("#/components/schemas/") in served["components"]["schemas"]
+
+
+def test_the_schema_of_an_event_shows_what_is_sent_not_what_is_computed(served):
+    properties = served["components"]["schemas"]["Event"]["properties"]
+    assert {"connector", "component", "state", "perf_data", "perf_data_array", "event_type"} <= set(properties)
+    assert "entity_id" not in properties
+
+
+def test_making_it_twice_gives_the_same():
+    assert document(ENDPOINTS, {}) == document(ENDPOINTS, {})
+
+
+PAGE = (ROOT / "docs" / "api.md").read_text()
+
+
+def test_the_page_names_no_call_that_is_not_there():
+    named = re.findall(r"`([A-Z]+ /[^`?]*)", PAGE)
+    run = [f"{verb.upper()} /api/v1/{path}" for verb, path in re.findall(r"(?m)^(get|post) '?([^\s?']+)", PAGE)]
+    assert named
+    assert run
+    routes = "|".join(re.sub(r"\{\w+\}", "[^/]+", f"{each.method} {each.shown_path}") for each in ENDPOINTS)
+    assert [call for call in named + run if not re.fullmatch(routes, call)] == []
+
+
+def test_the_page_tells_what_each_status_means():
+    for status in (207, 304, 400, 401, 403, 404, 405, 408, 409, 412, 413, 414, 415, 429, 431, 500, 503):
+        assert f"| {status} |" in PAGE
+
+
+def schemas(node: object) -> Iterator[dict[str, Any]]:
+    """Yield every schema of a part of the document."""
+    if isinstance(node, dict):
+        for name, value in node.items():
+            if name == "schema":
+                yield value
+            elif name == "schemas":
+                yield from value.values()
+            else:
+                yield from schemas(value)
+    elif isinstance(node, list):
+        for value in node:
+            yield from schemas(value)
+
+
+def test_every_schema_is_one_and_has_its_own_defaults_and_examples(served):
+    found = list(schemas(served))
+    assert len(found) > 200
+    for schema in found:
+        Draft202012Validator.check_schema(schema)
+        for each in (schema, *schema.get("properties", {}).values()):
+            if "default" in each:
+                assert validator(each).is_valid(each["default"]), each
+    example = served["paths"]["/api/v1/events"]["post"]["requestBody"]["content"]["application/json"]
+    assert validator(example["schema"]).is_valid(example["example"])
+
+
+def test_every_answer_says_what_its_data_are(served):
+    answers = [
+        (f"{method} {path}", content["schema"])
+        for path, calls in served["paths"].items()
+        for method, call in calls.items()
+        for status, answer in call["responses"].items()
+        if status.startswith("2")
+        for content in answer["content"].values()
+    ]
+    assert [call for call, schema in answers if schema.get("properties") == {"data": {"items": {}}}] == []
+
+
+def test_the_document_itself_is_no_envelope(served):
+    told = served["paths"]["/api/v1/openapi.json"]["get"]["responses"]["200"]["content"]["application/json"]
+    assert validator(told["schema"]).is_valid(served)
+
+
+@pytest.mark.parametrize("status", ["400", "414", "431", "500"])
+def test_every_call_may_be_refused_by_the_server_itself(served, status):
+    for calls in served["paths"].values():
+        for call in calls.values():
+            assert "application/problem+json" in call["responses"][status]["content"]
+
+
+EVENT = validator({"$ref": "#/components/schemas/Event"})
+REFUSED: list[dict[str, Any]] = [
+    {"connector": ""},
+    {"connector_name": "  "},
+    {"component": "a\x00b"},
+    {"component": "x" * 1021},
+    {"component": 5.5},
+    {"connector": None},
+    {"state": 7},
+    {"state": -1},
+    {"state": None},
+    {"state": "critical"},
+    {"event_type": "resolve"},
+    {"event_type": 5},
+    {"event_type": "comment", "output": None},
+    {"resource": "a\tb"},
+    {"resource": None, "source_type": "resource"},
+    {"source_type": "component"},
+    {"state_scale": "ok,warning"},
+    {"state_scale": "ok,warning,critical,bad"},
+]
+
+
+@pytest.mark.parametrize("facts", REFUSED, ids=str)
+def test_what_the_code_refuses_the_schema_of_an_event_refuses(api, facts):
+    sent = event(**facts)
+    assert api.post("/api/v1/events", sent).status_code == 400
+    assert not EVENT.is_valid(sent)
+
+
+@pytest.mark.parametrize(
+    "facts",
+    [
+        {},
+        {"event_type": None},
+        {"event_type": "perf", "state": None, "perf_data": "a=1"},
+        {"event_type": "comment", "state": None},
+        {"resource": None, "source_type": None},
+        {"resource": "", "source_type": "component"},
+        {"state_scale": "severity", "tags": ["a"], "event_id": "a-1", "level": "info", "own": {"key": 1}},
+        {"state_scale": " OK,warning, Critical,unknown"},
+        {"perf_data_array": [{"metric": "a", "value": 1, "unit": None}]},
+        {"component": " é ", "timestamp": NOW},
+    ],
+    ids=str,
+)
+def test_what_the_code_takes_without_a_word_the_schema_takes(facts):
+    sent = event(**facts)
+    assert normalise(sent, NOW).warnings == []
+    assert list(EVENT.iter_errors(sent)) == []
+
+
+PARAMETERS = {each.name: each for endpoint in ENDPOINTS for each in endpoint.parameters}
+WRONG = [
+    ("from", ["", "yesterday", "2026-02-28", "2026-13-01T00:00:00Z", "2026-02-28T12:00:00 01:00", "-5", "-5y", "1e9"]),
+    ("interval", ["", "5 x", "-5m", "5y", "1e3"]),
+    ("component", ["", "x" * 1025, "a\x00", "a\nb", "a\u200bb", "\ufffd"]),
+    ("state_scale", ["", "ok", "bad,ok,ok,ok"]),
+    ("sort", ["", "--created", "nothing"]),
+]
+RIGHT = [
+    ("from", ["0", "1750000000.5", "-15m", "2026-02-28T12:00:00Z", "2026-02-28T12:00:00.123+01:00"]),
+    ("interval", ["5m", "60", "0.5"]),
+    ("component", ["disk / é", "日本"]),
+    ("state_scale", ["nagios", "ok,warning,warning,critical"]),
+]
+
+
+def each_of(table: list[tuple[str, list[str]]]) -> list[tuple[str, str]]:
+    return [(name, text) for name, texts in table for text in texts]
+
+
+@pytest.mark.parametrize(("name", "text"), each_of(WRONG))
+def test_what_the_code_refuses_the_schema_of_a_parameter_refuses(name, text):
+    with pytest.raises((ValueError, OverflowError)):
+        PARAMETERS[name].read(text, NOW)
+    assert not validator(dict(PARAMETERS[name].schema)).is_valid(text)
+
+
+@pytest.mark.parametrize(("name", "text"), each_of(RIGHT))
+def test_what_the_code_takes_the_schema_of_a_parameter_takes(name, text):
+    PARAMETERS[name].read(text, NOW)
+    assert validator(dict(PARAMETERS[name].schema)).is_valid(text)
+
+
+def test_a_rule_tells_what_each_of_its_fields_means_and_which_type_has_it(served):
+    schemas = served["components"]["schemas"]
+    for name in ("FilterRule", "NotificationRule", "Mapper", "Table", "Role", "Set", "Lookup", "Tags"):
+        told = {field: schema.get("description") for field, schema in schemas[name]["properties"].items()}
+        assert [field for field, text in told.items() if not text and field != "type"] == [], name
+    own = {field: schema.get("x-when") for field, schema in schemas["FilterRule"]["properties"].items()}
+    assert (own["pattern"], own["actions"], own["component"]) == (
+        None,
+        {"type": ["enrich"]},
+        {"type": ["change_entity"]},
+    )
+    assert "resolve" in schemas["NotificationRule"]["properties"]["on"]["items"]["enum"]

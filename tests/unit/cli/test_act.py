@@ -1,0 +1,137 @@
+"""``canopsis act``: actions on one alarm or many."""
+
+from __future__ import annotations
+
+import io
+import json
+import sys
+from typing import Any
+
+import pytest
+
+from canopsis.cli import act
+from canopsis.ops.client.apiclient import ApiResponse
+from tests.unit.cli.cli_fakes import Asked, FakeApi
+
+TASK = {"task_id": "t1", "total": 2, "pending": 0, "applied": 2, "failed": 0, "failures": []}
+
+
+@pytest.fixture
+def done(api, monkeypatch):
+    """An API where everything is done at once."""
+    monkeypatch.delenv("SUDO_USER", raising=False)
+    api.answer([TASK])
+    return api
+
+
+def posted(api: FakeApi) -> dict[str, Any]:
+    (asked,) = [asked for asked in api.asked if asked.method == "POST"]
+    assert asked.path == "/api/v1/alarms/actions"
+    found: dict[str, Any] = asked.json
+    return found
+
+
+def test_alarms_by_their_ids(done, capsys):
+    assert act.main(["ack", "a1", "a2", "--message", "on it"]) == 0
+    assert posted(done) == {"action": "ack", "parameters": {"message": "on it"}, "alarm_ids": ["a1", "a2"]}
+    assert capsys.readouterr().out == "ack: 2 alarms, 2 changed, 0 failed\n"
+
+
+def test_an_alarm_by_the_name_that_is_shown_and_a_time_with_its_unit(done):
+    found = ApiResponse(200, "OK", json.dumps({"data": [{"_id": "a1"}]}).encode())
+    others = done.respond
+    done.respond = lambda asked: found if "K7QX" in asked.path else others(asked)
+    assert act.main(["snooze", "k7qx-27ab", "--duration", "4h"]) == 0
+    assert done.asked[0].path == "/api/v1/alarms/K7QX-27AB"
+    assert posted(done) == {"action": "snooze", "parameters": {"duration": 14_400}, "alarm_ids": ["a1"]}
+
+
+def test_durations_may_have_several_units(done):
+    assert act.main(["snooze", "a1", "--duration", "1h30m", "--wait", "1m"]) == 0
+    assert posted(done)["parameters"] == {"duration": 5400}
+
+
+def test_who_called_sudo_is_named(done, monkeypatch):
+    monkeypatch.setenv("SUDO_USER", "ann")
+    act.main(["ack", "a1"])
+    assert posted(done)["parameters"] == {"author": "ann"}
+
+
+def test_fields_of_an_action_have_their_types(done):
+    act.main(["snooze", "a1", "--duration", "3600"])
+    assert posted(done)["parameters"] == {"duration": 3600}
+    done.asked.clear()
+    act.main(["changestate", "a1", "--state", "critical"])
+    assert posted(done)["parameters"] == {"state": 2}
+    done.asked.clear()
+    act.main(["assocticket", "a1", "--ticket", "4711"])
+    assert posted(done)["parameters"] == {"ticket": "4711"}
+
+
+def test_alarms_by_what_they_are(done):
+    assert act.main(["ack", "--component", "web1", "--in-state", "critical", "--not-acked", "--yes"]) == 0
+    assert posted(done)["filter"] == {"component": "web1", "state": "2", "acked": "false"}
+
+
+def test_alarms_by_a_search(done):
+    assert act.main(["ack", "--query", "team:network infos.site:paris", "--yes"]) == 0
+    assert posted(done)["filter"] == {"q": "team:network infos.site:paris"}
+
+
+@pytest.mark.parametrize(
+    ("argv", "text"),
+    [
+        (["ack"], "ids of alarms, or one of"),
+        (["ack", "a1", "--component", "web1"], "not both"),
+        (["snooze", "a1", "--duration", "long"], "--duration"),
+        (["snooze", "a1", "--duration", "1M"], "1m for minutes, or days such as 30d"),
+        (["changestate", "a1", "--state", "bad"], "--state"),
+        (["changestate", "a1", "--state", "warning,critical"], "one state"),
+    ],
+)
+def test_what_cannot_be_meant_is_refused(done, capsys, argv, text):
+    assert act.main(argv) == 2
+    assert text in capsys.readouterr().err
+    assert done.asked == []
+
+
+def test_it_asks_before_it_changes_many(api, monkeypatch):
+    api.answer([TASK], total=70)
+    stdin = io.StringIO("y\n")
+    monkeypatch.setattr(stdin, "isatty", lambda: True)
+    monkeypatch.setattr(sys, "stdin", stdin)
+    assert act.main(["ack", "--component", "web1"]) == 0
+    assert [asked.method for asked in api.asked] == ["GET", "POST"]
+    assert act.main(["ack", "--component", "web1"]) == 1, "no answer is no"
+
+
+def test_where_nobody_can_be_asked_it_wants_yes(api, capsys, monkeypatch):
+    api.answer([TASK], total=70)
+    monkeypatch.setattr(sys, "stdin", io.StringIO())
+    assert act.main(["ack", "--component", "web1"]) == 1
+    assert "ack: 70 alarms; use --yes" in capsys.readouterr().err
+
+
+def test_it_waits_for_what_comes_of_it_and_says_why_not(api, capsys):
+    states = [
+        TASK | {"pending": 2, "applied": 0},
+        TASK | {"pending": 1, "applied": 1},
+        TASK | {"applied": 1, "failed": 1, "failures": [{"alarm_id": "a2", "event_id": "t1.1", "reason": "gone"}]},
+    ]
+
+    def respond(_asked: Asked) -> ApiResponse:
+        return ApiResponse(200, "OK", json.dumps({"data": [states.pop(0)], "total": 1}).encode())
+
+    api.respond = respond
+    assert act.main(["ack", "a1", "a2"]) == 1
+    out, err = capsys.readouterr()
+    assert out == "ack: 2 alarms, 1 changed, 1 failed\n"
+    assert "a2: gone" in err
+
+
+def test_who_does_not_wait_gets_the_task(api, capsys):
+    api.answer([TASK | {"pending": 2, "applied": 0}])
+    assert act.main(["ack", "a1", "a2", "--wait", "0"]) == 1
+    assert "2 pending (task t1)" in capsys.readouterr().out
+    assert act.main(["ack", "a1", "a2", "--wait", "0", "--json"]) == 1
+    assert json.loads(capsys.readouterr().out)["task_id"] == "t1"

@@ -1,0 +1,170 @@
+"""``canopsis doctor`` over a site that is handed in; tests/site breaks a real one."""
+
+import json
+import os
+import shutil
+import socket
+import time
+from types import SimpleNamespace
+
+import pytest
+
+from canopsis.cli import doctor
+from canopsis.errors import StoreError, TransportError
+from canopsis.ops.forecasts import watch
+from canopsis.ops.host import advisories, daemon, services
+from canopsis.ops.host.services import ProgramState
+from canopsis.ops.host.supervisor import Program
+from canopsis.ops.support import checks, deliveries
+from tests.support.ops_scratch import change, write
+
+SITE = {"servers": [], "engines": [], "queues": []}
+NAMES = ("collectd", "engine-worker", "mongodb", "rabbitmq-server", "webserver")
+
+
+@pytest.fixture
+def host(api, monkeypatch):
+    """A host on which all is well, until the test says otherwise."""
+    found = SimpleNamespace(states=dict.fromkeys(NAMES, "RUNNING"), free=10**11)
+    states = lambda _prefix: [ProgramState(n, s, "", s == "RUNNING") for n, s in found.states.items()]  # noqa: E731 - a fake
+    monkeypatch.setattr(services, "status", states)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _path: found)
+    monkeypatch.setattr(checks, "_database", lambda *_account: None)
+    monkeypatch.setattr(checks, "_broker", lambda *_account: None)
+    monkeypatch.setattr(checks, "_has_unfinished_restore", lambda _prefix: False)
+    monkeypatch.setattr(deliveries, "problems", lambda _prefix, _now: [])
+    monkeypatch.setattr(advisories, "problems", lambda _prefix, _service: [])
+    api.answer([SITE])
+    return found
+
+
+def says(api, *problems):
+    told = [dict(zip(("severity", "where", "what", "todo"), each, strict=False)) for each in problems]
+    api.answer([SITE | {"problems": told}])
+
+
+def findings(capsys, code):
+    assert doctor.main(["--json"]) == code
+    return json.loads(capsys.readouterr().out)["findings"]
+
+
+@pytest.mark.usefixtures("host")
+def test_all_is_well(capsys):
+    assert doctor.main([]) == 0
+    assert capsys.readouterr().out == "all is well\n"
+
+
+def test_a_cause_comes_first_with_what_follows_from_it(api, host, capsys):
+    host.states["rabbitmq-server"] = "STOPPED"
+    says(
+        api,
+        ("warning", "source a/b", "is silent", "check it"),
+        ("degraded", "mongodb on h2:1", "does not answer", ""),
+        ("down", "rabbitmq-server (h:1)", "does not answer", "look there"),
+        ("degraded", f"worker:{socket.gethostname()}:1", "waits for the broker", ""),
+    )
+    assert doctor.main([]) == 3
+    assert capsys.readouterr().out.splitlines() == [
+        "the site is down:",
+        "",
+        "1. [down] rabbitmq-server: is STOPPED",
+        "   so: rabbitmq-server (h:1): does not answer",
+        f"   so: worker:{socket.gethostname()}:1: waits for the broker",
+        "   do: service rabbitmq-server start",
+        "",
+        "2. [degraded] mongodb on h2:1: does not answer",
+        "",
+        "3. [warning] source a/b: is silent",
+        "   check it",
+    ]
+
+
+def test_a_small_fault_here_does_not_explain_a_large_one(api, host, capsys):
+    host.states["collectd"] = "FATAL"
+    says(api, ("down", "queue q", "does not exist", "the engines create it; do: service amqp2engines restart"))
+    found = [(each["severity"], each["command"]) for each in findings(capsys, 3)]
+    assert found == [("down", "service amqp2engines restart"), ("degraded", "service collectd start")]
+
+
+def test_a_full_disk_and_a_broken_file_lead_and_are_said_once(prefix, host, capsys):
+    prefix.log.mkdir(parents=True)
+    host.free, host.states["webserver"] = 0, "BACKOFF"
+    change(prefix, "client.conf", "[api]", "[api]\ntimeout = soon")
+    found = [each["where"] for each in findings(capsys, 1)]
+    assert found == [f"the disk of {prefix.log}", "etc/client.conf [api] timeout", "webserver"]
+
+
+@pytest.mark.usefixtures("host")
+def test_files_without_which_there_is_no_status(prefix, capsys):
+    write(prefix, "hypcontrol.conf", "nonsense")
+    write(prefix, "engines/worker.conf", "nonsense")
+    assert [each["where"] for each in findings(capsys, 1)] == ["etc/hypcontrol.conf", "program files"]
+
+
+@pytest.mark.usefixtures("host")
+def test_without_the_api_the_servers_are_asked(api, monkeypatch, capsys):
+    def refuse(error):
+        def ask(*_account):
+            raise error
+
+        return ask
+
+    api.refuse(503, "not now")
+    monkeypatch.setattr(checks, "_database", refuse(StoreError("no primary")))
+    monkeypatch.setattr(checks, "_broker", refuse(TransportError("Connection refused")))
+    assert [(each["where"], each["what"].rpartition(": ")[2]) for each in findings(capsys, 3)] == [
+        ("mongodb", "no primary"),
+        ("rabbitmq-server", "Connection refused"),
+        ("the API", "not now"),
+    ]
+
+
+def test_a_supervisord_that_hangs(host, monkeypatch, capsys):
+    host.states = dict.fromkeys(NAMES, "UNKNOWN")
+    monkeypatch.setattr(daemon, "unresponsive_pid", lambda _prefix: 77)
+    assert [each["command"] for each in findings(capsys, 1)] == ["kill -9 77 && hypcontrol start"]
+
+
+@pytest.mark.usefixtures("host")
+@pytest.mark.parametrize(("age", "told"), [(3, ("starting", "")), (300, ("degraded", "service webserver restart"))])
+def test_a_program_that_runs_and_does_not_answer(prefix, monkeypatch, capsys, age, told):
+    write(prefix, "supervisord.d/webstream.conf", "[program:webstream]\ncommand=x\n")
+    running = [Program("webstream", "webstream", "RUNNING", start=0, now=age)]
+    monkeypatch.setattr(checks.Supervisor, "programs", lambda _self: running)
+    monkeypatch.setattr(checks, "probe_of", lambda *_program: lambda: "timed out")
+    assert [(each["severity"], each["command"]) for each in findings(capsys, 1)] == [told]
+
+
+@pytest.mark.usefixtures("host")
+def test_a_near_limit_is_a_warning(api, capsys):
+    api.answer([SITE | {"forecasts": [{"host": "db9", "kind": "memory", "name": "", "left": 0, "state": "critical"}]}])
+    assert [(each["where"], each["what"]) for each in findings(capsys, 0)] == [("host db9", "the memory has run out")]
+
+
+@pytest.mark.usefixtures("host")
+def test_a_keeper_that_does_not_measure(prefix, monkeypatch, capsys):
+    monkeypatch.setattr(daemon, "keepers", lambda _prefix: [SimpleNamespace(pid=77)])
+    prefix.run.mkdir(parents=True)
+    prefix.pid_file.touch()
+    assert findings(capsys, 0) == []
+    os.utime(prefix.pid_file, (0, 0))
+    assert findings(capsys, 0)[0]["command"] == "kill 77 && hypcontrol start && canopsis forecast --record"
+    watch.record(prefix, time.time())
+    assert findings(capsys, 0) == []
+
+
+@pytest.mark.parametrize(
+    ("line", "is_reported"),
+    [
+        ("2026-12-26 21:04:35,884 INFO canopsis.runtime: starting", False),
+        ("2026-12-26 21:04:35.884863+00:00 [info] <0.130.0> stopping", False),
+        ('{"t":{"$date":"2026-12-26T21:04:35.884+00:00"},"s":"I",  "c":"CONTROL"}', False),
+        ("2026-12-26 21:04:35,884 ERROR canopsis.runtime: no INFO here", True),
+    ],
+)
+def test_an_informational_log_line_is_not_a_finding(prefix, host, capsys, line, is_reported):
+    log = prefix.path / "worker.log"
+    log.write_text(f"{line}\n")
+    write(prefix, "engines/worker.conf", f"[program:engine-worker]\ncommand=x\nstdout_logfile={log}\n")
+    host.states["engine-worker"] = "BACKOFF"
+    assert ("its log ends with" in json.dumps(findings(capsys, 1))) == is_reported

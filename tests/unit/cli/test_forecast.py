@@ -1,0 +1,158 @@
+"""``canopsis forecast``: measuring, reporting, and the alarms of limits."""
+
+import json
+import shutil
+import socket
+import threading
+import time
+from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
+
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import serialization
+from cryptography.hazmat.primitives.asymmetric import ed25519
+
+from canopsis.cli import forecast, status
+from canopsis.core.events.normalise import normalise
+from canopsis.core.forecasts.trend import DAY, HOUR
+from canopsis.errors import SiteError
+from canopsis.ops import free_disk
+from canopsis.ops.client.apiclient import ApiResponse
+from canopsis.ops.forecasts import certificates, gauges, history, watch
+from canopsis.ops.host import keeper, services
+from tests.support.ops_scratch import change, write
+
+GB = 10**9
+NOW = 1_800_000_000.0
+SITE = {"servers": [], "engines": [], "queues": [{"name": "a", "messages": 7}, {"name": "b", "messages": None}]}
+
+
+@pytest.fixture
+def disk(prefix, api, monkeypatch, tmp_path):
+    """The host's one disk. Its memory stays as it is, and the API takes everything."""
+    found = SimpleNamespace(free=100 * GB)
+    prefix.log.mkdir(parents=True)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _path: found)
+    (tmp_path / "meminfo").write_text("MemTotal:  1000 kB\nMemFree:  1 kB\nMemAvailable:  550 kB\n")
+    monkeypatch.setattr(gauges, "MEMINFO", tmp_path / "meminfo")
+    api.respond = lambda _asked: ApiResponse(200, "OK", json.dumps({"data": [SITE]}).encode())
+    return found
+
+
+def fill(prefix, disk, now):
+    """Live five days, after which the disk has room for nine and a half more."""
+    for hours_ago in range(5 * 24, -1, -1):
+        disk.free = GB // 2 + (228 + hours_ago) * GB
+        watch.record(prefix, now - hours_ago * HOUR)
+
+
+def events(api):
+    return [event for asked in api.asked if asked.method == "POST" for event in json.loads(asked.body)]
+
+
+@pytest.mark.usefixtures("disk")
+def test_what_is_measured(prefix):
+    assert [(each.kind, each.name, each.room) for each in gauges.read(prefix, SITE)] == [
+        ("disk", "var/log", 99.5 * GB),
+        ("memory", "", 500 * 1024),
+        ("queue", "", 99_993),
+    ]
+
+
+def test_a_database_outside_the_prefix_is_measured(prefix, tmp_path):
+    write(prefix, "mongodb.conf", f"storage:\n  dbPath: {tmp_path}\n")
+    assert [path for path, _ in free_disk.disks(prefix)] == [tmp_path]
+
+
+def test_a_new_site_raises_nothing_however_full_its_host_is(api, disk, capsys):
+    disk.free = 0
+    assert forecast.main(["--record"]) == 0
+    assert "disk var/log: no end in sight" in capsys.readouterr().out
+    assert [asked.path for asked in api.asked if asked.method != "GET"] == [f"/api/v1/forecasts/{socket.gethostname()}"]
+
+
+def test_an_alarm_opens_and_is_ended_once(prefix, api, disk):
+    fill(prefix, disk, NOW)
+    last = normalise(events(api)[-1], now=NOW)
+    assert (last.resource, last.state, last.alert_ends) == ("forecast disk var/log", 1, NOW + HOUR)
+    assert (last.output, last.warnings) == ("the disk of var/log is full in 9 days", [])
+    api.asked.clear()
+    disk.free *= 2
+    watch.record(prefix, NOW + HOUR)
+    watch.record(prefix, NOW + 2 * HOUR)
+    assert [event["state"] for event in events(api)] == [0]
+
+
+def test_a_host_measures_while_the_api_is_down_and_ends_its_alarm_later(prefix, api, disk):
+    fill(prefix, disk, NOW)
+    disk.free, working = disk.free * 2, api.respond
+    api.refuse(503, "away")
+    with pytest.raises(SiteError, match="503"):
+        watch.record(prefix, NOW + HOUR)
+    newest = {each.kind: each.hours[:2] for each in history.load(prefix).series}
+    assert (newest["disk"][0], newest["queue"]) == (disk.free - GB // 2, [None, 99_993])
+    api.respond = working
+    watch.record(prefix, NOW + 2 * HOUR)
+    assert events(api)[-1]["state"] == 0
+
+
+def test_status_names_the_limit_and_stays_well(prefix, disk, monkeypatch, capsys):
+    write(prefix, "hypcontrol.conf", "")
+    monkeypatch.setattr(services, "status", lambda _prefix: [])
+    monkeypatch.setattr(time, "time", lambda: NOW)
+    fill(prefix, disk, NOW)
+    assert status.main([]) == 0
+    assert f"limits ahead:\n  host {socket.gethostname()}: the disk of var/log is full in 9" in capsys.readouterr().out
+    status.main(["--json"])
+    told = json.loads(capsys.readouterr().out)
+    assert (told["problems"], told["forecasts"][0]["state"]) == ([], "warning")
+
+
+@pytest.mark.usefixtures("disk")
+def test_other_hosts_are_as_they_reported_and_this_one_as_it_is(prefix):
+    told = [
+        {"host": host, "kind": "memory", "name": "", "left": 5, "state": "critical"}
+        for host in ("elsewhere", socket.gethostname())
+    ]
+    assert [each.host for each in watch.current_forecasts(prefix, {"forecasts": told}, NOW) if each.left] == [
+        "elsewhere"
+    ]
+
+
+@pytest.mark.usefixtures("disk")
+def test_a_damaged_history_and_a_clock_that_is_set_back(prefix):
+    history.path_of(prefix).parent.mkdir()
+    history.path_of(prefix).write_text('{"at": 17')
+    watch.record(prefix, NOW)
+    watch.record(prefix, NOW - DAY)
+    assert [len(each.hours) <= 264 and each.hours[0] is not None for each in history.load(prefix).series] == [True] * 3
+
+
+def certificate(name, issuer, days):
+    key, now = ed25519.Ed25519PrivateKey.generate(), datetime.fromtimestamp(NOW, UTC)
+    names = [x509.Name.from_rfc4514_string(f"CN={each}") for each in (issuer, name)]
+    made = x509.CertificateBuilder(*names, key.public_key(), 1, now - timedelta(99), now + timedelta(days))
+    return made.sign(key, None).public_bytes(serialization.Encoding.PEM).decode()
+
+
+def test_certificates_count_while_tls_is_on(prefix):
+    write(prefix, "ssl/host.pem", certificate("h1", "between", 30) + certificate("between", "root", 9))
+    write(prefix, "ssl/ca.pem", certificate("other", "other", -5) + certificate("root", "root", 400))
+    assert list(certificates.limits(prefix, NOW)) == []
+    change(prefix, "client.conf", "[api]", f"[api]\nca_file = {prefix.etc('ssl/ca.pem')}")
+    found = [(each.name, each.left / DAY) for each in certificates.limits(prefix, NOW)]
+    assert found == [("etc/ssl/host.pem", 9), ("etc/ssl/ca.pem", 400)]
+    assert next(certificates.limits(prefix, NOW + 10 * DAY)).left == 0
+
+
+def test_the_keeper_measures_and_says_a_failure_once(prefix):
+    command = prefix.path / "bin" / "canopsis"
+    command.parent.mkdir()
+    command.write_text(f'#!/bin/sh\necho "$@" >> {prefix.path}/calls\necho no API >&2\nexit 1\n')
+    command.chmod(0o755)
+    said, stop, turns = [], threading.Event(), iter([False, False, True])
+    stop.wait = lambda _seconds: next(turns)
+    keeper.measure(prefix, said.append, stop)
+    assert (prefix.path / "calls").read_text() == "forecast --record\n" * 2
+    assert said == ["canopsis forecast --record failed: no API"]

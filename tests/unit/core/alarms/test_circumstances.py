@@ -1,0 +1,239 @@
+"""Maintenance, flapping, delays and silence in the life of an alarm, and what people hear of it.
+
+Numbers are those of the acceptance cases of Canopsis 4, and A01 to A22 those of 2015.
+"""
+
+from datetime import UTC, datetime
+
+import msgspec
+import pytest
+
+from canopsis.core.alarms import delay_rule, flapping_rule, lifecycle
+from canopsis.core.alarms.alert import alert_body
+from canopsis.core.alarms.circumstances import AlarmContext, TimingRules
+from canopsis.core.alarms.timers import due_events
+from canopsis.core.entities import silence_rule
+from canopsis.core.entities.facts import UNKNOWN, KnownEntity
+from canopsis.core.entities.heartbeat import Heartbeat
+from canopsis.core.event_types.ack import Ack
+from canopsis.core.event_types.cancel import Cancel
+from canopsis.core.event_types.changestate import ChangeState
+from canopsis.core.event_types.noevents import NoEvents
+from canopsis.core.event_types.snooze import Snooze
+from canopsis.core.event_types.wake import Wake
+from canopsis.core.maintenance import maintenance_window
+from canopsis.core.rules.notification import happened
+from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.errors import InputError
+from tests.support.core_samples import NOW, RULES, act, check, steps_of
+
+ALL = {"id": "r", "pattern": {"component": "srv1"}}
+OF_2015 = {"changes": 10, "within": 3600, "shorter_than": 300, "shown_for": 300}
+
+
+def window(start, stop, **more):
+    times = {"start": start, "stop": stop}
+    return ALL | {name: datetime.fromtimestamp(NOW + each, UTC) for name, each in times.items()} | more
+
+
+class Life:
+    """One entity; ``heard`` has the words of each change that notifies."""
+
+    def __init__(self, windows=(), flaps=None, delays=()):
+        made = build_rule_set(maintenance_window.KIND, windows, {})
+        limits = build_rule_set(flapping_rule.KIND, [] if flaps is None else [ALL | flaps], {})
+        self.rules = TimingRules(made, limits, build_rule_set(delay_rule.KIND, [ALL | each for each in delays], {}))
+        self.alarm, self.known, self.t, self.count, self.heard = None, UNKNOWN, 0.0, 0, []
+
+    def apply(self, event):
+        self.count += 1
+        event = msgspec.structs.replace(event, event_id=f"e{self.count}", entity_id="component:srv1")
+        before = self.alarm if self.alarm and self.alarm.open else None
+        around = AlarmContext(self.rules, self.known, self.alarm and self.alarm.swings)
+        change = lifecycle.apply(event, before, RULES, NOW + self.t, around=around)
+        if change is not None:
+            self.alarm = change.alarm
+            self.heard += filter(None, [" ".join(happened(alert_body(change, event)))])
+        return self
+
+    def checks(self, *states, apart=2):
+        for state in states:
+            self.wait(apart).apply(check(state, self.t, ""))
+        return self
+
+    def do(self, kind, **more):
+        return self.apply(act(kind, self.t, "", **more))
+
+    def wait(self, seconds):
+        self.t += seconds
+        for event in due_events(self.alarm, RULES, NOW + self.t) if self.alarm and self.alarm.open else ():
+            self.apply(event)
+        return self
+
+    @property
+    def status(self):
+        return self.alarm.status if self.alarm else 0
+
+
+@pytest.mark.parametrize(
+    ("case", "changes", "states", "apart", "status"),
+    [
+        ("A01", {}, [0], 2, 0),
+        ("A02", {}, [0] * 5, 2, 0),
+        ("A04", {"shorter_than": 1}, [0, 2, 0], 5, 0),
+        ("A05", {}, [2, 0], 2, 2),
+        ("A07", {"shorter_than": 1}, [0, 2, 0, 2], 4, 1),
+        ("A08", {}, [0, 2, 0, 2], 2, 2),
+        ("A10", {}, [0, 2, 0], 2, 2),
+        ("A11", {}, [2, 0, 0, 2], 2, 2),
+        ("A13", {}, [2, 0] * 10, 2, 3),
+        ("A14", {"changes": 3}, [2, 0] * 3, 2, 3),
+        ("A17 before", {}, [2, 0] * 5, 2, 2),
+        ("A17", {}, [2, 0] * 5 + [2], 2, 3),
+        ("A22", {}, [1, 2, 3], 2, 1),
+    ],
+)
+def test_the_status_cases_of_2015(case, changes, states, apart, status):
+    assert Life(flaps=OF_2015 | changes).checks(*states, apart=apart).status == status, case
+
+
+@pytest.mark.parametrize(("states", "status"), [((2, 0), 0), ((0, 2, 0, 2), 1)])
+def test_and_a08_the_mark_stealthy_ends(states, status):
+    assert Life(flaps=OF_2015 | {"shown_for": 2}).checks(*states, apart=1).wait(2).status == status
+
+
+def test_a_problem_long_after_a_short_one_is_an_ordinary_one():
+    life = Life(flaps=OF_2015)
+    assert [life.checks(state, apart=apart).status for state, apart in ((2, 1), (0, 1), (2, 1000))] == [1, 2, 1]
+
+
+def test_a_cancelled_alarm_stays_so_where_2015_let_an_ok_end_that():
+    life = Life(flaps=OF_2015).checks(2).do(Cancel)
+    assert [life.checks(state).status for state in (1, 0)] == [4, 4]
+
+
+@pytest.mark.parametrize(("last", "status", "words"), [(1, 1, "statedec"), (0, 0, "statedec statusdec")])
+def test_flapping_ends_after_a_calm_and_is_told_once(last, status, words):
+    life = Life(flaps={"changes": 2}).checks(2, 0, 2, 0, last).wait(3597)
+    assert (life.status, life.alarm.open, life.heard[2:]) == (3, True, ["stateinc statusinc flapping"])
+    life.wait(3)
+    assert (life.status, life.heard[3:]) == (status, [words])
+
+
+def test_case_25_changes_in_one_direction_count_once():
+    life = Life(flaps={"changes": 2, "within": 2}).checks(1, 2, 3, 2, 3, apart=0.1)
+    moves = [("stateinc", 1), ("statusinc", 1), ("stateinc", 2), ("stateinc", 3), ("statedec", 2), ("stateinc", 3)]
+    assert steps_of(life.alarm) == [*moves, ("statusinc", 3), ("flapping", 3)]
+    assert steps_of(life.wait(2.1).alarm)[8:] == [("statusdec", 1)]
+
+
+def test_the_word_about_flapping_waits_for_a_bad_state_and_an_ack_is_still_told():
+    life = Life(flaps={"changes": 3}).checks(2, 0, 2, 0, 2, 0, 2).do(Ack).do(ChangeState, state=1)
+    assert life.heard[3:] == ["statedec statusinc", "stateinc flapping", "ack", "changestate"]
+
+
+def test_a_mark_that_is_over_gives_way_in_one_step():
+    life = Life(flaps=OF_2015).checks(2, 0)
+    life.t += 400
+    life.apply(check(2, life.t, ""))
+    assert steps_of(life.alarm)[4:6] == [("stateinc", 2), ("statusdec", 1)]
+
+
+@pytest.mark.parametrize(
+    ("windows", "is_active"),
+    [
+        ([], True),
+        ([window(0, 600)], False),
+        ([window(3600, 7200)], True),
+        ([window(-7200, -3600)], True),
+        ([window(-86_500, -86_000, rrule="FREQ=DAILY")], False),
+    ],
+)
+def test_case_58_a_new_alarm_is_told_unless_a_window_covers_it_and_then_at_its_end(windows, is_active):
+    life = Life(windows).checks(2)
+    assert bool(life.heard) == is_active
+    assert life.wait(600).heard == ["opened stateinc statusinc" if is_active else "pbhleave opened stateinc statusinc"]
+
+
+def test_case_58_a_snooze_puts_off_the_first_word():
+    life = Life([window(0, 600)]).checks(2).do(Snooze, duration=3600).wait(600)
+    assert life.heard == []
+    assert life.wait(3000).heard == ["unsnooze opened stateinc statusinc"]
+
+
+def test_a_known_alarm_in_a_window_says_only_the_difference_afterwards():
+    life = Life([window(10, 600)]).checks(1).wait(10).do(Wake).checks(0, 3, 2).do(Ack).wait(600)
+    assert life.heard[1:] == ["pbhenter", "pbhleave stateinc"]
+    assert [step.type for step in life.alarm.steps if step.muted].count("stateinc") == 1
+
+
+def test_whoever_heard_of_an_alarm_hears_of_its_end_in_a_window():
+    life = Life([window(10, 600)]).checks(2).wait(10).checks(0).wait(60)
+    assert life.heard[1:] == ["pbhenter", "statedec statusdec resolve"]
+    assert Life([window(0, 600)]).checks(2, 0).wait(60).heard == []
+
+
+def test_of_two_windows_the_higher_type_wins_then_the_longer_one():
+    windows = [window(0, 900, id="a", type="inactive"), window(0, 100, id="b"), window(0, 200, id="c", reason="why")]
+    life = Life(windows).checks(2).wait(200).wait(700)
+    marks = [(step.type, step.message) for step in life.alarm.steps if step.type.startswith("pbh")]
+    assert marks == [("pbhenter", "c: why"), ("pbhleave", "c: why"), ("pbhenter", "a"), ("pbhleave", "a")]
+
+
+def test_each_new_problem_of_an_alarm_waits_for_the_delay():
+    life = Life(delays=[{"resolve_delay": "1h", "priority": 1, "id": "a"}, {"problem_delay": 60, "resolve_delay": 0}])
+    assert life.checks(1, 2, 0, 2).wait(59).heard == []
+    assert life.wait(1).checks(0, 2, 0).wait(3599).heard == ["opened stateinc statusinc", "statedec statusdec"]
+    assert life.wait(1).heard[2:] == ["resolve"]
+
+
+def test_an_alarm_gives_up_facts_that_its_entity_lost():
+    life = Life()
+    life.known = KnownEntity({"site": "paris"}, tags=("prod",), team="net")
+    assert (life.checks(2).alarm.tags, life.alarm.team) == (["prod"], "net")
+    life.known = UNKNOWN
+    assert (life.do(Wake).alarm.tags, life.alarm.infos) == ([], {})
+
+
+def test_silence_is_a_new_problem_and_never_makes_an_alarm_better():
+    life = Life().checks(2).do(Ack).do(Cancel).do(NoEvents, state=1).do(NoEvents, state=1)
+    assert (life.alarm.state, life.status, life.alarm.ack, life.alarm.cancel) == (2, 5, None, None)
+    assert life.heard[3:] == ["statusinc ackremove uncancel noevents"]
+    assert (life.checks(2).status, life.do(NoEvents, state=0).status) == (1, 1)
+    assert Life().do(NoEvents, state=0).alarm is None
+
+
+def test_silence_opens_an_alarm_that_has_had_no_event():
+    life = Life().do(NoEvents, state=2, since=NOW - 600)
+    assert (life.alarm.state, life.status, life.alarm.last_event, life.alarm.events_count) == (2, 5, NOW - 600, 0)
+    assert life.do(NoEvents, state=0).alarm.state == 0
+
+
+def test_a_status_that_a_new_mark_brings_back_has_no_step():
+    life = Life(flaps=OF_2015).checks(2)
+    life.alarm = msgspec.structs.replace(life.alarm, status=2)
+    before = len(life.alarm.steps)
+    assert life.checks(0).status == 2
+    assert [each.type for each in life.alarm.steps[before:]] == ["statedec"]
+
+
+def test_a_heartbeat_is_a_service_of_its_host():
+    beat = Heartbeat(id="backup", every="1d", component="db1")
+    beat.check()
+    assert beat.entity_id == "resource:db1/backup"
+
+
+def test_alerts_that_expire_during_a_silence_do_not_end_it():
+    life = Life().apply(check(1, 0, "", alert_fingerprint="f", alert_ends=NOW + 100)).do(NoEvents, state=2).wait(100)
+    assert (life.alarm.state, life.status) == (2, 5)
+    assert life.do(NoEvents, state=0).alarm.state == 0
+
+
+def test_rules_that_cannot_work_are_refused():
+    assert [each.field for each in build_rule_set(delay_rule.KIND, [ALL], {}).refused] == ["problem_delay"]
+    refused = build_rule_set(
+        silence_rule.KIND, [ALL | {"after": "0s"}, {"id": "e", "pattern": {}, "after": "never"}], {}
+    ).refused
+    assert [each.field for each in refused] == ["after", "pattern"]
+    with pytest.raises(InputError, match="component"):
+        Heartbeat(id="b", every="1d", component="").check()

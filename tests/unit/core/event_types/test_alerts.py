@@ -1,0 +1,73 @@
+"""Several alerts of one entity: one alarm, as bad as the worst that burns."""
+
+from canopsis.core.alarms.alarm import Alert
+from canopsis.core.alarms.lifecycle import UNPUBLISHED_FIELDS, can_skip_lifecycle
+from canopsis.core.alarms.timers import due_events
+from canopsis.core.event_types.alerts import MAX_ALERTS
+from tests.support.core_samples import LATER, NOW, RULES, alarm_after, apply, check, steps_of
+
+
+def alert(fingerprint, state, at, event_id, output="", **facts):
+    return check(state, at, event_id, output or fingerprint, alert_fingerprint=fingerprint, **facts)
+
+
+BOTH = alarm_after(alert("a", 2, 0, "e1"), alert("b", 1, 5, "e2"))
+
+
+def test_the_end_of_one_does_not_close_the_other():
+    assert (BOTH.state, BOTH.output) == (2, "a")
+    assert BOTH.alerts == [Alert("a", 2, "a"), Alert("b", 1, "b")]
+    less = alarm_after(alert("a", 0, 10, "e3", "a is over"), alarm=BOTH)
+    assert (less.state, less.status, less.output, steps_of(less)[-1]) == (1, 1, "b", ("statedec", 1))
+    over = alarm_after(alert("b", 0, 20, "e4", "b is over"), alarm=less)
+    assert (over.state, over.status, over.output, over.alerts) == (0, 0, "b is over", [])
+
+
+def test_an_unknown_state_is_worse_than_a_warning():
+    found = alarm_after(alert("a", 1, 0, "e1"), alert("b", 3, 5, "e2"), alert("c", 1, 6, "e3"))
+    assert (found.state, found.output) == (3, "b")
+
+
+def test_one_that_changes_nothing_to_see_is_kept_and_not_told():
+    change = apply(alert("c", 1, 10, "e3"), BOTH, RULES)
+    assert change.steps == ()
+    assert change.fields <= UNPUBLISHED_FIELDS
+    assert [each.fingerprint for each in change.alarm.alerts] == ["a", "b", "c"]
+
+
+def test_the_same_again_is_quiet():
+    assert can_skip_lifecycle(alert("b", 1, 10, "e3"), BOTH, RULES, LATER)
+    assert not can_skip_lifecycle(alert("b", 0, 10, "e3"), BOTH, RULES, LATER)
+    assert not can_skip_lifecycle(alert("c", 1, 10, "e3"), BOTH, RULES, LATER)
+
+
+def test_a_check_without_a_fingerprint_speaks_for_the_whole_entity():
+    assert alarm_after(check(0, 10, "e3"), alarm=BOTH).alerts == []
+    assert alarm_after(check(1, 10, "e3"), alarm=BOTH).state == 1
+
+
+def test_one_that_is_not_said_again_is_over_at_its_end():
+    burning = alarm_after(alert("a", 2, 0, "e1", alert_ends=NOW + 60), alert("b", 1, 5, "e2"))
+    assert burning.wake_at == NOW + 60
+    assert [*due_events(burning, RULES, NOW + 59)] == []
+    longer = alarm_after(alert("a", 2, 30, "e3", alert_ends=NOW + 90), alarm=burning)
+    assert [*due_events(longer, RULES, NOW + 60)] == []
+    [end] = due_events(longer, RULES, NOW + 90)
+    less = apply(end, longer, RULES, NOW + 90).alarm
+    assert (less.state, less.output, less.wake_at) == (1, "b", None)
+    assert apply(end, less, RULES, NOW + 90) is None
+    alone = alarm_after(alert("a", 2, 0, "e1", alert_ends=NOW + 60))
+    [end] = due_events(alone, RULES, NOW + 60)
+    over = apply(end, alone, RULES, NOW + 60).alarm
+    assert (over.state, over.output) == (0, "the alert expired: its source did not send it again")
+
+
+def test_an_alarm_of_a_release_that_did_not_tell_them_apart_ends_with_its_alert():
+    old = alarm_after(check(2, 0, "e1"))
+    old.alerts = [Alert("", 2, "", NOW + 86_400)]
+    assert alarm_after(alert("a", 0, 5, "e2"), alarm=old).state == 0
+
+
+def test_of_very_many_the_newest_are_told_apart():
+    found = alarm_after(*(alert(f"a{number}", 1, number / 100, f"e{number}") for number in range(MAX_ALERTS + 5)))
+    assert [found.alerts[0].fingerprint, len(found.alerts)] == ["a5", MAX_ALERTS]

@@ -1,0 +1,64 @@
+"""An alarm joins and leaves a group, and an operator says where it belongs."""
+
+import msgspec
+import pytest
+
+from canopsis.core.alarms.alarm import SYSTEM, Cause, Followers
+from canopsis.core.alarms.change import WITH_CAUSE
+from canopsis.core.event_types import ACTIONS
+from canopsis.core.event_types.ack import Ack
+from canopsis.core.event_types.group import Group, Ungroup
+from canopsis.core.event_types.regroup import GroupMembership, Regroup
+from canopsis.core.event_types.snooze import Snooze
+from tests.support.core_samples import NOW, act, alarm_after, apply, check
+
+ALARM = alarm_after(check(2, 0, "e1"))
+ALONG = {WITH_CAUSE: True}
+
+
+def regroup(at: float, cause: str = "", via: str = "sw", followers: Followers | None = None) -> Regroup:
+    standing = GroupMembership(Cause(cause, cause, "parent", via, via) if cause else None, followers)
+    return act(Regroup, at, f"r{at}", SYSTEM, extra=msgspec.to_builtins(standing))
+
+
+FOLLOWER = alarm_after(regroup(1, "sw"), alarm=ALARM)
+
+
+def steps(alarm) -> list[str]:
+    return [f"{step.type} {step.message}".strip() for step in alarm.steps[2:]]
+
+
+def test_only_another_cause_is_a_step():
+    alarm = alarm_after(regroup(2, "sw", "web"), regroup(3, "core"), regroup(4, "core"), alarm=FOLLOWER)
+    assert steps(alarm) == ["join sw", "join core"]
+    assert alarm.cause.since == NOW + 1
+    group = Followers(1, 0, 1, 2, "host", "srv1")
+    assert apply(regroup(1, followers=group), ALARM).fields == {"followers"}
+
+
+def test_what_burns_on_loses_the_marks_that_it_got_with_its_cause():
+    marks = act(Ack, 2, "a", extra=ALONG), act(Snooze, 3, "s", extra=ALONG)
+    alarm = alarm_after(*marks, regroup(4), alarm=FOLLOWER)
+    assert (alarm.cause, alarm.ack, alarm.snooze) == (None, None, None)
+    assert steps(alarm)[-3:] == ["leave sw", "ackremove", "unsnooze"]
+    assert alarm_after(*marks, check(0, 4, "e2"), regroup(5), alarm=FOLLOWER).ack is not None
+
+
+def test_an_acknowledgement_of_the_alarm_itself_stays():
+    alarm = alarm_after(act(Ack, 2, "a", extra=ALONG), act(Ack, 3, "b", "bob"), regroup(4), alarm=FOLLOWER)
+    assert alarm.ack.author == "bob"
+
+
+def test_an_operator_names_a_cause_and_takes_the_alarm_out_again():
+    placed = alarm_after(act(Group, 1, "g", cause="other"), alarm=ALARM)
+    assert (placed.placed.cause, placed.placed.author) == ("other", "ann")
+    assert [ACTIONS["ungroup"].objection(each) for each in (ALARM, placed, FOLLOWER)] == [
+        *("it follows no other alarm", "", "")
+    ]
+    assert alarm_after(act(Ungroup, 2, "u"), alarm=placed).placed.cause == ""
+
+
+@pytest.mark.parametrize("cause", [ALARM.id, "other"])
+def test_neither_the_alarm_itself_nor_the_same_cause_again_is_a_change(cause):
+    placed = alarm_after(act(Group, 1, "g", cause="other"), alarm=ALARM)
+    assert apply(act(Group, 2, "h", cause=cause), placed) is None

@@ -1,0 +1,49 @@
+"""An event is known by its id and by what counts of it."""
+
+import msgspec
+import pytest
+
+from canopsis.core.event_types.check import Check
+from canopsis.core.events.duplicates import content_of, derived_id
+from canopsis.core.events.fields import event_id
+from canopsis.core.events.warnings import Warnings
+from tests.support.core_samples import TYPES, act, check
+
+EVENTS = [check(2, 0, "e1", "x", long_output="y"), check(0, 0, "e1"), *(act(kind, 0, "e1") for kind in TYPES[1:])]
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"state": 1},
+        {"state_type": 0},
+        {"output": "z"},
+        {"long_output": "z"},
+        {"author": "z"},
+        {"entity_id": "component:z"},
+    ],
+)
+def test_another_content_is_another_event(changes):
+    one = check(2, 0, "e1", "x")
+    other = msgspec.structs.replace(one, **changes)
+    assert content_of(other) != content_of(one)
+    assert derived_id("e1", content_of(other)) != derived_id("e1", content_of(one))
+
+
+def test_the_time_does_not_count_for_who_sends_again_may_stamp_anew():
+    assert content_of(check(2, 0, "e1")) == content_of(check(2, 60, "e1"))
+
+
+def test_an_id_that_is_derived_can_be_an_id():
+    content = content_of(check(2, 0, "e1"))
+    for name in ("e1", "x" * 64):
+        own = derived_id(name, content)
+        assert event_id(own, Warnings()) == own
+        assert own != name
+        assert own == derived_id(name, content)
+    assert derived_id("x" * 64, content) != derived_id("x" * 63 + "y", content)
+
+
+def test_types_are_told_apart():
+    assert len({content_of(each) for each in EVENTS}) == len(EVENTS)
+    assert isinstance(EVENTS[0], Check)

@@ -1,0 +1,104 @@
+"""``rotate-secrets`` keeps both values until the playbook is through. A script stands in for the playbook."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+import yaml
+
+from canopsis.deploy.home import Site
+from canopsis.deploy.playbooks import PlaybookCommand
+from canopsis.deploy.rotation import Rotation
+from canopsis.deploy.secrets import load_planner
+from canopsis.deploy.vault import Vault, is_vaulted
+from canopsis.errors import SiteError
+from tests.support.checkout import ROOT
+
+PLANNER = load_planner(ROOT)
+COOKIE = "rabbitmq_erlang_cookie"
+BEFORE = {COOKIE: "A" * 20, "rabbitmq_admin_password": "stays"}
+LACKING = {COOKIE: PLANNER.digest(COOKIE, BEFORE[COOKIE])}
+PLAYBOOK = """
+import json, sys
+given = json.loads(sys.argv[-1])
+report = json.loads(sys.argv[1])["plan" if given.get("rotate_until") else "run"]
+sys.exit(4) if report is None else open(given["rotate_report"], "w").write(json.dumps({"file": "", **report}))
+"""
+BEGIN, GO_ON = {"lacking": LACKING, "left": ["trust"]}, {"lacking": {}, "left": ["trust"]}
+END: dict[str, object] = {"lacking": {}, "left": []}
+
+
+@pytest.fixture
+def file(tmp_path):
+    """A file of secrets beside an ansible.cfg."""
+    (tmp_path / "ansible.cfg").write_text("[defaults]\n")
+    (tmp_path / "secrets.yml").write_text(PLANNER.render(BEFORE))
+    return tmp_path / "secrets.yml"
+
+
+def vault(file: Path, *options: str) -> Vault:
+    """Return how to open ``file``."""
+    return Vault(Site(file.with_name("ansible.cfg")), options)
+
+
+def rotate(file: Path, plan: object, run: object, *options: str, say=print) -> int:
+    """Run the command with a playbook that reports ``plan``, then ``run``; None is a failure."""
+    line = (sys.executable, "-c", PLAYBOOK, json.dumps({"plan": plan, "run": run}))
+    return Rotation(
+        ROOT, vault(file, *options), file, PlaybookCommand(file, line), PlaybookCommand(file, line), say
+    ).run()
+
+
+def test_a_run_that_failed_is_finished_with_the_same_values(file, capsys):
+    assert rotate(file, BEGIN, None) == 4
+    assert "run the same command again" in capsys.readouterr().out
+    between = yaml.safe_load(file.read_text())
+    assert between.pop("rotate_previous") == {COOKIE: BEFORE[COOKIE]}
+    assert [name for name in BEFORE if between[name] != BEFORE[name]] == [COOKIE]
+    assert rotate(file, GO_ON, END) == 0
+    assert yaml.safe_load(file.read_text()) == between
+    assert file.stat().st_mode & 0o777 == 0o600
+
+
+def test_a_run_that_stops_as_asked_keeps_both_values(file, capsys):
+    assert rotate(file, BEGIN, GO_ON) == 0
+    assert "rotate_previous" in file.read_text()
+    assert "Steps left: trust" in capsys.readouterr().out
+    assert rotate(file, END, None) == 0, "a rotation that the hosts have finished needs no second run"
+    assert "rotate_previous" not in file.read_text()
+
+
+@pytest.mark.parametrize(("plan", "code"), [(None, 4), (BEGIN | {"dry": True}, 0)], ids=["refused", "check"])
+def test_no_value_is_made_for_a_plan_alone(file, plan, code):
+    assert rotate(file, plan, END) == code
+    assert PLANNER.parse(file.read_text()) == BEFORE
+
+
+def test_a_secret_that_the_site_takes_from_elsewhere_is_refused(file):
+    with pytest.raises(SiteError, match=f"takes {COOKIE} from elsewhere"):
+        rotate(file, BEGIN | {"lacking": {COOKIE: PLANNER.digest(COOKIE, "another")}}, END)
+    assert PLANNER.parse(file.read_text()) == BEFORE
+
+
+def test_a_file_of_the_operators_own_is_left_alone(file):
+    file.write_text(own := "rotate_previous: {mongodb_keyfile: old}\n")
+    assert rotate(file, GO_ON, END) == 0
+    assert file.read_text() == own
+
+
+def test_a_second_command_is_refused_meanwhile(file):
+    with pytest.raises(SiteError, match="another rotate-secrets runs"):
+        rotate(file, BEGIN, END, say=lambda _: rotate(file, GO_ON, END))
+
+
+def test_an_encrypted_file_stays_encrypted(file):
+    file.with_name("password").write_text("open sesame\n")
+    options = ("--vault-password-file", str(file.with_name("password")))
+    file.unlink()
+    vault(file, *options).write(file, PLANNER.render(BEFORE))
+    assert rotate(file, BEGIN, None, *options) == 4
+    assert is_vaulted(file)
+    assert PLANNER.parse(vault(file, *options).read(file))[f"rotate_previous.{COOKIE}"] == BEFORE[COOKIE]

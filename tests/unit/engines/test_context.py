@@ -1,0 +1,169 @@
+"""The context engine: entities are written when new, or when another connector speaks of them."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.entities.facts import KnownEntity
+from canopsis.core.events.envelope import Envelope
+from canopsis.engines import context
+from canopsis.engines.context import ContextEngine
+from canopsis.errors import StoreError
+from canopsis.runtime.contract import Batch, Effects
+from canopsis.store.entities import CHANGED, DUE_NOW
+from canopsis.store.mongo.operations import Update, Upsert
+from tests.unit.engines.engines_fakes import NOW, FakeContext, event
+
+PARTITIONS = 8
+
+
+def disk(**fields: Any) -> Any:
+    return event("web", resource="disk", source_type="resource", **fields)
+
+
+def upserts(effects: Effects) -> dict[str, Any]:
+    found = [each for each in effects.write.get("entities", []) if not isinstance(each, Update)]
+    changes = {operation.id: operation.change for operation in found}
+    assert len(changes) == len(found), "one write an entity"
+    return changes
+
+
+def test_new_entities_are_written_with_their_parents():
+    events = [disk()]
+    effects = ContextEngine(PARTITIONS).process(Batch(events), FakeContext())
+    changes = upserts(effects)
+    assert set(changes) == {"resource:web/disk", "component:web", "connector:nagios/central"}
+    assert changes["resource:web/disk"] == {
+        "$setOnInsert": {"type": "resource", "name": "disk", "created": NOW, "component": "web"},
+        "$set": {"wake_at": DUE_NOW},
+        "$inc": {"rev": 1},
+        "$addToSet": {
+            "connectors": {"$each": ["connector:nagios/central"]},
+            "parents": {"$each": ["component:web"]},
+        },
+    }
+    assert "component" not in changes["connector:nagios/central"]["$setOnInsert"]
+    assert effects.forward == events
+
+
+def test_what_is_seen_is_neither_read_nor_written_again():
+    engine, ctx = ContextEngine(PARTITIONS), FakeContext()
+    engine.process(Batch([disk()]), ctx)
+    again = engine.process(Batch([disk(), disk()]), ctx)
+    assert again.write == {}
+    assert len(again.forward) == 2
+    assert len(ctx.reads) == 1
+
+
+def test_stored_entities_are_not_written():
+    stored = {
+        name: {"_id": name, "connectors": ["connector:nagios/central"], "parents": ["component:web"]}
+        for name in ("resource:web/disk", "component:web", "connector:nagios/central")
+    }
+    assert upserts(ContextEngine(PARTITIONS).process(Batch([disk()]), FakeContext(entities=stored))) == {}
+
+
+def test_another_connector_is_added_to_its_entities_only():
+    stored = {
+        name: {"_id": name, "connectors": ["connector:nagios/central"], "parents": ["component:web"]}
+        for name in ("resource:web/disk", "component:web")
+    }
+    changes = upserts(
+        ContextEngine(PARTITIONS).process(Batch([disk(connector="zabbix")]), FakeContext(entities=stored))
+    )
+    assert set(changes) == {"resource:web/disk", "component:web", "connector:zabbix/central"}
+
+
+def test_only_what_is_not_stored_is_written_as_new():
+    stored = {"component:web": {"_id": "component:web", "connectors": []}}
+    effects = ContextEngine(PARTITIONS).process(Batch([disk()]), FakeContext(entities=stored))
+    new = {each.id: each.new for each in effects.write["entities"] if isinstance(each, Upsert)}
+    assert new["component:web"] is None
+    assert new["resource:web/disk"] == {
+        "type": "resource",
+        "name": "disk",
+        "component": "web",
+        "created": NOW,
+        "connectors": ["connector:nagios/central"],
+        "parents": ["component:web"],
+        "wake_at": DUE_NOW,
+        "rev": 1,
+    }
+
+
+def test_missing_parent_is_added():
+    stored = {
+        "resource:web/disk": {"_id": "resource:web/disk", "connectors": ["connector:nagios/central"]},
+        "component:web": {"_id": "component:web", "connectors": ["connector:nagios/central"], "parents": []},
+        "connector:nagios/central": {"_id": "connector:nagios/central", "connectors": ["connector:nagios/central"]},
+    }
+    changes = upserts(ContextEngine(PARTITIONS).process(Batch([disk()]), FakeContext(entities=stored)))
+    assert set(changes) == {"resource:web/disk"}
+
+
+def test_several_connectors_of_one_batch_are_one_write():
+    changes = upserts(
+        ContextEngine(PARTITIONS).process(Batch([disk(connector=name) for name in ("b", "a")]), FakeContext())
+    )
+    connectors = changes["component:web"]["$addToSet"]["connectors"]["$each"]
+    assert connectors == ["connector:a/central", "connector:b/central"]
+
+
+def test_lost_database_leaves_nothing_remembered():
+    engine, ctx = ContextEngine(PARTITIONS), FakeContext(away=True)
+    with pytest.raises(StoreError):
+        engine.process(Batch([disk()]), ctx)
+    ctx.away = False
+    assert len(upserts(engine.process(Batch([disk()]), ctx))) == 3
+
+
+def test_forgets_the_entities_of_a_partition_only():
+    engine, ctx = ContextEngine(PARTITIONS), FakeContext()
+    events = [event(f"c{number}") for number in range(40)]
+    engine.process(Batch(events), ctx)
+    gone = frozenset({partition_of("component:c0", PARTITIONS)})
+    engine.forget(gone)
+    ctx.reads.clear()
+    changes = upserts(engine.process(Batch(events), ctx))
+    forgotten = {kept.entity_id for kept in events if partition_of(kept.entity_id, PARTITIONS) in gone}
+    assert set(changes) - {"connector:nagios/central"} == forgotten
+    engine.forget(None)
+    assert len(upserts(engine.process(Batch(events), ctx))) == 41
+
+
+def test_memory_is_bounded(monkeypatch):
+    monkeypatch.setattr(context, "MAX_CACHED_ENTITIES", 3)
+    engine, ctx = ContextEngine(PARTITIONS), FakeContext()
+    for number in range(4):
+        engine.process(Batch([event(f"c{number}")]), ctx)
+    ctx.reads.clear()
+    engine.process(Batch([event("c0")]), ctx)
+    assert len(ctx.reads) == 1
+
+
+def test_what_is_known_of_an_entity_goes_on_with_its_events():
+    one = event("web")
+    stored = {one.entity_id: {"_id": one.entity_id, "infos": {"app%2Ename": "shop"}, "enabled": False, "impact": 7}}
+    engine, ctx = ContextEngine(PARTITIONS), FakeContext(entities=stored)
+    known = KnownEntity({"app.name": "shop"}, enabled=False, impact=7)
+    for _ in range(2):
+        assert engine.process(Batch([one, event("db")]), ctx).envelope.entities == {one.entity_id: known}
+    assert len(ctx.reads) == 1
+    ctx.entities = {}
+    engine.forget(frozenset(range(PARTITIONS)))
+    assert engine.process(Batch([one]), ctx).envelope.entities == {}
+
+
+def test_infos_that_rules_noted_are_stored_once_and_go_on():
+    one = event("web")
+    stored = {one.entity_id: {"_id": one.entity_id, "infos": {"site": "Lyon"}}}
+    engine, ctx = ContextEngine(PARTITIONS), FakeContext(entities=stored)
+    batch = Batch([one], envelope=Envelope({one.entity_id: KnownEntity({"app.name": "shop"})}))
+    first = engine.process(batch, ctx)
+    assert upserts(first)[one.entity_id]["$set"] == {"infos.app%2Ename": "shop"} | CHANGED
+    assert "$addToSet" in upserts(first)[one.entity_id]
+    assert first.envelope.entities == {one.entity_id: KnownEntity({"site": "Lyon", "app.name": "shop"})}
+    assert engine.process(batch, ctx).write == {}

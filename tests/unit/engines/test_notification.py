@@ -1,0 +1,121 @@
+"""What happens to alarms meets the rules that tell of it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import msgspec
+
+from canopsis.core.entities.facts import KnownEntity
+from canopsis.core.events.envelope import Envelope
+from canopsis.engines.alarm import AlarmEngine, AlarmOptions
+from canopsis.engines.notification import NotificationEngine
+from canopsis.runtime.contract import Batch
+from canopsis.store import notifications
+from canopsis.store.mongo.operations import Document, Insert
+from tests.unit.engines.engines_fakes import NOW, FakeContext, event
+
+SETTINGS = {"url": "http://127.0.0.1/"}
+
+
+def rule(name: str = "r", *on: str, **fields: Any) -> Document:
+    found = {"id": name, "pattern": {"component": "web"}, "on": list(on) or ["opened", "resolve"]}
+    return found | {"notifier": "webhook", "settings": SETTINGS} | fields
+
+
+class Chain:
+    """The alarm engine, and behind it ours."""
+
+    def __init__(self, *telling: Document, **facts: Any):
+        self.ctx = FakeContext(rules_of={"notification-rule": list(telling)}, **facts)
+        self.alarm = AlarmEngine(AlarmOptions(resolve_delay=0.0), 4)
+        self.ours = NotificationEngine()
+        self.rules: dict[str, int] = {}
+
+    def told(self, *events: Any, **known: KnownEntity) -> list[tuple[str, list[str]]]:
+        """Return rule and words of each notification of a batch."""
+        batch = Batch(list(events), envelope=Envelope(known))
+        effects = self.alarm.process(batch, self.ctx)
+        batch.envelope.add(effects.envelope)
+        after = self.ours.process(Batch(effects.forward, envelope=batch.envelope), self.ctx)
+        assert after.forward == effects.forward
+        self.rules = {name: count.matched for (_, name), count in after.rules.items()}
+        self.written = [
+            each.document for each in after.write.get(notifications.COLLECTION, []) if isinstance(each, Insert)
+        ]
+        return [(each["rule"], each["happened"]) for each in self.written]
+
+
+def check(state: int, name: str, **fields: Any) -> Any:
+    return event(state=state, event_id=name, **fields)
+
+
+def act(kind: str, name: str, **fields: Any) -> Any:
+    return event(event_type=kind, event_id=name, author="ann", **fields)
+
+
+def resolve(name: str = "end") -> Any:
+    return act("resolve", name, timestamp=NOW)
+
+
+def test_without_an_alert_nothing_is_read():
+    chain = Chain(rule())
+    assert chain.told(check(0, "quiet")) == []
+    assert ("rules", "notification-rule", "table") not in chain.ctx.reads
+
+
+def test_nobody_is_told_of_an_alarm_that_tries_the_site():
+    assert Chain(rule()).told(check(2, "e1", tags=["canopsis:test"])) == []
+    assert Chain(rule()).told(check(2, "e1", tags=["other"])) != []
+
+
+def test_each_rule_tells_of_what_it_is_for():
+    chain = Chain(rule("both", "opened", "stateinc"), rule("ack", "ack"), rule("other", pattern={"component": "db"}))
+    assert chain.told(check(2, "e1")) == [("both", ["opened", "stateinc"])]
+    assert chain.told(act("ack", "e2"), check(1, "e3"), check(2, "e4", output="x")) == [
+        ("ack", ["ack"]),
+        ("both", ["stateinc"]),
+    ]
+    assert chain.rules == {"ack": 1, "both": 1}
+    first, second = chain.written
+    assert first["order"] < second["order"]
+
+
+def test_the_same_event_has_the_same_notification():
+    first, second = Chain(rule()), Chain(rule())
+    first.told(check(2, "e1"))
+    second.told(check(2, "e1"))
+    assert [each["_id"] for each in first.written] == [each["_id"] for each in second.written]
+    first.told(check(2, "e1"))
+    assert [each["_id"] for each in first.written] == [each["_id"] for each in second.written]
+
+
+def test_the_end_is_told_to_those_who_heard_of_the_alarm():
+    critical = rule("critical", pattern={"state": 2})
+    chain = Chain(critical, rule("minor", pattern={"state": 1}), rule("ends", "resolve"), rule("opens", "opened"))
+    assert chain.told(check(2, "e1"), check(0, "e2"), resolve()) == [
+        ("critical", ["opened"]),
+        ("opens", ["opened"]),
+        ("critical", ["resolve"]),
+        ("ends", ["resolve"]),
+    ]
+    later = Chain(critical, told={(chain.written[0]["alarm_id"], "critical")})
+    later.told(check(1, "e1"))
+    assert later.told(check(0, "e2"), resolve()) == [("critical", ["resolve"])]
+
+
+def test_a_snoozed_alarm_is_quiet_until_it_is_back():
+    chain = Chain(rule("r", "opened", "ack", "snooze", "unsnooze", "resolve"))
+    chain.told(check(2, "e1"))
+    assert chain.told(act("snooze", "e2", duration=60), act("ack", "e3")) == [("r", ["snooze"])]
+    assert chain.told(act("unsnooze", "e4"), act("ack", "e5", output="again")) == [("r", ["unsnooze"]), ("r", ["ack"])]
+    quiet = Chain(rule())
+    quiet.told(check(2, "e1"), act("snooze", "e2", duration=60))
+    quiet.ctx.told = {(quiet.written[0]["alarm_id"], "r")}
+    assert quiet.told(check(0, "e3"), resolve()) == [("r", ["resolve"])]
+
+
+def test_patterns_see_what_is_known_of_the_entity():
+    chain = Chain(rule(pattern={"infos.owner": "dba"}))
+    assert chain.told(check(2, "e1"), **{"component:web": KnownEntity({"owner": "dba"})}) == [("r", ["opened"])]
+    assert msgspec.json.decode(chain.written[0]["alert"])["infos"] == {"owner": "dba"}

@@ -1,0 +1,81 @@
+"""What is none of the site's services goes to the system's own ``service``."""
+
+from __future__ import annotations
+
+import os
+
+import pytest
+
+from canopsis.cli import service
+from canopsis.ops.host import system_service
+from tests.support.ops_scratch import write
+
+PROGRAM = "[program:{0}]\ncommand=/bin/{0}\n"
+
+
+class Became(Exception):  # noqa: N818  no error: the process is another one from here on
+    """The process became another command."""
+
+
+@pytest.fixture
+def system(tmp_path, prefix, monkeypatch):
+    """A host with a ``service`` of its own behind that of the site; give it services."""
+    scripts, usual, own = (tmp_path / name for name in ("init.d", "sbin", "linked"))
+    for folder in (scripts, usual):
+        folder.mkdir()
+    own.symlink_to(prefix.path / "bin")
+    (prefix.path / "bin").mkdir(exist_ok=True)
+    for folder in (usual, prefix.path / "bin"):
+        (folder / "service").write_text("#!/bin/sh\n")
+        (folder / "service").chmod(0o755)
+
+    def become(path: str, argv: list[str]):
+        raise Became(path, argv)
+
+    monkeypatch.setattr(system_service, "_SCRIPTS", scripts)
+    monkeypatch.setattr(system_service, "_UNITS", (tmp_path / "units",))
+    monkeypatch.setattr(os, "execv", become)
+    monkeypatch.setenv("PATH", os.pathsep.join(map(str, (own, prefix.path / "bin", usual))))
+    monkeypatch.setenv("CANOPSIS_PREFIX", str(prefix.path))
+    for name in ("mongodb", "engine-worker"):
+        write(prefix, f"supervisord.d/{name}.conf", PROGRAM.format(name))
+    return lambda name: (scripts / name).touch()
+
+
+@pytest.mark.parametrize("argv", [["ssh", "status"], ["ssh", "force-reload", "now"]])
+def test_a_service_of_the_system_is_handed_on(system, tmp_path, monkeypatch, argv):
+    """With the rights of who types it: root must still be root there."""
+    system("ssh")
+    monkeypatch.setattr(service, "own_prefix", lambda: pytest.fail("rights were given up before"))
+    usual = str(tmp_path / "sbin" / "service")
+    with pytest.raises(Became) as became:
+        service.main(argv)
+    assert became.value.args == (usual, [usual, *argv])
+
+
+@pytest.mark.usefixtures("system")
+def test_a_unit_of_systemd_is_one_too(tmp_path):
+    (tmp_path / "units").mkdir()
+    (tmp_path / "units" / "ssh.service").touch()
+    with pytest.raises(Became):
+        system_service.delegate_to_system(["ssh", "status"])
+
+
+@pytest.mark.parametrize("name", ["mongodb", "engine-worker", "amqp2engines"])
+def test_ours_comes_first(system, name):
+    system(name)
+    system_service.delegate_to_system([name, "status"])
+
+
+@pytest.mark.parametrize("argv", [[], ["--status-all"], ["nobody", "status"], ["../ssh", "status"]])
+def test_what_nobody_knows_stays_ours(system, argv):
+    """It is refused with the names that there are."""
+    system("ssh")
+    system_service.delegate_to_system(argv)
+
+
+def test_a_host_without_a_service_command(system, prefix, monkeypatch):
+    system("ssh")
+    monkeypatch.setenv("PATH", str(prefix.path / "bin"))
+    monkeypatch.setattr(system_service, "_SYSTEM_FOLDERS", ())
+    system_service.delegate_to_system(["ssh", "status"])

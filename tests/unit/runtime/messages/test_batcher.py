@@ -1,0 +1,77 @@
+"""What waits at the door of the chain, and for how long."""
+
+import json
+
+import pytest
+
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.events.normalise import normalise
+from canopsis.engines.registry import registry
+from canopsis.runtime.messages.batcher import BUSY_RATE, MAX_DELAY, Batcher
+from canopsis.runtime.messages.outbox import Outbox
+from canopsis.runtime.pipeline import BatchResult
+from tests.unit.runtime.runtime_fakes import NOW, FakePublisher
+
+
+def event(component="a", **fields):
+    return normalise({"connector": "c", "connector_name": "n", "component": component} | fields, NOW)
+
+
+@pytest.fixture
+def clock():
+    return [0.0]
+
+
+@pytest.fixture
+def busy(clock):
+    """A batcher under load that has just sent all, and knows that ``a`` is critical."""
+    batcher = Batcher(lambda: clock[0])
+    batcher.see(int(10 * BUSY_RATE), [event(state=2)])
+    batcher.all_sent()
+    return batcher
+
+
+def test_lone_events_do_not_wait(clock):
+    batcher = Batcher(lambda: clock[0])
+    for _ in range(100):
+        batcher.see(1, [event(state=0)])
+        assert batcher.is_all_due()
+        batcher.all_sent()
+        clock[0] += 0.05
+
+
+def test_under_load_repeats_and_measures_wait_a_while(busy, clock):
+    busy.see(3, [event(state=2), event("b", state=0), event(event_type="perf", perf_data="x=1")])
+    assert (busy.is_all_due(), busy.take_urgent(), busy.seconds_left()) == (False, set(), MAX_DELAY)
+    clock[0] += MAX_DELAY
+    assert busy.is_all_due()
+
+
+@pytest.mark.parametrize("urgent", [event(state=0), event("b", state=1), event(event_type="ack", author="ann")])
+def test_what_may_move_an_alarm_does_not_wait(busy, urgent):
+    busy.see(1, [urgent])
+    assert (busy.seconds_left(), busy.take_urgent()) == (0, {urgent.entity_id})
+
+
+def test_a_storm_goes_in_batches_too(busy, clock):
+    busy.see(1, [event("b", state=2)])
+    assert busy.take_urgent()
+    busy.see(2, [event("c", state=2), event("d", state=2)])
+    assert not busy.take_urgent()
+    clock[0] += busy.seconds_left()
+    assert (len(busy.take_urgent()), busy.is_all_due()) == (2, False)
+
+
+def test_an_urgent_event_takes_along_what_came_before_it_in_its_partition():
+    publisher = FakePublisher()
+    outbox = Outbox(publisher, registry(), 8, holds=True)
+    first, other, urgent = event(state=0), event("b", state=1), event(state=2)
+    assert partition_of(first.entity_id, 8) != partition_of(other.entity_id, 8)
+    for each in first, other, urgent:
+        outbox.publish(BatchResult(hops={"context": [each]}))
+    assert publisher.sent == []
+    outbox.hurry([urgent.entity_id])
+    assert len(publisher.sent) == 1
+    outbox.release()
+    assert [[each.get("state", 0) for each in json.loads(body)] for _, _, body, _ in publisher.sent] == [[0, 2], [1]]
+    assert publisher.flushes == 1

@@ -1,0 +1,187 @@
+"""Sources that send over HTTP: payloads as their senders write them, and the events that they become."""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from canopsis.core.events.normalise import normalise
+from canopsis.core.events.timestamps import parse_iso_timestamp
+from canopsis.core.mappers.rule import KIND
+from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.errors import InputError, InvalidEvent
+from canopsis.sources.webhook import RuleOutput, WebhookRequest, sources
+from tests.support.checkout import ROOT
+
+
+def read(path: Path) -> Iterator[dict[str, Any]]:
+    """Yield the mappers of a file."""
+    for document in yaml.safe_load_all(path.read_text()):
+        yield {name: value for name, value in document.items() if name != "kind"}
+
+
+NOW = 1_796_040_000.0
+PAYLOADS = Path(__file__).parent / "payloads"
+GOLDEN = sorted(PAYLOADS.glob("*/*.json"))
+
+
+MAPPERS = build_rule_set(
+    KIND, [each for path in sorted((ROOT / "docs" / "mappers").glob("*.yml")) for each in read(path)], {}
+)
+
+
+def mapped(kind: str, payload: Any, labels: str = "") -> list[dict[str, Any]]:
+    """Return the events of a payload. Raises what stands in place of one; generic payloads meet those of the docs."""
+    wanted = tuple(each for each in labels.split(",") if each)
+    events = []
+    for found in sources().things[kind].map(payload, WebhookRequest(NOW, wanted, "one", MAPPERS)):
+        each = found.found if isinstance(found, RuleOutput) else found
+        if isinstance(each, InvalidEvent):
+            raise each
+        events.append(each)
+    return events
+
+
+@pytest.mark.parametrize("path", GOLDEN, ids=lambda path: f"{path.parent.name}-{path.stem}")
+def test_a_payload_becomes_these_events(path):
+    golden = json.loads(path.read_text())
+    assert mapped(path.parent.name, golden["payload"], golden["labels"]) == golden["events"]
+
+
+@pytest.mark.parametrize("kind", ["alertmanager", "grafana"])
+@pytest.mark.parametrize(("url", "is_kept"), [("https://wiki.example.org/disk", True), ("ask Ann", False)])
+def test_the_runbook_of_an_alert_becomes_an_info_of_its_entity(kind, url, is_kept):
+    alert = {"labels": {"alertname": "DiskFull", "host": "db01"}, "annotations": {"runbook_url": url}}
+    (event,) = mapped(kind, {"alerts": [alert]})
+    assert event["extra"].get("infos") == ({"runbook_url": url} if is_kept else None)
+
+
+@pytest.mark.parametrize("kind", sources().things)
+def test_what_burns_and_what_is_out_are_one_entity(kind):
+    found = [json.loads((PAYLOADS / kind / f"{case}.json").read_text()) for case in ("firing", "resolved")]
+    who = {"connector": kind, "connector_name": "one"}
+    firing, out = (normalise(mapped(kind, each["payload"])[0] | who, NOW) for each in found)
+    assert firing.entity_id == out.entity_id
+    assert (firing.state > 0, out.state) == (True, 0)
+    assert out.timestamp >= firing.timestamp
+    assert firing.warnings == []
+
+
+@pytest.mark.parametrize("kind", sources().things)
+@pytest.mark.parametrize("payload", ["text", 5, None, {}, {"alerts": "none"}, {"alerts": ["text"]}])
+def test_a_payload_of_another_kind_is_refused(kind, payload):
+    with pytest.raises(InputError):
+        mapped(kind, payload)
+
+
+EXPIRY = "[shop][https://shop.example.com] server certificate shop.example.com will expire in 7 days"
+PUSH = {"name": "backup", "url": "https://", "hostname": None, "type": "push"}
+BUTTON = {"host": "{HOST.HOST}", "trigger_id": "{TRIGGER.ID}", "event_value": "{EVENT.VALUE}"}
+
+
+@pytest.mark.parametrize(
+    ("payload", "wanted"),
+    [
+        ({"heartbeat": None, "monitor": None, "msg": EXPIRY}, {"state": 1}),
+        ({"heartbeat": None, "monitor": None, "msg": "something new"}, {"state": 1}),
+        ({"heartbeat": {"status": 0, "time": "2026-11-30 06:00:00"}, "monitor": PUSH}, {"component": "backup"}),
+        (BUTTON | {"trigger_name": "{TRIGGER.NAME}", "event_nseverity": "{EVENT.NSEVERITY}"}, {"component": "zabbix"}),
+    ],
+)
+def test_shipped_mappers_do_not_guess(payload, wanted):
+    assert mapped("generic", payload)[0].items() >= wanted.items()
+
+
+def test_a_text_with_commas_becomes_a_list():
+    fields = {"component": "web1", "state": 2, "tags": "{{ tags|split(',') }}"}
+    mappers = build_rule_set(KIND, [{"id": "datadog", "pattern": {"tags": {"$exists": True}}, "fields": fields}], {})
+    (made,) = sources().things["generic"].map({"tags": "env:prod,shop"}, WebhookRequest(NOW, (), "one", mappers))
+    assert made.found["tags"] == ["env:prod", "shop"]
+
+
+def test_zabbix_is_asked_for_the_name_without_live_values():
+    assert "{TRIGGER.NAME.ORIG}" in (ROOT / "docs" / "mappers" / "zabbix.yml").read_text()
+
+
+def test_an_alert_that_burns_again_with_its_old_start_is_not_late():
+    payload = json.loads((PAYLOADS / "alertmanager" / "firing.json").read_text())["payload"]
+    who = {"connector": "alertmanager", "connector_name": "one"}
+    assert normalise(mapped("alertmanager", payload)[0] | who, NOW).timestamp == NOW
+
+
+def spoilt(payload: Any, odd: Any) -> Iterator[Any]:
+    """Yield ``payload`` with ``odd`` in place of one of its values, for each of them."""
+    for key, value in payload.items() if isinstance(payload, dict) else enumerate(payload):
+        for each in (odd, *(spoilt(value, odd) if isinstance(value, dict | list) else ())):
+            copy = payload.copy()
+            copy[key] = each
+            yield copy
+
+
+@pytest.mark.parametrize("odd", [["odd"], {"odd": 1}, None, 5, "odd"], ids=str)
+@pytest.mark.parametrize("kind", sources().things)
+def test_one_value_of_an_odd_type_makes_an_event_or_is_refused(kind, odd):
+    payload = json.loads((PAYLOADS / kind / "firing.json").read_text())["payload"]
+    for each in spoilt(payload, odd):
+        with suppress(InputError, InvalidEvent):
+            assert normalise(mapped(kind, each)[0] | {"connector": kind, "connector_name": "one"}, NOW)
+
+
+def test_an_alert_that_says_of_nothing_what_it_is_about_is_refused_as_an_event():
+    golden = json.loads((PAYLOADS / "alertmanager" / "nothing_that_names_it.json").read_text())
+    (raw,) = mapped("alertmanager", golden["payload"])
+    with pytest.raises(InvalidEvent, match="component"):
+        normalise(raw | {"connector": "alertmanager", "connector_name": "one"}, NOW)
+
+
+@pytest.mark.parametrize(("given", "found"), [("2026-11-30T10:00:00Z", 1796032800.0), ("0001-01-01T00:00:00Z", None)])
+def test_times(given, found):
+    assert parse_iso_timestamp(given) == found
+    assert [parse_iso_timestamp(each) for each in ("soon", 5, None, "2026-11-30T10:00:00")] == [None] * 4
+
+
+def test_nothing_of_ours_is_broken():
+    assert sources().broken == {}
+    assert {"alertmanager", "generic", "grafana"} <= set(sources().things)
+
+
+@pytest.fixture
+def package(tmp_path, monkeypatch):
+    """A site's own package, installed: the module that the documentation shows, and metadata, are on the path."""
+    page = (ROOT / "docs" / "extending.md").read_text().split("## Add a source")[1]
+    (tmp_path / "own_source.py").write_text(page.split("```python\n")[1].split("```")[0])
+    info = tmp_path / "own_source-1.0.dist-info"
+    info.mkdir()
+    (info / "METADATA").write_text("Metadata-Version: 2.1\nName: own-source\nVersion: 1.0\n")
+    points = ("uptimekuma = own_source:SOURCE", "lost = own_source.lost:SOURCE")
+    (info / "entry_points.txt").write_text("[canopsis.sources]\n" + "\n".join(points))
+    monkeypatch.syspath_prepend(tmp_path)
+    sources.cache_clear()
+    yield
+    sources.cache_clear()
+
+
+@pytest.mark.usefixtures("package")
+def test_a_source_of_an_installed_package_is_one_of_the_site_and_one_that_is_lost_is_named():
+    payload = {"monitor": {"hostname": "web1", "name": "shop"}, "heartbeat": {"status": 0}, "msg": "down"}
+    (raw,) = mapped("uptimekuma", payload)
+    event = normalise(raw | {"connector": "uptimekuma", "connector_name": "one"}, NOW)
+    assert (event.entity_id, event.output) == ("resource:web1/shop", "down")
+    assert "own_source.lost:SOURCE of the package own-source" in sources().broken["lost"]
+
+
+@pytest.mark.usefixtures("package")
+def test_the_web_server_says_which_source_it_does_not_serve():
+    code = "import canopsis.api.events.sources_routes"
+    environment = os.environ | {"PYTHONPATH": os.pathsep.join(map(str, (ROOT, *sys.path)))}
+    done = subprocess.run([sys.executable, "-c", code], env=environment, text=True, capture_output=True, check=True)
+    assert "the source lost is disabled because it cannot be loaded: own_source.lost:SOURCE" in done.stderr
