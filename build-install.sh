@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# The build system: lays Canopsis and the servers it needs in one folder, and, without a verb, builds, deploys and
-# starts the local site. docs/install.md says more.
+# Installs Canopsis and the servers it needs into one folder. Without a verb, it builds, deploys and starts the local site.
+# See docs/install.md.
 set -euo pipefail
 shopt -s inherit_errexit
 umask 022
 export LC_ALL=C.UTF-8
-# Settings of another broker, Python or Ansible, made by whoever types the command, are not this site's.
+# Ignore the caller's RabbitMQ, Erlang, Python, Ansible and supervisord settings, which are not meant for this site.
 for name in $(compgen -e); do
     case $name in RABBITMQ_* | ERL_* | PYTHON* | ANSIBLE_* | SUPERVISOR_*) unset "$name" ;; esac
 done
@@ -15,5 +15,5 @@ for part in common files distribution python conda package verbs checks boot sit
     # shellcheck source=/dev/null
     . "$HERE/packages/lib/$part.sh"
 done
-# On one line with its end: `remove` may take this very file away.
+# Keep `exit` on this line, because `remove` may delete this script while it runs.
 main "$@"; exit

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Brings what the tests need of this host, then has pytest run them. `./run-tests.sh --help` tells more.
+# Installs the test dependencies on this host, then runs pytest. See `./run-tests.sh --help`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
@@ -11,21 +11,21 @@ export CANOPSIS_TEST_CACHE=${CANOPSIS_TEST_CACHE:-${HOME:-/tmp}/.cache/canopsis-
 usage() {
     cat <<'TEXT'
 ./run-tests.sh                                 what every change must pass
-./run-tests.sh all                             that, and what takes long and seldom changes
+./run-tests.sh all                             the same, plus the slow tests of parts that seldom change
 ./run-tests.sh [all] STAGE… [PYTEST OPTIONS]   some stages, e.g. `servers -k fence`
 ./run-tests.sh tests/…/test_x.py[::test] [PYTEST OPTIONS]
 
 Stages
   lint      ruff, shellcheck, yamllint, ansible-lint, the tasks of all playbooks
   types     mypy --strict over the code, tsc over the console
-  layers    an import only goes down (import-linter)
+  layers    imports point only to lower layers (import-linter)
   unit      no sockets
-  servers   each room over a real RabbitMQ and MongoDB
-  console   the console in a browser, over a real site; pictures in log/tests/console
-  site      a whole local site, laid by build-install.sh
-  molecule  playbooks over container hosts: two scenarios in `all`, each one when named (`molecule -k cluster3-tls`)
+  servers   each package against a real RabbitMQ and MongoDB
+  console   the console in a browser, against a real site; screenshots in log/tests/console
+  site      a complete local site, installed by build-install.sh
+  molecule  playbooks against containers: two scenarios in `all`, each one when named (`molecule -k cluster3-tls`)
 
-A run ends with the slowest tests of each stage; log/tests/last.json has the results of the last commit's.
+A run ends with the slowest tests of each stage; log/tests/last.json has the results for the last commit.
 
 Variables
   CANOPSIS_TEST_CACHE    where the servers are kept between runs (~/.cache/canopsis-tests)
@@ -53,7 +53,7 @@ install_packages() {
         cannot "$install failed, see $LOGS/apt.log"
 }
 
-# Everything at once, before the first test spends a minute: root gets it, others are told.
+# Check all system packages before any test starts. As root, install the missing ones; otherwise print the command to do so.
 bring_packages() {
     local lacking=()
     need git git
@@ -61,7 +61,7 @@ bring_packages() {
     ! wants types || need tsc node-typescript
     ! wants servers || need sftp openssh-client
     ! wants console || need chromium chromium
-    # Of Playwright's own node, which its package does not name.
+    # Playwright's bundled Node.js needs libatomic, but its package does not declare that.
     ! wants console || ldconfig -p | grep 'libatomic[.]so[.]1 ' >/dev/null || lacking+=(libatomic1)
     ! wants site || { need curl curl && need /usr/lib/nagios/plugins/check_load monitoring-plugins-basic; }
     if wants molecule && ((EUID == 0)) && [[ ! ${CANOPSIS_TEST_ENGINE:-} ]]; then
@@ -69,19 +69,19 @@ bring_packages() {
         for it in podman mmdebstrap runc iptables /usr/lib/podman/{netavark,aardvark-dns}; do need "$it" "${it##*/}"; done
     fi
     ((${#lacking[@]} == 0)) || install_packages
-    # The system's own, last in the PATH, comes first: sites run on it, and one that pyenv built is slower.
+    # Prefer the system Python, which is last in PATH: sites run on it, and a pyenv build is slower.
     for PYTHON in $(type -ap python3 | tac); do "$PYTHON" -c 'import ensurepip, tomllib' 2>/dev/null && return; done
     cannot "Python 3.11 or newer is needed, $(python3 --version) was found"
 }
 
-# The environment is made anew when its pins or the Python have changed, and is whole or not there.
+# Recreate the virtual environment when the pinned requirements or Python change. It counts as usable only once it is complete.
 bring_python() {
     local wanted
     wanted=$(cat requirements/dev.txt <("$PYTHON" --version) | sha256sum)
     if [[ ! -f $VENV/complete || $(<"$VENV/complete") != "$wanted" ]]; then
         printf 'making the Python environment of the tests in %s\n' "$VENV"
         "$PYTHON" -m venv --clear "$VENV"
-        # All that is needed is pinned there: nothing is left to resolve, and four can work side by side.
+        # Every dependency is pinned, so pip has nothing to resolve and four installs can run in parallel.
         grep -o '^[^# ]*' requirements/dev.txt | xargs --max-procs=4 --max-args=25 \
             "$VENV/bin/pip" --quiet --disable-pip-version-check install --no-compile --no-deps
         printf '%s\n' "$wanted" >"$VENV/complete"
@@ -98,7 +98,7 @@ main() {
     local stages=() arguments=() processes=(--numprocesses 3)
     while (($#)) && [[ $1 != -* ]]; do
         case $1 in
-            all) arguments+=(--all) processes=(--numprocesses 4) ;; # most of what takes long waits
+            all) arguments+=(--all) processes=(--numprocesses 4) ;; # the long tests mostly wait, so more of them can run at once
             tests/*) stages+=("$(cut -d/ -f2 <<<"$1")") arguments+=("$1") processes=() ;;
             *) stages+=("$1") arguments+=("tests/$1") ;;
         esac
@@ -110,7 +110,7 @@ main() {
     [[ " ${arguments[*]} " == *" --all "* || " ${arguments[*]} " == *molecule* ]] || stages=("${stages[@]/molecule/}")
     mkdir -p "$LOGS"
     bring_packages
-    # Tests list the files of the checkout. One that came as an archive gets a repository beside it without a commit.
+    # Tests list the checkout's files with git. A checkout that came as an archive gets a separate repository without commits.
     export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=safe.directory GIT_CONFIG_VALUE_0=$PWD
     if [[ ! -e .git ]]; then
         export GIT_DIR=$LOGS/git GIT_WORK_TREE=$PWD
@@ -119,10 +119,10 @@ main() {
     bring_python
     bring_servers
     export PATH=$VENV/bin:$PATH VIRTUAL_ENV=$VENV
-    # Hundreds of processes begin in a run: each would compile the code anew.
+    # A run starts hundreds of processes. Without cached bytecode, each would recompile the code.
     unset PYTHONDONTWRITEBYTECODE
     pytest "${processes[@]}" "${arguments[@]}" "$@"
 }
 
-# On one line with its end, so that the script may be edited while it runs.
+# Keep `exit` on this line, so that the script can be edited while it runs.
 main "$@"; exit

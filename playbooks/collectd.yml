@@ -1,19 +1,19 @@
 ---
-# Purpose    Deploys only the collectd tier, with its own preflight and environment.
+# Purpose    Deploys only the collectd tier, after the preflight checks and the environment.
 # Usage      ansible-playbook -i INVENTORY playbooks/collectd.yml
-# Variables  those of the role collectd.
-# Never      touches brokers and databases, nor data.
-- name: Preflight
+# Variables  see roles/collectd/README.md.
+# Never      touches the brokers, the databases or any data.
+- name: Run the preflight checks
   ansible.builtin.import_playbook: preflight.yml
 
-- name: Environment
+- name: Set up the environment
   ansible.builtin.import_playbook: environment.yml
 
-- name: Tier collectd
+- name: Deploy collectd
   hosts: collectd
   any_errors_fatal: true
   tasks:
-    - name: Deploy
+    - name: Set up collectd
       ansible.builtin.import_role:
         name: collectd
       tags: [collectd]

@@ -1,29 +1,30 @@
 ---
-# Purpose    Says what is wrong on every host and what mends it. The worst comes first.
+# Purpose    Diagnoses every host and suggests a fix for each problem. The most severe problems come first.
+#            The run fails if a host is unreachable or has a finding more severe than a warning.
 # Usage      ansible-playbook -i INVENTORY playbooks/doctor.yml [-e doctor_report=FILE]
-# Variables  doctor_report  a file on the controller that gets the findings as JSON, [] when there are none
-# Never      starts or changes anything. It ends with an error when a host does not answer or finds more than warnings.
-- name: Stored variables
+# Variables  doctor_report  a file on the controller to write the findings to, as JSON ([] if there are none)
+# Never      starts or changes anything.
+- name: Load the stored variables
   ansible.builtin.import_playbook: parts/variables.yml
 
-- name: Examine every host
+- name: Diagnose every host
   hosts: canopsis
   check_mode: false
   tasks:
-    - name: Ask its doctor
+    - name: Run canopsis doctor
       ansible.builtin.command:
         argv: ["{{ canopsis_prefix | default('/opt/canopsis') }}/bin/canopsis", doctor, --json]
       register: doctor_answer
       changed_when: false
-      # Whatever the command says, or that it is missing, becomes a finding.
+      # Any output of the command becomes a finding, and so does a missing command.
       failed_when: doctor_answer.rc is not defined
       ignore_unreachable: true
 
-    - name: Put the answers together
+    - name: Merge the findings of all hosts
       ansible.builtin.set_fact:
         doctor_findings: "{{ ansible_play_hosts_all | canopsis_doctor_findings(hostvars) }}"
 
-    - name: Tell the findings, once for all hosts
+    - name: Report the findings once for all hosts
       when: inventory_hostname == ansible_play_hosts | first
       block:
         - name: Write the report
@@ -40,7 +41,7 @@
             ansible_python_interpreter: "{{ ansible_playbook_python }}"
           when: doctor_report | default('') | length > 0
 
-        - name: Show what is wrong
+        - name: Show the findings
           ansible.builtin.assert:
             that: doctor_findings | rejectattr('severity', 'eq', 'warning') | length == 0
             success_msg: "{{ doctor_findings | canopsis_doctor_text }}"

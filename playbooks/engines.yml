@@ -1,19 +1,19 @@
 ---
-# Purpose    Deploys only the engines tier, with its own preflight and environment.
+# Purpose    Deploys only the engines tier, after the preflight checks and the environment.
 # Usage      ansible-playbook -i INVENTORY playbooks/engines.yml
-# Variables  those of the role engines.
-# Never      touches brokers and databases, nor data.
-- name: Preflight
+# Variables  see roles/engines/README.md.
+# Never      touches the brokers, the databases or any data.
+- name: Run the preflight checks
   ansible.builtin.import_playbook: preflight.yml
 
-- name: Environment
+- name: Set up the environment
   ansible.builtin.import_playbook: environment.yml
 
-- name: Tier engines
+- name: Deploy the engines
   hosts: engines
   any_errors_fatal: true
   tasks:
-    - name: Deploy
+    - name: Set up the engines
       ansible.builtin.import_role:
         name: engines
       tags: [engines]

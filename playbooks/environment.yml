@@ -1,25 +1,25 @@
 ---
 # Purpose    Installs packages, secrets, shared configuration and supervisord.
 # Usage      ansible-playbook -i INVENTORY playbooks/environment.yml
-# Variables  those of the roles environment and supervisor.
+# Variables  see roles/environment/README.md and roles/supervisor/README.md.
 # Never      starts or stops a service.
-- name: Stored variables
+- name: Load the stored variables
   ansible.builtin.import_playbook: parts/variables.yml
   vars:
     stored_variables_required: true
 
-- name: Environment
+- name: Set up the environment
   hosts: canopsis
   any_errors_fatal: true
   tasks:
-    - name: Check how far a rotation of secrets has come
+    - name: Read the state of the secret rotation
       ansible.builtin.import_role:
         name: rotate
         tasks_from: observe
       when: rotate_plan is not defined
       tags: [always]
 
-    - name: Check whether encryption is switched on or off
+    - name: Check whether this run turns TLS on or off
       ansible.builtin.import_role:
         name: tls
         tasks_from: observe
@@ -38,14 +38,14 @@
       when: not rotate_installed | default(false)
       tags: [environment, mongodb, rabbitmq, engines, webserver, collectd]
 
-    - name: Write the shared configuration of a rotation's later step
+    - name: Update the shared configuration for a later rotation step
       ansible.builtin.import_role:
         name: environment
         tasks_from: configure
       when: rotate_installed | default(false)
       tags: [environment, mongodb, rabbitmq, engines, webserver, collectd]
 
-    - name: Give a new host the record of rotations
+    - name: Write the rotation record to new hosts
       ansible.builtin.import_role:
         name: rotate
         tasks_from: configure

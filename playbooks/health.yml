@@ -1,47 +1,48 @@
 ---
-# Purpose    Checks the health of the site: services of every host, members of the replica set, brokers, replicas of queues.
+# Purpose    Checks the health of the site: each host's services, the replica set members, the brokers and the queue replicas.
+#            If anything is unhealthy, the run fails with a table of the problems.
 # Usage      ansible-playbook -i INVENTORY playbooks/health.yml [-e health_report=FILE]
-# Variables  health_report  a file on the controller that gets what is wrong as JSON, [] when nothing is
-# Never      starts or changes anything. It ends with an error and a table when something is wrong.
-- name: Stored variables
+# Variables  health_report  a file on the controller to write the problems to, as JSON ([] if there are none)
+# Never      starts or changes anything.
+- name: Load the stored variables
   ansible.builtin.import_playbook: parts/variables.yml
 
-- name: Ask every host
+- name: Collect the status of every host
   hosts: canopsis
   vars:
     health_prefix: "{{ canopsis_prefix | default('/opt/canopsis') }}"
     health_tools: "{{ health_prefix }}/opt/rabbitmq-server/current/sbin"
   tasks:
-    - name: Ask for its services
+    - name: Get the status of the services
       ansible.builtin.command:
         argv: ["{{ health_prefix }}/bin/canopsis", status, --json]
       register: health_status
       changed_when: false
       check_mode: false
-      # 1 and 3 say that something is wrong; the answer says what.
+      # Exit codes 1 and 3 report a problem, which the output describes.
       failed_when: health_status.rc | default(2) not in [0, 1, 3]
       ignore_unreachable: true
 
-    - name: Ask for the members of the replica set
+    - name: Get the status of the replica set members
       canopsis_members:
         members: "{{ groups['mongodb'] | canopsis_members(hostvars, canopsis_mongodb_port | default(27017)) }}"
         tls_ca: "{{ health_prefix ~ '/etc/ssl/ca.pem' if canopsis_tls | default(false) | bool else '' }}"
         timeout: 0
       register: health_members
-      # In check mode it tells without refusing.
+      # In check mode, the module reports the state and does not fail.
       check_mode: true
       ignore_unreachable: true
       vars:
         ansible_python_interpreter: "{{ health_prefix }}/opt/canopsis/current/bin/python"
       when: "'mongodb' in group_names"
 
-    - name: Ask for the brokers
+    - name: Get the status of the RabbitMQ cluster and its queues
       ansible.builtin.command:
         argv: "{{ [health_tools ~ '/rabbitmqctl', '--quiet', '-n', [inventory_hostname] | canopsis_nodes(hostvars) | first] + item }}"
       register: health_broker
       changed_when: false
       check_mode: false
-      # A node that does not run is told by the others, and by its host's services.
+      # A stopped node is reported by the other nodes and by its host's service status.
       failed_when: health_broker.rc is not defined
       ignore_unreachable: true
       loop:
@@ -51,7 +52,7 @@
         label: "{{ item | first }}"
       when: "'rabbitmq' in group_names"
 
-- name: Show what is wrong
+- name: Show the health problems
   hosts: localhost
   connection: local
   vars:
@@ -61,7 +62,7 @@
       members: "{{ groups['mongodb'] | default([]) | canopsis_members(hostvars, canopsis_mongodb_port | default(27017)) }}"
       nodes: "{{ groups['rabbitmq'] | default([]) | canopsis_nodes(hostvars) }}"
   tasks:
-    - name: Compare the answers with the inventory
+    - name: Compare the results with the inventory
       ansible.builtin.set_fact:
         health_findings: "{{ groups['canopsis'] | canopsis_health_findings(hostvars, health_wanted) }}"
 
@@ -74,7 +75,7 @@
       check_mode: false
       when: health_report | default('') | length > 0
 
-    - name: Fail when something is wrong
+    - name: Fail if the site is unhealthy
       ansible.builtin.assert:
         that: health_findings | length == 0
         quiet: true

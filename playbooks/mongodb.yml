@@ -1,40 +1,40 @@
 ---
-# Purpose    Deploys only the mongodb tier, with its own preflight and environment.
+# Purpose    Deploys only the mongodb tier, after the preflight checks and the environment.
 # Usage      ansible-playbook -i INVENTORY playbooks/mongodb.yml
-# Variables  those of the role mongodb.
-# Never      touches another tier; removes no member and no data.
-- name: Preflight
+# Variables  see roles/mongodb/README.md.
+# Never      touches another tier, removes a cluster member or deletes data.
+- name: Run the preflight checks
   ansible.builtin.import_playbook: preflight.yml
 
-- name: Environment
+- name: Set up the environment
   ansible.builtin.import_playbook: environment.yml
 
-- name: MongoDB begins
+- name: Configure and start MongoDB
   hosts: mongodb
   any_errors_fatal: true
   tasks:
-    - name: Begin
+    - name: Configure and start mongod
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: begin
       tags: [mongodb]
 
-- name: MongoDB restarts, host by host
+- name: Restart MongoDB one host at a time
   hosts: "{{ groups['mongodb'] | default([]) | canopsis_primary_last(hostvars | default({})) }}"
   serial: 1
   any_errors_fatal: true
   tasks:
-    - name: Restart what runs and has changed
+    - name: Restart mongod if its configuration or package changed
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: restart
       tags: [mongodb]
 
-- name: MongoDB settles
+- name: Set up the MongoDB replica set
   hosts: mongodb
   any_errors_fatal: true
   tasks:
-    - name: Settle
+    - name: Form the replica set, create the users and check mongod
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: settle

@@ -1,20 +1,21 @@
 ---
-# Purpose    Looks at every host and at the inventory, and shows all that is wrong in one table.
+# Purpose    Checks every host and the inventory, and lists all problems in one table.
 # Usage      ansible-playbook -i INVENTORY playbooks/preflight.yml [-e preflight_report=FILE]
-# Variables  those of the role preflight; preflight_report gets all findings as JSON, on the controller.
+# Variables  preflight_report  a file on the controller to write all findings to, as JSON
+#            For the others, see roles/preflight/README.md.
 # Never      changes anything on a host.
-- name: Stored variables
+- name: Load the stored variables
   ansible.builtin.import_playbook: parts/variables.yml
   vars:
     stored_variables_required: true
 
-- name: Inventory
+- name: Check the inventory
   hosts: localhost
   connection: local
   vars:
     ansible_become: false
   tasks:
-    - name: Refuse an inventory without a site
+    - name: Fail if the group canopsis has no hosts
       ansible.builtin.assert:
         that: groups['canopsis'] | default([]) | length > 0
         quiet: true
@@ -23,7 +24,7 @@
           engines, webserver and collectd are nested in it.
       tags: [preflight, always]
 
-- name: Preflight
+- name: Run the preflight checks
   hosts: canopsis
   any_errors_fatal: true
   tasks:
@@ -33,8 +34,8 @@
       when: preflight_passed is not defined
       tags: [preflight, always]
 
-    # A playbook may import several others, and later hosts are no longer as the inventory left them.
-    - name: Inspect only once in a run
+    # A playbook may import this one several times, and by then the run has already changed the hosts.
+    - name: Skip the preflight checks for the rest of this run
       ansible.builtin.set_fact:
         preflight_passed: true
       tags: [preflight, always]

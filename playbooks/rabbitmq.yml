@@ -1,26 +1,26 @@
 ---
-# Purpose    Deploys only the rabbitmq tier, with its own preflight and environment.
+# Purpose    Deploys only the rabbitmq tier, after the preflight checks and the environment.
 # Usage      ansible-playbook -i INVENTORY playbooks/rabbitmq.yml
-# Variables  those of the role rabbitmq.
-# Never      touches another tier; removes no member and no data.
-- name: Preflight
+# Variables  see roles/rabbitmq/README.md.
+# Never      touches another tier, removes a cluster member or deletes data.
+- name: Run the preflight checks
   ansible.builtin.import_playbook: preflight.yml
 
-- name: Environment
+- name: Set up the environment
   ansible.builtin.import_playbook: environment.yml
 
-- name: RabbitMQ begins
+- name: Configure and start RabbitMQ
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    - name: Begin
+    - name: Configure and start the broker
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: begin
       tags: [rabbitmq]
 
-# Before the restarts: of three brokers one may be away, of two none.
-- name: RabbitMQ joins
+# Join before restarting: a cluster of three brokers tolerates one being down, but a cluster of two does not.
+- name: Form the RabbitMQ cluster
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
@@ -30,22 +30,22 @@
         tasks_from: cluster
       tags: [rabbitmq]
 
-- name: RabbitMQ restarts, host by host
+- name: Restart RabbitMQ one host at a time
   hosts: rabbitmq
   serial: 1
   any_errors_fatal: true
   tasks:
-    - name: Restart what runs and has changed
+    - name: Restart the broker if its configuration or package changed
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: restart
       tags: [rabbitmq]
 
-- name: RabbitMQ settles
+- name: Set up the RabbitMQ users and policies
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    - name: Settle
+    - name: Create the users and check the broker
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: settle

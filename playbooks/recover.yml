@@ -1,19 +1,20 @@
 ---
-# Purpose    Brings a site back whose brokers or databases have lost their majority. The members that are left go on.
+# Purpose    Recovers a site whose brokers or databases have lost their majority. The site continues with the surviving members.
+#            A cluster that still has its majority is left unchanged.
 # Usage      ansible-playbook -i INVENTORY playbooks/recover.yml -e canopsis_confirm_recover=PREFIX [--limit '!DEAD']
-#            Then run site.yml, with a blank host in the place of each that is lost.
-# Variables  canopsis_confirm_recover  the prefix, typed: what only a lost member knew is given up
-#            rabbitmq_lost             list of the broker nodes that never come back; queues that died with them are dropped
-# Refuses    a run without it. Clusters that have their majority are left as they are.
+#            Then replace each lost host with a blank one and run site.yml.
+# Variables  canopsis_confirm_recover  set it to the prefix to accept losing the data that only a lost member had
+#            rabbitmq_lost             list of permanently lost broker nodes; the queues that were lost with them are dropped
+# Refuses    to run without canopsis_confirm_recover.
 # Never      deletes the data of a member that can be started.
-- name: Stored variables
+- name: Load the stored variables
   ansible.builtin.import_playbook: parts/variables.yml
 
-- name: Confirm
+- name: Check the confirmation
   hosts: canopsis
   any_errors_fatal: true
   tasks:
-    - name: Refuse without confirmation
+    - name: Require confirmation of the recovery
       ansible.builtin.assert:
         that: canopsis_confirm_recover | default('') == canopsis_prefix | default('/opt/canopsis')
         quiet: true
@@ -22,20 +23,20 @@
           Hosts that never come back are left out by --limit '!HOST'. To continue, pass
           -e canopsis_confirm_recover={{ canopsis_prefix | default('/opt/canopsis') }}
 
-- name: MongoDB
+- name: Recover MongoDB
   hosts: mongodb
   any_errors_fatal: true
   tasks:
-    - name: Recover
+    - name: Recover the replica set
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: recover
 
-- name: RabbitMQ
+- name: Recover RabbitMQ
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    - name: Recover
+    - name: Recover the cluster
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: recover

@@ -1,22 +1,23 @@
 ---
-# Purpose    Takes one host out of a running site: it leaves both clusters, its services stop, its packages go.
+# Purpose    Removes one host from a running site. The host leaves both clusters, its services stop and its packages are removed.
+#            Run it again if it is interrupted; completed steps are skipped.
 # Usage      ansible-playbook -i INVENTORY playbooks/remove-host.yml -e canopsis_target=HOST
-#            Then take HOST out of the inventory and run site.yml, which tells the other hosts.
-# Variables  canopsis_target            the host, as the inventory names it
-#            canopsis_target_dead=true  it does not answer and never will: only the others are worked on
-#            canopsis_purge_data=true   its data and secrets go too
-# Refuses    an unknown host, the last host of a tier, a member without which its cluster has no majority.
-# Never      touches data of the other hosts. Run it again after an interruption: what is done already is passed over.
-- name: Stored variables
+#            Then remove HOST from the inventory and run site.yml to update the other hosts.
+# Variables  canopsis_target            the inventory name of the host
+#            canopsis_target_dead=true  the host is permanently unreachable, so only the other hosts are changed
+#            canopsis_purge_data=true   also deletes the host's data and secrets
+# Refuses    to remove an unknown host, the last host of a tier, or a member that its cluster needs for a majority.
+# Never      touches the data of the other hosts.
+- name: Load the stored variables
   ansible.builtin.import_playbook: parts/variables.yml
 
-- name: Target
+- name: Validate the host to remove
   hosts: localhost
   connection: local
   vars:
     ansible_become: false
   tasks:
-    - name: Refuse an unknown host
+    - name: Fail if the host is not in the inventory
       ansible.builtin.assert:
         that: canopsis_target | default('') in groups['canopsis']
         quiet: true
@@ -24,7 +25,7 @@
           Give the host to remove: -e canopsis_target=HOST, one of {{ groups['canopsis'] | join(', ') }};
           '{{ canopsis_target | default('') }}' is none of them.
 
-    - name: Refuse the last host of a tier
+    - name: Fail if the host is the last of its tier
       ansible.builtin.assert:
         that: groups[item] | default([]) != [canopsis_target]
         quiet: true
@@ -39,35 +40,35 @@
         groups: canopsis_leaving
       changed_when: false
 
-    - name: Record the reachable hosts
+    - name: Mark the host as reachable unless it is declared dead
       ansible.builtin.add_host:
         name: "{{ canopsis_target }}"
         groups: canopsis_answering
       changed_when: false
       when: not canopsis_target_dead | default(false) | bool
 
-- name: The target
+- name: Inspect the host to remove
   hosts: canopsis_answering
   any_errors_fatal: true
   tasks:
-    - name: Refuse to remove the Ansible that runs this
+    - name: Fail if this Ansible is installed inside the site
       ansible.builtin.assert:
         that: not ansible_playbook_python.startswith((canopsis_prefix | default('/opt/canopsis')) ~ '/')
         quiet: true
         fail_msg: This ansible-playbook is a part of the site itself. Run it from a separate controller.
 
-    # Without it nothing can be stopped by name any more; an interrupted run may have got that far.
-    - name: Check whether the package canopsis is still there
+    # Stopping a service by name needs this package, and an interrupted run may already have removed it.
+    - name: Check whether the canopsis package is still installed
       ansible.builtin.stat:
         path: "{{ canopsis_prefix | default('/opt/canopsis') }}/opt/canopsis/current/bin/python"
       register: canopsis_python
 
-# Both clusters are asked before anything stops.
-- name: Check that it can leave RabbitMQ
+# Check both clusters before stopping anything.
+- name: Check that the host can leave the RabbitMQ cluster
   hosts: "rabbitmq:!canopsis_leaving"
   any_errors_fatal: true
   tasks:
-    - name: Check whether it may leave
+    - name: Simulate the removal of the broker
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: expel
@@ -77,11 +78,11 @@
       vars:
         rabbitmq_expelled: "{{ [canopsis_target] | canopsis_nodes(hostvars) }}"
 
-- name: Check that it can leave MongoDB
+- name: Check that the host can leave the MongoDB replica set
   hosts: "mongodb:!canopsis_leaving"
   any_errors_fatal: true
   tasks:
-    - name: Check whether it may leave
+    - name: Simulate the removal of the member
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: expel
@@ -91,41 +92,41 @@
       vars:
         mongodb_expelled: "{{ [canopsis_target] | canopsis_members(hostvars, canopsis_mongodb_port | default(27017)) }}"
 
-- name: Web server drains
+- name: Drain and remove the host's web server
   hosts: "webserver:&canopsis_answering"
   any_errors_fatal: true
   tasks:
-    - name: Remove
+    - name: Remove the web server
       ansible.builtin.import_role:
         name: webserver
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-- name: Engines drain
+- name: Drain and remove the host's engines
   hosts: "engines:&canopsis_answering"
   any_errors_fatal: true
   tasks:
-    - name: Remove
+    - name: Remove the engines
       ansible.builtin.import_role:
         name: engines
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-- name: Collectd stops
+- name: Stop and remove the host's collectd
   hosts: "collectd:&canopsis_answering"
   any_errors_fatal: true
   tasks:
-    - name: Remove
+    - name: Remove collectd
       ansible.builtin.import_role:
         name: collectd
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-- name: Remove it from RabbitMQ
+- name: Remove the host from the RabbitMQ cluster
   hosts: "rabbitmq:!canopsis_leaving"
   any_errors_fatal: true
   tasks:
-    - name: Remove it from the cluster
+    - name: Remove the broker from the cluster
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: expel
@@ -134,27 +135,27 @@
       vars:
         rabbitmq_expelled: "{{ [canopsis_target] | canopsis_nodes(hostvars) }}"
 
-- name: Its broker stops
+- name: Stop and remove the host's broker
   hosts: "rabbitmq:&canopsis_answering"
   any_errors_fatal: true
   tasks:
-    - name: Remove
+    - name: Remove the broker
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-    # All messages are with the others. A node that came back with this would believe to be a member still, and not start.
-    - name: Delete its membership data
+    # The other brokers hold all messages. With this data, a reinstalled node would consider itself still a member and fail to start.
+    - name: Delete the broker's cluster membership data
       ansible.builtin.file:
         path: "{{ canopsis_prefix | default('/opt/canopsis') }}/var/lib/rabbitmq"
         state: absent
 
-- name: Remove it from MongoDB
+- name: Remove the host from the MongoDB replica set
   hosts: "mongodb:!canopsis_leaving"
   any_errors_fatal: true
   tasks:
-    - name: Remove it from the cluster
+    - name: Remove the member from the replica set
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: expel
@@ -163,17 +164,17 @@
       vars:
         mongodb_expelled: "{{ [canopsis_target] | canopsis_members(hostvars, canopsis_mongodb_port | default(27017)) }}"
 
-- name: Its mongod stops
+- name: Stop and remove the host's mongod
   hosts: "mongodb:&canopsis_answering"
   any_errors_fatal: true
   tasks:
-    - name: Remove
+    - name: Remove mongod
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-- name: The rest of the target
+- name: Clean up the removed host
   hosts: canopsis_answering
   any_errors_fatal: true
   tasks:
@@ -182,12 +183,12 @@
         name: supervisor
         tasks_from: remove
 
-    - name: Remove what is left
+    - name: Remove the packages and the remaining files
       ansible.builtin.import_role:
         name: environment
         tasks_from: remove
 
-- name: The other hosts
+- name: Report the next steps
   hosts: localhost
   connection: local
   vars:

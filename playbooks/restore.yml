@@ -1,27 +1,27 @@
 ---
-# Purpose    Replaces the data of a deployed site with a backup. The hosts may be others, and more or fewer.
-#            Run it again after an interruption.
+# Purpose    Replaces the data of a deployed site with a backup. The site may have different hosts, or a different number of them.
+#            Run it again if it is interrupted.
 # Usage      ansible-playbook -i INVENTORY playbooks/restore.yml -e restore_archive=FILE -e canopsis_confirm_restore=PREFIX
-# Variables  restore_archive           on the controller, or an sftp:// or s3:// address
-#            canopsis_confirm_restore  the prefix, typed: the site's data is deleted
-#            restore_other_site=true   accepts the backup of another site, as newly deployed hosts need
-#            restore_until             a time after the backup, such as 2027-01-04T09:30:00Z; the oplog must reach back
-#            backup_passphrase_file    on the controller, for an encrypted archive
-#            backup_credentials_file   on the controller; the keys for that address
-# Refuses    before it stops anything: a damaged archive, a newer release's, another site's, and a site with a host that
-#            does not answer or is left out.
+# Variables  restore_archive           a file on the controller, or an sftp:// or s3:// URL
+#            canopsis_confirm_restore  set it to the prefix to confirm that the site's current data is deleted
+#            restore_other_site=true   accepts a backup of another site; required for newly deployed hosts
+#            restore_until             a time after the backup, such as 2027-01-04T09:30:00Z; the oplog must reach back to the backup
+#            backup_passphrase_file    a file on the controller with the passphrase of an encrypted archive
+#            backup_credentials_file   a file on the controller with the credentials for the URL
+# Refuses    an archive that is damaged, from a newer release or from another site, and a run in which a host is unreachable
+#            or excluded. These checks run before anything is stopped.
 # Never      changes the inventory or its secrets, or empties a queue.
-- name: Stored variables
+- name: Load the stored variables
   ansible.builtin.import_playbook: parts/variables.yml
 
-- name: Restore
+- name: Restore the backup
   hosts: engines:webserver
   any_errors_fatal: true
   vars:
     restore_prefix: "{{ canopsis_prefix | default('/opt/canopsis') }}"
-    # Every host has answered by the time that this is used; one with a broker also restores the definitions.
+    # All hosts are known to be reachable when this is used. Prefer one with a broker, which also restores the definitions.
     restore_host: "{{ (groups['engines'] | select('in', groups['rabbitmq'] | default([])) | list + groups['engines']) | first }}"
-    # Fixed names, so a run deletes what an interrupted one left.
+    # The names are fixed so that a run deletes the leftovers of an interrupted one.
     restore_there: "{{ restore_prefix }}/var/backups/from-the-controller"
     restore_here: "{{ '~/.cache/canopsis' | expanduser }}/restore-{{ (ansible_inventory_sources | join | hash('sha256'))[:12] }}"
     restore_command: >-
@@ -31,7 +31,7 @@
     restore_services: >-
       {{ (['webserver'] if 'webserver' in group_names else []) + (['amqp2engines'] if 'engines' in group_names else []) }}
   tasks:
-    - name: Refuse without an archive and a confirmation
+    - name: Require an archive and a confirmation
       ansible.builtin.assert:
         that:
           - restore_archive is defined
@@ -41,25 +41,25 @@
           This deletes the data of the site. To continue, pass
           -e restore_archive=FILE -e canopsis_confirm_restore={{ restore_prefix }}
 
-    - name: Refuse to leave hosts out
+    - name: Fail if the run excludes an engine or web host
       ansible.builtin.assert:
         that: groups['engines'] | union(groups['webserver']) | difference(ansible_play_hosts) | length == 0
         quiet: true
         fail_msg: >-
           A host that is left out would go on writing. Run this without --limit; take a lost host out with remove-host first.
 
-    - name: Check that every host answers
+    - name: Check that every host is reachable
       ansible.builtin.ping:
 
-    - name: End a dry run
+    - name: End the play in check mode
       ansible.builtin.meta: end_play
       when: ansible_check_mode
 
-    - name: Bring the archive to one host, and check it there
+    - name: Copy the archive to one host and check it there
       when: inventory_hostname == restore_host
       block:
         # The passphrase and the controller's files stay on the controller.
-        - name: Verify the archive, and copy what the host needs
+        - name: Verify the archive and prepare a copy for the host
           ansible.builtin.command:
             argv: >-
               {{ [ansible_playbook_python, '-m', 'canopsis', 'backup', 'copy',
@@ -76,30 +76,30 @@
             ansible_become: false
             ansible_python_interpreter: "{{ ansible_playbook_python }}"
 
-        - name: Send it
+        - name: Copy the archive to the host
           ansible.builtin.copy:
             src: "{{ (restore_copy.stdout | from_json).archive }}"
             dest: "{{ restore_there }}"
             mode: "0600"
 
-        - name: Check whether the site takes it
+        - name: Check that the archive can be restored on this site
           ansible.builtin.command:
             argv: "{{ restore_command + ['--check'] }}"
           register: restore_checked
           changed_when: false
           failed_when: restore_checked.rc is not defined
-          # That of an interrupted run goes on to its end.
+          # The command of an interrupted run keeps running on the host, so wait for it to finish.
           until: "'is running on this host' not in restore_checked.stderr"
           retries: 1200
           delay: 3
 
-        - name: Delete a refused archive from the host
+        - name: Delete a rejected archive from the host
           ansible.builtin.file:
             path: "{{ restore_there }}"
             state: absent
           when: restore_checked.rc != 0
 
-        - name: Refuse what the site does not take
+        - name: Fail if the archive was rejected
           ansible.builtin.assert:
             that: restore_checked.rc == 0
             quiet: true
@@ -112,7 +112,7 @@
           delegate_to: localhost
           vars: *controller
 
-    - name: Stop what writes to the database
+    - name: Stop the services that write to the database
       ansible.builtin.command:
         argv: ["{{ restore_prefix }}/bin/service", "{{ item }}", stop]
       changed_when: true
@@ -141,11 +141,11 @@
       changed_when: true
       loop: "{{ restore_services | reverse | list }}"
 
-- name: Let the inventory's administrator in
+- name: Reapply the administrator account from the inventory
   hosts: webserver
   any_errors_fatal: true
   tasks:
-    - name: End a dry run
+    - name: End the play in check mode
       ansible.builtin.meta: end_play
       when: ansible_check_mode
 
@@ -154,7 +154,7 @@
         name: webserver
         tasks_from: users
 
-    - name: Wait until the site takes and processes events
+    - name: Wait until the site accepts and processes events
       ansible.builtin.command:
         argv: ["{{ canopsis_prefix | default('/opt/canopsis') }}/bin/canopsis", status]
       register: restore_status

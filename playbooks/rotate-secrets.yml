@@ -1,35 +1,35 @@
 ---
 # Purpose    Replaces passwords, keys and certificates while the site runs. See docs/secrets.md.
-# Usage      canopsis-deploy rotate-secrets -e which=all      makes the new values in secrets.yml, and runs this
-#            ansible-playbook -i INVENTORY playbooks/rotate-secrets.yml      with new values and rotate_previous of your own
-#            Run it again after an interruption, or when a lost host is back: it goes on with the same values.
+# Usage      canopsis-deploy rotate-secrets -e which=all      generates the new values in secrets.yml, then runs this playbook
+#            ansible-playbook -i INVENTORY playbooks/rotate-secrets.yml      if you set the new values and rotate_previous yourself
+#            Run it again after an interruption, or once an unreachable host is back. It resumes with the same values.
 # Variables  which            all, or some of database,broker,keyfile,cookie,api,certificates,authority
-#            rotate_until     trust stops while old and new values both work, so that API clients can change over
-#            rotate_previous  the value that each secret had before, by its name
-# Refuses    --limit, tags, a host that does not answer, and other values than those that a rotation began with.
+#            rotate_until     set it to trust to pause while both old and new values work, so that API clients can switch
+#            rotate_previous  the previous value of each secret, by name
+# Refuses    to run with --limit or tags, with an unreachable host, or with values that differ from those the rotation started with.
 # Never      stops two members of a cluster at once, or deletes data.
-- name: Plan
+- name: Plan the secret rotation
   ansible.builtin.import_playbook: parts/rotation-plan.yml
 
-- name: Servers take the new values too
+- name: Make the servers accept both the old and the new secrets
   ansible.builtin.import_playbook: parts/rotation-step.yml
   vars:
     rotate_step: trust
   when: "'trust' in rotate_steps | default([])"
 
-- name: Everybody shows the new values
+- name: Switch all clients and servers to the new secrets
   ansible.builtin.import_playbook: parts/rotation-step.yml
   vars:
     rotate_step: sign
   when: "'sign' in rotate_steps | default([])"
 
-- name: The old values are refused
+- name: Revoke the old secrets
   ansible.builtin.import_playbook: parts/rotation-step.yml
   vars:
     rotate_step: retire
   when: "'retire' in rotate_steps | default([])"
 
-- name: Finish
+- name: Finish the rotation
   hosts: canopsis
   any_errors_fatal: true
   tasks:
@@ -46,12 +46,12 @@
             rotate_state: "{{ rotate_state | canopsis_rotation_advanced([], '', 0) }}"
           run_once: true
 
-        - name: Record the end
+        - name: Record the end of the rotation
           ansible.builtin.import_role:
             name: rotate
             tasks_from: configure
 
-    - name: Report what is left
+    - name: Report the remaining steps
       ansible.builtin.import_role:
         name: rotate
         tasks_from: apply

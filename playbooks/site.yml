@@ -1,61 +1,61 @@
 ---
-# Purpose    Deploys the site to all its hosts. Run it again to repair, update or grow: only what differs is changed,
-#            only what changed restarts, one host after the other where it runs already.
+# Purpose    Deploys the site to all its hosts. Run it again to repair, update or extend the site. It changes only what differs,
+#            and restarts only the services that changed. Running services restart one host at a time.
 # Usage      ansible-playbook -i INVENTORY site.yml [--limit HOST] [--check --diff]
-# Variables  those of the roles, see docs/multiple-hosts.md. A group mongodb or rabbitmq without hosts is passed over; then
-#            canopsis_mongodb_url or canopsis_amqp_url says which cluster is used instead.
-#            canopsis_confirm_retention  the prefix, typed: applies a shorter retention, which deletes older data
+# Variables  see docs/multiple-hosts.md for the variables of the roles. If the group mongodb or rabbitmq is empty, that tier is
+#            skipped, and canopsis_mongodb_url or canopsis_amqp_url names the external cluster to use.
+#            canopsis_confirm_retention  set it to the prefix to apply a shorter retention, which deletes older data
 # Never      removes a member of a cluster, or deletes data without that confirmation.
-- name: Preflight
+- name: Run the preflight checks
   ansible.builtin.import_playbook: preflight.yml
 
-- name: Environment
+- name: Set up the environment
   ansible.builtin.import_playbook: environment.yml
 
-# Both servers are started before either is waited for.
-- name: MongoDB begins
+# Start both MongoDB and RabbitMQ before waiting for either.
+- name: Configure and start MongoDB
   hosts: mongodb
   any_errors_fatal: true
   tasks:
-    - name: Begin
+    - name: Configure and start mongod
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: begin
       tags: [mongodb]
 
-- name: RabbitMQ begins
+- name: Configure and start RabbitMQ
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    - name: Begin
+    - name: Configure and start the broker
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: begin
       tags: [rabbitmq]
 
-- name: MongoDB restarts, host by host
+- name: Restart MongoDB one host at a time
   hosts: "{{ groups['mongodb'] | default([]) | canopsis_primary_last(hostvars | default({})) }}"
   serial: 1
   any_errors_fatal: true
   tasks:
-    - name: Restart what runs and has changed
+    - name: Restart mongod if its configuration or package changed
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: restart
       tags: [mongodb]
 
-- name: MongoDB settles
+- name: Set up the MongoDB replica set
   hosts: mongodb
   any_errors_fatal: true
   tasks:
-    - name: Settle
+    - name: Form the replica set, create the users and check mongod
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: settle
       tags: [mongodb]
 
-# Before the restarts: of three brokers one may be away, of two none.
-- name: RabbitMQ joins
+# Join before restarting: a cluster of three brokers tolerates one being down, but a cluster of two does not.
+- name: Form the RabbitMQ cluster
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
@@ -65,28 +65,28 @@
         tasks_from: cluster
       tags: [rabbitmq]
 
-- name: RabbitMQ restarts, host by host
+- name: Restart RabbitMQ one host at a time
   hosts: rabbitmq
   serial: 1
   any_errors_fatal: true
   tasks:
-    - name: Restart what runs and has changed
+    - name: Restart the broker if its configuration or package changed
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: restart
       tags: [rabbitmq]
 
-- name: RabbitMQ settles
+- name: Set up the RabbitMQ users and policies
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    - name: Settle
+    - name: Create the users and check the broker
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: settle
       tags: [rabbitmq]
 
-- name: Engines
+- name: Deploy the engines
   hosts: engines
   any_errors_fatal: true
   tasks:
@@ -95,7 +95,7 @@
         name: engines
       tags: [engines]
 
-- name: Web server
+- name: Deploy the web server
   hosts: webserver
   any_errors_fatal: true
   tasks:
@@ -104,7 +104,7 @@
         name: webserver
       tags: [webserver]
 
-- name: Collectd
+- name: Deploy collectd
   hosts: collectd
   any_errors_fatal: true
   tasks:
@@ -113,7 +113,7 @@
         name: collectd
       tags: [collectd]
 
-- name: Boot
+- name: Enable the site at boot
   hosts: canopsis
   any_errors_fatal: true
   tasks:
@@ -123,7 +123,7 @@
         tasks_from: boot
       tags: [supervisor]
 
-- name: Smoke
+- name: Test the site end to end
   hosts: webserver
   any_errors_fatal: true
   tasks:

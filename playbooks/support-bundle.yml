@@ -1,10 +1,10 @@
 ---
-# Purpose    Fetches a support bundle without secrets from every host. Each is a file HOST.tar.gz in one folder.
+# Purpose    Fetches a support bundle without secrets from every host. The bundles are saved in one folder, as HOST.tar.gz.
+#            Hosts that produce no bundle are listed in missing.txt, and the run fails after fetching all the others.
 # Usage      ansible-playbook -i INVENTORY playbooks/support-bundle.yml [-e support_folder=DIR]
-# Variables  support_folder  the folder on the controller; by default canopsis-support-TIME in the current one
-# Never      starts or changes anything on a host, or leaves a file there. Hosts that gave no bundle are named in
-#            missing.txt, and the run ends with an error after it has fetched all others.
-- name: Stored variables
+# Variables  support_folder  the output folder on the controller (default: canopsis-support-TIME in the current folder)
+# Never      starts or changes anything on a host, or leaves a file there.
+- name: Load the stored variables
   ansible.builtin.import_playbook: parts/variables.yml
 
 - name: Fetch a bundle from every host
@@ -14,16 +14,16 @@
   vars:
     support_first: "{{ ansible_play_hosts | first }}"
   tasks:
-    - name: Name the folder
+    - name: Choose the output folder
       ansible.builtin.set_fact:
         support_path: "{{ support_folder | default(now(utc=true, fmt='canopsis-support-%Y%m%dT%H%M%SZ')) | realpath }}"
       when: inventory_hostname == support_first
 
-    - name: Agree on the folder
+    - name: Share the folder's path with all hosts
       ansible.builtin.set_fact:
         support_path: "{{ hostvars[support_first].support_path }}"
 
-    - name: Make the folder, for you alone
+    - name: Create the private output folder
       ansible.builtin.command:
         argv: [mkdir, -m, "0700", --, "{{ support_path }}"]
       changed_when: false
@@ -35,9 +35,9 @@
         ansible_python_interpreter: "{{ ansible_playbook_python }}"
       when: inventory_hostname == support_first
 
-    - name: Make and fetch the bundle
+    - name: Create and fetch the bundle
       block:
-        - name: Make a scratch folder
+        - name: Create a temporary folder
           ansible.builtin.tempfile:
             state: directory
             prefix: canopsis-support.
@@ -51,7 +51,7 @@
           changed_when: false
           when: support_scratch.path is defined
 
-        - name: Fetch it
+        - name: Fetch the bundle
           ansible.builtin.fetch:
             src: "{{ support_scratch.path }}/bundle"
             dest: "{{ support_path }}/{{ inventory_hostname }}.tar.gz"
@@ -60,18 +60,18 @@
           changed_when: false
           when: support_written.rc | default(1) == 0
       rescue:
-        - name: Note why there is none
+        - name: Record why the host produced no bundle
           ansible.builtin.set_fact:
             support_failure: "{{ ansible_failed_result.stderr | default('') or ansible_failed_result.msg | default('it failed') }}"
       always:
-        - name: Remove the scratch folder
+        - name: Remove the temporary folder
           ansible.builtin.file:
             path: "{{ support_scratch.path }}"
             state: absent
           changed_when: false
           when: support_scratch.path is defined
 
-    - name: Tell the outcome, once for all hosts
+    - name: Report the result once for all hosts
       when: inventory_hostname == support_first
       vars:
         support_missing: >-
@@ -82,7 +82,7 @@
           {%- endfor -%}
           {{ lines }}
       block:
-        - name: Name the hosts that gave none
+        - name: List the hosts without a bundle in missing.txt
           ansible.builtin.copy:
             dest: "{{ support_path }}/missing.txt"
             content: "{% for line in support_missing %}{{ line }}\n{% endfor %}"
@@ -92,7 +92,7 @@
           vars: *on_the_controller
           when: support_missing | length > 0
 
-        - name: Say where the bundles are
+        - name: Report where the bundles are
           ansible.builtin.assert:
             that: support_missing | length == 0
             success_msg: "The bundles are in {{ support_path }}. Read them before you send them."

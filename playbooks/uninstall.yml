@@ -1,18 +1,19 @@
 ---
-# Purpose    Takes a site off all its hosts. Run it again after an interruption.
+# Purpose    Removes the site from all its hosts. Run it again if it is interrupted.
 # Usage      ansible-playbook -i INVENTORY playbooks/uninstall.yml -e canopsis_confirm_uninstall=PREFIX
-# Variables  canopsis_confirm_uninstall  the prefix, typed: nothing is stopped without it
-#            canopsis_purge_data=true    deletes the data and the secrets too
-# Leaves     the user; without purge also var/lib/mongodb, var/lib/rabbitmq, var/log, var/backups and etc/secrets.yml in the prefix.
-# Never      touches anything outside the prefix but its own systemd unit; the user canopsis stays.
-- name: Stored variables
+# Variables  canopsis_confirm_uninstall  set it to the prefix to confirm; nothing is stopped without it
+#            canopsis_purge_data=true    also deletes the data and the secrets
+# Leaves     the user canopsis. Without canopsis_purge_data, it also leaves var/lib/mongodb, var/lib/rabbitmq, var/log,
+#            var/backups and etc/secrets.yml in the prefix.
+# Never      touches anything outside the prefix except the site's systemd unit.
+- name: Load the stored variables
   ansible.builtin.import_playbook: parts/variables.yml
 
-- name: Confirm
+- name: Check the confirmation
   hosts: canopsis
   any_errors_fatal: true
   tasks:
-    - name: Refuse without confirmation
+    - name: Require confirmation of the uninstall
       ansible.builtin.assert:
         that: canopsis_confirm_uninstall | default('') == canopsis_prefix | default('/opt/canopsis')
         quiet: true
@@ -20,7 +21,7 @@
           This stops and removes the site in {{ canopsis_prefix | default('/opt/canopsis') }}. To continue, pass
           -e canopsis_confirm_uninstall={{ canopsis_prefix | default('/opt/canopsis') }}
 
-    - name: Refuse to remove the Ansible that runs this
+    - name: Fail if this Ansible is installed inside the site
       ansible.builtin.assert:
         that: not ansible_playbook_python.startswith((canopsis_prefix | default('/opt/canopsis')) ~ '/')
         quiet: true
@@ -28,58 +29,58 @@
           This ansible-playbook is a part of {{ canopsis_prefix | default('/opt/canopsis') }} itself.
           Take a local site away with ./build-install.sh remove, which asks before it deletes data.
 
-    # Without it nothing can be stopped by name any more; an interrupted run may have got that far.
-    - name: Check whether the package canopsis is still there
+    # Stopping a service by name needs this package, and an interrupted run may already have removed it.
+    - name: Check whether the canopsis package is still installed
       ansible.builtin.stat:
         path: "{{ canopsis_prefix | default('/opt/canopsis') }}/opt/canopsis/current/bin/python"
       register: canopsis_python
 
-- name: Collectd
+- name: Uninstall collectd
   hosts: collectd
   tasks:
-    - name: Remove
+    - name: Remove collectd
       ansible.builtin.import_role:
         name: collectd
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-- name: Web server
+- name: Uninstall the web server
   hosts: webserver
   tasks:
-    - name: Remove
+    - name: Remove the web server
       ansible.builtin.import_role:
         name: webserver
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-- name: Engines
+- name: Uninstall the engines
   hosts: engines
   tasks:
-    - name: Remove
+    - name: Remove the engines
       ansible.builtin.import_role:
         name: engines
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-- name: RabbitMQ
+- name: Uninstall RabbitMQ
   hosts: rabbitmq
   tasks:
-    - name: Remove
+    - name: Remove the broker
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-- name: MongoDB
+- name: Uninstall MongoDB
   hosts: mongodb
   tasks:
-    - name: Remove
+    - name: Remove mongod
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: remove
       when: canopsis_python.stat.exists
 
-- name: Environment
+- name: Remove the environment
   hosts: canopsis
   tasks:
     - name: Remove supervisord
@@ -92,7 +93,7 @@
         name: tls
         tasks_from: remove
 
-    - name: Remove what is left
+    - name: Remove the packages and the remaining files
       ansible.builtin.import_role:
         name: environment
         tasks_from: remove

@@ -1,19 +1,20 @@
 ---
-# Purpose    Takes the hosts from Debian 12 to 13, one after the other, while events flow. Each host reboots. See docs/upgrade.md.
-#            Run it again after an interruption, or when a lost host is back: it finishes that host first.
+# Purpose    Upgrades the hosts from Debian 12 to 13, one at a time. Each host reboots, while the site keeps processing events.
+#            Run it again after an interruption, or once an unreachable host is back. It finishes that host first.
+#            See docs/upgrade.md.
 # Usage      ansible-playbook -i INVENTORY playbooks/upgrade-system.yml -e canopsis_confirm_upgrade=PREFIX [--limit HOST]
-# Variables  canopsis_confirm_upgrade  the prefix, typed: Debian has no way back
-#            canopsis_bundle           where hosts get their packages from a bundle, one for Debian 13
-# Refuses    a host of another system or another release of Canopsis, the controller itself, a bundle for Debian 12.
-# Never      stops a host while a member on another is away, or changes the series of MongoDB or RabbitMQ.
-- name: Preflight
+# Variables  canopsis_confirm_upgrade  set it to the prefix to confirm; Debian does not support a downgrade
+#            canopsis_bundle           a bundle for Debian 13, if the hosts get their packages from a bundle
+# Refuses    to upgrade the controller itself or a host with another operating system or Canopsis release, or to use a Debian 12 bundle.
+# Never      stops a host while a cluster member on another host is down, or changes the release series of MongoDB or RabbitMQ.
+- name: Run the preflight checks
   ansible.builtin.import_playbook: preflight.yml
 
-- name: Plan
+- name: Plan the Debian upgrade
   hosts: canopsis
   any_errors_fatal: true
   vars: &either_python
-    # The one that Ansible would find by itself goes away.
+    # The upgrade removes the interpreter that Ansible would discover.
     ansible_python_interpreter: /usr/bin/python3
   tasks:
     - name: Plan the upgrade of Debian
@@ -21,7 +22,7 @@
         name: upgrade
         tasks_from: plan
 
-- name: Debian, host by host
+- name: Upgrade Debian one host at a time
   hosts: "{{ groups['canopsis'] | default([]) | canopsis_unfinished_first(hostvars | default({})) }}"
   serial: 1
   any_errors_fatal: true

@@ -1,22 +1,24 @@
 ---
-# Purpose    Upgrades Canopsis and its servers, host by host, while events flow. It shows its plan first. See docs/upgrade.md.
-#            Run it again after an interruption, or when a lost host is back: it goes on where the site is.
+# Purpose    Upgrades Canopsis and its servers, one host at a time. It shows its plan first, and the site keeps processing events.
+#            Run it again after an interruption, or once an unreachable host is back. It resumes from the site's current state.
+#            See docs/upgrade.md.
 # Usage      ansible-playbook -i INVENTORY playbooks/upgrade.yml [-e upgrade_plan_only=true] [-e canopsis_confirm_upgrade=PREFIX]
-# Variables  canopsis_confirm_upgrade  the prefix, typed: needed when the plan has steps that cannot be undone
-#            upgrade_back              packages whose last update is taken back instead
-#            those of the role upgrade, and of backup.yml
-# Refuses    --limit, a member that is down, behind or in alarm, a hop that the server's makers do not allow, a downgrade.
-# Never      stops a member while another is away, or deletes data.
-- name: Preflight
+# Variables  canopsis_confirm_upgrade  set it to the prefix to confirm a plan with irreversible steps
+#            upgrade_back              packages whose last update to roll back, instead of upgrading
+#            For the others, see roles/upgrade/README.md and backup.yml.
+# Refuses    to run with --limit, or while a cluster member is down, lagging or has a resource alarm. It also rejects a
+#            downgrade, and a version jump that MongoDB or RabbitMQ does not support.
+# Never      stops a member while another is down, or deletes data.
+- name: Run the preflight checks
   ansible.builtin.import_playbook: preflight.yml
   vars:
     preflight_upgrading: true
 
-- name: Plan
+- name: Plan the upgrade
   hosts: canopsis
   any_errors_fatal: true
   tasks:
-    - name: Say why a dry run has no plan
+    - name: Explain why a dry run has no plan
       ansible.builtin.debug:
         msg: A plan needs the new packages, and a dry run fetches nothing. Use -e upgrade_plan_only=true, which stops no server.
       run_once: true
@@ -27,7 +29,7 @@
         name: upgrade
       when: not ansible_check_mode
 
-- name: Back up
+- name: Back up the site
   ansible.builtin.import_playbook: backup.yml
   vars:
     backup_command: "{{ upgrade_release }}/wrappers/canopsis"
@@ -39,7 +41,7 @@
   hosts: engines
   any_errors_fatal: true
   tasks:
-    - name: Take the backup where the site keeps its others
+    - name: Take the backup into the site's backup folder
       ansible.builtin.command:
         argv: ["{{ upgrade_release }}/wrappers/canopsis", backup]
       changed_when: true
@@ -47,12 +49,12 @@
         - upgrade_goes | default(false) and upgrade_plan.backup
         - hostvars[inventory_hostname].ansible_connection | default('ssh') == 'local'
 
-# A new series of RabbitMQ starts only when the flags of the old one are enabled.
-- name: RabbitMQ's feature flags before
+# A new RabbitMQ release series starts only if the feature flags of the previous one are enabled.
+- name: Enable the RabbitMQ feature flags before the upgrade
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    - name: Enable them
+    - name: Enable the feature flags
       ansible.builtin.import_role:
         name: upgrade
         tasks_from: apply
@@ -60,46 +62,46 @@
         upgrade_raised: rabbitmq
       when: upgrade_goes | default(false) and upgrade_plan.switch[inventory_hostname] | length > 0 and not upgrade_plan.move
 
-- name: Switch
+- name: Switch to the new packages
   hosts: canopsis
   any_errors_fatal: true
   tasks:
-    - name: Begin
+    - name: Mark the upgrade as started and activate the packages
       ansible.builtin.import_role:
         name: upgrade
         tasks_from: switch
       when: upgrade_goes | default(false)
 
-# Brokers in the middle of their move are no cluster to deploy to, and all that comes before it is done.
-- name: Environment
+# When resuming a broker migration, skip site.yml: the brokers do not form a cluster, and all earlier steps are already done.
+- name: Set up the environment
   ansible.builtin.import_playbook: environment.yml
   when: upgrade_goes | default(false) and upgrade_plan.moving
 
-- name: Restart what has changed, host by host
+- name: Deploy the site and restart changed services one host at a time
   ansible.builtin.import_playbook: site.yml
   when: upgrade_goes | default(false) and not upgrade_plan.moving
 
-- name: MongoDB 7.0
+- name: Upgrade MongoDB to 7.0
   ansible.builtin.import_playbook: parts/mongodb-hop.yml
   vars:
     upgrade_hop: mongodb-7
   when: upgrade_goes | default(false) and not upgrade_plan.moving
 
-- name: MongoDB's newest
+- name: Upgrade MongoDB to the newest series
   ansible.builtin.import_playbook: parts/mongodb-hop.yml
   vars:
     upgrade_hop: mongodb
   when: upgrade_goes | default(false) and not upgrade_plan.moving
 
-- name: RabbitMQ's move
+- name: Migrate RabbitMQ to a new cluster
   ansible.builtin.import_playbook: parts/broker-move.yml
   when: upgrade_goes | default(false) and upgrade_plan.move
 
-- name: RabbitMQ's feature flags after
+- name: Enable the RabbitMQ feature flags after the upgrade
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    - name: Enable them
+    - name: Enable the feature flags
       ansible.builtin.import_role:
         name: upgrade
         tasks_from: apply
@@ -107,7 +109,7 @@
         upgrade_raised: rabbitmq
       when: upgrade_goes | default(false)
 
-- name: Smoke
+- name: Test the site end to end
   hosts: webserver
   any_errors_fatal: true
   tasks:
@@ -116,11 +118,11 @@
         name: smoke
       when: upgrade_goes | default(false) and (upgrade_plan.move or upgrade_plan.hops | length > 0)
 
-- name: Finish
+- name: Finish the upgrade
   hosts: canopsis
   any_errors_fatal: true
   tasks:
-    - name: End
+    - name: Mark the upgrade as finished
       ansible.builtin.import_role:
         name: upgrade
         tasks_from: remove

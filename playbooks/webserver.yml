@@ -1,19 +1,19 @@
 ---
-# Purpose    Deploys only the webserver tier, with its own preflight and environment.
+# Purpose    Deploys only the webserver tier, after the preflight checks and the environment.
 # Usage      ansible-playbook -i INVENTORY playbooks/webserver.yml
-# Variables  those of the role webserver.
-# Never      touches brokers and databases, nor data.
-- name: Preflight
+# Variables  see roles/webserver/README.md.
+# Never      touches the brokers, the databases or any data.
+- name: Run the preflight checks
   ansible.builtin.import_playbook: preflight.yml
 
-- name: Environment
+- name: Set up the environment
   ansible.builtin.import_playbook: environment.yml
 
-- name: Tier webserver
+- name: Deploy the web server
   hosts: webserver
   any_errors_fatal: true
   tasks:
-    - name: Deploy
+    - name: Set up the web server
       ansible.builtin.import_role:
         name: webserver
       tags: [webserver]

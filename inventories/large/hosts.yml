@@ -1,31 +1,31 @@
 ---
-# A site of ten hosts: the databases, the brokers, the engines and the web servers each have their own. Put your hosts' names here.
-# A name is what SSH connects to; add `ansible_host: ADDRESS` below it when it does not resolve, `ansible_user: NAME` for another login.
+# A site of ten hosts, with dedicated hosts for the databases, brokers, engines and web servers. Put your hosts' names here.
+# SSH connects to each name. Add `ansible_host: ADDRESS` under a name that does not resolve, or `ansible_user: NAME` for another login.
 canopsis:
   children:
-    # An odd number, 3 or 5: a majority of them must run for anything to be written. Three survive the loss of one.
+    # Use 3 or 5 hosts. Writes need a running majority, so three hosts survive the loss of one.
     mongodb:
       hosts:
         database1:
         database2:
         database3:
-    # An odd number, 3 or 5, for the same reason.
+    # Use 3 or 5 hosts, for the same reason.
     rabbitmq:
       hosts:
         broker1:
         broker2:
         broker3:
-    # As many as the load needs; they share the work by themselves. Add a host here and run `canopsis-deploy site` again.
+    # Use as many hosts as the load needs; they share the work automatically. To add one, list it here and run `canopsis-deploy site`.
     engines:
       hosts:
         engine1:
         engine2:
-    # Two, behind a load balancer or a name with two addresses.
+    # Use two hosts, behind a load balancer or a DNS name with two addresses.
     webserver:
       hosts:
         web1:
         web2:
-    # Measures the host it runs on: every host of the site.
+    # collectd measures the host that it runs on, so it belongs on every host.
     collectd:
       children:
         mongodb:

@@ -1,5 +1,5 @@
 ---
-# This machine, all roles, no root needed. CANOPSIS_PREFIX and CANOPSIS_PORT_BASE in the environment move it.
+# Runs every role on this machine, without root. Set CANOPSIS_PREFIX and CANOPSIS_PORT_BASE to change the folder and the ports.
 canopsis:
   children:
     mongodb:

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
-# What starts the site at boot: a unit of systemd where root builds it, a line of the crontab for an ordinary user.
+# Starts the site at boot: with a systemd unit if root builds it, or with a crontab line for an ordinary user.
 
 SYSTEMD=/run/systemd/system
 UNITS=/etc/systemd/system
 
-# The site in the usual place has the name that site.yml gives it on many hosts, any other one of its own.
+# A site in /opt/canopsis uses the same unit name as site.yml does on remote hosts. Other prefixes get a name derived from the path.
 unit_name() {
     local folder=${PREFIX#/}
     if [[ $PREFIX == /opt/canopsis ]]; then printf 'canopsis.service'; return; fi
@@ -12,7 +12,7 @@ unit_name() {
     printf 'canopsis-%s.service' "$(printf '%s' "${folder//\//-}" | tr -c 'A-Za-z0-9._-' _)"
 }
 
-# The unit of the role, filled in here: root runs and believes nothing that the site's user can write.
+# Render the role's unit template here, because root must not run or trust anything that the site's user can write.
 render_unit() {
     sed -e "s#{{ supervisor_prefix }}#$PREFIX#g; s#{{ supervisor_user }}#$SITE_USER#g; s#{{ supervisor_open_files }}#$(open_files)#g" \
         "$HERE/roles/supervisor/templates/canopsis.service.j2"
@@ -25,7 +25,7 @@ open_files() {
     printf '%s' "$most"
 }
 
-# A unit that is there and switched off stays off: somebody wanted it so.
+# An existing unit that is disabled stays disabled, because someone chose that.
 start_at_boot() {
     local name unit new=''
     name=$(unit_name)
@@ -71,7 +71,7 @@ boot_line() { printf '@reboot %s/bin/hypcontrol start' "$PREFIX"; }
 
 boot_line_stands() { crontab -l 2>/dev/null | grep -xF "$(boot_line)" >/dev/null; }
 
-# An ordinary user may have it so with one line. Where root built the site, that is root's.
+# Print the crontab line that starts the site at boot for an ordinary user. A site built by root uses the systemd unit instead.
 tell_boot() {
     local how=''
     if boot_line_stands || [[ -e $UNITS/$(unit_name) ]]; then return; fi

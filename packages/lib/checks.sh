@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# What this host must have before anything is built: checked first, all at once, each with its remedy.
+# Checks the host's requirements before anything is built, and reports all problems at once, each with its fix.
 
-# Space the packages, their files and a fresh site take, in MB; what the prefix holds already counts.
+# Disk space in MB for the packages, their downloads and a new site. Files already in the prefix count towards it.
 DISK_NEEDED=3000
 MEMORY_NEEDED=1000
 
@@ -48,7 +48,7 @@ check_python() {
     fi
 }
 
-# The newest fitting Python that this host's package sources offer.
+# Print how to install the newest supported Python in this host's package sources.
 offered_python() {
     local name version
     for name in python3 python3.13 python3.12 python3.11; do
@@ -78,14 +78,14 @@ check_disk() {
         problem "$free MB are free in $folder, $DISK_NEEDED are needed: free some space, or choose another folder with --prefix"
 }
 
-# The folder that the prefix is, or will be made in.
+# Print the prefix, or its nearest existing parent folder.
 standing_folder() {
     local folder=$PREFIX
     while [[ ! -d $folder ]]; do folder=$(dirname -- "$folder"); done
     printf '%s' "$folder"
 }
 
-# The servers and commands are run where they are laid.
+# The servers and commands run from the prefix, so it must not be mounted noexec.
 check_mount() {
     local mount options
     read -r options mount < <(findmnt --noheadings --output OPTIONS,TARGET --target "$(standing_folder)" 2>/dev/null | tail -n 1) || return 0
@@ -100,14 +100,14 @@ check_memory() {
     ((free >= MEMORY_NEEDED)) || problem "$free MB of memory are available, the servers need $MEMORY_NEEDED: stop other programs"
 }
 
-# The broker's node is called …@localhost.
+# The broker's node name ends in @localhost, so that name must resolve.
 check_name() {
-    # getent asks for addresses that a host with loopback alone has none of; the servers do not.
+    # Use Python: getent fails on a host that has only a loopback interface, although the servers resolve the name there.
     [[ ${PYTHON:-} ]] || return 0
     "$PYTHON" -c 'import socket, sys; sys.exit(not socket.gethostbyname("localhost").startswith("127."))' 2>/dev/null || problem "the name localhost does not resolve to 127.0.0.1: add '127.0.0.1 localhost' to /etc/hosts"
 }
 
-# Ports of the local site; a listener out of the prefix itself is the site that runs.
+# Check that the local site's ports are free. A listener that runs from the prefix is the site itself.
 check_ports() {
     local ports port pid command
     [[ ${PYTHON:-} ]] || return 0

@@ -1,12 +1,12 @@
 # shellcheck shell=bash
-# Words, clock, locks and the temporary folders every part of the build system uses.
+# Shared helpers of the build system: messages, timing, locks and temporary folders.
 
 say()  { [[ ${QUIET:-} ]] || printf '%s\n' "$*"; }
 warn() { printf 'build-install.sh: %s\n' "$*" >&2; }
 die()  { warn "$*"; exit 1; }
 # shellcheck disable=SC2034  # read by the other parts
 NETWORK_HINT='Check the network; behind a proxy, set http_proxy and https_proxy. For an offline host, make a bundle elsewhere (./build-install.sh bundle) and give it with --from'
-# How Debian packages $@ come to this host; a fresh one has no package lists yet.
+# Print the command that installs the Debian packages $@. It updates first, because a new host has no package lists.
 how_to_get() {
     local sudo=''
     ((EUID == 0)) || sudo='sudo '
@@ -14,10 +14,10 @@ how_to_get() {
 }
 misuse() { warn "$*"; printf 'See ./build-install.sh --help\n' >&2; exit 2; }
 
-# Milliseconds of a clock that only the length of steps is read from.
+# Print the current time in milliseconds. Used only to measure how long steps take.
 clock() { local now=$EPOCHREALTIME; printf '%s' $(( ${now/[.,]/} / 1000 )); }
 
-# "3.2 s" since the clock value $1.
+# Print the time since the clock value $1, such as "3.2 s".
 elapsed() {
     local ms=$(( $(clock) - $1 ))
     printf '%d.%d s' $(( ms / 1000 )) $(( ms % 1000 / 100 ))
@@ -26,7 +26,7 @@ elapsed() {
 digest()      { sha256sum -- "$1" | cut -d' ' -f1; }
 digest_text() { sha256sum | cut -d' ' -f1; }
 
-# Which bundle fits a host: the release, because libraries and Python come from it, and the processor.
+# Print the platform that a bundle must match: the OS release, which provides the libraries and Python, and the architecture.
 host_kind() {
     local ID='' VERSION_ID=''
     # shellcheck source=/dev/null
@@ -34,7 +34,7 @@ host_kind() {
     printf '%s-%s-%s' "${ID:-linux}" "${VERSION_ID:-rolling}" "$(uname -m)"
 }
 
-# Scratch folders are removed however the run ends; what a kill -9 left is swept by the next run.
+# Scratch folders are removed on every exit. After a kill -9, the next run removes them.
 SCRATCH=() HELD_FOLDERS=()
 scratch() { SCRATCH+=("$1"); mkdir -p -- "$1"; }
 sweep_scratch() {
@@ -53,14 +53,14 @@ trap 'exit 129' HUP
 trap 'interrupted' INT
 trap 'exit 143' TERM
 
-# A version is used only once it is whole, so there is nothing to mend.
+# A version is activated only once it is complete, so an interruption leaves nothing to repair.
 interrupted() {
     [[ ${QUIET:-} ]] || { printf '\n' >&2; warn "interrupted; run the same command again to continue"; }
     exit 130
 }
 
-# Hold the lock of folder $1 until this process ends. A folder needs no lock file to be left behind; whoever
-# waited for one that was removed meanwhile takes the new one.
+# Lock folder $1 until this process ends. Locking the folder itself leaves no lock file behind. If the folder is removed
+# during the wait, lock the new one.
 lock_folder() {
     local handle
     while :; do
@@ -77,7 +77,7 @@ lock_folder() {
 }
 unlock_folder() { exec {HELD}<&-; }
 
-# Put a link in place in one step: a reader sees the old target or the new one.
+# Replace a symlink atomically, so that a reader sees either the old target or the new one.
 switch_link() {
     local target=$1 link=$2
     ln -s -- "$target" "$link.new.$$"

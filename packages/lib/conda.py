@@ -13,7 +13,7 @@ from rattler.package_streaming import extract
 
 
 def main() -> None:
-    """Do what the arguments name."""
+    """Print a package's URL or unpack a package, depending on the arguments."""
     verb, name, *folder = sys.argv[1:]
     if verb == "unpack":
         extract(name, folder[0])

@@ -1,9 +1,9 @@
 # shellcheck shell=bash
-# Source "conda": files of packages of conda-forge, which builds servers that no Debian release has.
+# Source "conda": packages from conda-forge, which builds servers that no Debian release includes.
 
 RATTLER='py-rattler==0.28.0 --hash=sha256:4f4ab1d34d5394e7ce130a86e59009c95ace4f5757d9c3af04de1351bcea47eb'
 
-# Of package $1 (NAME-VERSION-BUILD) with SHA-256 $2 the files $3..., as the archive $1.tar.gz.
+# Download package $1 (NAME-VERSION-BUILD), verify its SHA-256 $2, and store its files $3... as the archive $1.tar.gz.
 fetch_conda() {
     local package=$1 sum=$2 list archive address part folder
     shift 2
@@ -11,13 +11,13 @@ fetch_conda() {
     if sources_complete "$list"; then cat -- "$list" >>"$SOURCES"; return; fi
     ready_conda
     part=$(work_folder)/$package.conda folder=$(work_folder)/$package
-    # Not by the library itself: one time in six it ended with a crash after it had fetched.
+    # Do not download with py-rattler: about one time in six, it crashed after the download.
     address=$(read_conda address "$package")
     download "$address" "$part"
     [[ $(digest "$part") == "$sum" ]] || die "$NAME: $package from conda-forge does not have the SHA-256 $sum"
     read_conda unpack "$part" "$folder"
     archive=$(cache_folder)/$package.tar.gz
-    # The same bytes wherever it is made.
+    # Make the archive reproducible.
     tar --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner --create --directory="$folder" "$@" | gzip -1n >"$archive.new"
     mv -- "$archive.new" "$archive"
     rm -rf -- "$folder" "$part"
@@ -28,7 +28,7 @@ fetch_conda() {
 
 read_conda() { clean_pip "$TOOLS" "$HERE/packages/lib/conda.py" "$@" || die "$NAME: cannot $1 ${2##*/}"; }
 
-# What reads the channel, beside pip.
+# Install py-rattler, which reads the conda channel, into the same environment as pip.
 ready_conda() {
     ready_tools
     lock_folder "$(cache_folder)/tools" quiet

@@ -1,11 +1,11 @@
 # shellcheck shell=bash
-# Source "distribution": packages of the host's own apt sources, downloaded and unpacked, never installed.
-# Lists and cache are private, so any user can do it; the status file is empty, so what is fetched depends on
-# the release alone and a bundle fits every host of that release.
+# Source "distribution": packages from the host's apt sources, downloaded and unpacked but never installed.
+# The lists and the cache are private, so root is not needed. The status file is empty, so the downloads depend only on the
+# OS release, and a bundle works on every host with that release.
 
 apt_folder() { printf '%s/apt' "$(cache_folder)"; }
 
-# What every supported host has: its libraries need not be brought along.
+# Every supported host has these packages, so their libraries need not be bundled.
 HOST_BASE=(dpkg apt bash coreutils ca-certificates python3-venv)
 
 apt_do() {
@@ -17,7 +17,7 @@ apt_do() {
         -o Debug::NoLocking=1 -o APT::Sandbox::User= -o APT::Update::Post-Invoke= "$@"
 }
 
-# Bring the package lists, at most once a run (and once an hour for parallel runs that share the cache).
+# Update the package lists at most once per run (and once an hour for parallel runs that share the cache).
 apt_lists() {
     local folder
     folder=$(apt_folder)
@@ -25,14 +25,14 @@ apt_lists() {
     : >>"$folder/status"
     if [[ -r $folder/base && -z $(find "$folder/base" -mmin +60) && ${APT_FRESH:-} != wanted ]]; then return 0; fi
     apt_do apt-get update >"$folder/log" 2>&1 || die "$(apt_failure "$folder/log")"
-    # apt ends well when it reached nothing at all.
+    # apt exits with 0 even if it reached no source.
     if grep -q '^Err:' "$folder/log" && ! apt_knows "${HOST_BASE[@]}"; then die "$(apt_failure "$folder/log")"; fi
     apt_closure "${HOST_BASE[@]}" >"$folder/base.new"
     mv -- "$folder/base.new" "$folder/base"
     APT_FRESH=had
 }
 
-# Addresses stay out of what is shown: they may carry credentials.
+# Hide URLs in the output, because they may contain credentials.
 apt_failure() {
     printf 'apt cannot read this host'\''s package sources (/etc/apt/sources.list.d). %s:\n%s' "$NETWORK_HINT" \
         "$(grep -E '^(E|W|Err|  )' "$1" | sed -E 's#[a-z+]+://[^ ]+#<source>#g' | tail -n 5)"
@@ -40,7 +40,7 @@ apt_failure() {
 
 apt_knows() { apt_do apt-get -s --no-install-recommends install "$@" >/dev/null 2>&1; }
 
-# Names of everything that $@ need, with nothing taken for installed.
+# Print the packages $@ and all their dependencies, assuming that nothing is installed.
 apt_closure() {
     local plan
     plan=$(apt_do apt-get -s --no-install-recommends install "$@" 2>&1) ||
@@ -48,8 +48,8 @@ apt_closure() {
     printf '%s\n' "$plan" | sed -n 's/^Inst \([^ ]*\).*/\1/p' | sort -u
 }
 
-# Download, of the packages named and everything they need, what matches the patterns after "--" (without any:
-# the packages named).
+# Download those of the named packages and their dependencies that match the patterns after "--". Without patterns, download
+# only the named packages.
 fetch_distribution() {
     local folder wanted=() keep=() names
     while (($#)) && [[ $1 != -- ]]; do wanted+=("$1"); shift; done
@@ -59,7 +59,7 @@ fetch_distribution() {
     names=$(apt_select "${wanted[*]}" "${keep[*]:-${wanted[*]}}")
     folder=$(work_folder)/debs.$NAME
     mkdir -p -- "$folder"
-    # What is kept already is not sent again: apt checks it against its lists.
+    # Reuse the cached files. apt verifies them against its lists and does not download them again.
     find "$(cache_folder)" -maxdepth 1 -name '*.deb' -exec cp -t "$folder" {} +
     # shellcheck disable=SC2086
     (cd -- "$folder" && apt_do apt-get download $names) >"$(apt_folder)/log" 2>&1 || die "$(apt_failure "$(apt_folder)/log")"
@@ -68,7 +68,7 @@ fetch_distribution() {
     unlock_folder
 }
 
-# Of the closure of $1 the names that match a pattern of $2 and that no host is sure to have.
+# Print those of the packages $1 and their dependencies that match a pattern in $2 and are not in the base system.
 apt_select() {
     local closure name patterns
     # shellcheck disable=SC2086
@@ -101,7 +101,7 @@ take_debs() {
     done
 }
 
-# The version of the fetched Debian package that matches $1, without epoch: it names a folder.
+# Print the version of the fetched Debian package that matches $1. The epoch is dropped because the version is used as a folder name.
 deb_version() {
     local file
     while read -r _ _ file; do
@@ -115,8 +115,8 @@ deb_version() {
     die "$NAME: apt offers no $1"
 }
 
-# True when the broker here has data that RabbitMQ 4 cannot take over, as it does only from 3.13, and this package would
-# come in version $1 or later.
+# True when the broker has data from before RabbitMQ 3.13, which RabbitMQ 4 cannot read, and the loaded package would have
+# major version $1 or later.
 broker_stays() {
     local before
     before=$(installed_of rabbitmq-server)
@@ -136,7 +136,7 @@ unpack_debs() {
     done
 }
 
-# Shared libraries of an unpacked tree $1, laid flat in $2.
+# Move the shared libraries of the unpacked tree $1 directly into folder $2.
 lay_libraries() {
     local folder
     mkdir -p -- "$2"

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034  # read by the other parts
-# The files packages are made of: fetched once, kept in var/cache/packages with their SHA-256, or given by --from.
+# Source files of the packages. They are fetched once and cached in var/cache/packages with their SHA-256, or supplied with --from.
 #
-# <name>.<host kind>.sources says what a package is made of:
+# <name>.<host kind>.sources lists the source files of a package:
 #   version 5.12.0-14
 #   recipe <sha256 of everything that decides what to fetch and how to build>
 #   file <sha256> <name>
@@ -11,7 +11,7 @@ declare -A GIVEN_FILES=()
 
 cache_folder() { printf '%s/var/cache/packages' "$PREFIX"; }
 
-# Scratch space of this run beside the kept files; that of killed runs is swept.
+# This run's scratch folder, inside the cache. open_work removes the folders of killed runs.
 work_folder() { printf '%s/work.%s' "$(cache_folder)" "$$"; }
 open_work() {
     local folder
@@ -21,12 +21,12 @@ open_work() {
     scratch "$(work_folder)"
 }
 
-# Where the files of this run are: the folder of --from, else the cache.
+# Print the folder with the source files: that of --from if given, otherwise the cache.
 files_folder() { printf '%s' "${FROM_FOLDER:-$(cache_folder)}"; }
 
 sources_file() { printf '%s/%s.%s.sources' "$(files_folder)" "$1" "$HOST_KIND"; }
 
-# What the line "$2 ..." of a record file says.
+# Print the value of key $2 in the record file $1.
 recorded() {
     local key rest
     [[ -r $1 ]] || return 0
@@ -58,7 +58,7 @@ kinds_in() {
     for path in "$1"/*.sources; do basename -- "$path" .sources; done | cut -d. -f2- | sort -u | paste -sd' '
 }
 
-# Called by a control file's fetch: FILE, already in the cache folder, belongs to the package.
+# Record files in the cache folder as sources of the package. Called by a control file's fetch.
 keep_file() {
     local path
     for path in "$@"; do
@@ -66,7 +66,7 @@ keep_file() {
     done
 }
 
-# True when the cache holds every file of the package, whole.
+# True when the cache has every file of the package with the right checksum.
 sources_complete() {
     local sources=$1 key sum file
     [[ -r $sources ]] || return 1
@@ -76,7 +76,7 @@ sources_complete() {
     done <"$sources"
 }
 
-# Fetch what the loaded package needs, unless it is there. With "fresh" ask the sources again.
+# Fetch the loaded package's files unless they are cached. With "fresh", query the sources again.
 fetch_package() {
     local started sources
     started=$(clock)
@@ -110,7 +110,7 @@ read_sources() {
 
 inputs_of() { sed -n '/^file /p' "$1" | sort | digest_text; }
 
-# The path of one fetched file, checked against its SHA-256.
+# Print the path of a fetched file after verifying its SHA-256.
 given_file() {
     local path=$1 place again
     place=${FROM_OPTION:-$(files_folder)}
@@ -122,14 +122,14 @@ given_file() {
     printf '%s/%s' "$(files_folder)" "$path"
 }
 
-# All files of the loaded package, each checked.
+# Verify all files of the loaded package.
 check_given() {
     local file
     read_sources
     for file in "${!GIVEN_FILES[@]}"; do given_file "$file" >/dev/null; done
 }
 
-# GIVEN: the paths of every fetched file whose name matches one of the patterns, each checked.
+# Set GIVEN to the verified paths of the fetched files whose names match one of the patterns.
 match_files() {
     local file pattern path
     GIVEN=()
@@ -161,7 +161,7 @@ fetch_archive() {
     keep_file "$target"
 }
 
-# Source "system": a program the host has already, found by name, linked as $2 of the package.
+# Source "system": find the program $1 on the host and link it into the package as $2.
 link_system() {
     local found
     found=$(type -P "$1") || die "$NAME: this host has no $1: install it, or choose another source in packages/$NAME/control"
@@ -169,7 +169,7 @@ link_system() {
     ln -s -- "$found" "$STAGE/$2"
 }
 
-# Python reads https on every host that can build; curl and wget are not on each.
+# Download with Python, which every build host has. curl and wget may be missing.
 download() {
     local why
     need_python

@@ -1,6 +1,6 @@
-"""Who listens: listeners.py PORT… prints a line ``PORT PID COMMAND`` for each port that is taken on this host.
+"""Print ``PORT PID COMMAND`` for each given port that is in use on this host. Usage: listeners.py PORT…
 
-Read from /proc alone: a fresh host has neither ss nor lsof. PID is ``-`` for a process of another user.
+It reads only /proc, because a new host has neither ss nor lsof. PID is ``-`` for another user's process.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2317  # what a control file may leave out is defined here
-# One package: its control file, and how it comes, changes and goes.
+# shellcheck disable=SC2317  # these are defaults for the functions that a control file may omit
+# Loads a package's control file, and builds, installs, updates and removes the package.
 #
-# opt/<name>/<version>   what was built, whole when it holds .package
-# opt/<name>/current     the version in use; switching this link is what installs
-# var/lib/packages/<name>.{info,files}   what is installed, and every path it takes
+# opt/<name>/<version>   a build; complete once it contains .package
+# opt/<name>/current     link to the active version; switching it installs that version
+# var/lib/packages/<name>.{info,files}   the installed version and all its paths
 
 PACKAGES=(mongodb erlang rabbitmq-server collectd-libs collectd canopsis)
 ALL_PACKAGES=("${PACKAGES[@]}" controller)
@@ -19,11 +19,11 @@ known_package() {
     [[ $1 != lib && -r $HERE/packages/$1/control ]] || misuse "no package $1; available: ${ALL_PACKAGES[*]}"
 }
 
-# Read a control file. Its functions replace those of the package before. NAME-7 is another series of the package NAME.
+# Load a control file. Its functions replace those of the previously loaded package. NAME-7 is another release series of NAME.
 load_package() {
     CONTROL=$1 NAME='' VERSION='' REQUIRES='' DESCRIPTION='' IN_PLACE=''
     recipe_inputs() { :; }
-    # shellcheck disable=SC2329  # a control file may leave it as it is
+    # shellcheck disable=SC2329  # a control file need not override it
     fetch()   { :; }
     build()   { die "$NAME: its control file has no build"; }
     install() { :; }
@@ -36,14 +36,14 @@ load_package() {
     [[ $NAME == "$1" || $NAME == "${1%-[0-9]*}" ]] || die "packages/$1/control: NAME is '$NAME', not '$1'"
 }
 
-# RECIPE: everything that decides what the package becomes, but the fetched files.
+# Set RECIPE to a digest of everything that determines the build, except the fetched files.
 load_recipe() {
     load_package "$1"
     if [[ $IN_PLACE ]]; then need_python; fi
     RECIPE=$({ printf '%s\n' "$FORMAT"; cat -- "$HERE/packages/$1/control"; recipe_inputs; } | digest_text)
 }
 
-# The packages named and what they require, requirements first.
+# Append the named packages and their requirements to ORDER, requirements first.
 with_requirements() {
     local name
     for name in "$@"; do
@@ -66,14 +66,14 @@ intact() {
     [[ -e $root/.package ]] && all_there "$root" <"$root/.files"
 }
 
-# True when every path on standard input is there, below $1.
+# True when every path on standard input exists under $1.
 all_there() { (cd -- "$1" && xargs -r -d '\n' stat -c '' -- >/dev/null 2>&1); }
 
 # The package's paths outside opt/: its links in bin/.
 outside_opt() { sed '/^opt\//d' -- "$(files_file "$NAME")"; }
 
 
-# True when nothing has to be done: decided from records alone.
+# True when the package is up to date, judging only by its records.
 is_current() {
     local info version
     info=$(info_file "$NAME")
@@ -85,8 +85,8 @@ is_current() {
     [[ ! ${FROM_FOLDER:-} || ! -r $(sources_file "$CONTROL") || $(inputs_of "$(sources_file "$CONTROL")") == "$(recorded "$info" inputs)" ]]
 }
 
-# Build the loaded package from its fetched files into opt/<name>/<version>, unless it stands there whole.
-# RELEASE is the result. It is the release in use if that has the same files: a new name would restart its server.
+# Build the loaded package from its fetched files into opt/<name>/<version>, unless a complete build is already there.
+# Sets RELEASE. If the active release has the same files, it is reused, because a new name would restart its server.
 build_package() {
     local started root in_use
     started=$(clock)
@@ -98,7 +98,7 @@ build_package() {
     if [[ -e $root/.package ]] && intact "$RELEASE"; then record_recipe; return 0; fi
     WORK=$PREFIX/opt/$NAME/.work.$$
     STAGE=$PREFIX/opt/$NAME/.staging.$$
-    # A virtual environment knows its own path: built where it stays, whole once it is marked.
+    # A virtual environment embeds its own path, so it is built in place and counts as complete once .package is written.
     if [[ $IN_PLACE ]]; then STAGE=$root; rm -rf -- "$root"; fi
     scratch "$WORK"
     scratch "$STAGE"
@@ -158,7 +158,7 @@ describe() {
         "$NAME" "$RELEASE" "$RECIPE" "$INPUTS" "$REQUIRES" "$DESCRIPTION"
 }
 
-# Make version $1 the one in use; $2 is "held" when an operator took an update back.
+# Activate version $1. $2 is "held" when an operator rolled back an update.
 activate() {
     local release=$1 held=${2:-no} before
     before=$(installed_of "$NAME")
@@ -172,7 +172,7 @@ activate() {
     record_info "$release" "$before" "$held"
 }
 
-# A script $STAGE/$1 that runs $2 of its own version with the libraries laid beside it (and those of package $3).
+# Write a wrapper $STAGE/$1 that runs $2 from the same version, with its bundled libraries (and those of package $3).
 lay_wrapper() {
     local script=$STAGE/$1
     mkdir -p -- "${script%/*}"
@@ -186,7 +186,7 @@ TEXT
     chmod 755 "$script"
 }
 
-# A command of the package in the prefix's own bin/.
+# Link a command of the package into the prefix's bin/.
 link_command() {
     mkdir -p -- "$PREFIX/bin"
     switch_link "../opt/$NAME/current/$2" "$PREFIX/bin/$1"
@@ -222,7 +222,7 @@ record_info() {
     mv -- "$info.new" "$info"
 }
 
-# With --from every package that is to be laid is looked at before the first is: a damaged bundle changes nothing.
+# With --from, verify all packages before installing the first, so that a damaged bundle changes nothing.
 check_packages() {
     if [[ ${FROM_FOLDER:-} ]]; then each_package check_package; fi
 }
@@ -234,7 +234,7 @@ check_package() {
     check_given
 }
 
-# True when the version in use cannot be followed by this one.
+# True when the installed version cannot be upgraded directly to this one.
 must_stay() {
     [[ $(installed_of "$NAME") ]] && stays || return 1
     warn "$NAME stays at $(installed_of "$NAME"): $VERSION cannot use the stored data. See docs/upgrade.md"
@@ -254,7 +254,7 @@ install_package() {
     unlock_folder
 }
 
-# Build what `install` would put in use, and say so whichever run built it.
+# Build the version that `install` would activate, and report it as ready even if an earlier run built it.
 prepare_package() {
     load_recipe "$1"
     hold_package "$NAME"
@@ -266,7 +266,7 @@ prepare_package() {
     unlock_folder
 }
 
-# Build the newest there is, even where the stored data is not ready for it: an upgrade plans with these lines.
+# Build the newest version, even if the stored data is not ready for it. The upgrade plan is computed from this output.
 offer_package() {
     load_recipe "$1"
     hold_package "$NAME"
@@ -294,7 +294,7 @@ update_package() {
     unlock_folder
 }
 
-# Go back to the version before the last update, and stay there until the next `update`.
+# Roll back to the version before the last update, and hold it until the next `update`.
 take_back() {
     local back
     load_package "$1"
@@ -336,7 +336,7 @@ drop_empty_folders() {
     done
 }
 
-# Hold package $1 against other runs, and clear what a killed one left: half-built versions, scratch folders.
+# Lock package $1 against other runs, and remove what a killed run left: partial builds and scratch folders.
 hold_package() {
     local folder home=$PREFIX/opt/$1
     mkdir -p -- "$(records)"

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2153  # NAME is of a control file
-# Python: the interpreter of the host, and wheels fetched and laid without network.
+# shellcheck disable=SC2153  # NAME is set by a control file
+# Finds the host's Python interpreter, fetches wheels and installs them offline.
 
 PYTHON_WANTED='3.11 to 3.13'
 
-# PYTHON and PYTHON_VERSION: one that can make virtual environments; python3 first, it is the distribution's own.
+# Set PYTHON and PYTHON_VERSION to an interpreter that can create virtual environments. Prefer python3, the distribution's default.
 need_python() {
     [[ ! ${PYTHON:-} ]] || return 0
     find_python || die "no Python $PYTHON_WANTED with venv on this host: $(how_to_get python3-venv)"
@@ -23,13 +23,13 @@ if (3, 11) <= sys.version_info[:2] <= (3, 13): print("%d.%d" % sys.version_info[
     return 1
 }
 
-# Settings of the user that would bend where pip installs.
+# Run a command without the user's settings that would change where pip installs.
 clean_pip() {
     env -u PYTHONPATH -u PYTHONHOME -u PIP_TARGET -u PIP_PREFIX -u PIP_ROOT -u PIP_USER -u PIP_REQUIRE_VIRTUALENV \
         -u PIP_CONSTRAINT -u PIP_REQUIREMENT PIP_NO_CACHE_DIR=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1 "$@"
 }
 
-# pip itself, in a small environment that is made when first needed.
+# Print the Python of a small environment that provides pip, and create it on first use.
 tools_python() {
     local folder
     folder=$(cache_folder)/tools/$PYTHON_VERSION
@@ -48,7 +48,7 @@ ready_tools() {
     unlock_folder
 }
 
-# Source "wheel": files of the Python package index, by pip as this host has it set up.
+# Source "wheel": files from the Python package index, downloaded with this host's pip configuration.
 fetch_wheels() {
     local folder wheel
     ready_tools
@@ -63,7 +63,7 @@ fetch_wheels() {
     done
 }
 
-# All wheels of a requirements file with hashes; the same file, the same wheels: asked for once.
+# Fetch all wheels of a requirements file with hashes. The same file always yields the same wheels, so they are fetched only once.
 fetch_requirements() {
     local list wheels
     list=$(cache_folder)/$( { cat -- "$1"; printf '%s\n' "$PYTHON_VERSION"; } | digest_text | cut -c1-16).wheels
@@ -74,18 +74,18 @@ fetch_requirements() {
     mv -- "$(work_folder)/wheels.list" "$list"
 }
 
-# Addresses stay out of what is shown: they may carry credentials.
+# Hide URLs in the output, because they may contain credentials.
 pip_failure() {
     printf '%s: pip could not fetch its wheels. %s:\n%s' "$NAME" "$NETWORK_HINT" \
         "$(grep -vi '^WARNING' "$1" | sed -E 's#[a-z+]+://[^ ]+#<index>#g' | tail -n 5)"
 }
 
-# pip that never asks the network, whatever the user's settings say.
+# Run pip without network access, regardless of the user's settings.
 offline_pip() {
     clean_pip env -u PIP_FIND_LINKS -u PIP_INDEX_URL -u PIP_EXTRA_INDEX_URL PIP_CONFIG_FILE=/dev/null PIP_NO_INDEX=1 "$@"
 }
 
-# A virtual environment $1 with the wheels $2...; pip itself stays outside.
+# Create the virtual environment $1 with the wheels $2..., but without pip.
 build_venv() {
     local folder=$1
     shift
@@ -93,7 +93,7 @@ build_venv() {
     "$PYTHON" -m venv --without-pip "$folder"
     offline_pip "$TOOLS" -m pip --python "$folder/bin/python" install -q --no-deps --no-compile "$@" ||
         die "$NAME: cannot install its wheels in $folder"
-    # Compiled now, by all processors: the files belong to the package and the first start is quick.
+    # Compile now, on all CPUs, so that the bytecode belongs to the package and the first start is fast.
     "$folder/bin/python" -m compileall -q -j 0 "$folder/lib" >/dev/null || true
 }
 

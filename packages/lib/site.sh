@@ -1,11 +1,11 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2153  # VERB is of verbs.sh
-# Without a verb: build the environment, deploy the local site, start it, say where it is. And take it away again.
+# shellcheck disable=SC2153  # VERB is set by verbs.sh
+# Builds, deploys and starts the local site and prints its address (build-install.sh without a verb). Also removes the site.
 
 SITE_USER=canopsis
-# Root builds the site as its user, and has it started at boot when that is done.
+# Set when root started the build. Root builds as the site's user, then enables the site at boot.
 BY_ROOT=${CANOPSIS_BY_ROOT:-}
-# The prefix is the home of the site's user, who may log in: these come with that, and stay.
+# The prefix is also the home folder of the site's user, who may log in. These home files are allowed there and never deleted.
 readonly OF_A_HOME=(.ansible .bash_history .bash_logout .bashrc .profile .ssh)
 
 build_site() {
@@ -17,7 +17,7 @@ build_site() {
     read_site
     check_host
     open_prefix
-    # Unpacked once for the whole run, the roles included.
+    # The bundle is unpacked once and reused for the entire run, including the roles.
     CANOPSIS_FROM=${FROM_FOLDER:-}
     in_order "${ALL_PACKAGES[@]}"
     check_packages
@@ -42,7 +42,7 @@ upgrade_site() {
     wait_healthy
 }
 
-# A folder with anything else in it would change hands (as root) and be deleted by `remove`.
+# Reject a folder with unrelated files: a build by root would change their owner, and `remove` would delete them.
 refuse_foreign_folder() {
     local entry
     for entry in "$PREFIX"/* "$PREFIX"/.[!.]*; do
@@ -55,7 +55,7 @@ refuse_foreign_folder() {
 
 is_of_a_home() { [[ " ${OF_A_HOME[*]} " == *" $1 "* ]]; }
 
-# What the last run was told stays so: the ports do not move because a variable was not set again.
+# Stores the settings of the last run, so that the ports do not change when a variable is not set again.
 site_file() { printf '%s/var/lib/site.info' "$PREFIX"; }
 
 read_site() {
@@ -73,7 +73,7 @@ read_site() {
     export CANOPSIS_FROM=$FROM_OPTION
 }
 
-# write_site KEY VALUE: remember one more fact of the site.
+# write_site KEY VALUE: store a setting of the site.
 write_site() {
     local file
     file=$(site_file)
@@ -90,19 +90,19 @@ open_log() {
     printf '%s ./build-install.sh, prefix %s, ports from %s\n' "$(date -u +%FT%TZ)" "$PREFIX" "$PORT_BASE" >"$LOG"
 }
 
-# One line a step, with its time: written when it ends, and shown while it lasts where someone watches.
+# Print one line per finished step, with its duration. On a terminal, also show the step in progress.
 step_done() { clear_step; printf '  %-28s %10s  %s\n' "$1" "$(elapsed "$2")" "${3:-}"; }
 show_step() { [[ ! -t 1 ]] || printf '\r\033[K  %.70s' "$1"; }
 clear_step() { [[ ! -t 1 ]] || printf '\r\033[K'; }
 
-# A site that is there goes on as it is, also after a restart, until all was built and nothing speaks against the update.
+# Leave an existing site unchanged, even across a restart, until everything is built and the preflight checks have passed.
 look_first() {
     build_environment build
     AGAIN=yes
     if grep '^  ready ' -- "$LOG"; then play playbooks/preflight.yml; fi
 }
 
-# The packages come in three lines at once: their sources, not the processor, set the pace. $1 is install, or build.
+# Build the packages in three parallel jobs, since downloads are the bottleneck, not the CPU. $1 is install or build.
 build_environment() {
     declare -gA JOB_NAME=() JOB_LOG=() JOB_START=()
     trap 'stop_jobs; sweep_scratch' EXIT
@@ -118,7 +118,7 @@ start_job() {
     shift 2
     log=$(work_folder)/job.$1.log
     if [[ $FROM_OPTION ]]; then from=(--from "${FROM_FOLDER:-$FROM_OPTION}"); fi
-    # A process group of its own, so that stopping it stops what it runs.
+    # Use a separate process group, so that stopping the job also stops its children.
     setsid "$HERE/build-install.sh" "$verb" --prefix "$PREFIX" "${from[@]}" "$@" >"$log" 2>&1 </dev/null &
     JOB_NAME[$!]=$name JOB_LOG[$!]=$log JOB_START[$!]=$(clock)
 }
@@ -175,14 +175,14 @@ play() {
     exit 1
 }
 
-# What a playbook that failed says of it in log $1; of one that did not even begin, its last words.
+# Print the error of a failed playbook from log $1. If the playbook did not start, print the end of the log.
 why_stopped() {
     local cause
     cause=$(sed -n '/^\(fatal\|\[ERROR\]\|ERROR!\|failed:\)/,/^\(PLAY\|TASK\|NO MORE\)/p' "$1" | grep -v '^\(PLAY\|TASK\|NO MORE\)' | head -n 40 || true)
     printf '%s\n' "${cause:-$(grep -v '^ *$' "$1" | tail -n 15)}"
 }
 
-# From the playbook's output: all of it in the log, a line a role on the screen.
+# Write the playbook's full output to the log, and print one line per role.
 # The message of a task named "Show …" is for the operator, and is printed as soon as it arrives.
 show_playbook() {
     local line role='' started is_for_operator=''
@@ -249,14 +249,15 @@ TEXT
     write_site password_shown yes
 }
 
-# A real check of this host's load: the Nagios plugin where it is, else the shell. It ends with state $2 above load $1.
+# Print a command that checks this host's load, with the Nagios plugin if installed and otherwise with the shell. The check
+# exits with state $2 above load $1.
 load_check() {
     local plugin=/usr/lib/nagios/plugins/check_load
     if [[ -x $plugin ]]; then printf '%s -w %s -c %s' "$plugin" "$1" "$1"; return; fi
     printf "sh -c 'read one rest </proc/loadavg; echo \"LOAD \$one | load1=\$one;%s;%s\"; exit %s'" "$1" "$1" "$2"
 }
 
-# As root the site belongs to a user of its own, who must be able to read the checkout: it gets a copy.
+# When root builds the site, a dedicated user owns it. That user gets a copy of the checkout, which it may otherwise be unable to read.
 build_site_as_root() {
     command -v runuser >/dev/null || die "no command runuser: $(how_to_get util-linux)"
     command -v useradd >/dev/null || die "no command useradd: $(how_to_get passwd)"
@@ -291,7 +292,7 @@ hand_over_files() {
     done
 }
 
-# One Debian package root may bring itself; it says so.
+# python3-venv is the only Debian package that root installs automatically, and it prints a notice when it does.
 bring_python() {
     if find_python || ! command -v apt-get >/dev/null || [[ $FROM_OPTION ]]; then return 0; fi
     say "This host's Python has no venv: apt-get install python3-venv"
@@ -337,7 +338,7 @@ readable_bundle() {
     printf '%s' "$copy"
 }
 
-# What root built belongs to the site's user: root writes nothing into it and runs nothing of it.
+# True when root runs this on a site that another user owns. Root must not write to such a site or run anything from it.
 is_of_another() {
     ((EUID == 0)) && [[ -e $(site_file) || -d $(records) ]] && [[ $(stat -c %U -- "$PREFIX") != root ]]
 }
@@ -355,7 +356,7 @@ by_owner() {
 
 as_user() { (cd / && runuser -u "$SITE_USER" -- env HOME="$PREFIX" USER="$SITE_USER" LOGNAME="$SITE_USER" "$@"); }
 
-# Take the whole site away: stop what runs, ask, delete.
+# Remove the entire site: ask for confirmation, stop the services and delete the files.
 remove_site() {
     [[ -d $PREFIX ]] || die "$PREFIX: no such folder; nothing to remove"
     refuse_foreign_folder
@@ -374,7 +375,7 @@ remove_site() {
     say "Removed ${KEEP_DATA:+all but the data of }$PREFIX"
 }
 
-# A disk can be emptied where it is mounted, but its mount point cannot be deleted: half a removal.
+# A mounted disk can be emptied, but its mount point cannot be deleted, which would leave the site half removed.
 refuse_mounted() {
     local mount mounts
     mapfile -t mounts < <(findmnt --list --noheadings --output TARGET)
@@ -400,7 +401,7 @@ stop_site() {
     if [[ -x $PREFIX/bin/hypcontrol ]]; then "$PREFIX/bin/hypcontrol" stop || warn "hypcontrol stop failed; continuing"; fi
     pid=$(cat -- "$PREFIX/var/run/supervisord.pid" 2>/dev/null || true)
     if [[ $pid && -d /proc/$pid ]]; then end_process "$pid"; fi
-    # Whatever still runs out of the prefix would write into a folder that goes.
+    # A process still running from the prefix would write to a folder that is about to be deleted.
     for pid in $(site_processes); do end_process "$pid"; done
 }
 
@@ -421,18 +422,18 @@ end_process() {
 
 delete_prefix() {
     delete_all_but
-    # The folder itself may hold what is of a home, or stand where this user cannot remove it.
+    # The prefix may still contain home files, or this user may lack permission to remove it.
     rmdir -- "$PREFIX" 2>/dev/null || true
 }
 
-# Deletes what is directly in the prefix, but not these names and not what is of a home.
+# Delete everything in the prefix except the given top-level names and the home files.
 delete_all_but() {
     local name kept=()
     for name in "${OF_A_HOME[@]}" "$@"; do kept+=(! -name "$name"); done
     find "$PREFIX" -mindepth 1 -maxdepth 1 "${kept[@]}" -exec rm -rf -- {} +
 }
 
-# What a new site in the same folder takes up again: the databases, the secrets they were made with, own packages.
+# Keep what a new site in the same folder can reuse: the databases, their secrets and the custom packages.
 keep_data() {
     delete_all_but var etc
     find "$PREFIX/etc" -mindepth 1 -maxdepth 1 ! -name secrets.yml ! -name variables.json ! -name packages -exec rm -rf -- {} +

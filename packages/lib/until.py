@@ -1,4 +1,4 @@
-"""Run a command until it succeeds: until.py SECONDS COMMAND… Prints its last words; exit code 1 if it never did."""
+"""Retry a command and print its last output: until.py SECONDS COMMAND… Exits with 1 if it never succeeds."""
 
 from __future__ import annotations
 

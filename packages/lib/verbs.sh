@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2034,SC2153  # read by the other parts; NAME is of a control file
+# shellcheck disable=SC2034,SC2153  # read by the other parts; NAME is set by a control file
 # The command line of build-install.sh.
 
 usage() {
@@ -54,7 +54,7 @@ parse() {
     done
 }
 
-# HOME, or what the host knows of a user without it.
+# Print HOME, or the user's home folder from the passwd database if HOME is unset.
 home_folder() {
     local home=${HOME:-}
     [[ $home ]] || home=$(getent passwd "$(id -u)" | cut -d: -f6)
@@ -66,7 +66,7 @@ choose_prefix() {
     PREFIX=${PREFIX_OPTION:-${CANOPSIS_PREFIX:-}}
     if [[ ! $PREFIX ]]; then
         if ((EUID == 0)); then PREFIX=/opt/canopsis; else PREFIX=$(home_folder)/canopsis; fi
-        # A clone is called canopsis too.
+        # A git clone is also named canopsis, so avoid using it as the prefix.
         [[ $HERE/ != "$PREFIX"/* || $HERE == "$PREFIX/var/lib/source" ]] || PREFIX+=-site
     fi
     [[ $PREFIX == /* ]] || PREFIX=$PWD/$PREFIX
@@ -127,7 +127,7 @@ installed_packages() {
     return 0
 }
 
-# Files that no package is made of any more.
+# Delete cached files that no package uses any more.
 drop_unused_files() {
     local path
     for path in "$(cache_folder)"/*.deb "$(cache_folder)"/*.whl; do
@@ -162,7 +162,7 @@ verb_list() {
 or_dash()   { printf '%s' "${1:--}"; }
 print_row() { printf '%-16s %-36s %-36s %s\n' "$1" "$(or_dash "$2")" "$(or_dash "$3")" "$4"; }
 
-# True when the package was made of other sources than those here, or for another Python.
+# True when the installed package was built from different sources or for a different Python.
 is_outdated() {
     [[ $(installed_of "$NAME") ]] || return 1
     load_recipe "$NAME"

@@ -1,6 +1,6 @@
 ---
-# A part of upgrade.yml: a new cluster of brokers takes the place of one whose data it cannot read.
-- name: RabbitMQ moves
+# Part of upgrade.yml. Replaces the RabbitMQ cluster with a new one when the new version cannot read the old data.
+- name: Migrate RabbitMQ to a new cluster
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
@@ -9,7 +9,7 @@
         name: preflight
         tasks_from: health
 
-    - name: Keep the old cluster's definitions on every host
+    - name: Save the old cluster's definitions on every host
       ansible.builtin.import_role:
         name: upgrade
         tasks_from: cluster
@@ -17,15 +17,15 @@
         upgrade_move: [note]
       when: upgrade_plan.keeper | length > 0 and inventory_hostname in upgrade_plan.old
 
-    # Once it has left, it cannot be told from a broker that is down.
-    - name: Note which broker leaves first
+    # After it has left the cluster, this broker looks the same as one that is down.
+    - name: Record which broker migrates first
       ansible.builtin.copy:
         dest: "{{ upgrade_moving }}/first"
         content: "{{ upgrade_plan.first }}\n"
         mode: "0600"
       when: upgrade_plan.first | length > 0
 
-    - name: Take it out of the old cluster
+    - name: Remove the first broker from the old cluster
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: expel
@@ -33,38 +33,38 @@
         rabbitmq_expelled: "{{ [upgrade_plan.first] | select | canopsis_nodes(hostvars) }}"
       when: inventory_hostname == upgrade_plan.keeper and upgrade_plan.first in upgrade_plan.old
 
-    - name: Begin the new cluster with it
+    - name: Start the new cluster on the first broker
       when: inventory_hostname == upgrade_plan.first
       block:
-        - name: Replace it
+        - name: Replace the first broker with the new version
           ansible.builtin.import_role:
             name: upgrade
             tasks_from: replace
           when: inventory_hostname in upgrade_plan.old
 
-        - name: Start it
+        - name: Start the first broker
           ansible.builtin.import_role:
             name: rabbitmq
             tasks_from: begin
 
-        - name: Wait until it answers
+        - name: Wait for the first broker to start
           ansible.builtin.command:
             argv: ["{{ upgrade_prefix }}/bin/rabbitmqctl", --quiet, await_startup, --timeout, "120"]
           register: upgrade_first
           changed_when: false
-          # The command does not wait for a node that has no name yet.
+          # The command fails at once if the node has not registered its name yet.
           until: upgrade_first.rc == 0
           retries: 30
           delay: 1
 
-        - name: Let clients in
+        - name: Allow clients to connect to the new cluster
           ansible.builtin.import_role:
             name: upgrade
             tasks_from: cluster
           vars:
             upgrade_move: [open]
 
-    - name: Send the old cluster's clients there, and take out the messages that are left
+    - name: Disconnect the old cluster's clients and export its remaining messages
       ansible.builtin.import_role:
         name: upgrade
         tasks_from: cluster
@@ -79,23 +79,23 @@
         mode: "0600"
       when: upgrade_plan.keeper | length > 0
 
-    - name: Replace the other brokers
+    - name: Replace the other brokers with the new version
       ansible.builtin.import_role:
         name: upgrade
         tasks_from: replace
       when: inventory_hostname in upgrade_plan.old and inventory_hostname != upgrade_plan.first
 
-    - name: Start them
+    - name: Start the other brokers
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: begin
 
-    - name: Let them join
+    - name: Join the other brokers to the new cluster
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: cluster
 
-    - name: Hand over the messages that were left
+    - name: Import the exported messages into the new cluster
       ansible.builtin.import_role:
         name: upgrade
         tasks_from: cluster
@@ -103,26 +103,26 @@
         upgrade_move: [unpack]
       throttle: 1
 
-- name: RabbitMQ restarts, host by host
+- name: Restart RabbitMQ one host at a time
   hosts: rabbitmq
   serial: 1
   any_errors_fatal: true
   tasks:
-    - name: Restart what runs and has changed
+    - name: Restart the broker if its configuration or package changed
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: restart
 
-- name: RabbitMQ settles
+- name: Set up the RabbitMQ users and policies
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
-    - name: Settle
+    - name: Create the users and check the broker
       ansible.builtin.import_role:
         name: rabbitmq
         tasks_from: settle
 
-    - name: Note that the move is over
+    - name: Mark the broker migration as finished
       ansible.builtin.file:
         path: "{{ canopsis_prefix | default('/opt/canopsis') }}/var/lib/rabbitmq/moving"
         state: absent

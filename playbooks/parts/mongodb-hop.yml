@@ -1,40 +1,41 @@
 ---
-# A part of upgrade.yml: the package upgrade_hop on every member, if the plan has it, and then the data in its series.
-- name: MongoDB's package
+# Part of upgrade.yml. Activates the package upgrade_hop on every member if the plan includes it, then upgrades the data to
+# that release series.
+- name: Switch the MongoDB package
   hosts: mongodb
   any_errors_fatal: true
   tasks:
-    - name: Take the hop
+    - name: Switch to the next MongoDB release series
       when: upgrade_hop in upgrade_plan.hops
       block:
-        - name: Put the package in use
+        - name: Activate the MongoDB package
           ansible.builtin.import_role:
             name: environment
             tasks_from: switch
           vars:
             environment_switched: ["{{ upgrade_hop }}"]
 
-        - name: Begin
+        - name: Configure and start mongod
           ansible.builtin.import_role:
             name: mongodb
             tasks_from: begin
 
-- name: MongoDB restarts, host by host
+- name: Restart MongoDB one host at a time
   hosts: "{{ groups['mongodb'] | default([]) | canopsis_primary_last(hostvars | default({})) }}"
   serial: 1
   any_errors_fatal: true
   tasks:
-    - name: Restart what runs and has changed
+    - name: Restart mongod if its configuration or package changed
       ansible.builtin.import_role:
         name: mongodb
         tasks_from: restart
       when: upgrade_hop in upgrade_plan.hops
 
-- name: MongoDB's data
+- name: Upgrade the MongoDB data
   hosts: mongodb
   any_errors_fatal: true
   tasks:
-    - name: Raise it
+    - name: Raise the feature compatibility version
       ansible.builtin.import_role:
         name: upgrade
         tasks_from: apply

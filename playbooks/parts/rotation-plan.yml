@@ -1,23 +1,23 @@
 ---
-# The beginning of rotate-secrets.yml, which changes nothing. canopsis-deploy runs it alone first, to learn which values to make.
-- name: Stored variables
+# The first part of rotate-secrets.yml; it changes nothing. canopsis-deploy first runs it alone to find out which secrets to generate.
+- name: Load the stored variables
   ansible.builtin.import_playbook: variables.yml
 
-- name: Prepare
+- name: Check the command line
   hosts: canopsis
   any_errors_fatal: true
   tasks:
-    - name: Refuse a part of the tasks
+    - name: Fail if --tags or --skip-tags is given
       ansible.builtin.assert:
         that: ansible_run_tags | list == ['all'] and ansible_skip_tags | length == 0
         quiet: true
         fail_msg: "Nothing was changed: a rotation needs every task. Run it without --tags and --skip-tags; -e which=… chooses the secrets."
       tags: [always]
 
-- name: Preflight
+- name: Run the preflight checks
   ansible.builtin.import_playbook: ../preflight.yml
 
-- name: Plan
+- name: Plan the secret rotation
   hosts: canopsis
   any_errors_fatal: true
   tasks:

@@ -1,7 +1,7 @@
 ---
-# The step rotate_step of rotate-secrets.yml: its accounts, then its record, then a deployment. In this order no host is ever
-# told to use an account that is not there.
-- name: Begin the step {{ rotate_step | default('') }}
+# Runs the step rotate_step of rotate-secrets.yml: updates the accounts, records the step, then deploys. This order ensures
+# that no host is configured with an account that does not exist yet.
+- name: Start the rotation step {{ rotate_step | default('') }}
   hosts: canopsis
   any_errors_fatal: true
   tasks:
@@ -10,22 +10,22 @@
         name: preflight
         tasks_from: health
 
-    - name: Go to the step
+    - name: Advance the rotation state to this step
       ansible.builtin.set_fact:
         rotate_installed: "{{ environment_releases is defined }}"
         rotate_begins: "{{ rotate_state.record.step != rotate_step }}"
         rotate_state: "{{ rotate_state | canopsis_rotation_advanced(rotate_plan.parts, rotate_step, now().timestamp()) }}"
       run_once: true
 
-    - name: Say what becomes of the certificates
+    - name: Set the certificate options for this step
       ansible.builtin.set_fact:
         tls_ca_step: "{{ rotate_step if 'authority' in rotate_plan.parts else '' }}"
-        # A new authority signs new ones anyway.
+        # A new CA reissues all certificates anyway.
         tls_renew_before: >-
           {{ rotate_state.record.since if 'certificates' in rotate_plan.parts and 'authority' not in rotate_plan.parts else 0 }}
       run_once: true
 
-- name: Accounts of MongoDB
+- name: Update the MongoDB accounts
   hosts: mongodb
   any_errors_fatal: true
   tasks:
@@ -35,7 +35,7 @@
         tasks_from: cluster
       when: rotate_begins and 'database' in rotate_plan.parts
 
-- name: Accounts of RabbitMQ
+- name: Update the RabbitMQ accounts
   hosts: rabbitmq
   any_errors_fatal: true
   tasks:
@@ -45,7 +45,7 @@
         tasks_from: users
       when: rotate_begins and 'broker' in rotate_plan.parts
 
-- name: Accounts of the API
+- name: Update the API accounts
   hosts: webserver
   any_errors_fatal: true
   tasks:
@@ -55,7 +55,7 @@
         tasks_from: users
       when: rotate_begins and 'api' in rotate_plan.parts
 
-- name: Record the step
+- name: Record the rotation step
   hosts: canopsis
   any_errors_fatal: true
   tasks:
@@ -64,11 +64,11 @@
         name: preflight
         tasks_from: health
 
-    - name: Tell every host
+    - name: Write the rotation record to every host
       ansible.builtin.import_role:
         name: rotate
         tasks_from: configure
       when: rotate_begins
 
-- name: Deploy the step
+- name: Deploy the rotation step
   ansible.builtin.import_playbook: ../site.yml

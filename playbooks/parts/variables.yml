@@ -1,6 +1,6 @@
 ---
-# The beginning of every playbook. A local site stores its variables in its prefix; other sites have them in the inventory.
-- name: Stored variables
+# Every playbook starts with this play. A local site stores its variables in its prefix; other sites keep them in the inventory.
+- name: Load the stored variables
   hosts: canopsis
   any_errors_fatal: true
   tasks:
@@ -12,30 +12,30 @@
         stored_ports_file: "{{ canopsis_prefix | default('/opt/canopsis') }}/var/lib/site.info"
       tags: [always]
       block:
-        - name: Find its variables
+        - name: Find the stored variables
           ansible.builtin.set_fact:
             stored_variables: >-
               {{ canopsis_prefix | default('/opt/canopsis') | canopsis_local_variables(canopsis_confirm_variables | default('')) }}
 
-        - name: Refuse to deploy without its variables
+        - name: Fail if the stored variables cannot be used
           ansible.builtin.assert:
             that: stored_variables.problem | length == 0
             fail_msg: "Nothing was changed: {{ stored_variables.problem }}"
             quiet: true
           when: stored_variables_required | default(false)
 
-        - name: Show why its variables are ignored
+        - name: Show why the stored variables are ignored
           ansible.builtin.debug:
             msg: "{{ stored_variables.problem }}"
           when: stored_variables.problem | length > 0
 
         # Variables given with -e take precedence.
-        - name: Load its variables
+        - name: Include the stored variables
           ansible.builtin.include_vars: "{{ stored_variables.path }}"
           no_log: true
           when: stored_variables.path | length > 0
 
-        - name: Load its ports
+        - name: Load the stored base port
           ansible.builtin.set_fact:
             canopsis_port_base: >-
               {{ lookup('ansible.builtin.file', stored_ports_file) | regex_findall('(?m)^port_base ([0-9]+)$')

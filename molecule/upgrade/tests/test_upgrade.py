@@ -193,7 +193,7 @@ def test_canopsis_comes_first(story: Story, bookworm: tuple[str, ...]) -> None:
 
 def test_mongodb(story: Story, bookworm: tuple[str, ...]) -> None:
     def work() -> None:
-        story.loses(UPGRADE, bookworm, "site2", "Put the packages in use", after="Set up the administrator of the API")
+        story.loses(UPGRADE, bookworm, "site2", "Activate the packages", after="Set up the administrator of the API")
         assert site.database(story.hosts["site1"], story.password, COMPATIBILITY) == {"version": "6.0"}
         story.finishes(UPGRADE, bookworm)
 
@@ -228,7 +228,7 @@ def test_a_host_is_lost_while_the_brokers_move(story: Story, trixie: tuple[str, 
 
 def test_the_move_is_killed(story: Story, trixie: tuple[str, ...]) -> None:
     # What is done is not shown again: a later run has fewer tasks.
-    story.killed(UPGRADE, trixie, range(1, 13), after="Refuse to go on without a host")
+    story.killed(UPGRADE, trixie, range(1, 13), after="Stop if a host has dropped out of the run")
 
 
 def test_rabbitmq(story: Story, trixie: tuple[str, ...]) -> None:

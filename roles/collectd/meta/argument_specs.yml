@@ -1,12 +1,12 @@
 ---
 argument_specs:
   main:
-    short_description: collectd watches the host
-    description: Measures the host and sends the values to the broker, exchange amq.topic, key collectd.
+    short_description: Collects host metrics with collectd
+    description: Collects host metrics and publishes them to the exchange amq.topic with the routing key collectd.
     options:
       collectd_prefix: {type: path, description: The site's installation folder.}
       collectd_hostname: {type: str, description: "The host name in collectd's values; it becomes the component."}
-      collectd_interval: {type: int, description: Seconds between two values.}
+      collectd_interval: {type: int, description: Collection interval in seconds.}
       collectd_plugins: {type: list, elements: str, description: "The collectd plugins to load."}
       collectd_dropins:
         {type: list, elements: dict, description: "Files for etc/collectd.d, each with name and content; other files are removed."}

@@ -4,7 +4,7 @@
     argv: ["{{ collectd_prefix }}/bin/service", collectd, status]
   register: collectd_status
   changed_when: false
-  # It may answer before it has run for its startsecs.
+  # The service may respond before supervisord's startsecs have elapsed.
   until: collectd_status.rc == 0
   retries: 10
   delay: 1

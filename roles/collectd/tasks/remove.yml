@@ -1,5 +1,5 @@
 ---
-- name: Stop collectd and take it out of supervisord
+- name: Stop collectd and remove it from supervisord
   canopsis_supervisor:
     prefix: "{{ collectd_prefix }}"
     programs: [collectd]
@@ -7,7 +7,7 @@
   vars:
     ansible_python_interpreter: "{{ collectd_prefix }}/opt/canopsis/current/bin/python"
 
-- name: Remove its configuration
+- name: Remove the collectd configuration
   canopsis_files:
     root: "{{ collectd_prefix }}"
     prune: [etc/collectd.conf, etc/collectd.d/*, etc/supervisord.d/collectd.conf]

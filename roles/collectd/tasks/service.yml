@@ -1,5 +1,6 @@
 ---
-# What does not run starts on all hosts at once; what runs restarts on one host after the other, each well before the next.
+# Stopped programs start on all hosts at once. Running programs restart one host at a time, and each host must be healthy
+# before the next one restarts.
 - name: Start collectd
   canopsis_supervisor:
     prefix: "{{ collectd_prefix }}"
@@ -12,7 +13,7 @@
     ansible_python_interpreter: "{{ collectd_prefix }}/opt/canopsis/current/bin/python"
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])
 
-- name: Restart what changed
+- name: Restart collectd if it changed
   canopsis_supervisor:
     prefix: "{{ collectd_prefix }}"
     programs: [collectd]

@@ -1,7 +1,7 @@
 ---
 argument_specs:
   main:
-    short_description: The engines
+    short_description: Configures and runs the engines
     description: Writes the chain, migrates the database and runs one program per engine process.
     options:
       engines_prefix: {type: path, description: The site's installation folder.}
@@ -9,7 +9,7 @@ argument_specs:
       engines_chain:
         type: list
         elements: dict
-        description: The engines in their order; further keys are options of the engine.
+        description: The engines in processing order; any other key is an option of the engine.
         options:
           name:
             type: str
@@ -20,7 +20,7 @@ argument_specs:
           beat_interval: {type: str, description: "Time between beats (periodic work, own metrics)."}
           instances: {type: int, description: "Processes per host; the same for all engines of a process."}
           options: {type: dict, description: Options of this engine.}
-      engines_own: {type: list, elements: str, description: "Names of engines from the site's own packages that the chain may use."}
+      engines_own: {type: list, elements: str, description: "Names of engines from the site's custom packages that the chain may use."}
       engines_instances:
         {type: dict, description: "Processes on each host, by process, such as `{worker: 4}`; may differ between hosts."}
       engines_settings:
@@ -32,9 +32,9 @@ argument_specs:
       engines_stop_seconds: {type: int, description: "Seconds that draining may take before an engine is killed."}
       engines_backup_every: {type: str, description: "Time between backups on this host, such as `1d`; empty: no schedule."}
       engines_backup_folder:
-        {type: str, description: "Where backups go: a folder, which may start at the site's, or an sftp:// or s3:// address."}
-      engines_backup_keep: {type: int, description: "How many backups stay there; 0 keeps all."}
-      engines_backup_credentials_file: {type: str, description: "File on the host with the keys for an sftp:// or s3:// address."}
-      engines_backup_wait: {type: str, description: "How long a backup waits for the events that are in the queues."}
+        {type: str, description: "Backup destination: a folder (absolute or relative to the prefix), or an sftp:// or s3:// URL."}
+      engines_backup_keep: {type: int, description: "Number of backups to keep; 0 keeps all."}
+      engines_backup_credentials_file: {type: str, description: "File on the host with the credentials for an sftp:// or s3:// URL."}
+      engines_backup_wait: {type: str, description: "How long a backup waits for queued events to be processed."}
       engines_backup_passphrase_file:
         {type: str, description: "File on the host whose first line encrypts the backups; empty: no encryption."}

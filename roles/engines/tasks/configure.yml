@@ -1,5 +1,5 @@
 ---
-- name: Write the chain and the programs of the engines
+- name: Write the engine chain and its supervisord programs
   canopsis_files:
     root: "{{ engines_prefix }}"
     files: "{{ engines_chain_files + engines_programs }}"
@@ -21,7 +21,7 @@
       {%- endfor -%}
       {{ files }}
 
-- name: Write the settings and the program of the backups
+- name: Write the backup settings and their supervisord program
   canopsis_files:
     root: "{{ engines_prefix }}"
     files: "{{ engines_backup_settings + (engines_backup_program if engines_backup_every else []) }}"

@@ -4,7 +4,7 @@
     argv: ["{{ engines_prefix }}/bin/service", amqp2engines, status]
   register: engines_status
   changed_when: false
-  # It may answer before it has run for its startsecs.
+  # The service may respond before supervisord's startsecs have elapsed.
   until: engines_status.rc == 0
   retries: 10
   delay: 1

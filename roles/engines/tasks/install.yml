@@ -7,7 +7,7 @@
   run_once: true
 
 # The comparison is with the database, so it also protects a retention that came with a restore.
-- name: Handle a retention that is shorter than the database's
+- name: Handle a shortened retention period
   when: engines_retention_cuts | length > 0
   run_once: true
   vars:
@@ -31,8 +31,9 @@
       changed_when: true
       when: engines_may_shorten_retention
 
-# They cannot read all that new ones write, and would make dead letters of good events. Events wait in the queues meanwhile.
-- name: Stop the engines of an earlier database version on all hosts first
+# Old engines cannot read everything that new ones write, and would turn valid events into dead letters. While they are
+# stopped, events wait in the queues.
+- name: Stop the engines on all hosts if any uses an older database version
   ansible.builtin.command:
     argv: ["{{ engines_prefix }}/bin/service", amqp2engines, stop]
   changed_when: true

@@ -1,5 +1,5 @@
 ---
-- name: Stop the engines and take them out of supervisord
+- name: Stop the engines and remove them from supervisord
   canopsis_supervisor:
     prefix: "{{ engines_prefix }}"
     programs: "{{ engines_running | canopsis_engine_programs | map(attribute='program') | list + ['backup'] }}"
@@ -7,7 +7,7 @@
   vars:
     ansible_python_interpreter: "{{ engines_prefix }}/opt/canopsis/current/bin/python"
 
-- name: Remove their configuration
+- name: Remove the engine configuration
   canopsis_files:
     root: "{{ engines_prefix }}"
     prune: [etc/amqp2engines.conf, etc/engines/*.conf, etc/backup.conf, etc/supervisord.d/backup.conf]

@@ -1,5 +1,6 @@
 ---
-# What does not run starts on all hosts at once; what runs restarts on one host after the other, each well before the next.
+# Stopped programs start on all hosts at once. Running programs restart one host at a time, and each host must be healthy
+# before the next one restarts.
 - name: Start the engines
   canopsis_supervisor:
     prefix: "{{ engines_prefix }}"
@@ -13,7 +14,7 @@
     ansible_python_interpreter: "{{ engines_prefix }}/opt/canopsis/current/bin/python"
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])
 
-- name: Restart what changed
+- name: Restart the engines that changed
   canopsis_supervisor:
     prefix: "{{ engines_prefix }}"
     programs: "{{ engines_running | canopsis_engine_programs | map(attribute='program') }}"
@@ -24,7 +25,7 @@
   throttle: 1
   when: engines_begun.held | default([]) | length > 0
 
-- name: Start or end the scheduled backups
+- name: Start or stop the scheduled backups
   canopsis_supervisor:
     prefix: "{{ engines_prefix }}"
     programs: "{{ ['backup'] if engines_backup_every else [] }}"

@@ -39,7 +39,8 @@ environment_web_urls: >-
       + groups['webserver'] | default([]) | reject('equalto', inventory_hostname) | list)
      | canopsis_members(hostvars, canopsis_web_port | default(8082), 'webserver_address')
      | map('regex_replace', '^', environment_tls_ca | ternary('https://', 'http://')) }}
-# The administrator's only where the site's user can read and write the users of the API anyway, by the password of the database.
+# Only hosts that have the database password get the administrator's key, because the site's user can already read and write
+# the API users there.
 environment_web_authkey: >-
   {{ '' if webserver_admin_authkey is not defined
      else ('webserver_admin_authkey' | canopsis_in_use).value if group_names | intersect(['mongodb', 'engines', 'webserver'])

@@ -5,17 +5,17 @@ argument_specs:
     description: Installs the packages in the prefix and writes the shared configuration.
     options:
       environment_prefix: {type: path, description: The site's installation folder.}
-      environment_user: {type: str, description: The user that everything runs as; never root.}
+      environment_user: {type: str, description: The user that runs all services; never root.}
       environment_manage_user: {type: bool, description: "Create the user and the prefix as root; turn off when deploying as that user."}
       environment_source: {type: path, description: "The sources of the packages on the controller: a checkout or the wheel."}
       environment_archive: {type: path, description: "The source archive on the controller; one per source folder."}
       environment_bring: {type: bool, description: Copy the sources to the host; not needed where its user can read the checkout.}
       environment_build: {type: path, description: "Path of build-install.sh on the host."}
       environment_bundle: {type: path, description: A bundle on the controller that is copied to the host; for hosts without a network.}
-      environment_from: {type: str, description: A bundle on the host to take the packages from; empty fetches them.}
+      environment_from: {type: str, description: "A bundle on the host to install from; empty: download the packages."}
       environment_own_packages:
         {type: str, description: "Folder of wheels on the controller, copied to etc/packages; empty: keep the host's wheels."}
-      environment_packages: {type: list, elements: str, description: Packages of the host; the default follows from its groups.}
+      environment_packages: {type: list, elements: str, description: Packages to install; the default depends on the host's groups.}
       environment_secrets_generate: {type: bool, description: "Generate missing secrets in etc/secrets.yml; single-host sites only."}
       environment_amqp: {type: dict, no_log: true, description: "The parsed canopsis_amqp_url of external brokers; empty: none."}
       environment_amqp_hosts: {type: list, elements: str, description: "Brokers as host:port; default: the URL, or the group rabbitmq."}
@@ -32,7 +32,7 @@ argument_specs:
       environment_proxy_login:
         type: dict
         no_log: true
-        description: "The login at the proxy, as {user: …, password: …}; empty: none."
+        description: "Proxy credentials, as {user: …, password: …}; empty: none."
         options:
           user: {type: str, description: The user name.}
           password: {type: str, no_log: true, description: The user's password.}
@@ -41,8 +41,8 @@ argument_specs:
       environment_types_db:
         {type: list, elements: dict, description: "Files for etc/types.db.d, in the format of collectd_types_db; other files are removed."}
       environment_web_urls:
-        {type: list, elements: str, description: "API URLs for the commands, the local web server first; empty: no client.conf."}
+        {type: list, elements: str, description: "API URLs for the command line tools, local web server first; empty: no client.conf."}
       environment_web_authkey:
-        {type: str, required: true, no_log: true, description: "API key of the commands; an operator's on broker-only hosts; empty: none."}
-      environment_switched: {type: list, elements: str, description: "Set by upgrade.yml: the packages whose newest build is put in use."}
-      environment_back: {type: bool, description: "Set by upgrade.yml: put their earlier build in use instead."}
+        {type: str, required: true, no_log: true, description: "API key for the CLI; an operator key on broker-only hosts; empty: none."}
+      environment_switched: {type: list, elements: str, description: "Set by upgrade.yml: the packages whose newest build to activate."}
+      environment_back: {type: bool, description: "Set by upgrade.yml: activate their previous build instead."}

@@ -1,5 +1,5 @@
 ---
-- name: Refuse root and a prefix that the servers' scripts cannot take
+- name: Validate the site's user and prefix
   ansible.builtin.assert:
     that:
       - environment_user != 'root'
@@ -9,8 +9,8 @@
       environment_user is {{ environment_user }} and environment_prefix is {{ environment_prefix }}:
       the site never runs as root, and its prefix is an absolute path without spaces. Change canopsis_user or canopsis_prefix.
 
-# A folder that is not found would look like one that is empty, and take every package away.
-- name: Refuse a folder of own packages that is not on the controller
+# A missing folder would be treated as empty, which would remove every custom package.
+- name: Check that the folder of custom packages exists on the controller
   ansible.builtin.assert:
     that: >-
       environment_own_packages == ''

@@ -1,5 +1,5 @@
 ---
-- name: Make the secrets that are missing
+- name: Generate the missing secrets
   canopsis_secrets:
     path: "{{ environment_prefix }}/etc/secrets.yml"
     names: "{{ group_names | canopsis_secret_kinds }}"
@@ -33,7 +33,7 @@
       {{- files.append({'path': 'etc/types.db.d/' ~ own.name ~ '.db', 'mode': '0644', 'content': own.content}) -}}
       {%- endfor -%}
       {{ files }}
-    # On every host: whoever works there as the site's user may ask the API, wherever it is.
+    # Written on every host, so that the site's user can call the API from any of them.
     environment_files_of_client:
       - path: etc/client.conf
         mode: "0600"
@@ -43,7 +43,7 @@
         mode: "0640"
         secret_content: "{{ lookup('ansible.builtin.template', 'proxy.conf.j2') }}"
 
-# Only a service whose own part of the shared files changed restarts; the fingerprint stands in its program file.
+# Each service's program file contains its fingerprint, so a service restarts only when its own part of the shared files changes.
 - name: Record each service's configuration fingerprint
   ansible.builtin.set_fact:
     environment_fingerprints:

@@ -1,8 +1,8 @@
 ---
-- name: Transfer what the packages are made of
+- name: Transfer the package sources
   ansible.builtin.import_tasks: transfer.yml
 
-- name: Say what is installed
+- name: List the installed packages
   ansible.builtin.command:
     argv: ["{{ environment_build }}", list, --json, --prefix, "{{ environment_prefix }}"]
   register: environment_listed
@@ -17,7 +17,7 @@
   register: environment_installed
   changed_when: environment_installed.stdout is search('(?m)^  installed ')
 
-- name: Remember the releases
+- name: Record the installed releases
   ansible.builtin.set_fact:
     environment_releases: >-
       {{ (environment_installed.stdout | default('') or environment_listed.stdout | default('')) | canopsis_releases }}

@@ -2,7 +2,7 @@
 - name: Check the variables
   ansible.builtin.import_tasks: assert.yml
 
-- name: Set up its user
+- name: Set up the site's user
   ansible.builtin.import_tasks: users.yml
 
 - name: Install the packages

@@ -1,5 +1,5 @@
 ---
-- name: List what is installed
+- name: List the installed packages
   ansible.builtin.command:
     argv: ["{{ environment_build }}", list, --json, --prefix, "{{ environment_prefix }}"]
   register: environment_before

@@ -1,5 +1,5 @@
 ---
-# Without canopsis_purge_data the databases and the secrets they were made with stay, for a site to take up again.
+# Unless canopsis_purge_data is set, the databases and their secrets are kept, so that a new deployment can reuse them.
 - name: Remove the site
   ansible.builtin.command:
     argv: >-
@@ -7,7 +7,7 @@
          + ([] if canopsis_purge_data | default(false) | bool else ['--keep-data']) }}
     removes: "{{ environment_prefix }}/var/lib/packages"
 
-- name: Delete what an earlier removal kept
+- name: Purge the data that an earlier removal kept
   ansible.builtin.file:
     path: "{{ environment_prefix }}/{{ item }}"
     state: absent

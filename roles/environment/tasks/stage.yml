@@ -1,7 +1,7 @@
 ---
-# Follows observe.yml. Nothing that runs, or would run after a reboot, changes.
-# With low priority: the site runs meanwhile.
-- name: Build the newest packages beside those in use
+# Runs after observe.yml. It changes nothing that is running or that would run after a reboot.
+# The build has a low priority because the site is still running.
+- name: Build the newest packages alongside the active ones
   ansible.builtin.command:
     argv: "{{ ['nice', environment_build, 'build', '--newest'] + environment_options + environment_step + environment_packages }}"
   register: environment_staged

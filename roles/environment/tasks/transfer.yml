@@ -1,5 +1,5 @@
 ---
-- name: Set up the prefix
+- name: Create the folders in the prefix
   canopsis_files:
     root: "{{ environment_prefix }}"
     directories:
@@ -26,6 +26,6 @@
     mode: "0644"
   when: environment_bundle | length > 0
 
-- name: Transfer the site's own packages
+- name: Transfer the site's custom packages
   ansible.builtin.include_tasks: wheels.yml
   when: environment_own_packages | length > 0

@@ -1,12 +1,12 @@
 ---
-# The only tasks of a site that need root.
+# These are the only tasks of a deployment that require root.
 - name: Set up the user and its prefix
   when: environment_manage_user | bool
   vars:
     ansible_become: true
     ansible_become_user: root
   block:
-    - name: Set up the user that everything runs as
+    - name: Create the user that runs the site
       ansible.builtin.user:
         name: "{{ environment_user }}"
         home: "{{ environment_prefix }}"
@@ -15,7 +15,7 @@
         system: true
       register: environment_user_made
 
-    # A file system that was mounted inside the prefix before the first run left the folders above it root's.
+    # If a file system was mounted inside the prefix before the first run, root owns its parent folders.
     - name: Make the user own the prefix
       ansible.builtin.file:
         path: "{{ environment_prefix }}{{ item }}"
@@ -24,7 +24,7 @@
         mode: "0755"
       loop: ["", /var, /var/lib]
 
-# In check mode the user is not made, and a dry run on a blank host has nobody else to look as.
+# Check mode does not create the user, so a dry run on a blank host has to inspect it as root.
 - name: Inspect as root if the user does not exist yet
   ansible.builtin.set_fact:
     ansible_become_user: root

@@ -6,7 +6,7 @@
   vars:
     environment_is_local_site: "{{ environment_secrets_generate | bool and ansible_connection | default('ssh') == 'local' }}"
   block:
-    - name: Compare them with the stored variables
+    - name: Compare the given variables with the stored ones
       ansible.builtin.set_fact:
         environment_variables_update: >-
           {{ environment_prefix | canopsis_local_variables_update(canopsis_confirm_variables | default('')) if environment_is_local_site
@@ -14,7 +14,7 @@
       no_log: true
       run_once: true
 
-    - name: Approve them for later runs by root
+    - name: Approve the variables for later runs by root
       ansible.builtin.lineinfile:
         path: "{{ environment_variables_update.approvals_path | expanduser }}"
         line: "{{ environment_variables_update.approval }}"
@@ -24,7 +24,7 @@
         ansible_become: false
       when: environment_variables_update.approval | length > 0
 
-    - name: Save them in the local site
+    - name: Save the variables in the local site
       canopsis_files:
         root: "{{ environment_prefix }}"
         files:
@@ -40,7 +40,7 @@
         mode: "0644"
       when: environment_is_local_site and canopsis_port_base is defined
 
-    - name: Save them in the inventory
+    - name: Save the variables in the inventory
       ansible.builtin.copy:
         dest: "{{ environment_variables_update.path | realpath }}"
         content: "{{ environment_variables_update.content }}"

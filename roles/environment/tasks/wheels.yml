@@ -1,5 +1,6 @@
 ---
-# A folder rather than a list: emptied it takes the last package away, while no folder at all leaves those of the host alone.
+# The variable is a folder, not a list: an empty folder removes all custom packages, while an unset variable leaves the
+# host's packages unchanged.
 - name: Copy the wheels
   ansible.builtin.copy:
     src: "{{ item }}"
@@ -12,7 +13,7 @@
     paths: "{{ environment_prefix }}/etc/packages"
   register: environment_own_there
 
-- name: Remove the other wheels
+- name: Remove the wheels that are not on the controller
   ansible.builtin.file:
     path: "{{ environment_prefix }}/etc/packages/{{ item }}"
     state: absent

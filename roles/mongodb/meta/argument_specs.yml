@@ -13,22 +13,22 @@ argument_specs:
       mongodb_database: {type: str, description: "Name of the database."}
       mongodb_members: {type: list, elements: str, description: "Members as host:port; default: the group mongodb."}
       mongodb_data_path: {type: path, description: "The data folder."}
-      mongodb_cache_gb: {type: float, description: "WiredTiger's cache in GB; 0: half of what other roles leave, at least 0.25."}
+      mongodb_cache_gb: {type: float, description: "WiredTiger's cache in GB; 0: half the memory left by other roles, at least 0.25."}
       mongodb_cache_max_gb: {type: float, description: "Upper limit for a computed cache size; 0: no limit."}
       mongodb_oplog_mb: {type: int, description: "Oplog size of a new member; it limits how long a member may be offline."}
       mongodb_stop_seconds: {type: int, description: "Seconds to wait for mongod to stop before killing it."}
       mongodb_sync_seconds: {type: int, description: "Seconds to wait for the initial sync of a new or wiped member."}
-      mongodb_local: {type: str, description: "Loopback address of mongod, where the first administrator can be made."}
+      mongodb_local: {type: str, description: "Loopback address of mongod, used to create the first administrator."}
       mongodb_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}
-      mongodb_expelled: {type: list, elements: str, description: "For the verb expel: members as host:port that leave the set."}
+      mongodb_expelled: {type: list, elements: str, description: "Members that expel removes from the set, as host:port."}
       mongodb_source:
         type: str
         choices: [conda-forge, archive, system, wheel]
         description: "The source of mongod; wheel is an alias of conda-forge."
-      mongodb_archive: {type: str, description: "For archive: MongoDB's mongodb-linux-….tgz, a URL or a file of the controller."}
+      mongodb_archive: {type: str, description: "URL or controller path of the official mongodb-linux-….tgz, for the source archive."}
       mongodb_binary: {type: str, description: "Path of mongod."}
       mongodb_manage_kernel: {type: bool, description: "Set huge pages, swapping and memory maps for this MongoDB; needs root."}
-      mongodb_manage_data: {type: bool, description: Make the data path as root for the user of the site.}
+      mongodb_manage_data: {type: bool, description: Create the data folder as root and give it to the site's user.}
       mongodb_keyfile: {type: str, required: true, no_log: true, description: "Shared key that authenticates the members."}
       mongodb_admin_password: {type: str, required: true, no_log: true, description: Password of the administrator.}
       mongodb_engines_password: {type: str, required: true, no_log: true, description: Password of the user engines.}

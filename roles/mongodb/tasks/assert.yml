@@ -1,11 +1,11 @@
 ---
-- name: Refuse a cache smaller than WiredTiger takes
+- name: Validate the WiredTiger cache size
   ansible.builtin.assert:
     that: mongodb_cache_gb | float == 0 or mongodb_cache_gb | float >= 0.25
     quiet: true
     fail_msg: "mongodb_cache_gb is {{ mongodb_cache_gb }}; allowed: 0 (computed) or at least 0.25."
 
-- name: Refuse a source without its archive
+- name: Require an archive when mongodb_source is archive
   ansible.builtin.assert:
     that: mongodb_source != 'archive' or mongodb_archive is match('(https?:/)?/.*[.]tgz$')
     quiet: true

@@ -1,5 +1,5 @@
 ---
-# All servers begin before the first of them is waited for.
+# Starts the server without waiting, so that all servers start in parallel.
 - name: Check the variables
   ansible.builtin.import_tasks: assert.yml
 

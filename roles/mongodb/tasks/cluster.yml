@@ -1,6 +1,6 @@
 ---
-# On every host in turn: which one acts follows from what is observed. The first administrator can be made only on the
-# host that is primary, whichever that is.
+# Runs on each host in turn, and the observed state decides which host acts. The first administrator can only be created on
+# the primary, which may be any host.
 - name: Form the replica set and create its users
   canopsis_replica_set:
     name: "{{ mongodb_replica_set }}"
@@ -16,7 +16,7 @@
     sync_timeout: "{{ mongodb_sync_seconds }}"
   vars:
     mongodb_services:
-      # Who migrates also changes how long documents are kept.
+      # The engines run the migrations, which need dbAdmin to change the retention of documents.
       - {name: engines, roles: ["readWrite@{{ mongodb_database }}", "dbAdmin@{{ mongodb_database }}"]}
       - {name: webserver, roles: ["readWrite@{{ mongodb_database }}"]}
     ansible_python_interpreter: "{{ mongodb_prefix }}/opt/canopsis/current/bin/python"
@@ -24,7 +24,7 @@
   throttle: 1
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])
 
-- name: Report what was left as it is
+- name: Report the replica set members that were left unchanged
   ansible.builtin.debug:
     msg: "{{ mongodb_set.notes }}"
   when: mongodb_set.notes | default([]) | length > 0

@@ -1,6 +1,6 @@
 ---
-# Without root it is inside the prefix, where the user makes it itself.
-- name: Set up the data's folder
+# Without root, the folder is inside the prefix, where the site's user creates it.
+- name: Create the MongoDB data folder
   ansible.builtin.file:
     path: "{{ mongodb_data_path }}"
     state: directory
@@ -8,7 +8,7 @@
     mode: "0750"
   when: mongodb_manage_data | bool or not mongodb_data_path.startswith(mongodb_prefix ~ '/')
   vars:
-    # In a dry run on a blank host.
+    # True in a dry run on a blank host, where the user does not exist yet.
     mongodb_nobody: "{{ ansible_check_mode and environment_user_made | default({}) is changed }}"
     ansible_become: "{{ mongodb_manage_data }}"
     ansible_become_user: root
@@ -32,7 +32,7 @@
   vars:
     mongodb_key: "{{ 'mongodb_keyfile' | canopsis_in_use }}"
     mongodb_both_keys: "{{ [mongodb_key.too, mongodb_key.value] | map('regex_replace', '[^A-Za-z0-9+/=]') | list }}"
-    # A second key shows in it, so that a run that was cut off after this task still owes the restart.
+    # The fingerprint covers a second key, so that mongod still restarts if the run is interrupted after this task.
     mongodb_fingerprint: >-
       {{ (lookup('ansible.builtin.template', 'mongodb.conf.j2') ~ environment_releases['mongodb'] | default('')
           ~ (mongodb_key.value if mongodb_key.too else '') ~ (tls_fingerprints | default({})).server | default('')) | hash('sha256') }}

@@ -1,6 +1,6 @@
 ---
-# On one host that stays. The hosts that leave need not answer.
-- name: Take members out of the replica set
+# Run this on one remaining host. The hosts to remove may be unreachable.
+- name: Remove members from the replica set
   canopsis_replica_set:
     name: "{{ mongodb_replica_set }}"
     members: "{{ mongodb_members | difference(mongodb_expelled) }}"

@@ -1,6 +1,6 @@
 ---
-# The package mongodb (from conda-forge) was laid with the environment; another mongod is brought or found here.
-- name: Unpack MongoDB's own archive
+# The role environment installs the mongodb package from conda-forge. These tasks install or locate a mongod from another source.
+- name: Unpack the official MongoDB archive
   ansible.builtin.unarchive:
     src: "{{ mongodb_archive }}"
     remote_src: "{{ mongodb_archive is match('https?://') }}"
@@ -10,7 +10,7 @@
     - mongodb_source == 'archive'
     - not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])
 
-- name: Ask mongod for its version
+- name: Get the mongod version
   ansible.builtin.command:
     argv: ["{{ mongodb_binary }}", --version]
   register: mongodb_version

@@ -1,9 +1,9 @@
 ---
-- name: Begin
+- name: Configure and start mongod
   ansible.builtin.import_tasks: begin.yml
 
-- name: Restart what runs and has changed
+- name: Restart mongod if its configuration or package changed
   ansible.builtin.import_tasks: restart.yml
 
-- name: Settle
+- name: Form the replica set, create the users and check mongod
   ansible.builtin.import_tasks: settle.yml

@@ -1,6 +1,6 @@
 ---
-# What the lost members alone had is given up, so it is done only when it was asked for by name.
-- name: Refuse without confirmation
+# Data that only the lost members had is discarded, so recovery requires explicit confirmation.
+- name: Require confirmation of the recovery
   ansible.builtin.assert:
     that: canopsis_confirm_recover | default('') == mongodb_prefix
     quiet: true
@@ -8,7 +8,7 @@
       This drops the unreachable members of the replica set; data that only they had is lost. If they will
       never come back, pass -e canopsis_confirm_recover={{ mongodb_prefix }}
 
-- name: Continue with the members that answer
+- name: Reconfigure the replica set with the reachable members
   canopsis_replica_set:
     name: "{{ mongodb_replica_set }}"
     members: "{{ mongodb_members }}"
@@ -23,7 +23,7 @@
   register: mongodb_recovered
   throttle: 1
 
-- name: Report what was dropped
+- name: Report the dropped members
   ansible.builtin.debug:
     msg: "{{ mongodb_recovered.notes }}"
   when: mongodb_recovered.notes | default([]) | length > 0

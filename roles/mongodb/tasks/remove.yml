@@ -1,5 +1,5 @@
 ---
-- name: Stop mongod and take it out of supervisord
+- name: Stop mongod and remove it from supervisord
   canopsis_supervisor:
     prefix: "{{ mongodb_prefix }}"
     programs: [mongodb]
@@ -7,18 +7,18 @@
   vars:
     ansible_python_interpreter: "{{ mongodb_prefix }}/opt/canopsis/current/bin/python"
 
-- name: Remove its configuration
+- name: Remove the MongoDB configuration
   canopsis_files:
     root: "{{ mongodb_prefix }}"
     prune: [etc/mongodb.conf, etc/mongodb.key, etc/supervisord.d/mongodb.conf]
 
-- name: Remove MongoDB's own archive
+- name: Remove the unpacked MongoDB archive
   ansible.builtin.file:
     path: "{{ mongodb_binary | dirname | dirname }}"
     state: absent
   when: mongodb_source == 'archive'
 
-- name: Remove the settings of the kernel
+- name: Remove the kernel settings
   canopsis_kernel:
     managed: "{{ mongodb_manage_kernel }}"
     state: absent

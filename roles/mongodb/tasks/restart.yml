@@ -1,6 +1,6 @@
 ---
-# In a play with serial: 1, so that one member is away at a time. Does nothing where nothing that runs has changed.
-- name: Wait until the others can do without it
+# Use in a play with serial: 1, so that only one member is down at a time. Does nothing unless a running mongod has changed.
+- name: Wait until this member can stop safely
   ansible.builtin.import_tasks: spare.yml
   when: mongodb_begun.held | default([]) | length > 0
 
@@ -14,7 +14,7 @@
     ansible_python_interpreter: "{{ mongodb_prefix }}/opt/canopsis/current/bin/python"
   when: mongodb_begun.held | default([]) | length > 0
 
-- name: Wait until it is healthy again
+- name: Wait for the restarted member to become healthy
   canopsis_members:
     members: ["{{ mongodb_address }}:{{ mongodb_port }}"]
     tls_ca: "{{ mongodb_tls_ca }}"

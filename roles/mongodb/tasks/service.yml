@@ -1,6 +1,6 @@
 ---
-# What runs is left alone here: restart.yml restarts it, host by host. But where TLS is switched on or off, all at once:
-# those who speak otherwise do not understand each other.
+# A running server is not restarted here; restart.yml does that one host at a time. The exception is turning TLS on or off:
+# all servers then restart at once, because servers with and without TLS cannot communicate.
 - name: Start mongod
   canopsis_supervisor:
     prefix: "{{ mongodb_prefix }}"
@@ -14,12 +14,12 @@
     ansible_python_interpreter: "{{ mongodb_prefix }}/opt/canopsis/current/bin/python"
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])
 
-- name: Ask whether it is the primary, which restarts last
+- name: Check whether this member is the primary, which restarts last
   canopsis_members:
     members: ["{{ mongodb_address }}:{{ mongodb_port }}"]
     tls_ca: "{{ mongodb_tls_ca }}"
   register: mongodb_own
-  # In check mode it tells without waiting or refusing.
+  # In check mode, the module reports the state and does not wait or fail.
   check_mode: true
   vars:
     ansible_python_interpreter: "{{ mongodb_prefix }}/opt/canopsis/current/bin/python"

@@ -1,6 +1,6 @@
 ---
-- name: Form the replica set, create its users
+- name: Form the replica set and create its users
   ansible.builtin.import_tasks: cluster.yml
 
-- name: Check that it is healthy
+- name: Check that mongod is healthy
   ansible.builtin.import_tasks: health.yml

@@ -1,5 +1,5 @@
 ---
-# Before this member stops.
+# Run this before stopping the member.
 - name: Wait until every other member is healthy
   canopsis_members:
     members: "{{ mongodb_members }}"

@@ -14,7 +14,7 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   when: preflight_report | length > 0
 
-- name: Refuse when a host cannot carry its roles
+- name: Fail if a preflight check found an error
   ansible.builtin.assert:
     that: preflight_all | selectattr('level', 'equalto', 'error') | length == 0
     quiet: true

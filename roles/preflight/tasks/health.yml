@@ -1,6 +1,6 @@
 ---
-# Ansible goes on without a host that an earlier play or turn has lost. Its step would count as done.
-- name: Refuse to go on without a host
+# Ansible continues without a host that failed in an earlier play or batch, and that host's step would then count as done.
+- name: Stop if a host has dropped out of the run
   ansible.builtin.assert:
     that: preflight_lost | length == 0
     quiet: true

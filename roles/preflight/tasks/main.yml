@@ -2,5 +2,5 @@
 - name: Inspect the host
   ansible.builtin.import_tasks: observe.yml
 
-- name: Refuse or go on
+- name: Evaluate the findings
   ansible.builtin.import_tasks: assert.yml

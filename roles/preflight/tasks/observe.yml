@@ -16,16 +16,16 @@
     system_mongod: "{{ mongodb_source | default('') == 'system' }}"
     asked_at: "{{ now().timestamp() }}"
   register: preflight_host
-  # Why a host cannot be looked at stands in the table, beside what is wrong with the others.
+  # A host that cannot be inspected is reported in the table, together with the problems of the other hosts.
   ignore_unreachable: true
   failed_when: "'findings' not in preflight_host and 'msg' not in preflight_host"
   any_errors_fatal: false
   vars:
-    # Nothing of the site need be there yet, its user neither.
+    # The site and its user may not exist yet.
     ansible_become: "{{ ansible_connection | default('ssh') != 'local' }}"
     ansible_become_user: root
 
-- name: Add the secrets that it lacks
+- name: Record the host's findings and missing secrets
   ansible.builtin.set_fact:
     preflight_seen: "{{ preflight_host.seen | canopsis_seen(now().timestamp()) if 'seen' in preflight_host else {} }}"
     preflight_findings: >-

@@ -2,7 +2,7 @@
 argument_specs:
   main: &all
     short_description: RabbitMQ with one user per service
-    description: Runs the broker without guest, stamps every message, creates the virtual host, its users and their rights.
+    description: Runs the broker without the guest user, timestamps messages, and creates the virtual host, users and permissions.
     options:
       rabbitmq_prefix: {type: path, description: The site's installation folder.}
       rabbitmq_listen: {type: str, description: Address that the broker listens on.}
@@ -12,10 +12,10 @@ argument_specs:
       rabbitmq_management_port: {type: int, description: "Port of the management API; loopback only."}
       rabbitmq_prometheus_port: {type: int, description: "Port of the metrics for Prometheus; loopback only."}
       rabbitmq_tools_port: {type: int, description: First of eleven ports that the command line tools use.}
-      rabbitmq_nodename: {type: str, description: "Name of the node; default: rabbit@ and canopsis_address if a name, else the host."}
+      rabbitmq_nodename: {type: str, description: "Node name; default: rabbit@ plus canopsis_address if it is a name, else the host name."}
       rabbitmq_nodes: {type: list, elements: str, description: "Names of the nodes of the cluster; default: the group rabbitmq."}
       rabbitmq_reset_hosts: {type: list, elements: str, description: "Nodes that may lose their data when they join the cluster."}
-      rabbitmq_expelled: {type: list, elements: str, description: Nodes that expel takes out of the cluster.}
+      rabbitmq_expelled: {type: list, elements: str, description: Nodes that expel removes from the cluster.}
       rabbitmq_lost: {type: list, elements: str, description: "Permanently lost nodes, which recover removes."}
       rabbitmq_cluster_name: {type: str, description: Name of the cluster.}
       rabbitmq_vhost: {type: str, description: "The site's virtual host in RabbitMQ."}

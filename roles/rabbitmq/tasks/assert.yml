@@ -1,11 +1,11 @@
 ---
-- name: Refuse a cookie that Erlang cannot take
+- name: Validate the Erlang cookie
   ansible.builtin.assert:
     that: rabbitmq_erlang_cookie is match('^[A-Za-z0-9]{20,255}$')
     quiet: true
     fail_msg: "rabbitmq_erlang_cookie is refused; allowed: 20 to 255 letters and digits."
 
-- name: Refuse long and short names of nodes in one cluster
+- name: Check that the node names are all long or all short
   ansible.builtin.assert:
     that: rabbitmq_nodes | select('search', '@.*[.]') | length in [0, rabbitmq_nodes | length]
     quiet: true
@@ -21,7 +21,7 @@
     file_type: directory
   register: rabbitmq_data
 
-- name: Refuse another name for a node that has data
+- name: Fail if a node with data would be renamed
   ansible.builtin.assert:
     that: rabbitmq_data.files | length == 0 or rabbitmq_nodename in (rabbitmq_data.files | map(attribute='path') | map('basename'))
     quiet: true

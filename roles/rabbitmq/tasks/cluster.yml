@@ -14,7 +14,7 @@
   run_once: true
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])
 
-- name: Report what was left as it is
+- name: Report what was left unchanged in the cluster
   ansible.builtin.debug:
     msg: "{{ rabbitmq_cluster.notes }}"
   run_once: true

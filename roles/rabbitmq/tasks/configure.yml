@@ -1,5 +1,5 @@
 ---
-- name: Give a broker that runs its new cookie
+- name: Set the new Erlang cookie on the running broker
   canopsis_cookie:
     prefix: "{{ rabbitmq_prefix }}"
     node: "{{ rabbitmq_nodename }}"

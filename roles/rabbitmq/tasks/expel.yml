@@ -1,6 +1,6 @@
 ---
-# On one host that stays. The nodes that leave need not answer; one that does is blank afterwards.
-- name: Take nodes out of the cluster
+# Run this on one remaining host. The nodes to remove may be unreachable; those that are reachable are reset.
+- name: Remove nodes from the cluster
   canopsis_rabbitmq_cluster:
     name: "{{ rabbitmq_cluster_name }}"
     nodes: "{{ rabbitmq_nodes | difference(rabbitmq_expelled) }}"
@@ -9,7 +9,7 @@
     expelled: "{{ rabbitmq_expelled }}"
   register: rabbitmq_left
 
-- name: Report what was left as it is
+- name: Report what was left unchanged in the cluster
   ansible.builtin.debug:
     msg: "{{ rabbitmq_left.notes }}"
   when: rabbitmq_left.notes | default([]) | length > 0

@@ -4,7 +4,7 @@
     argv: ["{{ rabbitmq_prefix }}/bin/service", rabbitmq-server, status]
   register: rabbitmq_status
   changed_when: false
-  # It may answer before it has run for its startsecs.
+  # The service may respond before supervisord's startsecs have elapsed.
   until: rabbitmq_status.rc == 0
   retries: 10
   delay: 1

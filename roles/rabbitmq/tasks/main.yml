@@ -1,12 +1,12 @@
 ---
-- name: Begin
+- name: Configure and start the broker
   ansible.builtin.import_tasks: begin.yml
 
 - name: Form the cluster
   ansible.builtin.import_tasks: cluster.yml
 
-- name: Restart what runs and has changed
+- name: Restart the broker if its configuration or package changed
   ansible.builtin.import_tasks: restart.yml
 
-- name: Settle
+- name: Create the users and check the broker
   ansible.builtin.import_tasks: settle.yml

@@ -1,7 +1,7 @@
 ---
-# On every host of the group that can be reached. What only a node knew that stopped later may be lost when another is
-# made to boot without it, so it is done only when it was asked for by name.
-- name: Refuse without confirmation
+# Run this on every reachable host of the group. Forcing a node to boot can lose data held only by a node that stopped
+# later, so recovery requires explicit confirmation.
+- name: Require confirmation of the recovery
   ansible.builtin.assert:
     that: canopsis_confirm_recover | default('') == rabbitmq_prefix
     quiet: true
@@ -9,7 +9,7 @@
       When no broker comes up by itself, the one that stopped last boots without waiting for the others. Bring every
       host back that can come back, then give -e canopsis_confirm_recover={{ rabbitmq_prefix }}
 
-# All of them together: whoever waits for another finds it.
+# Start them all at once, so that a broker that waits for a peer finds it.
 - name: Start every broker
   canopsis_supervisor:
     prefix: "{{ rabbitmq_prefix }}"
@@ -18,7 +18,7 @@
   vars:
     ansible_python_interpreter: "{{ rabbitmq_prefix }}/opt/canopsis/current/bin/python"
 
-- name: Check which come up by themselves
+- name: Check which brokers start without help
   canopsis_rabbitmq_cluster:
     name: "{{ rabbitmq_cluster_name }}"
     nodes: "{{ rabbitmq_nodes }}"
@@ -28,11 +28,11 @@
     state: seen
   register: rabbitmq_found
 
-- name: Remember it
+- name: Record the state of the broker
   ansible.builtin.set_fact:
     rabbitmq_seen: "{{ rabbitmq_found.seen }}"
 
-- name: Let one boot without the others
+- name: Force one broker to boot without the others
   ansible.builtin.command:
     argv: "{{ item }}"
   loop:
@@ -58,5 +58,5 @@
   vars:
     rabbitmq_absent: "{{ rabbitmq_lost | difference(groups['rabbitmq'] | intersect(ansible_play_hosts) | canopsis_nodes(hostvars)) }}"
 
-- name: Check that it is healthy
+- name: Check that the broker is healthy
   ansible.builtin.import_tasks: health.yml

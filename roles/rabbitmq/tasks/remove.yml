@@ -1,5 +1,5 @@
 ---
-- name: Stop the broker and take it out of supervisord
+- name: Stop the broker and remove it from supervisord
   canopsis_supervisor:
     prefix: "{{ rabbitmq_prefix }}"
     programs: [rabbitmq-server]
@@ -7,7 +7,7 @@
   vars:
     ansible_python_interpreter: "{{ rabbitmq_prefix }}/opt/canopsis/current/bin/python"
 
-- name: Remove its configuration
+- name: Remove the RabbitMQ configuration
   canopsis_files:
     root: "{{ rabbitmq_prefix }}"
     prune: [etc/rabbitmq/*, etc/supervisord.d/rabbitmq-server.conf]

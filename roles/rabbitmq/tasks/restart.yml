@@ -1,6 +1,6 @@
 ---
-# In a play with serial: 1, so that one broker is away at a time. Does nothing where nothing that runs has changed.
-- name: Wait until the others can do without it
+# Use in a play with serial: 1, so that only one broker is down at a time. Does nothing unless a running broker has changed.
+- name: Wait until this broker can stop safely
   ansible.builtin.import_tasks: spare.yml
   when: rabbitmq_begun.held | default([]) | length > 0
 
@@ -10,13 +10,13 @@
     programs: [rabbitmq-server]
     drifted: "{{ rabbitmq_files is changed }}"
     written: "{{ rabbitmq_files.paths }}"
-    # It replays the log of its queues first: minutes on a busy host.
+    # The broker first replays its queue logs, which takes minutes on a busy host.
     timeout: 600
   vars:
     ansible_python_interpreter: "{{ rabbitmq_prefix }}/opt/canopsis/current/bin/python"
   when: rabbitmq_begun.held | default([]) | length > 0
 
-- name: Wait until it has started
+- name: Wait for the broker to start
   ansible.builtin.command:
     argv:
       - "{{ rabbitmq_prefix }}/opt/rabbitmq-server/current/sbin/rabbitmqctl"
@@ -28,7 +28,7 @@
       - "120"
   register: rabbitmq_started
   changed_when: false
-  # The command itself gives up at once where a busy node does not take its connection.
+  # The command fails at once if a busy node does not accept its connection.
   until: rabbitmq_started.rc == 0
   retries: 5
   delay: 2

@@ -1,6 +1,6 @@
 ---
-# What runs is left alone here: restart.yml restarts it, host by host. But where TLS is switched on or off, all at once:
-# those who speak otherwise do not understand each other.
+# A running server is not restarted here; restart.yml does that one host at a time. The exception is turning TLS on or off:
+# all servers then restart at once, because servers with and without TLS cannot communicate.
 - name: Start the broker
   canopsis_supervisor:
     prefix: "{{ rabbitmq_prefix }}"

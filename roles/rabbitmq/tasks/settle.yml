@@ -3,5 +3,5 @@
   ansible.builtin.import_tasks: users.yml
   tags: [rabbitmq_users, rabbitmq_policies]
 
-- name: Check that it is healthy
+- name: Check that the broker is healthy
   ansible.builtin.import_tasks: health.yml

@@ -1,6 +1,6 @@
 ---
-# Before this member stops.
-- name: Check how many brokers there are
+# Run this before stopping the member.
+- name: Count the brokers in the cluster
   ansible.builtin.command:
     argv:
       - "{{ rabbitmq_prefix }}/opt/rabbitmq-server/current/sbin/rabbitmqctl"
@@ -14,8 +14,8 @@
   changed_when: false
   when: not ansible_check_mode
 
-# Of two brokers each is needed always: their queues pause meanwhile, and publishers wait.
-- name: Wait until no queue needs this broker
+# With two brokers, the quorum always needs both. Their queues pause during the restart, and publishers wait.
+- name: Wait until no queue needs this broker for its quorum
   ansible.builtin.command:
     argv:
       - "{{ rabbitmq_prefix }}/opt/rabbitmq-server/current/sbin/rabbitmq-diagnostics"

@@ -1,5 +1,5 @@
 ---
-- name: Set up the virtual host, its users and their rights
+- name: Set up the virtual host, its users and their permissions
   canopsis_rabbitmq:
     url: "http://127.0.0.1:{{ rabbitmq_management_port }}"
     vhost: "{{ rabbitmq_vhost }}"
@@ -19,7 +19,7 @@
         write: ^(canopsis\.|Engine_|amq\.default).*
         read: ^(canopsis\.|Engine_|amq\.topic).*
       - name: webserver
-        # The doors of the chain alone, as DOORS in canopsis/transport/topology.py: never a queue behind the cleaner.
+        # Only the entry exchanges of the chain (DOORS in canopsis/transport/topology.py), never a queue after the cleaner.
         write: ^(canopsis\.events|amq\.topic)$
       - name: collectd
         write: ^amq\.topic$

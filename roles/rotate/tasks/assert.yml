@@ -1,5 +1,5 @@
 ---
-- name: Refuse a part of the site
+- name: Check that every host is deployed and included in the run
   ansible.builtin.assert:
     that: rotate_missing | length == 0
     quiet: true
@@ -7,7 +7,7 @@
       Nothing was changed: a rotation needs every host, and {{ rotate_missing | join(', ') }} is left out or not deployed.
       Run site.yml first, and this without --limit.
   vars:
-    # A run that goes on may find a blank host in the place of a lost one.
+    # A resumed rotation may find a blank host that replaces a lost one.
     rotate_missing: >-
       {{ groups['canopsis'] | difference(ansible_play_hosts if rotate_state.record.step else
            ansible_play_hosts | map('extract', hostvars) | selectattr('ansible_facts.canopsis_host.deployed')
@@ -21,14 +21,14 @@
     rotate_tls: "{{ canopsis_tls | default(false) | bool }}"
   run_once: true
 
-- name: Refuse what cannot be rotated
+- name: Fail if the requested rotation is not possible
   ansible.builtin.assert:
     that: rotate_plan.refusal == ''
     quiet: true
     fail_msg: "Nothing was changed: {{ rotate_plan.refusal }}."
   run_once: true
 
-- name: Refuse secrets without a new value
+- name: Fail if a secret has no new value
   ansible.builtin.assert:
     that: rotate_plan.lacking | length == 0 or rotate_until == 'plan'
     quiet: true
@@ -37,7 +37,7 @@
       secrets new ones, or let canopsis-deploy rotate-secrets do both.
   run_once: true
 
-# A dry run cannot show a step that builds on one it has not done.
+# A dry run cannot preview a step that depends on an earlier step it did not apply.
 - name: Choose the steps of this run
   ansible.builtin.set_fact:
     rotate_steps: "{{ [] if ansible_check_mode else rotate_plan.steps | select('in', rotate_order[: rotate_last | int]) | list }}"

@@ -1,5 +1,5 @@
 ---
-- name: Write the record of rotations
+- name: Write the rotation record
   canopsis_files:
     root: "{{ rotate_prefix }}"
     files:

@@ -1,6 +1,6 @@
 ---
-- name: Read the record
+- name: Read the rotation record
   ansible.builtin.import_tasks: observe.yml
 
-- name: Plan or refuse
+- name: Plan and validate the rotation
   ansible.builtin.import_tasks: assert.yml

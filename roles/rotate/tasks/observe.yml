@@ -1,39 +1,39 @@
 ---
-- name: Look for the record of rotations
+- name: Look for the rotation record
   ansible.builtin.stat:
     path: "{{ rotate_prefix }}/etc/rotation.json"
     get_checksum: false
     get_mime: false
   register: rotate_there
   vars:
-    # Nothing of the site need be there yet, its user neither.
+    # The site and its user may not exist yet.
     ansible_become: false
 
-- name: Read the record of rotations
+- name: Read the rotation record
   ansible.builtin.slurp:
     src: "{{ rotate_prefix }}/etc/rotation.json"
   register: rotate_read
   when: rotate_there.stat.exists
 
-- name: Compare the records with the inventory
+- name: Compare the rotation records with the inventory
   ansible.builtin.set_fact:
     rotate_seen: "{{ ansible_play_hosts | canopsis_rotation_state(hostvars) }}"
   run_once: true
 
-- name: Refuse secrets that do not fit the rotation
+- name: Fail if the secrets do not match the rotation record
   ansible.builtin.assert:
     that: rotate_seen.refusal == ''
     quiet: true
     fail_msg: "Nothing was changed: {{ rotate_seen.refusal }}."
   run_once: true
 
-- name: Remember how far the rotation has come
+- name: Set the rotation state
   ansible.builtin.set_fact:
     rotate_state: "{{ rotate_seen.state }}"
   run_once: true
 
-# A host that is left out may have the newest record, or a cookie that the others are about to give up.
-- name: Refuse a part of the hosts during a rotation
+# An excluded host may have the newest record, or a cookie that the others are about to drop.
+- name: Fail if the run excludes hosts during a rotation
   ansible.builtin.assert:
     that: rotate_left_out | length == 0
     quiet: true
@@ -45,18 +45,18 @@
   run_once: true
   when: rotate_state.record.step | length > 0 or rotate_state.waiting | length > 0
 
-# With another key the first member that restarts would not be let in again.
-- name: Check the previous key
+# With a wrong key, the first member to restart could not rejoin the replica set.
+- name: Verify the previous MongoDB keyfile
   when: "'mongodb_keyfile' in rotate_state.waiting"
   block:
-    - name: Look at the key of the member
+    - name: Get the checksum of the member's keyfile
       ansible.builtin.stat:
         path: "{{ rotate_prefix }}/etc/mongodb.key"
       register: rotate_key
       no_log: true
       when: "'mongodb' in group_names and ansible_facts['canopsis_host']['deployed'] | default(true)"
 
-    - name: Refuse a previous key that the member does not have
+    - name: Fail if the previous keyfile differs from the member's
       ansible.builtin.assert:
         that: rotate_key.stat.checksum == rotate_old_key | hash('sha1')
         quiet: true

@@ -1,5 +1,5 @@
 ---
-- name: Send an event, read its alarm, close it
+- name: Send a test event, then read and close its alarm
   canopsis_smoke:
     urls: "{{ smoke_urls }}"
     authkey: "{{ smoke_authkey }}"

@@ -4,7 +4,7 @@
     path: /run/systemd/system
   register: supervisor_systemd
 
-- name: Say why nothing starts the site at boot
+- name: Report why the site will not start at boot
   ansible.builtin.debug:
     msg: >-
       Nothing starts the site at boot:
@@ -18,7 +18,7 @@
     ansible_become: true
     ansible_become_user: root
   block:
-    - name: Write its unit
+    - name: Write the systemd unit
       ansible.builtin.template:
         src: canopsis.service.j2
         dest: /etc/systemd/system/canopsis.service

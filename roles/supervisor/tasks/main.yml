@@ -1,5 +1,5 @@
 ---
-- name: Write its configuration
+- name: Write the configuration
   ansible.builtin.import_tasks: configure.yml
 
 - name: Start the service

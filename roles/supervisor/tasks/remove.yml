@@ -16,7 +16,7 @@
         enabled: false
         state: stopped
 
-    - name: Delete it
+    - name: Delete the unit file
       ansible.builtin.file:
         path: /etc/systemd/system/canopsis.service
         state: absent

@@ -1,6 +1,6 @@
 ---
 tls_prefix: "{{ canopsis_prefix | default('/opt/canopsis') }}"
-# Beside secrets.yml: elsewhere in an inventory Ansible would take it for a part of it.
+# Kept next to secrets.yml. Anywhere else in the inventory folder, Ansible would parse these files as inventory.
 tls_folder: "{{ inventory_dir | default(playbook_dir, true) }}/group_vars/canopsis/tls"
 tls_names: []
 tls_days: 397

@@ -1,12 +1,12 @@
 ---
 argument_specs:
   main: &all
-    short_description: An authority on the controller and a certificate for each host
+    short_description: A CA on the controller and a certificate for each host
     description: Creates certificates, or validates supplied ones, and installs them on the hosts.
     options:
       tls_prefix: {type: path, description: The site's installation folder.}
-      tls_folder: {type: path, description: "Folder on the controller with the authority and the certificates; keep a copy."}
-      tls_names: {type: list, elements: str, description: "Further names of a host for its certificate, such as that of a load balancer."}
+      tls_folder: {type: path, description: "Folder on the controller with the CA and the certificates; back it up."}
+      tls_names: {type: list, elements: str, description: "Additional names for the host's certificate, such as a load balancer's."}
       tls_days: {type: int, description: "Validity of a host certificate, in days."}
       tls_ca_days: {type: int, description: "Validity of the certificate authority (CA), in days."}
       tls_renewal_days: {type: int, description: "Renew a certificate this many days before it expires."}
@@ -15,8 +15,8 @@ argument_specs:
       tls_ca_step: {type: str, choices: ["", trust, sign, retire], description: "The step of a CA rotation; pass it with -e."}
       tls_ca_file: {type: str, description: "File on the controller with the CAs of your own certificates; empty: generate a CA."}
       tls_certificate:
-        {type: str, description: "File on the controller with the certificate of the host and its chain, where tls_ca_file is set."}
-      tls_key: {type: str, description: "File on the controller with the key of that certificate, without a password."}
+        {type: str, description: "File on the controller with the host certificate and its chain; used with tls_ca_file."}
+      tls_key: {type: str, description: "File on the controller with the unencrypted private key of tls_certificate."}
   observe: *all
   begin: *all
   settle: *all

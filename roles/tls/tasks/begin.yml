@@ -1,4 +1,4 @@
 ---
-# On the controller: what is wrong ends the play before a host is changed.
+# Runs on the controller, so an error ends the play before any host is changed.
 - name: Set up the certificates
   ansible.builtin.import_tasks: sources.yml

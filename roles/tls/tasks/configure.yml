@@ -1,5 +1,5 @@
 ---
-- name: Install the certificate of the host and the authorities
+- name: Install the host certificate and the CA certificates
   canopsis_files:
     root: "{{ tls_prefix }}"
     directories:

@@ -1,9 +1,9 @@
 ---
-- name: Observe
+- name: Check whether this run turns TLS on or off
   ansible.builtin.import_tasks: observe.yml
 
-- name: Begin
+- name: Prepare the certificates on the controller
   ansible.builtin.import_tasks: begin.yml
 
-- name: Settle
+- name: Install the certificates on the host
   ansible.builtin.import_tasks: settle.yml

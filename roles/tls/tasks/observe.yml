@@ -1,21 +1,21 @@
 ---
-# Whether a server that is here speaks otherwise than it shall: such a one cannot change while others go on as they are.
-- name: Look for a site
+# Detects servers whose TLS mode differs from canopsis_tls. They cannot switch unless all the other hosts switch too.
+- name: Check whether the site is already installed
   ansible.builtin.stat:
     path: "{{ tls_prefix }}/etc"
   register: tls_site
   vars:
-    # Nothing of the site need be there yet, its user neither.
+    # The site and its user may not exist yet.
     ansible_become: false
 
-- name: Look for the configurations of servers
+- name: Find the MongoDB and RabbitMQ configuration files
   ansible.builtin.find:
     paths: ["{{ tls_prefix }}/etc", "{{ tls_prefix }}/etc/rabbitmq"]
     patterns: [mongodb.conf, rabbitmq.conf]
   register: tls_servers
   when: tls_site.stat.exists
 
-- name: Check which of them encrypt
+- name: Check which servers use TLS
   ansible.builtin.find:
     paths: ["{{ tls_prefix }}/etc", "{{ tls_prefix }}/etc/rabbitmq"]
     patterns: [mongodb.conf, rabbitmq.conf]
@@ -23,14 +23,14 @@
   register: tls_encrypting
   when: tls_site.stat.exists
 
-- name: Look for the key of the host
+- name: Look for the host's private key
   ansible.builtin.stat:
     path: "{{ tls_prefix }}/etc/ssl/host.key"
     get_checksum: false
   register: tls_key_there
   when: tls_site.stat.exists
 
-- name: Remember which are switched over, and whether the host is new
+- name: Record which servers switch TLS and whether the host is new
   ansible.builtin.set_fact:
     tls_blank: "{{ not (tls_key_there.stat | default({})).exists | default(false) }}"
     tls_switched: >-
@@ -38,7 +38,7 @@
           else tls_servers.files | default([]) | rejectattr('path', 'in', tls_encrypting.files | default([]) | map(attribute='path')))
          | map(attribute='path') | map('basename') | map('splitext') | map('first') | list }}
 
-- name: Refuse to switch over a part of the site
+- name: Fail if TLS would change on only part of the site
   ansible.builtin.assert:
     that: tls_switched | length == 0 or (tls_left_out | length == 0 and ansible_run_tags | list == ['all'])
     quiet: true

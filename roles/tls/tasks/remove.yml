@@ -1,5 +1,5 @@
 ---
-- name: Remove the certificate of the host
+- name: Remove the host certificate
   canopsis_files:
     root: "{{ tls_prefix }}"
     prune: [etc/ssl/*]

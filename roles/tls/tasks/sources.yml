@@ -1,5 +1,5 @@
 ---
-- name: Set up the authority and a certificate for each host
+- name: Set up the CA and a certificate for each host
   canopsis_certificates:
     folder: "{{ tls_folder }}"
     hosts: "{{ groups['canopsis'] | canopsis_certificate_names(hostvars) }}"
@@ -22,14 +22,14 @@
     ansible_connection: local
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
 
-- name: Say what needs attention soon
+- name: Report certificates that need attention soon
   ansible.builtin.debug:
     msg: "{{ tls_made.notes }}"
   run_once: true
   when: tls_made.notes | length > 0
 
-# Clients restart when the authorities change, servers also when their own certificate does.
-- name: Record each service's certificates
+# Clients restart when the CAs change. Servers also restart when their own certificate changes.
+- name: Record the certificate fingerprints
   ansible.builtin.set_fact:
     tls_fingerprints:
       client: "{{ tls_made.authorities }}"

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Takes this host from Debian 12 to 13, as the release notes say: `fetch` only downloads, `install` does it.
-# Each can be run again wherever it stopped. A script, because Ansible's modules need the Python that it replaces.
+# Upgrades this host from Debian 12 to 13 by following the release notes. `fetch` only downloads; `install` upgrades.
+# Both can be rerun after an interruption. This is a script because Ansible modules need the Python that the upgrade replaces.
 set -euo pipefail
 shopt -s nullglob
 
@@ -8,14 +8,14 @@ readonly VERB=${1:-} OLD=bookworm NEW=trixie
 readonly WORK=/var/cache/canopsis-debian LOG=/var/log/canopsis-debian.log
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 APT_LISTCHANGES_FRONTEND=none LC_ALL=C.UTF-8
 
-# Configuration files that somebody changed stay as they are.
+# Keep locally modified configuration files.
 apt_get() {
     apt-get --yes --quiet -o DPkg::Lock::Timeout=600 -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
 }
 
 sources() { printf '%s\n' /etc/apt/sources.lis[t] /etc/apt/sources.list.d/*.{list,sources}; }
 
-# By a copy of the sources: one that has no new release, or a full disk, shows while nothing is changed.
+# Use a copy of the apt sources, so that a source without the new release, or a full disk, is detected before anything changes.
 fetch() {
     local file apart=(-o "Dir::Etc::SourceList=$WORK/sources.list" -o "Dir::Etc::SourceParts=$WORK/sources.list.d" -o "Dir::State::Lists=$WORK/lists")
     if [[ $(apt-mark showhold) ]]; then echo "packages are on hold: apt-mark unhold $(apt-mark showhold | xargs)"; return 1; fi
@@ -35,7 +35,7 @@ install() {
         if grep -qw "$OLD" -- "$file"; then sed -i".$OLD.bak" "s/\b$OLD\b/$NEW/g" -- "$file"; fi
     done < <(sources)
     apt_get --error-on=any update
-    # What a power cut left half installed may lack others, which apt brings next.
+    # Packages left half installed by a power cut may lack dependencies, which apt installs next.
     dpkg --force-confdef --force-confold --configure --pending || true
     apt_get --fix-broken install
     apt_get upgrade
@@ -45,7 +45,7 @@ install() {
     sync
 }
 
-# The controller may go away: this goes on, and the next run waits for it.
+# Keep running if the controller disconnects. The next run waits for the lock.
 trap '' HUP PIPE
 exec 9>/run/canopsis-debian.lock
 flock 9

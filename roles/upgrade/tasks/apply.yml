@@ -1,6 +1,6 @@
 ---
-# Any member will do: it looks at all the others first.
-- name: Raise the data to the series that every member runs
+# This can run on any member, because the module checks all the others first.
+- name: Raise the MongoDB compatibility version or enable the RabbitMQ feature flags
   canopsis_versions:
     prefix: "{{ upgrade_prefix }}"
     state: raised

@@ -1,17 +1,17 @@
 ---
-- name: Make the plan
+- name: Compute the upgrade plan
   ansible.builtin.set_fact:
     upgrade_plan: >-
       {{ ansible_play_hosts_all
          | canopsis_upgrade_plan(hostvars, upgrade_back, rabbitmq_ha_mode | default('quorum') == 'classic', upgrade_backup | bool) }}
   run_once: true
 
-- name: Refuse an unsafe upgrade
+- name: Fail if the upgrade is unsafe
   ansible.builtin.assert:
     that: upgrade_plan.findings | length == 0
     quiet: true
     fail_msg: |-
-      No server was stopped. Mend this, and run the upgrade again:
+      No server was stopped. Fix these problems and run the upgrade again:
       {{ upgrade_plan.findings | canopsis_findings_table }}
   run_once: true
 
@@ -20,7 +20,7 @@
     msg: "{{ upgrade_plan.text }}\n"
   run_once: true
 
-- name: Refuse what cannot be undone without confirmation
+- name: Require confirmation of irreversible steps
   ansible.builtin.assert:
     that: not upgrade_plan.final or canopsis_confirm_upgrade | default('') == upgrade_prefix
     quiet: true
@@ -30,6 +30,6 @@
   run_once: true
   when: not upgrade_plan_only | bool
 
-- name: Decide whether to go on
+- name: Continue unless only the plan was requested
   ansible.builtin.set_fact:
     upgrade_goes: "{{ not upgrade_plan_only | bool }}"

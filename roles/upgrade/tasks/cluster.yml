@@ -1,5 +1,5 @@
 ---
-- name: "Move the brokers: {{ upgrade_move | join(', ') }}"
+- name: "Run the broker migration steps: {{ upgrade_move | join(', ') }}"
   canopsis_broker_move:
     prefix: "{{ upgrade_prefix }}"
     steps: "{{ upgrade_move }}"

@@ -1,6 +1,6 @@
 ---
-- name: Look at the site
+- name: Inspect the site
   ansible.builtin.import_tasks: observe.yml
 
-- name: Plan, and refuse or go on
+- name: Plan and validate the upgrade
   ansible.builtin.import_tasks: assert.yml

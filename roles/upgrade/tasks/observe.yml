@@ -1,5 +1,5 @@
 ---
-- name: Refuse a part of the site, and a host without Canopsis
+- name: Check that every host is deployed and included in the run
   ansible.builtin.assert:
     that:
       - ansible_play_hosts_all | length == groups['canopsis'] | length
@@ -9,19 +9,19 @@
       Nothing was changed: an upgrade needs every host, so run it without --limit. A new host gets Canopsis from
       site.yml; a host that is gone leaves by remove-host.yml.
 
-- name: Check how far a rotation of secrets has come
+- name: Read the state of the secret rotation
   ansible.builtin.import_role:
     name: rotate
     tasks_from: observe
 
-- name: Refuse to begin while secrets have two values
+- name: Fail if a secret rotation is in progress
   ansible.builtin.assert:
     that: rotate_state.record.step | length == 0 and rotate_state.waiting | length == 0
     quiet: true
     fail_msg: "Nothing was changed: a rotation of secrets is not finished. Run canopsis-deploy rotate-secrets first."
   run_once: true
 
-- name: Transfer what the packages are made of
+- name: Transfer the package sources
   ansible.builtin.import_role:
     name: environment
     tasks_from: transfer
@@ -31,7 +31,7 @@
     name: environment
     tasks_from: observe
 
-- name: Find the operator's own mongod
+- name: Find the mongod that the operator supplied
   ansible.builtin.import_role:
     name: mongodb
     tasks_from: install
@@ -55,7 +55,7 @@
         tasks_from: configure
       when: "'rabbitmq' in group_names"
 
-# Fetching and building take minutes, so the operator first gets what the installed packages already tell.
+# Fetching and building take minutes, so first show the part of the plan that follows from the installed packages.
 - name: Show the preliminary plan
   ansible.builtin.debug:
     msg: "{{ ansible_play_hosts_all | canopsis_preliminary_plan(hostvars) }}\n"
@@ -74,8 +74,8 @@
   loop: ["{{ upgrade_mark }}", "{{ upgrade_moving }}"]
   register: upgrade_unfinished
 
-# Brokers that move are started by the move.
-- name: Start the servers that it left stopped
+# During a broker migration, the migration starts the brokers itself.
+- name: Start the servers that an unfinished upgrade left stopped
   ansible.builtin.command:
     argv: ["{{ upgrade_prefix }}/bin/service", "{{ item }}", start]
   loop: >-
@@ -84,11 +84,11 @@
   changed_when: true
   when: (upgrade_unfinished.results | first).stat.exists and upgrade_back | length == 0
 
-- name: Remember the new release
+- name: Record the path of the new release
   ansible.builtin.set_fact:
     upgrade_release: "{{ upgrade_prefix }}/opt/canopsis/{{ (environment_staged.stdout | canopsis_offered).canopsis }}"
 
-- name: Look at the servers
+- name: Get the versions and health of the servers
   canopsis_versions:
     prefix: "{{ upgrade_prefix }}"
     database: "{{ upgrade_database if 'mongodb' in group_names else omit }}"

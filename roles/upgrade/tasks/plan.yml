@@ -5,14 +5,14 @@
     get_checksum: false
   register: upgrade_system_begun
 
-# The packages are built again from these: they must be the release that runs.
+# The packages are rebuilt from these sources, which must match the running release.
 - name: Transfer the sources
   ansible.builtin.import_role:
     name: environment
     tasks_from: sources
   when: environment_bring | bool
 
-- name: List what is installed
+- name: List the installed packages
   ansible.builtin.command:
     argv: ["{{ environment_build }}", list, --json, --prefix, "{{ upgrade_prefix }}"]
   register: upgrade_system_listed
@@ -20,17 +20,17 @@
   check_mode: false
   when: ansible_facts['canopsis_host']['deployed'] and not upgrade_system_begun.stat.exists
 
-- name: Make the plan
+- name: Compute the upgrade plan
   ansible.builtin.set_fact:
     upgrade_system: "{{ ansible_play_hosts_all | canopsis_system_plan(hostvars) }}"
   run_once: true
 
-- name: Refuse hosts that cannot be upgraded
+- name: Fail if a host cannot be upgraded
   ansible.builtin.assert:
     that: upgrade_system.findings | length == 0
     quiet: true
     fail_msg: |-
-      No host was stopped. Mend this, and run it again:
+      No host was stopped. Fix these problems and run the upgrade again:
       {{ upgrade_system.findings | canopsis_findings_table }}
   run_once: true
 
@@ -39,10 +39,10 @@
     msg: "{{ upgrade_system.text }}\n"
   run_once: true
 
-- name: Refuse without confirmation
+- name: Require confirmation of the Debian upgrade
   ansible.builtin.assert:
     that: canopsis_confirm_upgrade | default('') == upgrade_prefix
     quiet: true
-    fail_msg: No host was stopped. Debian has no way back. To go on, pass -e canopsis_confirm_upgrade={{ upgrade_prefix }}
+    fail_msg: No host was stopped. Debian does not support a downgrade. To continue, pass -e canopsis_confirm_upgrade={{ upgrade_prefix }}
   run_once: true
   when: upgrade_system.hosts | length > 0 and not (ansible_check_mode or upgrade_plan_only | bool)

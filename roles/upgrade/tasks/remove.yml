@@ -1,5 +1,5 @@
 ---
-- name: Note that the upgrade is over
+- name: Mark the upgrade as finished
   ansible.builtin.file:
     path: "{{ upgrade_mark }}"
     state: absent

@@ -1,16 +1,16 @@
 ---
-# The package is switched last: until then a run that comes again takes the broker for an old one, and begins here.
+# Switch the package last. Until then, a rerun treats the broker as an old one and starts again from here.
 - name: Stop the old broker
   ansible.builtin.command:
     argv: ["{{ upgrade_prefix }}/bin/service", rabbitmq-server, stop]
   changed_when: true
 
-- name: Put its data aside
+- name: Move the old broker's data aside
   ansible.builtin.import_tasks: cluster.yml
   vars:
     upgrade_move: [retire]
 
-- name: Put the new broker in use
+- name: Activate the new Erlang and RabbitMQ packages
   ansible.builtin.import_role:
     name: environment
     tasks_from: switch

@@ -1,6 +1,6 @@
 ---
-# The next run knows by it that the backup is made, and that a stopped server is its own to start.
-- name: Note that an upgrade has begun
+# This marker tells the next run that the backup is done and that it should start any stopped server.
+- name: Mark the upgrade as started
   ansible.builtin.copy:
     dest: "{{ upgrade_mark }}"
     content: "{{ upgrade_plan.text }}\n"
@@ -8,7 +8,7 @@
     force: "{{ upgrade_plan.backup }}"
   when: upgrade_plan.steps | length > 0
 
-- name: Put the packages in use that need no step between
+- name: Activate the packages that need no intermediate version
   ansible.builtin.import_role:
     name: environment
     tasks_from: switch

@@ -1,5 +1,5 @@
 ---
-# In a play with serial: 1. A run that comes again finds the site of this host stopped, or unable to start.
+# Use in a play with serial: 1. On a rerun, the services on this host may be stopped or unable to start.
 - name: Check that no host has dropped out
   ansible.builtin.import_role:
     name: preflight
@@ -17,7 +17,7 @@
     name: environment
     tasks_from: transfer
 
-- name: Ask which servers run here
+- name: Check which servers are running on this host
   ansible.builtin.command:
     argv: ["{{ upgrade_prefix }}/bin/service", "{{ item }}", status]
   loop: [mongodb, rabbitmq-server]
@@ -25,26 +25,26 @@
   changed_when: false
   failed_when: upgrade_running.rc is not defined
 
-- name: Wait until MongoDB can do without this host
+- name: Wait until this host's mongod can stop safely
   ansible.builtin.import_role:
     name: mongodb
     tasks_from: spare
   when: "'mongodb' in group_names and (upgrade_running.results | first).rc == 0"
 
-- name: Wait until RabbitMQ can do without this host
+- name: Wait until this host's broker can stop safely
   ansible.builtin.import_role:
     name: rabbitmq
     tasks_from: spare
   when: "'rabbitmq' in group_names and (upgrade_running.results | last).rc == 0"
 
-- name: Note that this host has begun
+- name: Mark this host's upgrade as started
   ansible.builtin.copy:
     dest: "{{ upgrade_system_mark }}"
     content: "Debian 12 to 13; upgrade-system.yml finishes it.\n"
     mode: "0644"
 
-# Its programs would lose their Python. They stop in their order only while that is still there.
-- name: Stop the site of this host
+# The upgrade replaces the Python that the services use, and stopping them in order needs that Python.
+- name: Stop the services on this host
   ansible.builtin.command:
     argv: ["{{ upgrade_prefix }}/bin/hypcontrol", stop]
   register: upgrade_stopped
@@ -56,7 +56,7 @@
   changed_when: true
   vars: *as_root
 
-- name: Build the packages for it
+- name: Rebuild the packages for Debian 13
   ansible.builtin.command:
     argv: "{{ [environment_build, 'update'] + environment_options + environment_packages }}"
   changed_when: true
@@ -64,21 +64,21 @@
 - name: Reboot
   ansible.builtin.reboot:
     reboot_timeout: "{{ upgrade_reboot_seconds }}"
-    # A container has the boot id of its machine, but a new first process.
+    # A container shares the boot ID of its host machine, so also compare the start time of PID 1.
     boot_time_command: cat /proc/sys/kernel/random/boot_id; cut -d' ' -f22 /proc/1/stat
   vars: *as_root
 
-- name: Wait until the site of this host runs
+- name: Wait for the services on this host to start
   ansible.builtin.command:
     argv: ["{{ upgrade_prefix }}/bin/hypcontrol", start]
   register: upgrade_started
   changed_when: false
-  # systemd may be starting it just now.
+  # systemd may be starting the services at the same time.
   until: upgrade_started.rc == 0
   retries: 5
   delay: 5
 
-- name: Note that this host is done
+- name: Mark this host's upgrade as finished
   ansible.builtin.file:
     path: "{{ upgrade_system_mark }}"
     state: absent

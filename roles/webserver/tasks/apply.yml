@@ -1,5 +1,5 @@
 ---
-# Any web host will do: the configuration is in the database.
+# This can run on any web host, because the configuration is stored in the database.
 - name: Apply rules, windows, roles and views
   canopsis_config:
     prefix: "{{ webserver_prefix }}"

@@ -20,7 +20,7 @@
       variable: canopsis_web_port
       options: "--workers {{ webserver_workers }} --threads {{ webserver_threads }}"
       application: application
-    # Each stream has a connection and a thread for as long as it lasts.
+    # Each open stream holds one connection and one thread.
     webserver_streams:
       name: webstream
       port: "{{ webserver_stream_port }}"

@@ -1,5 +1,5 @@
 ---
-- name: Check that the web server and its streams answer
+- name: Check that the web server and the stream server respond
   ansible.builtin.uri:
     url: >-
       {{ webserver_tls_ca | ternary('https', 'http') }}://{{ '127.0.0.1' if webserver_listen == '0.0.0.0' else webserver_listen

@@ -2,7 +2,7 @@
 - name: Write the configuration
   ansible.builtin.import_tasks: configure.yml
 
-- name: Set up its administrator
+- name: Set up the API accounts
   ansible.builtin.import_tasks: users.yml
   tags: [webserver_users]
 

@@ -1,5 +1,5 @@
 ---
-- name: Stop the web server and take it out of supervisord
+- name: Stop the web server and remove it from supervisord
   canopsis_supervisor:
     prefix: "{{ webserver_prefix }}"
     programs: [webserver, webstream]
@@ -7,7 +7,7 @@
   vars:
     ansible_python_interpreter: "{{ webserver_prefix }}/opt/canopsis/current/bin/python"
 
-- name: Remove its configuration
+- name: Remove the web server configuration
   canopsis_files:
     root: "{{ webserver_prefix }}"
     prune: [etc/webserver.conf, etc/supervisord.d/webserver.conf, etc/supervisord.d/webstream.conf]

@@ -1,6 +1,7 @@
 ---
-# What does not run starts on all hosts at once; what runs restarts on one host after the other, each well before the next.
-- name: Start the web server and its streams
+# Stopped programs start on all hosts at once. Running programs restart one host at a time, and each host must be healthy
+# before the next one restarts.
+- name: Start the web server and the stream server
   canopsis_supervisor:
     prefix: "{{ webserver_prefix }}"
     programs: [webserver, webstream]
@@ -12,7 +13,7 @@
     ansible_python_interpreter: "{{ webserver_prefix }}/opt/canopsis/current/bin/python"
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])
 
-- name: Restart what changed
+- name: Restart the web server programs that changed
   canopsis_supervisor:
     prefix: "{{ webserver_prefix }}"
     programs: [webserver, webstream]

@@ -13,7 +13,7 @@
   run_once: true
   when: not (ansible_check_mode and not ansible_facts['canopsis_host']['deployed'])
 
-- name: Set up the operator of the commands
+- name: Set up the operator account for the command line tools
   canopsis_user:
     prefix: "{{ webserver_prefix }}"
     name: "{{ webserver_commands_name }}"

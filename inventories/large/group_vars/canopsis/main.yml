@@ -1,8 +1,8 @@
 ---
 # Variables of every host. See docs/multiple-hosts.md. `canopsis-deploy secrets init` creates the secrets.
 
-# Who Ansible logs in as by SSH: root, or a user who may become root with sudo. Everything of the site then runs as the
-# user canopsis. Another port or key: ansible_port, ansible_ssh_private_key_file. A password for sudo: --ask-become-pass.
+# The SSH user for Ansible: root, or a user who can become root with sudo. The site itself runs as the user canopsis.
+# For another port or key, set ansible_port or ansible_ssh_private_key_file. If sudo needs a password, pass --ask-become-pass.
 ansible_user: root
 ansible_become: true
 ansible_become_user: "{{ canopsis_user }}"

@@ -27,11 +27,11 @@ webserver_stream_port: "{{ canopsis_port_base | int + 7 }}"
 rabbitmq_tools_port: "{{ canopsis_port_base | int + 10 }}"
 rabbitmq_nodename: rabbit@localhost
 
-# A trial needs little: the floor for a real site is 20 GB, and here it is 2; any system may try.
+# This inventory is for evaluation: it requires 2 GB of disk instead of 20 GB, and accepts any operating system.
 preflight_disk_gb: 2
 preflight_systems: []
 mongodb_cache_max_gb: 1
 environment_secrets_generate: true
-# With canopsis_tls: where whoever deploys can write before anything of the site is there.
+# Used with canopsis_tls. The deploying user must be able to write to this folder before the site exists.
 tls_folder: >-
   {{ lookup('ansible.builtin.env', 'HOME') ~ '/.canopsis-tls' if '' == ('' | canopsis_site_user) else canopsis_prefix ~ '/etc/tls' }}

@@ -1,8 +1,8 @@
 ---
-# Made by the first deployment and kept; other inventories give these variables themselves, in a vault.
+# The first deployment generates these secrets and later ones reuse them. Other inventories define them in a vault.
 canopsis_secrets: >-
   {{ lookup('ansible.builtin.file', canopsis_prefix ~ '/etc/secrets.yml', errors='ignore') | default('{}', true) | from_yaml }}
-# What a dry run on a blank host shows in their place; anything else fails without them.
+# A placeholder for a dry run on a blank host. Any other run fails if the secrets are missing.
 canopsis_unmade: "{{ 'madeByTheFirstDeployment' if ansible_check_mode }}"
 mongodb_keyfile: "{{ canopsis_secrets.mongodb_keyfile | default(canopsis_unmade) }}"
 mongodb_admin_password: "{{ canopsis_secrets.mongodb_admin_password | default(canopsis_unmade) }}"
