@@ -16,7 +16,7 @@ usage() {
 ./run-tests.sh tests/…/test_x.py[::test] [PYTEST OPTIONS]
 
 Stages
-  lint      ruff, shellcheck, yamllint, ansible-lint, the tasks of all playbooks
+  lint      ruff, biome, shellcheck, yamllint, ansible-lint, the tasks of all playbooks
   types     mypy --strict over the code, tsc over the console
   layers    imports point only to lower layers (import-linter)
   unit      no sockets
@@ -89,9 +89,11 @@ bring_python() {
 }
 
 bring_servers() {
-    [[ ! ${CANOPSIS_TEST_PREFIX:-} ]] && { wants servers || wants console; } || return 0
+    [[ ! ${CANOPSIS_TEST_PREFIX:-} ]] && { wants servers || wants console || wants lint; } || return 0
     export CANOPSIS_TEST_PREFIX=$CANOPSIS_TEST_CACHE/servers
-    ./build-install.sh install --prefix "$CANOPSIS_TEST_PREFIX" "${SERVERS[@]}"
+    local packages=(biome)
+    if wants servers || wants console; then packages+=("${SERVERS[@]}"); fi
+    ./build-install.sh install --prefix "$CANOPSIS_TEST_PREFIX" "${packages[@]}"
 }
 
 main() {

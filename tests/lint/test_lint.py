@@ -1,13 +1,18 @@
-"""Tools that read the whole checkout: each must have nothing to say."""
+"""Runs the linters and formatters on the checkout."""
 
 import pytest
 
 from tests.support.checkout import files, run, shell_files
+from tests.support.servers import locate
 
 
 @pytest.mark.parametrize("arguments", [("check", "."), ("format", "--check", ".")], ids=["check", "format"])
 def test_ruff(arguments):
     run("ruff", *arguments)
+
+
+def test_biome():
+    run(str(locate("biome", "bin/biome")), "ci", "--error-on-warnings")
 
 
 def test_shellcheck():

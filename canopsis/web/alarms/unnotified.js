@@ -19,11 +19,20 @@ function explain({ rule, reason }) {
     case "gap":
       return { cause: t("Nobody is on call for the rule {rule}.", { rule }), remedy: t("Fill the gap in the rota, or add an override.") };
     case "unknown":
-      return { cause: t("An address in the rule {rule} names nobody.", { rule }), remedy: t("Correct the address, or give the alarm a team that is the id of a contact.") };
+      return {
+        cause: t("An address in the rule {rule} names nobody.", { rule }),
+        remedy: t("Correct the address, or give the alarm a team that is the id of a contact."),
+      };
     case "failed":
-      return { cause: t("The messages of the rule {rule} could not be delivered.", { rule }), remedy: t("Read the error under Sent notifications, and fix the receiver.") };
+      return {
+        cause: t("The messages of the rule {rule} could not be delivered.", { rule }),
+        remedy: t("Read the error under Sent notifications, and fix the receiver."),
+      };
     case "delayed":
-      return { cause: t("The messages of the rule {rule} are still waiting to be delivered.", { rule }), remedy: t("Check the receiver and its rate limit under Sent notifications.") };
+      return {
+        cause: t("The messages of the rule {rule} are still waiting to be delivered.", { rule }),
+        remedy: t("Check the receiver and its rate limit under Sent notifications."),
+      };
     default:
       return { cause: t("The rule {rule} reached nobody.", { rule }), remedy: "" };
   }

@@ -37,13 +37,16 @@ export function NotificationSettings({ screen }) {
   return html`<main class="things">
     <div class="tools"><h1>${t(screen.title)}</h1>
       ${settings && may(put) && html`<button class="main" onClick=${edit}>${t("Edit")}</button>`}</div>
-    ${settings && html`<section class="list notification-settings" tabindex="0" aria-label=${t(screen.title)}>
+    ${
+      settings &&
+      html`<section class="list notification-settings" tabindex="0" aria-label=${t(screen.title)}>
       <table><tbody>
         <tr><th scope="row">${t("Console address")}</th>
           <td>${settings.console_url || t("Not set. Links in messages use the address from the deployment.")}</td></tr>
         <tr><th scope="row">${t("Fallback recipients")}</th>
           <td>${settings.fallback?.join(", ") || t("Not set. If a rule reaches nobody, no one else is notified.")}</td></tr>
       </tbody></table>
-    </section>`}
+    </section>`
+    }
   </main>`;
 }
