@@ -125,7 +125,7 @@ def told(site, alarm):
 
 def test_the_page_of_an_alarm_tells_who_was_told_and_who_is_next(admin, site, alarm):
     admin.open(f"item={alarm['_id']}")
-    part = admin.page.get_by_role("region", name="Who was told, and why")
+    part = admin.page.get_by_role("region", name="Who was notified, and why")
     expect(part).to_contain_text("No notification rule matches this alarm. Nobody was told.")
     told(site, alarm)
     admin.page.reload()

@@ -47,7 +47,7 @@ export function Why({ alarm }) {
     getOne(placeOf(WHY, alarm._id), ending.signal).then(next, () => next(null));
     return () => (ending.abort(), clearTimeout(timer));
   }, [alarm._id, alarm.rev, looks]);
-  return found && html`<section class="told" aria-label=${t("Who was told, and why")}><h3>${t("Who was told, and why")}</h3>
+  return found && html`<section class="told" aria-label=${t("Who was notified, and why")}><h3>${t("Who was notified, and why")}</h3>
     <${Summary} found=${found} />
     <details class="folded"><summary>${t("Rules and decisions")}</summary><${Evidence} found=${found} /></details>
   </section>`;

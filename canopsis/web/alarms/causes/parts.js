@@ -23,7 +23,7 @@ const why = ({ by, detail }) => t(LINKS.find((each) => each.name === by)?.label 
 const alarms = (count) => t("{count} alarm|{count} alarms", { count });
 
 /** @param {number} count */
-const burning = (count) => t("{count} still burns|{count} still burn", { count });
+const burning = (count) => t("{count} is still active|{count} are still active", { count });
 
 /** @param {Row} cause */
 const ofFollowers = (cause) => link({ cause: cause._id, show: cause.open ? "" : "all" });
