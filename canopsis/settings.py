@@ -1,6 +1,6 @@
 """Declares a setting of a configuration file: ``name: Annotated[type, setting(…)] = default``.
 
-The field is the only declaration. ``ops.configuration`` reads, checks, explains and documents the files from it.
+The field is the only declaration. ``ops.config_files`` reads, checks, explains and documents the files from it.
 A module that declares settings imports no client library, so that ``service`` starts fast.
 """
 
@@ -23,7 +23,7 @@ def setting(
     """Return the metadata that declares a configuration setting. A setting without a default is always required.
 
     Args:
-        kind: The name of a parser in ``ops.configuration.value_types``. By default the field's type decides.
+        kind: The name of a parser in ``ops.config_files.value_types``. By default the field's type decides.
         arguments: Passed to that parser.
         section: The section in the file, for a class that spans several.
         key: The name in the file, if it differs from the field name.

@@ -36,7 +36,7 @@ def of_facts(team: Teams, owner: Owners, parent: Parents, infos: Infos) -> list[
 
 
 class FactQuery(Query, frozen=True):
-    """Filters on an entity's team, owner, parent and infos. If documents lack them, use ``lists/members.py``."""
+    """Filters on an entity's team, owner, parent and infos. If documents lack them, use ``entities/members.py``."""
 
     team: Teams = ()
     owner: Owners = ()

@@ -1,6 +1,6 @@
 """The Canopsis 2015 endpoints that connectors and scripts still use, in their original formats.
 
-Each needs the same permission as its current equivalent. ``POST /event`` is defined in ``resources/events.py``.
+Each needs the same permission as its current equivalent. ``POST /event`` is defined in ``events/routes.py``.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 Keys of ``infos`` are stored escaped (``mongo/field_names.py``). ``pinned`` lists the facts that a person or an import
 set, which events and rules do not overwrite. A write that changes a fact must also set ``CHANGED`` and increment
-``rev``, so that the context engine's periodic job announces it (``entity_timers.py``). To delete an entity, also set
+``rev``, so that the context engine's periodic job announces it (``entities/timers.py``). To delete an entity, also set
 ``deleted``; that job then removes the document.
 """
 

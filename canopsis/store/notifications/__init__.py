@@ -4,7 +4,7 @@
 
 ``alert`` is JSON in bytes. A pending notification has ``wake_at``. A sender claims it by incrementing ``attempts`` and
 moving ``wake_at`` past the attempt's timeout; only the latest claim may record a result. A notification without a
-``receiver`` is delivered by its rule's own notifier. See also ``store.outbox``.
+``receiver`` is delivered by its rule's own notifier. The modules of this package keep the rest.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ _WAITING_FOR_RECEIVER = {
 }
 
 UNREPORTED: Document = {"watched": True, "state": {"$in": ["sent", "failed"]}}
-"""The notifications with a result that the dispatcher has not seen yet; see ``store.outbox.results``."""
+"""The notifications with a result that the dispatcher has not seen yet; see ``results.py``."""
 
 _NOT_EMPTY = {"$gt": ""}
 _NEWEST = [("created", DESCENDING), ("_id", DESCENDING)]

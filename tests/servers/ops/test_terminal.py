@@ -167,7 +167,7 @@ class TestWatch:
     def test_a_reader_that_goes_away_ends_it(self, host, api):
         watching = begin(
             host,
-            "daily.alarms",
+            "alarms",
             "--watch",
             "--interval",
             "0.02",
