@@ -10,6 +10,7 @@ from urllib.parse import quote, urlencode
 from canopsis.ops.config_files import files
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
+from tests.site import old_program_features
 from tests.site.local_site import HOST, eventually
 
 PASSWORD = "a password of then"
@@ -26,6 +27,11 @@ ACTIONS = {
     "assocticket": {"ticket": "INC-4711"},
 }
 VALUES = {"from": ["-1d"], "to": ["2100-01-01T00:00:00Z"], "interval": ["5m"], "filter": ["{}"]}
+NEEDED_QUERIES = {
+    "/api/v1/alarm-groups": "by=component",
+    "/api/v1/availability": "entity_id=component:{name}",
+    "/api/v1/on-call-calendar": "rota={name}",
+}
 LISTS = (
     *("alarms?show=all&connector=old", "alarms?connector=alertmanager", "events?connector=old"),
     *("entities?search=before", "metrics?search=before", "dead-letters?", "event-filters?", "tables?", "mappers?"),
@@ -120,10 +126,13 @@ class Program:
             self._rules(name, alarm)
             self._accounts(name)
             self._other_doors(name, alarm)
+        if "/api/v1/rotas" in self.paths:
+            old_program_features.use_features(self, name)
         for path, methods in self.paths.items():
             if "get" in methods and "{" not in path:
                 # The site's own events would fill the page.
-                self.call("GET", f"{path}?search={name}&limit=1000" if "/events" in path else path)
+                query = f"search={name}&limit=1000" if "/events" in path else NEEDED_QUERIES.get(path, "")
+                self.call("GET", f"{path}?{query.format(name=name)}" if query else path)
         # The document may word its schemas otherwise, as long as it has every path.
         self.seen["GET", "/api/v1/openapi.json"] = set(self.call("GET", "openapi.json")["paths"])
         every = {(method.upper(), path) for path, methods in self.paths.items() for method in methods}
@@ -270,7 +279,7 @@ class Program:
     def documents(self):
         """Return what ``use("before")`` has stored, as the API shows it, by list and id."""
         found = {}
-        for query in filter(self.documented, LISTS):
+        for query in filter(self.documented, (*LISTS, *old_program_features.LISTS)):
             path = query.partition("?")[0]
             for each in self.call("GET", f"{query}&limit=1000"):
                 if path == "metrics":

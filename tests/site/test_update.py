@@ -22,7 +22,7 @@ from tests.site.old_program import PASSWORD, Program, check, lost
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
-FIRST, SECOND = "82a1854", "7970308"
+FIRST, SECOND, THIRD = "82a1854", "7970308", "5e6e166"
 USER = "nobody"
 AS_USER = ["setpriv", f"--reuid={USER}", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
 
@@ -45,6 +45,7 @@ VARIABLES = {
         "environment_retention": {"events": "2h", "metrics": "3d"},
     },
     SECOND: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
+    THIRD: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
 }
 FILTERS = [
     {"_id": "règle", "priority": -5, "type": "pass", "pattern": {"resource": "noise-kept"}},
@@ -204,8 +205,10 @@ def sending(site):
 def test_the_site_has_documents_of_every_kind(old):
     with old.database() as db:
         empty = {name for name in db.list_collection_names() if db[name].find_one() is None}
-    # These hold only what is under way: a message that ends its process, a login at another server.
-    assert empty <= {"trials", "departures"}
+    # These hold only work in progress: a message that crashes its process, an external login, the change feed.
+    transient = {"trials", "departures", "news"}
+    # This site has no ticket system.
+    assert empty <= transient | {"tickets"}
 
 
 def test_an_update_that_is_interrupted_or_refused_leaves_the_site_as_it_was(old):
@@ -255,7 +258,7 @@ def test_every_documented_call_and_command_line_answers_with_every_field(old):
 
 
 def test_what_only_this_release_had(old):
-    (_of_the_first if old.release == FIRST else _of_the_second)(old)
+    {FIRST: _of_the_first, SECOND: _of_the_second, THIRD: _of_the_third}[old.release](old)
 
 
 def _of_the_first(old):
@@ -284,3 +287,12 @@ def _of_the_second(old):
     old.demand_whole("repaired")
     assert "events=60d" in old.prefix.etc("storage.conf").read_text()
     assert old.prefix.etc("variables.json").stat().st_mode & 0o077 == 0
+
+
+def _of_the_third(old):
+    """Its groups, rotas and comments are still in force."""
+    [follower] = old.listed("alarms", component="before-paged", resource="follower")
+    assert follower["cause"]["name"] == "before-paged/cause"
+    assert "before" in old.good("canopsis", "on-call")
+    comments = old.program.call("GET", "entities/component:before-child/comments")
+    assert [each["message"] for each in comments] == ["baie 4"]
