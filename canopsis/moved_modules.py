@@ -108,6 +108,7 @@ _MOVES = (
     ("core.why", "core.notifications.why", "trial:dry_run"),
     ("engines", "engines.alarm", "alarm_past:history alarm_writes:writes"),
     ("engines.context", "engines.context", "hearing:last_seen memory:entity_cache watching:silence_monitor"),
+    ("engines.notification_sender", "engines.notification_sender", "turns:delivery"),
     ("notifiers", "", "deadline"),
     ("ops", "formats", "reading:event_files"),
     ("ops", "ops", "brokerctl:rabbitmqctl pluginrun:plugin_runner"),

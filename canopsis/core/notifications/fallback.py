@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import UnnotifiedMark
-from canopsis.core.notifications.escalation import DELIVERY_TIMEOUT, Escalator, Reach
+from canopsis.core.notifications.escalation_and_handover import DELIVERY_TIMEOUT, Escalator, Reach
 from canopsis.core.notifications.notice import Muting
 from canopsis.core.notifications.rule import Mode
 from canopsis.core.notifications.situation import Situation

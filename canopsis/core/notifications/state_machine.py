@@ -30,7 +30,7 @@ from canopsis.core.grouping.links import RECOVERY_GRACE
 from canopsis.core.notifications import holds
 from canopsis.core.notifications.context import Occasion
 from canopsis.core.notifications.directory import owners_of
-from canopsis.core.notifications.escalation import Escalator
+from canopsis.core.notifications.escalation_and_handover import Escalator
 from canopsis.core.notifications.notice import EscalationRun, Muting, Notice, Phase, Problem, notice_id
 from canopsis.core.notifications.problem_clock import RECOVERY_TIME, update_clock
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule, Mode

@@ -10,11 +10,11 @@ import time
 
 from canopsis.core.notifications import directory, notification_settings, receiver
 from canopsis.core.notifications.rule import KIND
+from canopsis.engines.notification_sender.delivery import SenderSnapshot
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.threads import DeliveryPool
-from canopsis.engines.notification_sender.turns import SenderSnapshot
 from canopsis.runtime.contract import Context, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store import notifications

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 
-from canopsis.engines.notification_sender.turns import MAX_BACKOFF, TURN_SECONDS, DeliveryTurn, SenderSnapshot
+from canopsis.engines.notification_sender.delivery import MAX_BACKOFF, TURN_SECONDS, DeliveryTurn, SenderSnapshot
 from canopsis.store.notifications import Lane
 
 _FAILING = "(failing)"

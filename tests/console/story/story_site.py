@@ -12,7 +12,7 @@ from pathlib import Path
 
 from canopsis.core.entities.entity import id_of, partition_of
 from canopsis.engines.chain import default_chain
-from canopsis.engines.notification_sender.turns import CLAIM_SECONDS
+from canopsis.engines.notification_sender.delivery import CLAIM_SECONDS
 from canopsis.runtime.messages.poison_messages import MAX_CRASHES, SUSPECT_REDELIVERIES
 from canopsis.runtime.settings import ProcessSettings
 from canopsis.store import alarms, entities, notifications

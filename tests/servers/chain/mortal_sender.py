@@ -21,7 +21,7 @@ from typing import Any
 import msgspec
 from pymongo import monitoring
 
-from canopsis.engines.notification_sender import MANIFEST, NotificationSender, turns
+from canopsis.engines.notification_sender import MANIFEST, NotificationSender, delivery
 from canopsis.notifiers.notifier import notifier_of
 from canopsis.ops.wait import until
 from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
@@ -99,7 +99,7 @@ def _live(store: StoreSettings, clock: Clock, points: Points):
         finally:
             points.meet("after", "request")
 
-    turns.notifier_of = lambda _kind: replace(webhook, deliver=deliver)
+    delivery.notifier_of = lambda _kind: replace(webhook, deliver=deliver)
     monitoring.register(points)
     time.time = clock.now
     sender = MANIFEST.engine({"attempts": 100, "give_up": 2.6e6}, 1)

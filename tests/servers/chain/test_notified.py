@@ -10,7 +10,7 @@ from aiosmtpd.handlers import Mailbox
 
 from canopsis.core.rules.notification import KIND
 from canopsis.engines.chain import default_chain
-from canopsis.engines.notification_sender import turns
+from canopsis.engines.notification_sender import delivery
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.operations import Document
 from canopsis.store.rules import RuleUpdate
@@ -71,7 +71,7 @@ def test_an_alarm_is_told_once_and_so_is_its_end(site, feed, receiver, grouping)
 
 
 def test_mail_waits_for_the_server_of_the_site_and_goes_by_it(site, feed, tmp_path, monkeypatch, request):
-    monkeypatch.setattr(turns, "FIRST_PAUSE", 0.2)
+    monkeypatch.setattr(delivery, "FIRST_PAUSE", 0.2)
     smtp = Controller(Mailbox(tmp_path / "mail"), hostname="127.0.0.1", port=free_port())
     smtp.start()
     request.addfinalizer(smtp.stop)
@@ -90,7 +90,7 @@ def test_mail_waits_for_the_server_of_the_site_and_goes_by_it(site, feed, tmp_pa
 
 @pytest.mark.long
 def test_what_a_receiver_cannot_take_now_is_sent_again_and_what_it_refuses_is_not(site, feed, receiver, monkeypatch):
-    monkeypatch.setattr(turns, "FIRST_PAUSE", 0.2)
+    monkeypatch.setattr(delivery, "FIRST_PAUSE", 0.2)
     receiver.statuses += [500, 0, 400]
     save(site, receiver.url, settings={"timeout": 0.5})
     site.run_in_thread("cleaner")

@@ -21,7 +21,7 @@ import pytest
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
-from canopsis.engines.notification_sender.turns import CLAIM_SECONDS
+from canopsis.engines.notification_sender.delivery import CLAIM_SECONDS
 from canopsis.store import alarms, change_feed, notifications, rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.rules import RuleUpdate

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from canopsis.core.rules.notification import BY_HAND, Filed, Message
-from canopsis.engines.notification_sender import MANIFEST, NotificationSender, SenderOptions, threads, turns
+from canopsis.engines.notification_sender import MANIFEST, NotificationSender, SenderOptions, delivery, threads
 from canopsis.errors import ConfigError, DeliveryError, TransportError
 from canopsis.notifiers.mail import MailSettings
 from canopsis.notifiers.notifier import Notifier
@@ -47,10 +47,10 @@ class Sending:
         self._numbers = itertools.count()
         kinds = {"webhook": WebhookSettings, "pager": WebhookSettings, "mail": MailSettings}
         made = {kind: Notifier(kind, "", each, self._deliver, kind == "pager") for kind, each in kinds.items()}
-        monkeypatch.setattr(turns, "notifier_of", made.__getitem__)
+        monkeypatch.setattr(delivery, "notifier_of", made.__getitem__)
         # However slow the machine is, no time passes but that of the test.
-        monkeypatch.setattr(turns.SenderSnapshot, "age", 0.0)
-        monkeypatch.setattr(turns.SenderSnapshot, "now", property(lambda _briefing: self.now))
+        monkeypatch.setattr(delivery.SenderSnapshot, "age", 0.0)
+        monkeypatch.setattr(delivery.SenderSnapshot, "now", property(lambda _briefing: self.now))
         self.restart()
 
     def restart(self, **options: Any):
@@ -336,10 +336,10 @@ def test_an_attempt_counts_from_its_end(out):
 def test_what_a_dead_sender_had_in_hand_counts_and_is_sent_again_when_its_claim_is_over(out):
     out.receiver(per_minute=2)
     out.put("a")
-    held = lanes.take(out.db, ROOM, "dead", NOW, turns.CLAIM_SECONDS)
+    held = lanes.take(out.db, ROOM, "dead", NOW, delivery.CLAIM_SECONDS)
     assert held is not None
-    assert notifications.claim(out.db, ROOM, NOW, turns.CLAIM_SECONDS, set())
-    assert lanes.spend(out.db, held, NOW + turns.CLAIM_SECONDS)
+    assert notifications.claim(out.db, ROOM, NOW, delivery.CLAIM_SECONDS, set())
+    assert lanes.spend(out.db, held, NOW + delivery.CLAIM_SECONDS)
     assert out.after(14) == []
     assert out.after(1) == opened("a")
     assert not lanes.spend(out.db, held, out.now)
@@ -349,7 +349,7 @@ def test_what_a_dead_sender_had_in_hand_counts_and_is_sent_again_when_its_claim_
 
 
 def test_a_sender_that_lives_keeps_its_lane_however_slow_the_receiver(out, monkeypatch):
-    monkeypatch.setattr(turns, "RENEW_SECONDS", 0.01)
+    monkeypatch.setattr(delivery, "RENEW_SECONDS", 0.01)
     out.receiver()
     out.put("a")
     asked, answer, first = threading.Event(), threading.Event(), out.sender
@@ -489,7 +489,7 @@ def test_a_digest_has_a_largest_size(out, monkeypatch):
 
 @pytest.mark.parametrize(("to", "operations"), [("room", 7), ("ann@example.org", 8)])
 def test_a_message_that_waits_alone_costs_few_operations(out, watched, monkeypatch, to, operations):
-    monkeypatch.setattr(turns, "RENEW_SECONDS", 3600.0)
+    monkeypatch.setattr(delivery, "RENEW_SECONDS", 3600.0)
     db, commands = watched
     out.receiver()
     out.save("mail-server", "default", host="mx.test", sender="c@example.org")

@@ -1,7 +1,7 @@
 """The defaults of the notification sender."""
 
+from canopsis.engines.notification_sender.delivery import FIRST_PAUSE, MAX_PAUSE
 from canopsis.engines.notification_sender.options import SenderOptions
-from canopsis.engines.notification_sender.turns import FIRST_PAUSE, MAX_PAUSE
 
 
 def test_the_default_attempts_last_until_a_notification_is_given_up():
