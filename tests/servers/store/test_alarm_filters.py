@@ -161,5 +161,5 @@ def test_an_alarm_has_its_older_steps_when_it_is_read_by_its_short_name(store):
     alarm = site.alarm()
 
     by_name = alarms.get_with_steps(store, alarm["display_name"])
-    assert len(by_name["steps"]) > len(alarm["steps"])
-    assert by_name == alarms.get_with_steps(store, alarm["_id"])
+    assert len(by_name["steps"]) > len(alarms.get(store, alarm["_id"])["steps"])
+    assert by_name == alarm
