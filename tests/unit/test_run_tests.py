@@ -38,7 +38,7 @@ def scratch(tmp_path):
         shutil.copy(ROOT / name, tmp_path / name)
     (tmp_path / "tests/unit").mkdir()
     (tmp_path / "tests/unit/test_scratch.py").write_text("def test_scratch():\n    assert True\n")
-    (tmp_path / "pyproject.toml").write_text('[tool.pytest.ini_options]\nmarkers = ["long"]\n')
+    (tmp_path / "pyproject.toml").write_text('[tool.pytest.ini_options]\npythonpath = ["."]\nmarkers = ["long"]\n')
     (tmp_path / "requirements").mkdir()
     (tmp_path / "requirements/dev.txt").touch()
     (tmp_path / ".venv").mkdir()
