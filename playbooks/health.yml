@@ -1,6 +1,6 @@
 ---
 # Purpose    Checks the health of the site: each host's services, the replica set members, the brokers and the queue replicas.
-#            If anything is unhealthy, the run fails with a table of the problems.
+#            If anything is unhealthy, the run fails with a table of the problems. Warnings are only shown.
 # Usage      ansible-playbook -i INVENTORY playbooks/health.yml [-e health_report=FILE]
 # Variables  health_report  a file on the controller to write the problems to, as JSON ([] if there are none)
 # Never      starts or changes anything.
@@ -77,8 +77,13 @@
 
     - name: Fail if the site is unhealthy
       ansible.builtin.assert:
-        that: health_findings | length == 0
+        that: health_findings | selectattr('level', 'eq', 'error') | length == 0
         quiet: true
         fail_msg: |-
           The site is not healthy:
           {{ health_findings | canopsis_findings_table }}
+
+    - name: Show the warnings
+      ansible.builtin.debug:
+        msg: "{{ health_findings | canopsis_findings_table }}\n"
+      when: health_findings | length > 0

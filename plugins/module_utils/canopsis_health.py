@@ -51,8 +51,10 @@ def _check_host(host: str, report: HostReport, wanted: ExpectedMembers) -> Itera
 
 
 def _programs(host: str, status: Mapping[str, Any]) -> Iterator[Finding]:
+    # A host that calls itself healthy has only warnings, such as a silent source.
+    level = "warning" if status.get("healthy") else "error"
     for problem in status.get("problems", ()):
-        yield Finding(host, "services", str(problem), "no problem", "bin/canopsis status there")
+        yield Finding(host, "services", str(problem), "no problem", "bin/canopsis status there", level)
 
 
 def _members(members: Mapping[str, str] | None, wanted: ExpectedMembers) -> Iterator[Finding]:

@@ -24,6 +24,12 @@ def test_a_good_site_has_no_finding():
     assert check(dict.fromkeys("abc", GOOD), WANTED) == []
 
 
+def test_the_problems_of_a_healthy_host_are_warnings():
+    warned = replace(GOOD, status={"healthy": True, "problems": ["source x is silent"]})
+    broken = replace(GOOD, status={"healthy": False, "problems": ["webserver is STOPPED"]})
+    assert [each.level for each in check({"a": warned, "b": broken}, WANTED)] == ["warning", "error"]
+
+
 def test_a_host_with_engines_alone_is_asked_for_its_services_only():
     assert check({"a": HostReport({"problems": []})}, ExpectedMembers()) == []
 
