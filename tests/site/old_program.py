@@ -130,8 +130,9 @@ class Program:
             old_program_features.use_features(self, name)
         for path, methods in self.paths.items():
             if "get" in methods and "{" not in path:
-                # The site's own events would fill the page.
-                query = f"search={name}&limit=1000" if "/events" in path else NEEDED_QUERIES.get(path, "")
+                # The site's own events and entities would fill the page.
+                is_crowded = "/events" in path or path == "/api/v1/entities"
+                query = f"search={name}&limit=1000" if is_crowded else NEEDED_QUERIES.get(path, "")
                 self.call("GET", f"{path}?{query.format(name=name)}" if query else path)
         # The document may word its schemas otherwise, as long as it has every path.
         self.seen["GET", "/api/v1/openapi.json"] = set(self.call("GET", "openapi.json")["paths"])

@@ -28,6 +28,8 @@ def use_features(program, name):
     for verb in ("plan", "apply"):
         program.call("POST", f"config/{verb}", {"items": exported[0]["items"]})
     program.call("POST", f"heartbeats/{name}")
+    heartbeat = f"entities/{quote(f'resource:heartbeats/{name}')}"
+    eventually(lambda: "'watch'" in str(program.ask("GET", heartbeat)[1]), 60, "the heartbeat is watched")
     program.call("PUT", f"forecasts/{name}", {"limits": []})
     program.call("POST", "login/cas/callback", status=400)
 
@@ -125,7 +127,11 @@ def group_and_notify(program, name):
     wait_for_cause(follower, cause)
     program.call("POST", f"alarms/{other}/send", {"receiver": name})
     program.first(f"notifications?alarm_id={other}")
-    program.call("GET", f"alarms/{other}/why")
+    # Without the acknowledgement, it would depend on timing whether the rule holds anything back.
+    program.act(other, "ack")
+    why = f"alarms/{other}/why"
+    eventually(lambda: "ack" in str(program.ask("GET", why)[1]["data"][0]["held"]), 60, "the rule has stopped")
+    program.call("GET", why)
 
 
 def call_compatibility_routes(program, name):

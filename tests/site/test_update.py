@@ -251,7 +251,8 @@ def test_an_update_refuses_no_sender_and_keeps_every_document(old):
 def test_every_documented_call_and_command_line_answers_with_every_field(old):
     assert old.queries - old.program.queries() == set()
     now = old.program.use("after")
-    assert {call: gone for call, had in old.answers.items() if (gone := had - now[call])} == {}
+    missing = {call: sorted(gone) for call, had in old.answers.items() if (gone := had - now[call])}
+    assert not missing, str(missing)
     if old.release == SECOND:
         now = Reader(old, "new", "web-new").read()
         assert {line: gone for line, had in old.typed.items() if (gone := had - now[line])} == {}
