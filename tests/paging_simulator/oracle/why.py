@@ -47,6 +47,9 @@ def check_predictions(alarm: AlarmModel, explanation: Explanation, unchanged_unt
         version = alarm.model.version_at(prediction.rule, prediction.at)
         if version is not None and prediction.at in version.in_force and prediction.at + BEAT not in version.in_force:
             continue
+        # Likewise, a page that is due in the last seconds of a shift can go to the next person.
+        if any(prediction.at < handover <= prediction.at + BEAT for handover in handovers(alarm.model)):
+            continue
         comes_true = any(
             message.destination == prediction.destination
             and abs(message.created - prediction.at) <= tolerance(explanation, prediction)
@@ -55,6 +58,10 @@ def check_predictions(alarm: AlarmModel, explanation: Explanation, unchanged_unt
         )
         detail = f"{prediction.destination} at {clock(prediction.at)}"
         report.check("why_next_untrue", comes_true, at=explanation.at, alarm=alarm, rule=prediction.rule, detail=detail)
+
+
+def handovers(model: DayModel) -> set[int]:
+    return {moment for rota in model.day.site.rotas for moment in range(0, DAY + 1, rota.turn)}
 
 
 def tolerance(explanation: Explanation, prediction: Prediction) -> float:
