@@ -28,7 +28,7 @@ def use_features(program, name):
     for verb in ("plan", "apply"):
         program.call("POST", f"config/{verb}", {"items": exported[0]["items"]})
     program.call("POST", f"heartbeats/{name}")
-    heartbeat = f"entities/{quote(f'resource:heartbeats/{name}')}"
+    heartbeat = f"entities/{quote(f'resource:heartbeats/{name}', safe='')}"
     eventually(lambda: "'watch'" in str(program.ask("GET", heartbeat)[1]), 60, "the heartbeat is watched")
     program.call("PUT", f"forecasts/{name}", {"limits": []})
     program.call("POST", "login/cas/callback", status=400)
