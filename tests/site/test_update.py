@@ -255,7 +255,7 @@ def test_every_documented_call_and_command_line_answers_with_every_field(old):
     assert not missing, str(missing)
     if old.release == SECOND:
         now = Reader(old, "new", "web-new").read()
-        assert {line: gone for line, had in old.typed.items() if (gone := had - now[line])} == {}
+        assert {line: had - now[line] for line, had in old.typed.items() if had - now[line]} == {}
 
 
 def test_what_only_this_release_had(old):
