@@ -61,17 +61,21 @@ INDEXES = (
     IndexModel([("followers.alarms", ASCENDING)], name="leading", partialFilterExpression=LEADING),
     IndexModel([("unnotified.since", ASCENDING)], name="unnotified", partialFilterExpression=UNNOTIFIED),
     IndexModel([("unnotified.via", ASCENDING)], name="unnotified_via", sparse=True),
-    # Only opening and resolving an alarm update this index, at 0.1 ms each with twenty infos.
+    # ``parents`` has its own index: any array in a wildcard index, even an empty one, triples the cost of an insert.
     IndexModel(
         [("$**", ASCENDING)],
-        name="by_fact",
-        wildcardProjection=dict.fromkeys(("infos", "team", "owner", "parents"), 1),
+        name="by_info",
+        wildcardProjection=dict.fromkeys(("infos", "team", "owner"), 1),
         partialFilterExpression={"open": True},
     ),
+    IndexModel([("parents", ASCENDING)], name="by_parent", partialFilterExpression={"open": True}),
     # A partial index needs ``open`` too: the planner only uses an index whose first field the query constrains.
     _sort_index("by_resolved", "resolved", partialFilterExpression={"open": False}),
 )
 """No index has a field that every event changes: an update that touches an index is four times as expensive."""
+
+RETIRED_INDEXES = ("by_fact",)
+"""Indexes of earlier releases that ``INDEXES`` has replaced."""
 
 prepare(Alarm)
 
@@ -345,8 +349,8 @@ _BATCH_SIZE = 10_000
 
 
 def for_grouping(db: Store, alarm_ids: Collection[str] | None, fields: Collection[str]) -> list[Document]:
-    """Return the open alarms with these ids (None: all), with their group fields and ``fields``. Raises StoreError."""
-    shown = {"open", "cause", "followers", *(name for name in fields if name in Alarm.__struct_fields__)}
+    """Return the open alarms with these ids (None: all), with these of their fields. Raises StoreError."""
+    shown = {"open", *(name for name in fields if name in Alarm.__struct_fields__)}
     # Filter by ``_id`` only: with ``open``, the planner may scan an index of all open alarms.
     wanted = {"open": True} if alarm_ids is None else {"_id": {"$in": list(alarm_ids)}}
     with store_errors("reading alarms"):

@@ -73,6 +73,9 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     entity_timers.PROGRESS: (),
 }
 
+RETIRED_INDEXES: dict[str, Sequence[str]] = {alarms.COLLECTION: alarms.RETIRED_INDEXES}
+"""Dropped once their replacements are built. This needs no new schema version: an earlier release builds them again."""
+
 STEPS: tuple[tuple[int, str, Migration], ...] = (
     (2, "filter_rules become rules of the event filter", rules.migrate_filter_rules),
     (3, "open alarms get timers", alarms.set_wake_at),
@@ -158,6 +161,10 @@ def _ensure_collections(db: Store, ttl_seconds: Mapping[str, int]) -> list[str]:
         ttl_indexes = [expiry.ttl_index(name, ttl_seconds[name])] if name in ttl_seconds else []
         for index in (*declared, *ttl_indexes):
             changes += _ensure_index(db, name, index.document, existing)
+        for retired in RETIRED_INDEXES.get(name, ()):
+            if retired in existing:
+                db[name].drop_index(retired)
+                changes.append(f"index {name}.{retired} dropped")
     return changes
 
 

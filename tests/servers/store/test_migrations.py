@@ -256,6 +256,14 @@ def test_an_index_that_events_moved_goes(db, version, name):
     assert migrations.ensure(db) == []
 
 
+def test_a_replaced_index_is_dropped_without_a_new_version(db):
+    migrations.ensure(db)
+    facts = dict.fromkeys(("infos", "team", "owner", "parents"), 1)
+    db.alarms.create_index([("$**", 1)], name="by_fact", wildcardProjection=facts)
+    assert migrations.ensure(db) == ["index alarms.by_fact dropped"]
+    assert migrations.ensure(db) == []
+
+
 def test_a_new_database_needs_no_steps(db, monkeypatch):
     never = (NEXT, "no", lambda _db: pytest.fail("a new database has the new shape"))
     monkeypatch.setattr(migrations, "STEPS", (never,))
