@@ -6,7 +6,7 @@ Each alarm links to at most one other (see ``links.py``, then ``bursts.py``). Th
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from typing import Generic, NamedTuple, TypeVar
 
@@ -31,7 +31,15 @@ class _IdIndex(Generic[K]):
     def __getitem__(self, key: K) -> set[str]:
         return self._sets.get(key) or set()
 
-    def move(self, name: str, old: Iterable[K], new: Iterable[K]) -> None:
+    def __contains__(self, key: K) -> bool:
+        return key in self._sets
+
+    def has_any(self, keys: Iterable[K]) -> bool:
+        return not self._sets.keys().isdisjoint(keys)
+
+    def move(self, name: str, old: Sequence[K], new: Sequence[K]) -> None:
+        if old == new:
+            return
         for key in set(old):
             self._sets[key].discard(name)
             if not self._sets[key]:
@@ -119,10 +127,18 @@ class CauseGraph:
         self._dirty = set()
         self._changed_cause_keys.clear()
         self._update_parent_failures(dirty)
+        dirty = {name for name in dirty if self._may_have_links(name)}
         edges = self._find_direct_edges(dirty, now)
         edges |= self._find_burst_edges(dirty, now)
         moved = {name for name, edge in edges.items() if self._set_edge(name, edge)}
         return self._update_memberships(self._with_descendants(dirty | moved))
+
+    def _may_have_links(self, name: str) -> bool:
+        """Return whether an alarm is in a group or could join one. In a storm without a cause, most are neither."""
+        if name in self._edges or name in self.standing or name in self._children or name in self._members:
+            return True
+        node = self.nodes.get(name)
+        return node is not None and bool(node.placed or node.shares or self._offers.has_any(node.wants))
 
     def _changed_alarms(self) -> set[str]:
         """Return the ids of the alarms that changed since the last recomputation, or whose possible causes did."""
