@@ -21,6 +21,8 @@ _ENTITY_FIELDS = frozenset({"component", "resource", "entity_id", *FACTS}) - {"t
 class EventFilter(Engine):
     """Applies the active event filter rules to each event. See ``core.rules.event_filter``."""
 
+    partitioned = True
+
     def __init__(self, partitions: int) -> None:
         self._partitions = partitions
         self._rules = LiveRules(KIND)

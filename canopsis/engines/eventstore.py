@@ -19,6 +19,8 @@ from canopsis.store.history import event_log
 class EventStore(Engine):
     """Appends events to the event log, skipping duplicates. The database expires old events by itself."""
 
+    partitioned = True
+
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward every event, and log those of stored types with the decisions made about them. Raises StoreError."""
         effects = Effects(forward=list(batch.events))

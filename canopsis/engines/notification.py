@@ -26,6 +26,8 @@ _ENGINE = "notification"
 class NotificationEngine(Engine):
     """Runs after the alarm engine, and matches the alarm changes that it reported against the notification rules."""
 
+    partitioned = True
+
     def __init__(self) -> None:
         self._rules = LiveRules(KIND)
         self._receivers = LiveDeclared([receiver.KIND])

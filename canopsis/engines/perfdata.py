@@ -35,6 +35,8 @@ Series = tuple[str, str]
 class Perfdata(Engine):
     """Registers the names of new metrics, and periodically compacts metric values into hourly documents."""
 
+    partitioned = True
+
     def __init__(self, partitions: int) -> None:
         self._partitions = partitions
         self._known: set[Series] = set()

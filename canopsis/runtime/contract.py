@@ -176,9 +176,13 @@ class Engine:
     One thread calls ``process`` and ``forget``. ``beat`` runs concurrently in another thread, on one instance of the
     site at a time, and must share only constructor arguments and the database with ``process``. ``name`` comes from the
     manifest, and names the engine's section in ``etc/amqp2engines.conf``.
+
+    Set ``partitioned`` if the engine works with several instances: a batch never depends on what a batch of another
+    partition has just written. If all engines of a process do, it processes one batch while another is being written.
     """
 
     name: str = ""
+    partitioned: bool = False
 
     def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - overrides use it
         """Return the effects of a batch. The default implementation forwards every event.

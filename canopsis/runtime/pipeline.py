@@ -83,6 +83,7 @@ class Pipeline:
 
     def __init__(self, stages: Sequence[Stage]) -> None:
         self.stages = tuple(stages)
+        self.is_partitioned = all(stage.engine.partitioned for stage in stages)
         self._inputs = {stage.name: stage.input for stage in stages}
 
     def run(self, batches: Mapping[str, Batch], ctx: Context) -> BatchResult:

@@ -38,6 +38,9 @@ _GC_THRESHOLD = 50_000
 
 _FAILURE_LENGTH = 300
 
+_SWITCH_INTERVAL = 0.0005
+"""The thread that writes a batch needs the interpreter briefly after each reply. By default it would wait 5 ms."""
+
 _STOPPING = (signal.SIGTERM, signal.SIGINT)
 
 
@@ -57,7 +60,10 @@ def main(settings: ProcessSettings, registry: Registry, broken: Mapping[str, str
     threading.Thread(target=_await_signal, args=(stop,), name="signals", daemon=True).start()
     _tune_garbage_collector()
     with client.opened(settings.store) as db:
-        Process(settings, registry, db, stop).run()
+        process = Process(settings, registry, db, stop)
+        if process.overlaps_writes:
+            sys.setswitchinterval(_SWITCH_INTERVAL)
+        process.run()
     return 0
 
 
@@ -80,6 +86,7 @@ class Process:
         self._runner = Runner(
             settings, registry, pipeline=pipeline, db=db, counters=self.counters, health=self._health, stop=stop
         )
+        self.overlaps_writes = self._runner.overlaps_writes
         shared = self._runner.intake.shared_partitions
         self._lease = Lease(db, self._instance, shared, self._facts)
         self._beats = self._make_beats()

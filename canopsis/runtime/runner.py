@@ -8,6 +8,8 @@ import random
 import threading
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from itertools import chain
 
 from canopsis.core.health import THROTTLE_LAG
 from canopsis.errors import Fenced, StoreError, TransportError, reason_of
@@ -15,7 +17,7 @@ from canopsis.runtime.context import StoreContext
 from canopsis.runtime.manifest import Registry
 from canopsis.runtime.messages.batcher import Batcher
 from canopsis.runtime.messages.dead_letters import dead_letter_writes, minimal
-from canopsis.runtime.messages.intake import Intake, ReceivedBatch
+from canopsis.runtime.messages.intake import OVERLAPPING_BATCHES, Intake, ReceivedBatch
 from canopsis.runtime.messages.outbox import Outbox
 from canopsis.runtime.messages.pacing import BatchPacer
 from canopsis.runtime.messages.poison_messages import MAX_CRASHES, clear_markers, groups, is_suspect, key_of
@@ -25,10 +27,12 @@ from canopsis.runtime.partitions.assignment import Lease
 from canopsis.runtime.partitions.fence import Fence
 from canopsis.runtime.pipeline import BatchResult, Pipeline
 from canopsis.runtime.settings import ProcessSettings
-from canopsis.runtime.write_retry import RetryingStore
+from canopsis.runtime.write_retry import Rejections, RetryingStore
 from canopsis.store import dead_letters
 from canopsis.store.coordination import marks, poison_messages
+from canopsis.store.coordination.fences import Claim
 from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Writes
 from canopsis.transport.connection import Connection, connect_with_retry
 from canopsis.transport.consumer import Consumer, Delivery
 from canopsis.transport.publisher import ConfirmingPublisher
@@ -46,6 +50,17 @@ _RESTORE_SECONDS = 10.0
 _MAX_FENCE_PAUSE = 2.0
 _MAX_RECONNECT_PAUSE = 10.0
 """The maximum backoff before reconnecting to a broker that accepts the connection but then fails on the queues."""
+
+
+@dataclass(frozen=True, slots=True)
+class ProcessedBatch:
+    """A batch that has passed the engines: its number of messages, their content, and the results."""
+
+    messages: int
+    taken: ReceivedBatch
+    outcome: BatchResult
+    writes: Writes
+    claim: Claim
 
 
 class Runner:
@@ -74,6 +89,7 @@ class Runner:
         self._fences = 0
         self._losses = 0
         self.intake = Intake(settings.chain, settings.process, registry)
+        self.overlaps_writes = pipeline.is_partitioned and self.intake.reads_only_partitions
         self.partitions: frozenset[int] = frozenset()
         """The partitions that this instance currently consumes."""
         self._oldest = math.inf
@@ -112,11 +128,42 @@ class Runner:
     def _report_waiting_for_broker(self, error: TransportError, _pause: float) -> None:
         self._health.say(f"waiting for the broker: {error}")
 
-    def handle(self, taken: ReceivedBatch, outbox: Outbox, alive: Callable[[], object]) -> BatchResult | None:
-        """Run a batch through the engines, then write and publish the results. The caller acknowledges it.
+    def max_messages(self) -> int:
+        """Return how many messages to read at once."""
+        return self.intake.pace.messages() * (OVERLAPPING_BATCHES if self.overlaps_writes else 1)
 
-        Returns None if the process is stopping. Raises Fenced, TransportError.
+    def handle(
+        self, deliveries: Sequence[Delivery], outbox: Outbox, alive: Callable[[], object]
+    ) -> list[ProcessedBatch] | None:
+        """Run messages through the engines, then write and publish the results. The caller acknowledges them.
+
+        A backlog is split into batches of different partitions, and each is processed while the previous one is being
+        written. Returns None if the process is stopping. Raises Fenced, TransportError.
         """
+        parts = self.intake.split(deliveries) if self.overlaps_writes else [deliveries]
+        batches: list[ProcessedBatch] = []
+        unwritten: ProcessedBatch | None = None
+        with self._store.writer(alive, in_background=len(parts) > 1) as writer:
+            for part in parts:
+                taken = self.take(part)
+                if unwritten is not None and unwritten.taken.partitions & taken.partitions:
+                    if not self._publish(unwritten, writer.finish(), outbox, alive):
+                        return None
+                    unwritten = None
+                batch = self._process(taken, len(part), alive)
+                if batch is None:
+                    return None
+                rejected = writer.finish() if unwritten is not None else []
+                if rejected is None:
+                    return None
+                writer.start(batch.writes, batch.claim)
+                if unwritten is not None and not self._publish(unwritten, rejected, outbox, alive):
+                    return None
+                batches.append(unwritten := batch)
+            return batches if self._publish(batches[-1], writer.finish(), outbox, alive) else None
+
+    def _process(self, taken: ReceivedBatch, messages: int, alive: Callable[[], object]) -> ProcessedBatch | None:
+        """Run a batch through the engines, and retry while the database is unavailable. Returns None if stopping."""
         while True:
             try:
                 claim = self._fence.claim(taken.partitions)
@@ -129,15 +176,19 @@ class Runner:
                     return None
         taken.add_rejected(outcome)
         writes = outcome.write | dead_letter_writes(outcome.dead, ctx.now)
-        bad = self._store.write(writes, alive, claim)
-        if bad is None:
-            return None
-        bad += outbox.publish(outcome)
-        if bad:
-            self._pipeline.forget(None)
-            if self._store.write(dead_letter_writes(bad, ctx.now), alive) is None:
-                return None
-        return outcome
+        return ProcessedBatch(messages=messages, taken=taken, outcome=outcome, writes=writes, claim=claim)
+
+    def _publish(
+        self, batch: ProcessedBatch, rejected: Rejections | None, outbox: Outbox, alive: Callable[[], object]
+    ) -> bool:
+        """Publish a batch that is written, and store what was rejected as dead letters. Returns False if stopping."""
+        if rejected is None:
+            return False
+        rejected = rejected + outbox.publish(batch.outcome)
+        if not rejected:
+            return True
+        self._pipeline.forget(None)
+        return self._store.write(dead_letter_writes(rejected, time.time()), alive) is not None
 
     def take(self, deliveries: Sequence[Delivery]) -> ReceivedBatch:
         """Decode broker messages into a batch, and record the age of the oldest for ``waited``."""
@@ -190,10 +241,11 @@ class Runner:
         self._pipeline.forget(None)
         self._stop.wait(min(0.05 * 2**self._fences, _MAX_FENCE_PAUSE))
 
-    def done(self, messages: int, taken: ReceivedBatch, outcome: BatchResult) -> None:
+    def done(self, batch: ProcessedBatch) -> None:
         """Update the counters and the batch size after a batch has been acknowledged."""
+        taken, outcome = batch.taken, batch.outcome
         self._fences = self._losses = 0
-        self.intake.pace.learn(messages, taken.incoming(outcome))
+        self.intake.pace.learn(batch.messages, taken.incoming(outcome))
         taken.time_in(outcome, time.time())
         self._counters.add(outcome.tallies)
         self._counters.sources.add(outcome.counts)
@@ -230,11 +282,11 @@ class Runner:
 
     def session_parts(self, connection: Connection) -> tuple[Outbox, Consumer]:
         """Declare the site's queues, and create the outbox and the consumer of a connection. Raises TransportError."""
-        chain = self._settings.chain
-        declare(connection, chain.topology(self._registry))
+        settings = self._settings.chain
+        declare(connection, settings.topology(self._registry))
         # Only the first process buffers events. Later ones receive the batches that it formed.
         holds = not self.intake.shared_partitions
-        outbox = Outbox(ConfirmingPublisher(connection), self._registry, chain.partitions, holds=holds)
+        outbox = Outbox(ConfirmingPublisher(connection), self._registry, settings.partitions, holds=holds)
         return outbox, Consumer(connection, stamped=broker_adds_timestamps(connection.version, self._settings.amqp))
 
     def restore(self, connection: Connection) -> None:
@@ -257,7 +309,7 @@ class _Session:
         self._restored = time.monotonic()
         self._batcher = Batcher()
         self._unacknowledged: list[Delivery] = []
-        self._uncounted: list[tuple[int, ReceivedBatch, BatchResult]] = []
+        self._uncounted: list[ProcessedBatch] = []
 
     def work(self) -> None:
         runner, intake = self._runner, self._runner.intake
@@ -268,7 +320,7 @@ class _Session:
             was_behind, is_behind = is_behind, runner.waited() > THROTTLE_LAG
             if runner.running() or has_changed or is_behind != was_behind:
                 self._lease.hurry()
-            limit = max(1, intake.pace.messages() - len(self._unacknowledged))
+            limit = max(1, runner.max_messages() - len(self._unacknowledged))
             wait = self._batcher.seconds_left() if self._unacknowledged else _IDLE_SECONDS
             deliveries = self._consumer.gather(limit, wait)
             self._restore()
@@ -297,8 +349,8 @@ class _Session:
         self._outbox.release()
         self._consumer.ack(self._unacknowledged)
         for batch in self._uncounted:
-            self._runner.done(*batch)
-        passed = [mark for _, taken, _ in self._uncounted for mark in taken.marks]
+            self._runner.done(batch)
+        passed = [mark for batch in self._uncounted for mark in batch.taken.marks]
         self._unacknowledged, self._uncounted = [], []
         self._batcher.all_sent()
         self._runner.record_marks(passed, self._alive)
@@ -332,8 +384,7 @@ class _Session:
     def _handle(self, deliveries: Sequence[Delivery]) -> bool:
         """Process a group of messages. Returns False if the messages after them must not be processed now."""
         try:
-            taken = self._runner.take(deliveries)
-            outcome = self._runner.handle(taken, self._outbox, self._alive)
+            batches = self._runner.handle(deliveries, self._outbox, self._alive)
         except Fenced as error:
             self._flush_and_ack()
             self._runner.fenced(error)
@@ -343,13 +394,14 @@ class _Session:
             raise
         except Exception as error:  # noqa: BLE001 - no message may stop the process
             return self._find_poison(deliveries, error)
-        if outcome is None:
+        if batches is None:
             return False
         self._unacknowledged += deliveries
-        self._uncounted.append((len(deliveries), taken, outcome))
+        self._uncounted += batches
         # Acknowledge redelivered messages at once, or another restart would make them look like poison messages.
         if self._outbox.holds and not deliveries[0].redelivered:
-            self._batcher.see(len(deliveries), (event for events in outcome.hops.values() for event in events))
+            hops = (events for batch in batches for events in batch.outcome.hops.values())
+            self._batcher.see(len(deliveries), chain.from_iterable(hops))
         else:
             self._flush_and_ack()
         return True

@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent import futures
+from contextlib import closing
 from functools import partial
 
 import msgspec
@@ -26,6 +27,9 @@ _LOG = logging.getLogger(__name__)
 _PARALLEL = 4
 _FIRST_PAUSE, _MAX_PAUSE = 0.1, 1.0
 
+Rejections = list[tuple[str, RejectedMessage]]
+"""What the database or the broker rejected, each with the name of the collection or engine."""
+
 
 class RetryingStore:
     """Writes to the database, and retries while it is unavailable. ``alive`` runs between tries and may raise."""
@@ -36,10 +40,9 @@ class RetryingStore:
         self._health = health
         # The database works on one collection while another is encoded here.
         self._pool = futures.ThreadPoolExecutor(_PARALLEL, "write")
+        self._background = futures.ThreadPoolExecutor(1, "batch")
 
-    def write(
-        self, writes: Writes, alive: Callable[[], object], claim: Claim = UNFENCED
-    ) -> list[tuple[str, RejectedMessage]] | None:
+    def write(self, writes: Writes, alive: Callable[[], object], claim: Claim = UNFENCED) -> Rejections | None:
         """Apply a batch's writes. Return rejected documents as dead letters, or None if the process is stopping.
 
         Guarded (fenced) writes go first, because their failure cancels the rest. Others are retried until they succeed.
@@ -58,11 +61,15 @@ class RetryingStore:
         rest = self._until_done(left, alive)
         return None if rest is None else bad + rest
 
-    def _guarded(self, writes: Writes, claim: Claim) -> list[tuple[str, RejectedMessage]]:
+    def writer(self, alive: Callable[[], object], *, in_background: bool) -> closing[BatchWriter]:
+        """Return a writer for a series of batches, for use in a ``with`` statement."""
+        return closing(BatchWriter(self, alive, self._background if in_background else None))
+
+    def _guarded(self, writes: Writes, claim: Claim) -> Rejections:
         problem = _rejection_reason(partial(write.apply_guarded, self._db, writes, claim))
         return one_by_one(self._db, writes, problem, claim) if problem else []
 
-    def _until_done(self, writes: Writes, alive: Callable[[], object]) -> list[tuple[str, RejectedMessage]] | None:
+    def _until_done(self, writes: Writes, alive: Callable[[], object]) -> Rejections | None:
         bad, left = [], [writes]
         while left:
             part = left.pop()
@@ -92,6 +99,7 @@ class RetryingStore:
         return False
 
     def close(self) -> None:
+        self._background.shutdown(wait=False, cancel_futures=True)
         self._pool.shutdown(wait=False, cancel_futures=True)
 
     def _all(self, writes: Writes) -> None:
@@ -107,13 +115,50 @@ class RetryingStore:
             other.result()
 
 
-def apply_each(db: Store, writes: Writes) -> list[tuple[str, RejectedMessage]]:
+class BatchWriter:
+    """Writes one batch at a time. With a ``thread``, the caller can work between ``start`` and ``finish``."""
+
+    def __init__(self, store: RetryingStore, alive: Callable[[], object], thread: futures.Executor | None) -> None:
+        self._store = store
+        self._alive = alive
+        self._thread = thread
+        self._running: futures.Future[Rejections | None] = futures.Future()
+        self._running.set_result([])
+        self._is_closed = False
+
+    def start(self, writes: Writes, claim: Claim) -> None:
+        """Begin to write a batch. The previous one must be finished. Raises as ``RetryingStore.write`` does."""
+        if self._thread is None:
+            self._running = futures.Future()
+            self._running.set_result(self._store.write(writes, self._alive, claim))
+        else:
+            self._running = self._thread.submit(self._store.write, writes, self._stop_if_closed, claim)
+
+    def finish(self) -> Rejections | None:
+        """Wait for the batch. Returns and raises as ``RetryingStore.write`` does."""
+        # ``alive`` uses the broker connection, which belongs to this thread.
+        while futures.wait([self._running], _MAX_PAUSE).not_done:
+            self._alive()
+        return self._running.result()
+
+    def close(self) -> None:
+        """Stop retrying, and wait until nothing is being written: the caller may reload its state next."""
+        self._is_closed = True
+        if self._thread is not None:
+            futures.wait([self._running])
+
+    def _stop_if_closed(self) -> None:
+        if self._is_closed:
+            raise Fenced("the batch was abandoned, and will be delivered again")
+
+
+def apply_each(db: Store, writes: Writes) -> Rejections:
     """Apply unguarded writes, and return the documents that MongoDB rejects as dead letters. Raises StoreError."""
     problem = _rejection_reason(partial(write.apply, db, writes))
     return one_by_one(db, writes, problem) if problem else []
 
 
-def one_by_one(db: Store, writes: Writes, why: str, claim: Claim = UNFENCED) -> list[tuple[str, RejectedMessage]]:
+def one_by_one(db: Store, writes: Writes, why: str, claim: Claim = UNFENCED) -> Rejections:
     """Apply the writes one at a time, and return the rejected ones as dead letters. Raises Fenced, StoreError."""
     _LOG.warning("one of the documents cannot be written: %s", why)
     bad = []

@@ -44,6 +44,8 @@ _SIGNS_OF_LIFE = _NOT_ACTIONS - _INTERNAL
 class ContextEngine(Engine):
     """Writes an entity to the database when it is new, is reported by a new connector, or has changed metadata."""
 
+    partitioned = True
+
     def __init__(self, partitions: int) -> None:
         self._partitions = partitions
         self._seen: set[Seen] = set()

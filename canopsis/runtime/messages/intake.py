@@ -20,6 +20,9 @@ from canopsis.transport.topology import queue_name
 
 BATCH_EVENTS = 2000
 BATCH_MESSAGES = 500
+OVERLAPPING_BATCHES = 3
+"""With a backlog, this many batches are read at once, so that one can be processed while another is written."""
+
 RAW_PREFETCH = 2 * BATCH_MESSAGES
 PARTITION_PREFETCH = 64
 """The prefetch count of a partition queue. It is low because each message holds many events."""
@@ -100,6 +103,10 @@ class Intake:
         """How many partitions the instances of this process share; 0 when it reads no partitioned queue."""
         return self._partitions if self._partitioned else 0
 
+    @property
+    def reads_only_partitions(self) -> bool:
+        return not self._raw
+
     def engine_of(self, queue: str) -> str:
         return self._engine_of.get(queue, queue)
 
@@ -121,6 +128,23 @@ class Intake:
         for name in self._partitioned:
             for number in sorted(partitions):
                 consumer.remove(queue_name(name, number))
+
+    def split(self, deliveries: Sequence[Delivery]) -> list[Sequence[Delivery]]:
+        """Split a backlog into batches of different partitions, where possible. Each queue keeps its order."""
+        largest = self.pace.messages()
+        smallest = max(1, largest // 3)
+        if len(deliveries) < 2 * smallest:
+            return [deliveries]
+        by_partition: dict[int, list[Delivery]] = {}
+        for delivery in deliveries:
+            by_partition.setdefault(self._partition_of[delivery.queue], []).append(delivery)
+        batches: list[list[Delivery]] = []
+        for group in by_partition.values():
+            if batches and len(batches[-1]) < smallest and len(batches[-1]) + len(group) <= largest:
+                batches[-1] += group
+            else:
+                batches += (group[at : at + largest] for at in range(0, len(group), largest))
+        return [*batches]
 
     def take(self, deliveries: Sequence[Delivery]) -> ReceivedBatch:
         """Group broker messages by engine, and decode those that contain events from another engine."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import json
 import logging
 import subprocess
 import sys
@@ -18,7 +19,7 @@ from canopsis.runtime import process, runner
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch, Context, Effects, RejectedMessage, encode
 from canopsis.runtime.messages.dead_letters import dead_letter_writes
-from canopsis.runtime.messages.intake import ReceivedBatch
+from canopsis.runtime.messages.intake import BATCH_EVENTS
 from canopsis.runtime.messages.outbox import Outbox
 from canopsis.runtime.monitoring.counters import Counters
 from canopsis.runtime.monitoring.health import Health
@@ -274,14 +275,89 @@ class Work:
 
     def handle(self, *components: str) -> Any:
         body = b"[" + b",".join(encode(check(name)) for name in components) + b"]"
-        taken = self.runner.intake.take([delivery("Engine_context.00", body)])
-        return self.runner.handle(taken, self.outbox, nothing)
+        batches = self.runner.handle([delivery("Engine_context.00", body)], self.outbox, nothing)
+        return batches and batches[0].outcome
+
+    def handle_backlog(self, *partitions: int) -> Any:
+        """Handle one large message from each of these partitions; the hosts are named after their place."""
+        self.runner.intake.pace.events_per_message = BATCH_EVENTS
+        bodies = (b"[" + encode(check(f"host{place}")) + b"]" for place in range(len(partitions)))
+        came = [delivery(f"Engine_context.{at:02}", body) for at, body in zip(partitions, bodies, strict=True)]
+        return self.runner.handle(came, self.outbox, nothing)
 
 
 def writing(batch: Batch, ctx: Context) -> Effects:
     effects = forward(batch, ctx)
     effects.write = dict(WRITES)
     return effects
+
+
+class Backlog:
+    """An engine that writes one document for each batch. ``log`` has what was processed, written and sent, in order."""
+
+    def __init__(self, servers, *, partitioned=True):
+        self.log: list[str] = []
+        self.has_processed = {f"host{place}": threading.Event() for place in range(3)}
+        self.during_write = nothing
+        engine = FakeEngine("context", self._process)
+        engine.partitioned = partitioned
+        self.work = Work(engine)
+        servers.write.refuse = self._write
+        self.work.publisher.send = lambda _exchange, _key, body, **_: self.log.append(f"send {host_in(body)}")
+
+    def _process(self, batch: Batch, ctx: Context) -> Effects:
+        host = batch.events[0].component
+        self.log.append(f"process {host}")
+        self.has_processed[host].set()
+        effects = forward(batch, ctx)
+        effects.write = {"things": [Insert({"_id": host}, guarded=True)]}
+        return effects
+
+    def _write(self, operation: Any) -> Exception | None:
+        error = self.during_write()
+        self.log.append(f"write {operation.document['_id']}")
+        return error if isinstance(error, Exception) else None
+
+
+def host_in(body: bytes) -> str:
+    return json.loads(body)[0]["component"]
+
+
+class TestBacklog:
+    def test_a_batch_is_processed_while_the_previous_one_is_written_and_sent_only_after_its_own_write(self, servers):
+        backlog = Backlog(servers)
+        backlog.during_write = lambda: backlog.has_processed["host1"].wait(10)
+        assert len(backlog.work.handle_backlog(0, 1)) == 2
+        at = backlog.log.index
+        assert at("process host1") < at("write host0") < at("send host0") < at("send host1")
+        assert at("write host0") < at("write host1") < at("send host1")
+
+    @pytest.mark.parametrize(("partitions", "partitioned"), [((0, 0), True), ((0, 1), False)])
+    def test_what_may_depend_on_a_write_is_not_processed_during_it(self, servers, partitions, partitioned):
+        backlog = Backlog(servers, partitioned=partitioned)
+        backlog.during_write = lambda: backlog.has_processed["host1"].wait(0.1)
+        backlog.work.handle_backlog(*partitions)
+        assert "process host1" not in backlog.log[: backlog.log.index("write host0")]
+
+    def test_nothing_follows_a_fenced_batch(self, servers):
+        backlog = Backlog(servers)
+        backlog.during_write = lambda: Fenced("missed")
+        with pytest.raises(Fenced):
+            backlog.work.handle_backlog(0, 1, 1)
+        assert [each for each in backlog.log if not each.startswith("process")] == ["write host0"]
+
+    def test_a_lost_broker_is_reported_only_when_the_running_write_has_ended(self, servers):
+        backlog, lost = Backlog(servers), threading.Event()
+
+        def fail(*_arguments, **_options):
+            lost.set()
+            raise TransportError("lost")
+
+        backlog.work.publisher.send = fail
+        backlog.during_write = lambda: "write host0" in backlog.log and lost.wait(10) and threading.Event().wait(0.1)
+        with pytest.raises(TransportError):
+            backlog.work.handle_backlog(0, 1)
+        assert backlog.log[-1] == "write host1"
 
 
 class TestRunner:
@@ -342,10 +418,10 @@ class TestRunner:
             return effects
 
         work = Work(FakeEngine("context", act))
-        outcome = work.handle("a", "b")
+        [batch] = work.handle_backlog(0)
         assert work.counters.sources.documents() == []
-        work.runner.done(1, ReceivedBatch(), outcome)
-        assert work.counters.sources.documents() == [{"source": "c/n", "late": 2}]
+        work.runner.done(batch)
+        assert work.counters.sources.documents() == [{"source": "c/n", "late": 1}]
 
     def test_a_document_that_cannot_be_written_throws_memory_away(self, servers):
         servers.write.refuse = lambda op: ValueError("no") if op.document["_id"] == 2 else None
@@ -416,11 +492,9 @@ class TestRunner:
     def test_counted_when_done(self):
         work = Work(FakeEngine("context"))
         came = [delivery("Engine_context.00", b"[" + encode(check("a")) + b"]")]
-        taken = work.runner.intake.take(came)
-        outcome = work.runner.handle(taken, work.outbox, nothing)
-        assert outcome is not None
+        [batch] = work.runner.handle(came, work.outbox, nothing)
         assert work.counters.documents()["context"]["in"] == 0
-        work.runner.done(1, taken, outcome)
+        work.runner.done(batch)
         assert work.counters.documents()["context"]["in"] == 1
 
     def test_partitions_change_hands_between_batches(self):
