@@ -1,27 +1,33 @@
 """A change feed from the event workers to the periodic jobs, written in the transaction that changes the alarms.
 
-Each batch is one document, ``{_id, topic, at, created, items}``, where ``items`` is a JSON list in bytes. A job deletes
-the entries that it has processed, so it never has to scan the open alarms to find the few that changed.
+Each batch is one document per topic, ``{_id, topic, at, created, items}``, where ``items`` is a JSON list in bytes. A
+job deletes the entries that it has processed, so it never has to scan the open alarms to find the few that changed.
+
+If the items are alarm ids, the entry also has ``alarms``: a snapshot of each, with the values of its ``fields``.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from operator import attrgetter
 from typing import TypeVar
 
 import msgspec
 from pymongo import ASCENDING, IndexModel
+from pymongo.cursor import Cursor
 
+from canopsis.core.alarms.alarm import Alarm
 from canopsis.store.mongo.client import Store, store_errors
-from canopsis.store.mongo.operations import Delete, Insert, Operation, Upsert
+from canopsis.store.mongo.operations import Delete, Document, Insert, Operation, Upsert
 
 T = TypeVar("T")
 
 COLLECTION = "news"
 
 GROUPING, NOTICES = "grouping", "notices"
-"""The feed's topics: ids of alarms that may need regrouping, and alarm changes for the notification dispatcher."""
+"""The feed's topics: alarms that may need regrouping, and alarm changes for the notification dispatcher."""
 
 _UNSETTLED = "unsettled"
 """The id and topic of the single document that records since when a computed regrouping has been pending."""
@@ -43,6 +49,62 @@ def insert_entry(topic: str, items: Sequence[object], new_id: str, now: float) -
     return Insert(document | {"items": msgspec.json.encode(items)}, guarded=True)
 
 
+def insert_alarms(topic: str, alarms: Sequence[Alarm], fields: Collection[str], new_id: str, now: float) -> Insert:
+    """Return the insert that adds snapshots of changed alarms to the change feed, with these of their fields."""
+    names = sorted({"rev", "open", *fields}.intersection(Alarm.__struct_fields__))
+    entry = insert_entry(topic, [alarm.id for alarm in alarms], new_id, now)
+    entry.document.update(fields=names, alarms=msgspec.json.encode(list(map(attrgetter(*names), alarms))))
+    return entry
+
+
+@dataclass(slots=True)
+class ChangedAlarms:
+    """The alarms that the unread entries of a topic mention.
+
+    Attributes:
+        snapshots: The newest snapshot of each alarm, by id. It has ``_id``, ``rev``, ``open`` and the fields asked for.
+        unknown: The ids of alarms that must be read from the database, because an entry lacks one of those fields.
+        is_complete: No entry is left unread, so the snapshots are current.
+        done: The writes that delete the entries.
+    """
+
+    snapshots: dict[str, Document] = field(default_factory=dict)
+    unknown: set[str] = field(default_factory=set)
+    is_complete: bool = True
+    done: list[Operation] = field(default_factory=list)
+
+
+def unread_alarms(db: Store, topic: str, fields: Collection[str], enough: int) -> ChangedAlarms:
+    """Read the oldest entries of a topic of alarms, until they have at least ``enough`` items. Raises StoreError."""
+    needed = set(fields).intersection(Alarm.__struct_fields__)
+    changed, count = ChangedAlarms(), 0
+    with store_errors("reading the change feed"), _entries(db, topic) as entries:
+        for entry in entries:
+            ids = msgspec.json.decode(entry["items"], type=list[str])
+            if "alarms" in entry and needed.issubset(entry["fields"]):
+                _keep_newest(changed.snapshots, ids, entry)
+            else:
+                changed.unknown.update(ids)
+            changed.done.append(Delete(entry["_id"]))
+            count += len(ids)
+            if count >= enough or len(changed.done) == MAX_BATCHES:
+                changed.is_complete = False
+                break
+    return changed
+
+
+def _keep_newest(snapshots: dict[str, Document], ids: Sequence[str], entry: Document) -> None:
+    # Compare revisions, not times: the entries may come from hosts whose clocks differ.
+    for alarm_id, values in zip(ids, msgspec.json.decode(entry["alarms"]), strict=True):
+        snapshot = dict(zip(entry["fields"], values, strict=True), _id=alarm_id)
+        if alarm_id not in snapshots or snapshots[alarm_id]["rev"] <= snapshot["rev"]:
+            snapshots[alarm_id] = snapshot
+
+
+def _entries(db: Store, topic: str) -> Cursor[Document]:
+    return db[COLLECTION].find({"topic": topic}, sort=[("at", ASCENDING)], limit=MAX_BATCHES)
+
+
 def add(db: Store, news: Insert) -> None:
     """Insert a change feed entry directly, outside of any batch. Raises StoreError."""
     with store_errors("writing the change feed"):
@@ -56,10 +118,7 @@ def unread(db: Store, topic: str, kind: type[T], enough: int) -> tuple[list[T], 
     """
     items: list[T] = []
     done: list[Operation] = []
-    with (
-        store_errors("reading the change feed"),
-        db[COLLECTION].find({"topic": topic}, ["items"], sort=[("at", ASCENDING)], limit=MAX_BATCHES) as found,
-    ):
+    with store_errors("reading the change feed"), _entries(db, topic) as found:
         for each in found:
             items += msgspec.json.decode(each["items"], type=list[kind])  # type: ignore[valid-type]
             done.append(Delete(each["_id"]))

@@ -22,9 +22,10 @@ from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.envelope import Envelope, Suppression
 from canopsis.core.events.event import Action, Event
+from canopsis.core.grouping import rule as grouping_rule
 from canopsis.core.maintenance import maintenance_window
 from canopsis.engines.alarm import ticket_numbers
-from canopsis.engines.alarm.grouping import AlarmGrouper
+from canopsis.engines.alarm.grouping import AlarmGrouper, fields_needed
 from canopsis.engines.alarm.history import ProcessedEvents
 from canopsis.engines.alarm.timers import AlarmTimers
 from canopsis.engines.alarm.window_sweep import WindowSweep
@@ -105,6 +106,8 @@ class _BatchState:
 class AlarmEngine(Engine):
     """Applies events to alarms. Open alarms are cached, so an event that changes nothing needs no database access."""
 
+    partitioned = True
+
     def __init__(self, options: AlarmOptions, partitions: int) -> None:
         self._partitions = partitions
         self._memory: dict[str, _CachedEntity] = {}
@@ -114,6 +117,7 @@ class AlarmEngine(Engine):
         self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping_rule.KIND)
         self._delays = LiveRules(delay_rule.KIND)
         self._timers, self._sweep = AlarmTimers(self._rules), WindowSweep(self._windows)
+        self._grouping_rules = LiveRules(grouping_rule.KIND)
         self._grouping = AlarmGrouper()
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
@@ -129,6 +133,7 @@ class AlarmEngine(Engine):
             if not can_skip_lifecycle(event, memory[event.entity_id].alarm, self._rules, now)
         }
         rules = self._load_timing_rules(events, may_change, ctx)
+        grouping_fields = fields_needed(self._grouping_rules.current(ctx)) if may_change else ()
         history = self._load_history([event for event in events if event.entity_id in may_change], may_change, ctx)
         if history is not None:
             effects.envelope.logged = history.logged
@@ -139,7 +144,8 @@ class AlarmEngine(Engine):
                 continue
             own = event if history is None else history.identify(event)[0]
             effects.forward[index] = _pass_through(own, memory[own.entity_id], effects, now)
-        effects.write = work.alarm_writes.writes(events, [effects.forward[index] for index in acting], now)
+        forwarded = [effects.forward[index] for index in acting]
+        effects.write = work.alarm_writes.writes(events, forwarded, now, grouping_fields)
         return effects
 
     def beat(self, now: float, ctx: Context) -> Effects:

@@ -1,10 +1,11 @@
 """Periodic task of the alarm engine: groups open alarms by root cause, and emits ``regroup`` events.
 
-It loads all open alarms at startup and when a grouping rule changes, and otherwise only those in the change feed.
+It loads all open alarms at startup and when a grouping rule changes, and otherwise follows the change feed.
 """
 
 from __future__ import annotations
 
+from collections import ChainMap
 from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf
@@ -24,6 +25,7 @@ from canopsis.engines.alarm.window_sweep import MAX_BEAT_GAP
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms, change_feed
+from canopsis.store.change_feed import ChangedAlarms
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.mongo.operations import Document, Writes
 
@@ -40,6 +42,15 @@ class _RegroupRetry:
     at: float = -inf
     pause: float = FIRST_PAUSE / 2
 
+    def is_overdue(self, now: float) -> bool:
+        """Return whether the event was sent, and is about to be sent again."""
+        return -inf < self.at <= now - self.pause
+
+
+def fields_needed(rules: Rules) -> list[str]:
+    """Return the alarm fields that grouping needs with these rules."""
+    return ["cause", "followers", *fields_read(rules)]
+
 
 class AlarmGrouper:
     """Computes the groups of open alarms. Runs in the periodic thread; its state is a cache of the database."""
@@ -51,6 +62,8 @@ class AlarmGrouper:
         self._host_checks = HostChecks()
         self._stored: dict[str, GroupMembership] = {}
         self._retries: dict[str, _RegroupRetry] = {}
+        self._revisions: ChainMap[str, int] = ChainMap()
+        """The revisions of the alarms that the last runs found in the change feed."""
         self._last_run = -inf
         self._stored_pending_since: float | None = None
 
@@ -61,24 +74,56 @@ class AlarmGrouper:
         reload_all = not ran_recently or rules is not self._rules
         if reload_all and is_upgrading(ctx):
             return [], {}
-        changed_ids, done = ctx.ask(change_feed.unread, change_feed.GROUPING, str, MAX_CHANGES)
-        ids = None if reload_all else set(changed_ids)
-        found = ctx.ask(alarms.for_grouping, ids, fields_read(rules)) if reload_all or ids else []
+        fields = fields_needed(rules)
+        changed = ctx.ask(change_feed.unread_alarms, change_feed.GROUPING, fields, MAX_CHANGES)
+        snapshots = self._without_outdated(changed)
+        if reload_all:
+            ids, found = set[str](), ctx.ask(alarms.for_grouping, None, fields)
+        else:
+            ids, found = self._current_alarms(changed, snapshots, now, ctx)
         if reload_all:
             self._rules, self._causes, self._stored, self._retries = rules, CauseGraph(rules), {}, {}
             self._host_checks = HostChecks()
         # If anything below fails, the next run reloads all alarms.
         self._last_run = -inf
-        read = self._update_graph(found, ids or set())
+        read = self._update_graph(found, ids)
         hosts = self._causes.hosts_behind_failed_parents()
         self._causes.set_ok_hosts(self._host_checks.find_ok_hosts(hosts, now, ctx))
         self._schedule_regroups(self._causes.settle(now), read, now)
         self._last_run = now
+        done = changed.done
         since = min((each.since for each in self._retries.values()), default=None)
         if since != self._stored_pending_since or done or reload_all:
             done = [change_feed.pending_since_update(since), *done]
             self._stored_pending_since = since
         return self._events(now), {change_feed.COLLECTION: done} if done else {}
+
+    def _without_outdated(self, changed: ChangedAlarms) -> dict[str, Document]:
+        """Return the snapshots that are no older than those of the last runs.
+
+        An entry is read after a later one if it was committed during a read, or if deleting it failed.
+        """
+        seen = self._revisions
+        snapshots = {name: each for name, each in changed.snapshots.items() if each["rev"] >= seen.get(name, 0)}
+        revisions = {name: each["rev"] for name, each in snapshots.items()}
+        if changed.is_complete:
+            self._revisions = ChainMap(revisions, seen.maps[0])
+        else:
+            seen.update(revisions)
+        return snapshots
+
+    def _current_alarms(
+        self, changed: ChangedAlarms, snapshots: dict[str, Document], now: float, ctx: Context
+    ) -> tuple[set[str], list[Document]]:
+        """Return the ids of the changed alarms, and those of them that are open. Only doubtful ones are read again."""
+        # A regrouping that is not applied in time may be about an alarm that the database rejected.
+        doubtful = changed.unknown | {name for name, retry in self._retries.items() if retry.is_overdue(now)}
+        if not changed.is_complete:
+            doubtful |= snapshots.keys()
+        found = [each for name, each in snapshots.items() if each["open"] and name not in doubtful]
+        if doubtful:
+            found += ctx.ask(alarms.for_grouping, doubtful, fields_needed(self._rules))
+        return doubtful | snapshots.keys(), found
 
     def _update_graph(self, found: Iterable[Document], changed_ids: set[str]) -> set[str]:
         read = set()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 
 import msgspec
@@ -89,10 +89,13 @@ class AlarmWrites:
         work.steps += change.steps
         return alarm
 
-    def writes(self, events: Sequence[Event], after: Sequence[Event], now: float) -> Writes:
+    def writes(
+        self, events: Sequence[Event], after: Sequence[Event], now: float, grouping_fields: Collection[str]
+    ) -> Writes:
         """Return the batch's database writes, with archived steps before the alarms that refer to them.
 
         ``events`` are the alarm-related events as received; ``after`` are the same events as forwarded.
+        ``grouping_fields`` are the alarm fields that grouping needs in the change feed.
         """
         works = list(self._pending.values())
         if not works:
@@ -103,9 +106,9 @@ class AlarmWrites:
         segments = self._segments.inserts()
         older: Writes = {alarm_steps.COLLECTION: segments} if segments else {}
         writes = older | {alarms.COLLECTION: [_operation(work) for work in works]}
-        if moved := [work.alarm.id for work in works if not _GROUPING_FIELDS.isdisjoint(work.fields)]:
+        if moved := [work.alarm for work in works if not _GROUPING_FIELDS.isdisjoint(work.fields)]:
             writes[change_feed.COLLECTION] = [
-                change_feed.insert_entry(change_feed.GROUPING, moved, self._new_id(), now)
+                change_feed.insert_alarms(change_feed.GROUPING, moved, grouping_fields, self._new_id(), now)
             ]
         return writes
 

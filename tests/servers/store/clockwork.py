@@ -45,6 +45,10 @@ class Clockwork:
         self.beats = {name: self._engines[name].beat for name in ("context", "alarm")}
         self.beats["dispatcher"] = Dispatcher(LiveRules(KIND), LiveDeclared(directory.KINDS)).beat
 
+    def forget(self):
+        """Clear the engines' caches, as the runner does after a rejected write. The periodic jobs keep theirs."""
+        self._pipeline.forget(None)
+
     def save(self, kind: str, name: str, **fields: Any):
         """Store a rule, and wait until it is in force."""
         rules.RuleStore(kind).put(self.db, parse(kinds()[kind].struct, {"id": name} | fields), "ann", None)

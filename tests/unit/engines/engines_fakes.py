@@ -45,7 +45,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
     entities.known: "known_entities",
     rules.changed: "changed_rules",
     notifications.notified_pairs: "told_alarms",
-    change_feed.unread: "unread_news",
+    change_feed.unread_alarms: "unread_news",
     tickets.unannounced: "new_tickets",
     leases.hosts_before: "hosts_before",
     leases.is_behind: "is_behind",
@@ -164,8 +164,8 @@ class FakeContext:
         self._read("told_alarms", *sorted(alarm_ids))
         return {pair for pair in self.told if pair[0] in alarm_ids}
 
-    def unread_news(self, *_arguments: Any) -> tuple[list[Any], list[Any]]:
-        return [], []
+    def unread_news(self, *_arguments: Any) -> change_feed.ChangedAlarms:
+        return change_feed.ChangedAlarms()
 
     def is_behind(self) -> bool:
         return False

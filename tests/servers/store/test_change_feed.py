@@ -1,0 +1,90 @@
+"""Grouping follows the snapshots in the change feed, and reads an alarm again only when it must."""
+
+import pytest
+
+from canopsis.engines.alarm import grouping
+from canopsis.store import alarms, change_feed
+from tests.servers.store.clockwork import Clockwork
+
+
+@pytest.fixture
+def site(store):
+    site = Clockwork(store)
+    site.wait(1)
+    return site
+
+
+@pytest.fixture
+def feed(store):
+    return store[change_feed.COLLECTION]
+
+
+@pytest.fixture
+def reads(site, monkeypatch):  # noqa: ARG001 - the first run of the site reads all alarms
+    """The ids of the alarms that grouping has read from the database."""
+    found, read = [], alarms.for_grouping
+    monkeypatch.setattr(alarms, "for_grouping", lambda db, ids, *more: found.extend(ids or ()) or read(db, ids, *more))
+    return found
+
+
+def cause_of(site, name):
+    return (site.alarm(name)["cause"] or {}).get("name")
+
+
+def test_alarms_are_grouped_without_being_read_again(site, reads):
+    site.check(2, "web")
+    site.check(2, "web/disk")
+    site.wait(1)
+    assert (cause_of(site, "web/disk"), reads) == ("web", [])
+
+
+def test_the_feed_carries_the_fields_that_a_grouping_rule_reads(site, reads):
+    site.save("grouping-rule", "same-text", pattern={"resource": "disk"}, by="field", same=["output"])
+    site.check(2, "a/disk", output="no route")
+    site.wait(1)
+    site.check(2, "b/disk", output="no route")
+    site.wait(1)
+    assert (cause_of(site, "b/disk"), reads) == ("a/disk", [])
+
+
+@pytest.mark.parametrize("change", [{"$unset": {"alarms": "", "fields": ""}}, {"$pull": {"fields": "state"}}])
+def test_alarms_are_read_for_an_entry_of_an_earlier_release_or_of_other_rules(site, feed, reads, change):
+    site.check(2, "web")
+    site.check(2, "web/disk")
+    feed.update_many({}, change)
+    site.wait(1)
+    assert (cause_of(site, "web/disk"), len(reads)) == ("web", 2)
+
+
+@pytest.mark.parametrize("is_read_later", [False, True])
+def test_an_entry_that_is_read_out_of_order_does_not_bring_a_cause_back(site, feed, is_read_later):
+    site.check(2, "web")
+    down = feed.find_one_and_delete({})
+    site.check(0, "web")
+    if is_read_later:
+        site.wait(1)
+    feed.insert_one(down | {"at": site.now + 1})
+    site.check(2, "web/disk")
+    site.wait(1)
+    assert cause_of(site, "web/disk") is None
+
+
+def test_a_backlog_does_not_group_under_a_cause_that_has_recovered_since(site, monkeypatch):
+    monkeypatch.setattr(grouping, "MAX_CHANGES", 2)
+    for state, name in ((2, "web"), (2, "web/disk"), (0, "web")):
+        site.now += 0.1
+        site.check(state, name)
+    site.wait(1)
+    assert cause_of(site, "web/disk") is None
+
+
+def test_a_cause_that_the_database_rejected_releases_its_followers(site, store):
+    site.check(2, "web")
+    store[alarms.COLLECTION].delete_many({})
+    site.forget()
+    site.check(2, "web/disk")
+    site.wait(1)
+    assert cause_of(site, "web/disk") == "web"
+    for _ in range(6):
+        site.wait(1)
+    assert cause_of(site, "web/disk") is None
