@@ -15,7 +15,9 @@ import time
 from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
+from functools import lru_cache
 from http import HTTPStatus
+from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
@@ -124,7 +126,7 @@ class Client:
         if urlsplit(url).scheme == "http":
             return HTTPConnection(host, port, timeout=timeout)
 
-        context = tls_context(self.ca_file, self.verify, self.pinned)
+        context = shared_tls_context("https", self.ca_file, self.verify, self.pinned)
         connection = HTTPSConnection(
             host,
             port,
@@ -198,6 +200,23 @@ def tls_context(ca_file: str, verify: bool, pinned: bool = False) -> ssl.SSLCont
     if not verify:
         context.verify_mode = ssl.CERT_NONE
     return context
+
+
+def shared_tls_context(protocol: str, ca_file: str, verify: bool, pinned: bool = False) -> ssl.SSLContext:
+    """Like ``tls_context``, but reuse the context until its file changes: the system's certificates take 40 ms to load.
+
+    Each ``protocol`` has its own, because urllib3 sets options on it. Raises ssl.SSLError.
+    """
+    try:
+        stat = Path(ca_file or ssl.get_default_verify_paths().cafile or "").stat()
+    except OSError:
+        return tls_context(ca_file, verify, pinned)
+    return _cached_tls_context((protocol, stat.st_ino, stat.st_ctime_ns, stat.st_size), ca_file, verify, pinned)
+
+
+@lru_cache(maxsize=32)
+def _cached_tls_context(_key: tuple[object, ...], ca_file: str, verify: bool, pinned: bool) -> ssl.SSLContext:
+    return tls_context(ca_file, verify, pinned)
 
 
 def _address_of(url: str) -> tuple[str, int]:

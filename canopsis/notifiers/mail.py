@@ -17,7 +17,7 @@ from canopsis.core.notifications.mail_server import ADDRESS, DEFAULT, MailServer
 from canopsis.core.notifications.message import Message
 from canopsis.deadline import socket_deadline
 from canopsis.errors import DeliveryError, InputError, bounded
-from canopsis.http_client import tls_context
+from canopsis.http_client import shared_tls_context
 from canopsis.notifiers import smtp_login
 from canopsis.notifiers.buttons import ACKNOWLEDGE
 from canopsis.notifiers.mail_html import render_html
@@ -116,7 +116,7 @@ def _session(settings: MailSettings) -> Iterator[smtplib.SMTP]:
         socket_deadline(settings.timeout, lambda: smtp.sock),
     ):
         if settings.security == "starttls":
-            smtp.starttls(context=tls_context(settings.ca_file, settings.verify))
+            smtp.starttls(context=shared_tls_context("smtp", settings.ca_file, settings.verify))
         smtp.ehlo_or_helo_if_needed()
         if oauth_client:
             smtp_login.log_in_with_oauth(smtp, settings.user, oauth_client, token)
@@ -174,7 +174,7 @@ def _server(settings: MailSettings) -> Iterator[smtplib.SMTP]:
     """Open a connection to the mail server. It is closed without QUIT, to avoid waiting for the reply."""
     where, timeout = (settings.host, settings.port), settings.timeout
     if settings.security == "tls":
-        context = tls_context(settings.ca_file, settings.verify)
+        context = shared_tls_context("smtp", settings.ca_file, settings.verify)
         smtp: smtplib.SMTP = smtplib.SMTP_SSL(*where, timeout=timeout, context=context)
     else:
         smtp = smtplib.SMTP(*where, timeout=timeout)

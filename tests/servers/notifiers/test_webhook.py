@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import socket
 import ssl
 import threading
@@ -15,6 +16,7 @@ import pytest
 
 from canopsis.core.rules.notification import Folded, Message
 from canopsis.errors import DeliveryError
+from canopsis.http_client import shared_tls_context
 from canopsis.notifiers.webhook import NOTIFIER, deliver
 from tests.support.receiver import Receiver
 from tests.support.servers import free_port
@@ -130,6 +132,16 @@ def test_one_who_sends_a_byte_now_and_then_holds_nobody_up():
         over.set()
         thread.join()
     assert error.again
+
+
+def test_trusted_certificates_are_loaded_again_only_when_their_file_changes(certificate, tmp_path):
+    trusted = tmp_path / "ca.pem"
+    shutil.copy(certificate[0], trusted)
+    first = shared_tls_context("https", str(trusted), True)
+    assert shared_tls_context("https", str(trusted), True) is first
+    trusted.write_text("no certificate")
+    with pytest.raises(ssl.SSLError, match="cannot be read"):
+        shared_tls_context("https", str(trusted), True)
 
 
 def test_a_certificate_that_nobody_knows_is_refused_unless_it_is_named(receiver, certificate):
