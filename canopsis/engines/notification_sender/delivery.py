@@ -90,8 +90,8 @@ class DeliveryTurn:
         self._claimed: ClaimedNotification | None = None
         self._blocked: set[str] = set()
         """The ids of alarms whose messages must wait for an earlier notification."""
-        self._only_alarm = ""
-        """The alarm id if exactly one message is pending. Digests and further queries are then skipped."""
+        self._only_pending: Document | None = None
+        """The outbox entry, if exactly one message is pending. Digests and further queries are then skipped."""
         self._has_recovered = False
         """Whether the receiver has just accepted a message after an outage."""
 
@@ -114,10 +114,10 @@ class DeliveryTurn:
                 channel = self._resolve_channel()
             except DeliveryError as error:
                 channel = error
-            self._only_alarm = self._ask(notifications.lone_alarm, self.lane)
+            self._only_pending = self._ask(notifications.only_pending, self.lane)
             while self._snapshot.age < end and self._step(held, channel):
                 self._claimed = None
-                if self._only_alarm:
+                if self._only_pending:
                     return
 
     def handle_error(self, error: BaseException) -> None:
@@ -210,8 +210,8 @@ class DeliveryTurn:
     def _claim(self, allowance: int | None) -> ClaimedNotification | None:
         """Claim the next message or digest. If more than ``allowance`` messages are pending, create a digest first."""
         now = self._snapshot.now
-        if self._only_alarm:
-            return self._ask(notifications.claim_first, self.lane, self._only_alarm, now, CLAIM_SECONDS)
+        if self._only_pending:
+            return self._ask(notifications.claim_if_due, self._only_pending, now, CLAIM_SECONDS)
         digest = self._digests.claim(inf if self._has_recovered else now, now + CLAIM_SECONDS)
         if digest is None and allowance is not None and self._digests.fold(allowance, now):
             digest = self._digests.claim(now, self._snapshot.now + CLAIM_SECONDS)

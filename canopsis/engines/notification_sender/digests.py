@@ -17,6 +17,8 @@ from canopsis.store.notifications.digests import DigestCandidate, PendingDigest
 DIGEST = "digest"
 """The value of a digest message's ``happened`` field."""
 
+_RECOUNT_EVERY = 100
+
 
 class Digests:
     """Creates and claims the digests of one receiver during a delivery run. Every method raises StoreError."""
@@ -26,6 +28,8 @@ class Digests:
         self._rules = rules
         self._ctx = ctx
         self._unsent: list[PendingDigest] | None = None if lane.field == "receiver" else []
+        self._counted_at: int | None = None
+        """The allowance at which the pending messages were last counted."""
 
     def held_back(self) -> set[str]:
         """Return the ids of the alarms in unsent digests. Newer messages about them must wait."""
@@ -46,6 +50,12 @@ class Digests:
 
         It covers the messages of an on-call handover, or all messages if more than ``allowance`` are pending.
         """
+        # Counting takes as long as the backlog is. Far from the limit, it is enough to count now and then.
+        has_just_counted = self._counted_at is not None and self._counted_at - allowance < _RECOUNT_EVERY
+        if has_just_counted and allowance > _RECOUNT_EVERY:
+            return False
+        self._counted_at = allowance
+
         held_back = self.held_back()
         is_crowded = self._ctx.ask(digests.is_crowded, self._lane, allowance)
         if not is_crowded and not self._ctx.ask(digests.has_several_handovers, self._lane):
@@ -64,7 +74,7 @@ class Digests:
         if len(messages) <= 1:
             return False
         self._ctx.ask(digests.add, self._lane, build_digest(messages), now)
-        self._unsent = None
+        self._unsent = self._counted_at = None
         return True
 
     def _waiting(self) -> list[PendingDigest]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
@@ -25,7 +25,8 @@ class DeliveryPool:
         self._size = size
         self._pool = ThreadPoolExecutor(size, "notify")
         self._lock = threading.Condition()
-        self._queued: dict[Lane, str] = {}
+        self._queued: dict[str, deque[Lane]] = {}
+        """The waiting lanes of each class. The class that has waited longest comes first."""
         self._running: dict[Lane, str] = {}
         self._resume_times: dict[Lane, float] = {}
         self._failing: set[Lane] = set()
@@ -42,9 +43,11 @@ class DeliveryPool:
             # A backoff that is longer than the maximum means that the clock was set back.
             previous = self._resume_times.items()
             self._resume_times = {lane: at for lane, at in previous if 0 < at - snapshot.now < 2 * MAX_BACKOFF}
-            busy = self._queued.keys() | self._running.keys() | self._resume_times.keys()
-            free = (lane for lane in due if lane not in busy)
-            self._queued |= {lane: _FAILING if lane in self._failing else _notifier(lane, snapshot) for lane in free}
+            busy = set(self._running).union(self._resume_times, *self._queued.values())
+            for lane in due:
+                if lane not in busy:
+                    lane_class = _FAILING if lane in self._failing else _notifier(lane, snapshot)
+                    self._queued.setdefault(lane_class, deque()).append(lane)
             self._snapshot = snapshot
             self._start()
 
@@ -58,14 +61,17 @@ class DeliveryPool:
         """Start deliveries on free threads. Does nothing with a stale snapshot: another instance may be sending."""
         while self._queued and len(self._running) < self._size and self._snapshot and self._snapshot.age < TURN_SECONDS:
             threads_by_class = Counter(self._running.values())
-            lane = min(self._queued, key=lambda each: threads_by_class[self._queued[each]])
-            turn = DeliveryTurn(lane, self._snapshot)
+            lane_class = min(self._queued, key=threads_by_class.__getitem__)
+            turn = DeliveryTurn(self._queued[lane_class][0], self._snapshot)
             try:
                 future = self._pool.submit(turn.run)
             except RuntimeError:
                 # The process is shutting down.
                 return
-            self._running[lane] = self._queued.pop(lane)
+            waiting = self._queued.pop(lane_class)
+            self._running[waiting.popleft()] = lane_class
+            if waiting:
+                self._queued[lane_class] = waiting
             future.add_done_callback(partial(self._end, turn))
 
     def _end(self, turn: DeliveryTurn, finished: Future[None]) -> None:

@@ -51,6 +51,9 @@ _WAITING_FOR_RECEIVER = {
 UNREPORTED: Document = {"watched": True, "state": {"$in": ["sent", "failed"]}}
 """The notifications with a result that the dispatcher has not seen yet; see ``results.py``."""
 
+_BY_ID = "_id_"
+"""Without this hint, the planner considers every index for each update."""
+
 _NOT_EMPTY = {"$gt": ""}
 _NEWEST = [("created", DESCENDING), ("_id", DESCENDING)]
 
@@ -263,14 +266,20 @@ def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float
     of_alarm = lane.waiting | {"alarm_id": alarm_id}
     with store_errors("taking a notification"):
         first = db[COLLECTION].find_one(of_alarm, sort=[("order", ASCENDING)], hint=lane.by_alarm)
-        return None if first is None or first["wake_at"] > now else _claim(db, first, now + seconds)
+    return None if first is None else claim_if_due(db, first, now, seconds)
 
 
-def lone_alarm(db: Store, lane: Lane) -> str:
-    """Return the alarm id if ``lane`` has exactly one pending notification, else "". Raises StoreError."""
+def only_pending(db: Store, lane: Lane) -> Document | None:
+    """Return the pending notification of ``lane``, if it has just one and that is no digest. Raises StoreError."""
     with store_errors("reading notifications"):
-        found = list(db[COLLECTION].find(lane.waiting, ["alarm_id"], limit=2, hint=f"by_{lane.field}"))
-    return str(found[0]["alarm_id"]) if len(found) == 1 else ""
+        found = list(db[COLLECTION].find(lane.waiting, limit=2, hint=f"by_{lane.field}"))
+    return found[0] if len(found) == 1 and found[0]["alarm_id"] else None
+
+
+def claim_if_due(db: Store, row: Document, now: float, seconds: float) -> ClaimedNotification | None:
+    """Claim a notification that was just read, if it is due and has not changed. Raises StoreError."""
+    with store_errors("taking a notification"):
+        return None if row["wake_at"] > now else _claim(db, row, now + seconds)
 
 
 def claim_one(db: Store, notification_id: str, until: float) -> ClaimedNotification | None:
@@ -282,7 +291,8 @@ def claim_one(db: Store, notification_id: str, until: float) -> ClaimedNotificat
 
 def _claim(db: Store, row: Document, until: float) -> ClaimedNotification | None:
     seen = {name: row[name] for name in ("_id", "wake_at", "attempts", "state")}
-    if not db[COLLECTION].update_one(seen, {"$set": {"wake_at": until}, "$inc": {"attempts": 1}}).matched_count:
+    change = {"$set": {"wake_at": until}, "$inc": {"attempts": 1}}
+    if not db[COLLECTION].update_one(seen, change, hint=_BY_ID).matched_count:
         return None
     alert, reached = msgspec.json.decode(row["alert"]), frozenset(row.get("reached", ()))
     folded = msgspec.convert(row.get("lines", ()), tuple[DigestItem, ...])
@@ -316,7 +326,7 @@ def _record_result(db: Store, claimed: ClaimedNotification, change: Document) ->
     mine = {"_id": claimed.id, "state": "waiting", "attempts": claimed.attempts}
     change["$set"]["subject"] = claimed.subject
     with store_errors("writing notifications"):
-        return db[COLLECTION].update_one(mine, change).matched_count == 1
+        return db[COLLECTION].update_one(mine, change, hint=_BY_ID).matched_count == 1
 
 
 def retry(db: Store, notification_id: str, user: str, now: float) -> bool:

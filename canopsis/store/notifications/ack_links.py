@@ -48,6 +48,8 @@ def mark_used(db: Store, link_id: str, use: LinkUse) -> None:
 
 def ensure_key(db: Store) -> bytes:
     """Return the signing key, and create it if there is none."""
+    if (key := get_key(db)) is not None:
+        return key
     create = {"$setOnInsert": {"key": secrets.token_bytes(_KEY_BYTES)}}
     with store_errors("reading the key of acknowledgement links"):
         document = db[KEYS].find_one_and_update(_CURRENT_KEY, create, upsert=True, return_document=ReturnDocument.AFTER)

@@ -11,7 +11,8 @@ from collections import Counter
 from dataclasses import dataclass, field
 from math import ceil
 
-from pymongo import ASCENDING, IndexModel
+from pymongo import ASCENDING, IndexModel, WriteConcern
+from pymongo.collection import Collection
 from pymongo.errors import DuplicateKeyError
 
 from canopsis.store.mongo.client import Store, store_errors
@@ -55,7 +56,9 @@ def take(db: Store, lane: Lane, holder: str, now: float, seconds: float) -> Lane
     change: Document = {"$set": {"holder": holder, "until": now + seconds}, "$currentDate": {"used": True}}
     with store_errors("taking a lane"):
         try:
-            before = db[COLLECTION].find_one_and_update({"_id": held.key, "until": {"$lte": now}}, change, upsert=True)
+            before = _unconfirmed(db).find_one_and_update(
+                {"_id": held.key, "until": {"$lte": now}}, change, upsert=True
+            )
         except DuplicateKeyError:
             return None
     if before is not None:
@@ -70,20 +73,28 @@ def take(db: Store, lane: Lane, holder: str, now: float, seconds: float) -> Lane
 
 def keep(db: Store, held: LaneLock, until: float) -> bool:
     """Extend the lock on a receiver's queue. Return False if another sender has taken it. Raises StoreError."""
-    return _update_if_held(db, held, {"until": until})
+    return _update_if_held(db[COLLECTION], held, {"until": until})
 
 
 def spend(db: Store, held: LaneLock, until: float) -> bool:
     """Record the start of a delivery attempt and extend the lock. Return False if another sender has taken it."""
-    return _update_if_held(db, held, {"until": until, "trying": True, "ended": sorted(held.ended.items())})
+    return _update_if_held(db[COLLECTION], held, {"until": until, "trying": True, "ended": sorted(held.ended.items())})
 
 
 def release(db: Store, held: LaneLock) -> None:
     """Unlock a receiver's queue, and save its attempt and failure counts. Raises StoreError."""
     free = {"holder": "", "until": 0, "trying": False}
-    _update_if_held(db, held, free | {"ended": sorted(held.ended.items()), "failures": held.failures})
+    _update_if_held(_unconfirmed(db), held, free | {"ended": sorted(held.ended.items()), "failures": held.failures})
 
 
-def _update_if_held(db: Store, held: LaneLock, fields: Document) -> bool:
+def _unconfirmed(db: Store) -> Collection[Document]:
+    """Return the collection for writes that wait for neither the disk nor other members.
+
+    The claim of a message comes after the lock, and confirms both. If a release is lost, the lock expires.
+    """
+    return db[COLLECTION].with_options(write_concern=WriteConcern(w=1, j=False))
+
+
+def _update_if_held(lanes: Collection[Document], held: LaneLock, fields: Document) -> bool:
     with store_errors("keeping a lane"):
-        return db[COLLECTION].update_one({"_id": held.key, "holder": held.holder}, {"$set": fields}).matched_count == 1
+        return lanes.update_one({"_id": held.key, "holder": held.holder}, {"$set": fields}).matched_count == 1

@@ -254,14 +254,23 @@ def test_a_receiver_that_has_changed_is_used_by_the_next_turn(out):
     assert [settings.url for _, settings, _ in out.got] == ["http://old.test", "http://new.test"]
 
 
-def test_a_message_that_seemed_alone_does_not_overtake_an_earlier_one_of_its_alarm(out, monkeypatch):
+def test_a_later_message_does_not_overtake_one_that_was_alone_when_it_failed(out):
     out.receiver()
-    out.put("a"), out.put("a", "resolve")
-    monkeypatch.setattr(notifications, "lone_alarm", lambda _db, _lane: "a")
+    out.put("a")
     out.error = AWAY
     out.after()
     out.error = None
-    assert [out.after(3), out.after(2), out.after()] == [[], opened("a"), ["Resolved: a"]]
+    out.put("a", "resolve")
+    assert [out.after(3), out.after(2)] == [[], [*opened("a"), "Resolved: a"]]
+
+
+def test_a_backlog_far_below_the_limit_is_not_counted_for_each_message(out, monkeypatch):
+    out.receiver(per_minute=10_000)
+    for number in range(20):
+        out.put(f"host{number}")
+    counts, is_crowded = [], digests.is_crowded
+    monkeypatch.setattr(digests, "is_crowded", lambda *arguments: counts.append(1) or is_crowded(*arguments))
+    assert (len(out.after()), len(counts)) == (20, 1)
 
 
 def test_one_beat_serves_many_more_receivers_than_there_are_threads(out):
@@ -487,7 +496,7 @@ def test_a_digest_has_a_largest_size(out, monkeypatch):
     assert out.after() == ["CRITICAL b (+1 resolved)", "Resolved: b (+1 resolved)"]
 
 
-@pytest.mark.parametrize(("to", "operations"), [("room", 7), ("ann@example.org", 8)])
+@pytest.mark.parametrize(("to", "operations"), [("room", 6), ("ann@example.org", 7)])
 def test_a_message_that_waits_alone_costs_few_operations(out, watched, monkeypatch, to, operations):
     monkeypatch.setattr(delivery, "RENEW_SECONDS", 3600.0)
     db, commands = watched
@@ -512,7 +521,7 @@ def test_no_read_grows_with_what_was_sent(out, watched):
     out.put("a", to=""), out.put("b", to="other")
 
     def read(db: Store):
-        notifications.due_lanes(db, NOW), notifications.lone_alarm(db, ROOM)
+        notifications.due_lanes(db, NOW), notifications.only_pending(db, ROOM)
         digests.is_crowded(db, ROOM, 10), digests.foldable(db, ROOM, ()), digests.unsent(db, ROOM)
         for lane in (ROOM, Lane("rule", "r")):
             assert notifications.claim(db, lane, NOW, 15.0, set())
