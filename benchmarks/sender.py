@@ -1,0 +1,121 @@
+"""How many messages a second reach 1,000 receivers when nothing is grouped, and what each costs.
+
+Starts a broker, a database, the engines and a webhook itself. Each wave opens one alarm for each receiver. The exit
+code tells whether a message was lost or doubled; it never depends on time.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+import os
+import ssl
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import closing
+from functools import partial
+from http.server import BaseHTTPRequestHandler
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import load
+from certificate import make_certificate
+from figures import table
+from rules import save
+from site_of_benchmark import Site, own_engines, own_servers
+
+from canopsis.ops import wait
+from canopsis.store.mongo import client
+from canopsis.store.mongo.client import Store
+from canopsis.transport.connection import connect
+from canopsis.transport.publisher import ConfirmingPublisher
+
+# isort: split
+from tests.support.receiver import Receiver
+
+PATIENCE = 300.0
+
+
+class TimedReceiver(Receiver):
+    """A webhook that records when each message arrived."""
+
+    def __init__(self) -> None:
+        self.times: list[float] = []
+        super().__init__()
+        self._server.socket.listen(1024)
+
+    def take(self, request: BaseHTTPRequestHandler) -> None:
+        super().take(request)
+        self.times.append(time.monotonic())
+
+
+def serve_https(hook: Receiver, folder: Path) -> str:
+    """Encrypt the webhook, and return its URL. The engines will trust it beside the system's certificates."""
+    certificate, key = make_certificate(folder)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(certificate, key)
+    hook.encrypt(context)
+    trusted = folder / "trusted.pem"
+    trusted.write_bytes(Path(ssl.get_default_verify_paths().cafile).read_bytes() + certificate.read_bytes())
+    os.environ["SSL_CERT_FILE"] = str(trusted)
+    return hook.url.replace("http://127.0.0.1", "https://localhost")
+
+
+def save_receivers(db: Store, url: str, count: int) -> None:
+    """Store ``count`` receivers, each with a rule for one host."""
+    save(db, [{"id": f"to{at}", "notifier": "webhook", "settings": {"url": url}} for at in range(count)], "receiver")
+    rules = [{"id": f"r{at}", "pattern": {"component": f"host{at}"}, "to": [f"to{at}"]} for at in range(count)]
+    save(db, rules, "notification-rule")
+
+
+def failing_checks(service: str, count: int) -> Iterator[tuple[str, bytes]]:
+    for at in range(count):
+        event = {"connector": "bench", "connector_name": "sender", "component": f"host{at}", "resource": service}
+        yield "bench.sender.check", json.dumps(event | {"state": 2, "output": load.OUTPUT}).encode()
+
+
+def wave(site: Site, db: Store, hook: TimedReceiver, *, service: str, count: int) -> dict[str, Any]:
+    """Open ``count`` alarms, and measure from the first message to the last."""
+    sender = load.Sender(ConfirmingPublisher(connect(site.amqp, "benchmark")), f"{service}-{time.time()}", 50)
+    before, cpu = len(hook.bodies), site.cpu(db)
+    sent_at = time.monotonic()
+    sender.send(failing_checks(service, count), count)
+    sender.flush()
+    first_at = _arrival(hook, before + 1)
+    last_at = _arrival(hook, before + count)
+    used = {name: (seconds - cpu[name]) * 1000 / count for name, seconds in site.cpu(db).items()}
+    return {
+        "messages/s": count / (last_at - first_at),
+        "first, s": first_at - sent_at,
+        "last, s": last_at - sent_at,
+        "sender ms": used["sender"],
+        "mongodb ms": used["mongodb"],
+    }
+
+
+def _arrival(hook: TimedReceiver, count: int) -> float:
+    """Return when the webhook has ``count`` messages, or infinity."""
+    return hook.times[count - 1] if wait.until(lambda: len(hook.times) >= count, PATIENCE) else float("inf")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__.splitlines()[0] if __doc__ else "")
+    parser.add_argument("--receivers", type=int, default=1000, help="default 1000")
+    parser.add_argument("--waves", type=int, default=3, help="default 3")
+    parser.add_argument("--https", action="store_true", help="encrypt the webhook, as a chat service does")
+    arguments = parser.parse_args()
+    count = arguments.receivers
+    with own_servers() as servers, closing(TimedReceiver()) as hook, TemporaryDirectory() as folder:
+        url = serve_https(hook, Path(folder)) if arguments.https else hook.url
+        prepare = partial(save_receivers, url=url, count=count)
+        with own_engines(servers, servers.chain, prepare) as site, client.opened(site.store) as db:
+            site.await_ready(db)
+            print(table([wave(site, db, hook, service=f"wave{at}", count=count) for at in range(arguments.waves)]))
+        alarms = {each["alarm_id"] for each in hook.bodies}
+        return 0 if len(alarms) == len(hook.bodies) == count * arguments.waves else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
