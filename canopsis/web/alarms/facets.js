@@ -66,7 +66,7 @@ function Facet({ name, counts, filter, change }) {
   const missing = chosen.filter((value) => !counts.some(([each]) => each === value)).map((value) => /** @type {[string, number]} */ ([value, 0]));
   const listed = [...missing, ...counts].slice(0, all ? MANY : FEW);
   return html`<ul>
-    ${listed.map(([value, count]) => html`<li><button aria-pressed=${chosen.includes(value)} onClick=${() => press(value)}>
+    ${listed.map(([value, count]) => html`<li key=${value}><button aria-pressed=${chosen.includes(value)} onClick=${() => press(value)}>
       <span>${labelOf(name, value)}</span><small>${number(count)}</small></button></li>`)}
     ${counts.length > FEW && html`<li><button class="more" aria-expanded=${all} onClick=${() => setAll(!all)}>${all ? t("Show less") : t("{count} more", { count: counts.length - FEW })}</button></li>`}
     ${all && counts.length > MANY && html`<li><small>${t("{count} more: use the search.", { count: number(counts.length - MANY) })}</small></li>`}
