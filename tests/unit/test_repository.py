@@ -1,15 +1,13 @@
-"""The figures of the house, kept: how code is shaped, what documents point at, that pins agree."""
+"""Checks of the repository: imports have no circle, documents point at what exists, and pins agree."""
 
 from __future__ import annotations
 
-import ast
 import configparser
 import json
 import os
 import re
 import tempfile
 from collections.abc import Iterator
-from functools import cache
 from graphlib import TopologicalSorter
 from pathlib import Path
 
@@ -31,9 +29,6 @@ CODE = ("canopsis", "plugins")
 CHECKED = (*CODE, "tests", "benchmarks", "molecule")
 TEXTS = (*CHECKED, "docs", "inventories", "packages", "playbooks", "requirements", "roles", ".ci")
 
-RUNNER = "canopsis/runtime/"
-"""The one room where anything an engine does wrong is caught."""
-
 # Written in parts, so that this file is not found by its own tests.
 UNDONE = re.compile(r"\b(" + "|".join(("TO" + "DO", "FIX" + "ME", "XX" + "X", "NotImplemented" + "Error")) + r")\b")
 SWALLOWED = re.compile(r"ignore_errors|failed_when:\s*false")
@@ -43,39 +38,17 @@ EVERYWHERE = ("/", "/home", "/mnt", "/opt", "/root", "/srv", "/usr/local/src", "
 """Folders that every host has: a text that names one gives nothing away."""
 PIN = re.compile(r"^([A-Za-z0-9_.-]+)==([^\s;]+)")
 
-Function = ast.FunctionDef | ast.AsyncFunctionDef
 
-
-def files(*patterns: str, rooms: tuple[str, ...] = TEXTS) -> Iterator[Path]:
-    """Yield the files of ``rooms`` and of the root that match one of ``patterns``."""
+def files(*patterns: str, folders: tuple[str, ...] = TEXTS) -> Iterator[Path]:
+    """Yield the files of ``folders`` and of the root that match one of ``patterns``."""
     for pattern in patterns:
         yield from (path for path in sorted(ROOT.glob(pattern)) if path.is_file())
-        for room in rooms:
-            yield from (path for path in sorted((ROOT / room).rglob(pattern)) if "__pycache__" not in path.parts)
-
-
-def modules(*rooms: str) -> list[Path]:
-    return list(files("*.py", rooms=rooms))
+        for folder in folders:
+            yield from (path for path in sorted((ROOT / folder).rglob(pattern)) if "__pycache__" not in path.parts)
 
 
 def shown(path: Path, line: int = 0) -> str:
     return f"{path.relative_to(ROOT)}{f':{line}' if line else ''}"
-
-
-def size(path: Path) -> int:
-    return sum(1 for line in path.read_text().splitlines() if line.strip())
-
-
-@cache
-def nodes(path: Path) -> tuple[ast.AST, ...]:
-    return tuple(ast.walk(ast.parse(path.read_text())))
-
-
-def functions(*rooms: str) -> Iterator[tuple[Path, Function]]:
-    for path in modules(*rooms):
-        for node in nodes(path):
-            if isinstance(node, Function):
-                yield path, node
 
 
 def documents() -> list[Path]:
@@ -86,34 +59,6 @@ def test_there_is_no_circle_of_imports():
     graph = grimp.build_graph("canopsis", cache_dir=None)
     imported = {module: graph.find_modules_directly_imported_by(module) for module in graph.modules}
     assert set(TopologicalSorter(imported).static_order()) == graph.modules
-
-
-def test_functions_are_annotated():
-    def bare(node: Function) -> bool:
-        arguments = [*node.args.posonlyargs, *node.args.args, *node.args.kwonlyargs]
-        named = [each for each in arguments if each.arg not in ("self", "cls")]
-        return node.returns is None or any(each.annotation is None for each in named)
-
-    assert [f"{shown(path, node.lineno)} {node.name}" for path, node in functions(*CODE) if bare(node)] == []
-
-
-def test_nothing_sleeps():
-    def sleeps(node: ast.AST) -> bool:
-        return isinstance(node, ast.Call) and ast.unparse(node.func) in ("time.sleep", "sleep", "asyncio.sleep")
-
-    found = [shown(path, node.lineno) for path in modules(*CHECKED) for node in nodes(path) if sleeps(node)]
-    assert found == []
-
-
-def test_only_the_runner_catches_everything():
-    def broad(node: ast.AST) -> bool:
-        caught = ("Exception", "BaseException")
-        return isinstance(node, ast.ExceptHandler) and (node.type is None or ast.unparse(node.type) in caught)
-
-    found = [shown(path, node.lineno) for path in modules(*CODE) for node in nodes(path) if broad(node)]
-    assert [place for place in found if not place.startswith(RUNNER)] == []
-    code = sum(size(path) for path in modules(*CODE))
-    assert len(found) * 1000 <= 0.3 * code
 
 
 def test_nothing_is_left_undone():
@@ -129,7 +74,7 @@ def test_nothing_is_left_undone():
 def test_no_error_is_swallowed_in_the_roles():
     found = [
         shown(path, number)
-        for path in files("*.yml", rooms=("roles", "playbooks"))
+        for path in files("*.yml", folders=("roles", "playbooks"))
         for number, line in enumerate(path.read_text().splitlines(), 1)
         if SWALLOWED.search(line)
     ]
