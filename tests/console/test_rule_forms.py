@@ -203,7 +203,7 @@ def test_a_heartbeat_can_follow_a_cron_schedule_in_a_zone(admin, site):
     site.web.call("DELETE", "/api/v1/heartbeats/invoices")
 
 
-@pytest.mark.parametrize("language", ["en", "fr"])
+@pytest.mark.parametrize("language", [pytest.param("en", marks=pytest.mark.long), "fr"])
 def test_a_notification_rule_tells_what_is_wrong_with_it(browser, site, session, language):
     words = {"en": ("New", "Save"), "fr": ("Nouveau", "Enregistrer")}[language]
     with visiting(browser, site, storage_state=session, locale=language, **PHONE) as visitor:

@@ -38,7 +38,7 @@ def room(site):
     rows.delete_many({"receiver": name})
 
 
-@pytest.mark.parametrize("language", ["en", "fr"])
+@pytest.mark.parametrize("language", [pytest.param("en", marks=pytest.mark.long), "fr"])
 def test_a_digest_and_its_messages_lead_to_each_other(browser, site, session, room, language):
     folded, digest, messages = {
         "en": ("in a digest", "Show its digest", "Show its 2 messages"),

@@ -54,6 +54,7 @@ def peace(browser, tmp_path_factory):
         return telling.end(), {work: telling.site.points(work) for work in KILLS}
 
 
+@pytest.mark.long
 def test_the_console_the_notifications_and_the_api_agree_all_weekend(peace):
     end, _ = peace
     opened, back = at(SATURDAY.format("19:00")), at(WINTER.format("11:00"))

@@ -80,6 +80,7 @@ def with_client(rabbitmq, mongodb, site_db):
         yield client
 
 
+@pytest.mark.long  # The normal run has the same check for one scope, in store/test_scope_of_every_route.py.
 def test_no_list_shows_what_get_by_id_refuses(client, people):
     some = random.Random(2015)
     partly = 0

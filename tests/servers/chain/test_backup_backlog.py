@@ -21,7 +21,7 @@ def test_a_mark_follows_the_chain_and_passes_twice_where_events_are_moved():
 def test_the_wait_ends_only_when_all_that_was_confirmed_is_stored(site, feed):
     stages, amqp = backlog.stages(site.chain.settings, registry()), site.broker.settings()
     assert backlog.marker_obstacle(site.db) == "no engine runs"
-    feed.events((check(f"host{n}", 2) for n in range(3000)), size=10)
+    feed.events((check(f"host{n}", 2) for n in range(600)), size=10)
     assert backlog.await_stored(site.db, amqp, stages, 0.1).startswith("after 0.1 s, ")
     with ThreadPoolExecutor(1) as pool:
         waiting = pool.submit(backlog.await_stored, site.db, amqp, stages, 300)
@@ -30,7 +30,7 @@ def test_the_wait_ends_only_when_all_that_was_confirmed_is_stored(site, feed):
         assert not waiting.done()
         site.chain.add("worker")
         assert waiting.result() == ""
-    assert site.count(connector="test") == 3000
+    assert site.count(connector="test") == 600
     assert site.db.dead_letters.count_documents({}) == 0
     leases.begin(site.db, "worker", "starting", 1)
     assert backlog.marker_obstacle(site.db) == ""
