@@ -139,7 +139,8 @@ class Program:
         every = {(method.upper(), path) for path, methods in self.paths.items() for method in methods}
         assert every - self.seen.keys() == set()
         seen, self.seen = self.seen, {}
-        return seen
+        # The audit trail uses the names of hosts as keys.
+        return {call: {each.replace(f":{name}-", ":NAME-") for each in found} for call, found in seen.items()}
 
     def _commands(self, name):
         ensure = ("user", "ensure", name, "--role", "operator", "--password-file", "-")

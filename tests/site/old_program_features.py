@@ -127,6 +127,11 @@ def group_and_notify(program, name):
     wait_for_cause(follower, cause)
     program.call("POST", f"alarms/{other}/send", {"receiver": name})
     program.first(f"notifications?alarm_id={other}")
+    # The site speaks no TLS, so this message stays pending.
+    unreachable = {"notifier": "webhook", "settings": {"url": f"https://{HOST}:{program.site.port}/"}}
+    program.call("PUT", f"receivers/{name}-down", unreachable)
+    program.call("POST", f"alarms/{other}/send", {"receiver": f"{name}-down"})
+    program.first(f"notifications?receiver={name}-down&state=waiting")
     # Without the acknowledgement, it would depend on timing whether the rule holds anything back.
     program.act(other, "ack")
     why = f"alarms/{other}/why"
