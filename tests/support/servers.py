@@ -317,6 +317,9 @@ class MongoDB(Server):
 
     parameters: tuple[str, ...] = ()
     cache_gb: float = 0.5
+    replica_set: str = "canopsis"
+    flags: tuple[str, ...] = ()
+    snapshot_seconds: int = 0  # as on a site
 
     def command(self) -> list[str]:
         data = self.folder / "data"
@@ -325,19 +328,20 @@ class MongoDB(Server):
             "--port": str(self.port),
             "--bind_ip": HOST,
             "--dbpath": str(data),
-            "--replSet": "canopsis",
+            "--replSet": self.replica_set,
             "--wiredTigerCacheSizeGB": str(self.cache_gb),
             "--unixSocketPrefix": str(self.folder),
         }
         common = (
             "diagnosticDataCollectionEnabled=false",
             "ttlMonitorSleepSecs=1",
-            "minSnapshotHistoryWindowInSeconds=0",  # as on a site
+            f"minSnapshotHistoryWindowInSeconds={self.snapshot_seconds}",
         )
         parameters = [f"--setParameter={value}" for value in (*common, *self.parameters)]
         return [
             str(locate("mongodb", "**/mongod")),
             "--quiet",
+            *self.flags,
             *parameters,
             *(part for pair in options.items() for part in pair),
         ]
@@ -352,7 +356,7 @@ class MongoDB(Server):
                 hello = client.admin.command("hello")
                 if not hello.get("setName"):
                     member = {"_id": 0, "host": f"{HOST}:{self.port}"}
-                    client.admin.command("replSetInitiate", {"_id": "canopsis", "members": [member]})
+                    client.admin.command("replSetInitiate", {"_id": self.replica_set, "members": [member]})
                 return bool(hello.get("isWritablePrimary"))
             except PyMongoError:
                 return False

@@ -73,7 +73,7 @@ def connect(settings: StoreSettings) -> MongoClient[Document]:
     Raises StoreError if a TLS file cannot be read.
     """
     options: dict[str, Any] = {
-        "replicaSet": settings.replica_set,
+        "replicaSet": None if settings.sharded else settings.replica_set,
         "w": "majority",
         "journal": True,
         "retryWrites": True,

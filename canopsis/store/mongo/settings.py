@@ -18,6 +18,7 @@ class StoreSettings:
         setting("Members of the replica set; the others are discovered.", "hosts", required=True),
     ] = (("127.0.0.1", 27017),)
     replica_set: Annotated[str, setting("Name of the replica set.", "word")] = "canopsis"
+    sharded: Annotated[bool, setting("`hosts` are the routers (mongos) of a sharded cluster.")] = False
     database: Annotated[str, setting("Name of the database.", "word")] = "canopsis"
     user: Annotated[str, setting("The user name.", section="user", key="username", required=True)] = ""
     password: Password = field(default="", repr=False)

@@ -22,5 +22,5 @@ def sizes(db: Store) -> Document:
 
 
 def _of_collection(db: Store, name: str) -> Document:
-    found: Document = next(db[name].aggregate([{"$collStats": {"storageStats": {}}}]), {})
-    return {each: found.get("storageStats", {}).get(each) for each in _OF_COLLECTION}
+    shards = [found["storageStats"] for found in db[name].aggregate([{"$collStats": {"storageStats": {}}}])]
+    return {each: sum(shard.get(each, 0) for shard in shards) for each in _OF_COLLECTION}

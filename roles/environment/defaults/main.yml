@@ -26,6 +26,7 @@ environment_storage: "{{ canopsis_mongodb_url | canopsis_endpoint('mongodb') if 
 environment_storage_hosts: >-
   {{ environment_storage.hosts
      | default(groups['mongodb'] | default([]) | canopsis_members(hostvars, canopsis_mongodb_port | default(27017))) }}
+environment_storage_sharded: false
 environment_storage_replica_set: "{{ (environment_storage.options | default({})).replicaSet | default('canopsis') }}"
 environment_storage_database: "{{ environment_storage.name | default('canopsis') or 'canopsis' }}"
 environment_retention: {}

@@ -23,6 +23,7 @@ argument_specs:
       environment_storage: {type: dict, no_log: true, description: "The parsed canopsis_mongodb_url of an external database; empty: none."}
       environment_storage_hosts:
         {type: list, elements: str, description: "Databases as host:port; default: the URL, or the group mongodb."}
+      environment_storage_sharded: {type: bool, default: false, description: "The external MongoDB's hosts are routers (mongos)."}
       environment_storage_replica_set: {type: str, description: "Name of the replica set."}
       environment_storage_database: {type: str, description: "Name of the database."}
       environment_tls_ca: {type: str, description: "File with the trusted CAs on the host; empty: no TLS."}

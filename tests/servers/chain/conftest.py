@@ -111,7 +111,7 @@ def site(rabbitmq, mongodb, tmp_path):
     store = replace(mongodb.settings(), database="chain")
     with client.opened(patient(store)) as db:
         # First, for whoever still reads them writes to the database.
-        _empty_queues(replace(rabbitmq.settings(), write_timeout=30.0))
+        empty_queues(replace(rabbitmq.settings(), write_timeout=30.0))
         # MongoDB keeps what the transaction of a killed engine has locked for a minute.
         db.client.admin.command("killAllSessions", [])
         emptied(db)
@@ -142,7 +142,7 @@ def alerts(site):
     subscriber.close()
 
 
-def _empty_queues(amqp: AmqpSettings):
+def empty_queues(amqp: AmqpSettings):
     """Take all messages out. Queues stay: RabbitMQ 3.10 may lose the supervisor of all its dead-lettering
     when a queue goes that has just come up.
     """

@@ -1,0 +1,117 @@
+"""A backlog is processed exactly once while its worker and its database are killed, on a replica set and on shards."""
+
+from collections import Counter
+from contextlib import closing
+from dataclasses import replace
+
+import pytest
+
+from canopsis.engines.chain import default_chain
+from canopsis.store import alarms
+from canopsis.store.backup import dump, load
+from canopsis.store.history import event_log
+from canopsis.store.mongo import client, migrations, statistics
+from tests.servers.backup.test_database import content
+from tests.servers.chain.conftest import Site, empty_queues
+from tests.servers.chain.feeding import Feed, check
+from tests.support.chain_processes import Chain, with_options
+from tests.support.logged import logged
+from tests.support.servers import eventually, patient
+from tests.support.sharded import SHARD_KEYS, shard, sharded_cluster
+from tests.support.whole_alarm import steps_of
+
+HOSTS = 2000
+
+
+def stored(site):
+    return event_log.count(site.db, 0, 1 << 62)
+
+
+def send_flips(site, rounds):
+    """Queue events that each change an alarm, and return their ids."""
+    events = [
+        check(f"host{host}", 2 - turn % 2, event_id=f"flip-{turn}-{host}")
+        for turn in range(rounds)
+        for host in range(HOSTS)
+    ]
+    with closing(Feed(site.broker.settings())) as feed:
+        feed.events(events, size=200)
+    return [each["event_id"] for each in events]
+
+
+def await_progress(site):
+    before = stored(site)
+    eventually(lambda: stored(site) > before + 500, 120)
+
+
+def kill_worker(site):
+    await_progress(site)
+    site.chain.processes["worker"].kill()
+    site.chain.add("worker")
+
+
+def assert_applied_once(site, event_ids, rounds):
+    eventually(lambda: stored(site) >= len(event_ids), 300)
+    site.await_count(len(event_ids), connector="test")
+    assert Counter(each["_id"] for each in logged(site.db, connector="test")) == Counter(event_ids)
+    assert site.db.dead_letters.count_documents({}) == 0
+    found = alarms.open_alarms(site.db, [f"component:host{host}" for host in range(HOSTS)])
+    assert Counter(alarm.state for alarm in found.values()) == {2 - (rounds - 1) % 2: HOSTS}
+    for alarm in list(found.values())[::50]:
+        steps = steps_of(site.db, site.db.alarms.find_one({"_id": alarm.id}))
+        causes = [step["e"] for step in steps if step["type"] in ("stateinc", "statedec")]
+        assert causes == [f"flip-{turn}-{alarm.component.removeprefix('host')}" for turn in range(rounds)]
+
+
+def test_a_worker_that_is_killed_in_a_backlog_applies_each_event_once(site):
+    event_ids = send_flips(site, 6)
+    site.chain.start()
+    kill_worker(site)
+    assert_applied_once(site, event_ids, 6)
+
+
+@pytest.fixture
+def sharded_site(rabbitmq, tmp_path):
+    with sharded_cluster(tmp_path) as router, client.opened(patient(router.settings())) as db:
+        empty_queues(replace(rabbitmq.settings(), write_timeout=30.0))
+        migrations.ensure(db)
+        shard(db)
+        site = Site(rabbitmq, router, db, tmp_path, Chain(rabbitmq.settings(), router.settings(), tmp_path))
+        site.configure(with_options(default_chain(partitions=4, beat_interval=1.0), "alarm", resolve_delay=3600.0))
+        try:
+            yield site
+        finally:
+            site.end()
+
+
+@pytest.mark.long
+def test_two_shards_lose_nothing_when_killed_and_their_backup_restores(sharded_site):
+    site, db = sharded_site, sharded_site.db
+    event_ids = send_flips(site, 20)
+    site.chain.start()
+    for server in site.database.shards:
+        kill_worker(site)
+        await_progress(site)
+        server.kill()
+        server.start()
+    during_load = []
+    dump.dump(db, during_load.append)
+    assert_applied_once(site, event_ids, 20)
+    site.chain.stop()
+
+    for name in SHARD_KEYS.keys() - {"metrics_hourly"}:
+        assert [each["count"] > 0 for each in db[name].aggregate([{"$collStats": {"count": {}}}])] == [True, True]
+    assert statistics.sizes(db)["collections"]["alarms"]["count"] == HOSTS
+
+    restored = db.client["restored"]
+    load.load(restored, "during load", during_load)
+    # Each event adds one step, in the same transaction. So a consistent copy has as many of each.
+    steps = sum(alarm["events_count"] for alarm in restored.alarms.find())
+    assert steps == len(logged(restored, connector="test")) > 0
+
+    parts = []
+    dump.dump(db, parts.append)
+    expected = content(db)
+    load.load(db, "at rest", parts)
+    assert {name: found[0] for name, found in content(db).items()} == {name: had[0] for name, had in expected.items()}
+    shard(db)
