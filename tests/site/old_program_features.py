@@ -100,7 +100,7 @@ def edit_entities(program, name):
 def group_and_notify(program, name):
     host = f"{name}-paged"
     escalation = [{"after": "1d", "to": [f"contact:{name}"]}]
-    rule = {"pattern": {"component": host}, "to": [f"rota:{name}"], "after": "1s", "escalate": escalation}
+    rule = {"pattern": {"component": host}, "to": [f"rota:{name}"], "after": "5s", "escalate": escalation}
     program.call("PUT", f"notification-rules/{name}-page", rule)
     cause, follower, other = (program.alarm(host, resource) for resource in ("cause", "follower", "other"))
 
