@@ -245,7 +245,8 @@ class Runner:
         """Update the counters and the batch size after a batch has been acknowledged."""
         taken, outcome = batch.taken, batch.outcome
         self._fences = self._losses = 0
-        self.intake.pace.learn(batch.messages, taken.incoming(outcome))
+        seconds = sum(tally.seconds for tally in outcome.tallies.values())
+        self.intake.pace.learn(batch.messages, taken.incoming(outcome), seconds)
         taken.time_in(outcome, time.time())
         self._counters.add(outcome.tallies)
         self._counters.sources.add(outcome.counts)

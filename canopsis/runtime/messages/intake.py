@@ -23,6 +23,9 @@ BATCH_MESSAGES = 500
 OVERLAPPING_BATCHES = 3
 """With a backlog, this many batches are read at once, so that one can be processed while another is written."""
 
+MIN_BATCH_SECONDS = 0.08
+"""A backlog is not split into batches that take less time in the engines, because each needs its own transaction."""
+
 RAW_PREFETCH = 2 * BATCH_MESSAGES
 PARTITION_PREFETCH = 64
 """The prefetch count of a partition queue. It is low because each message holds many events."""
@@ -37,6 +40,11 @@ class BatchSizer:
 
     events_per_message: float = 1.0
     part: float = 1.0
+    seconds_per_message: float = MIN_BATCH_SECONDS
+
+    def messages_in(self, seconds: float) -> int:
+        """Return how many messages the engines process in about this time."""
+        return max(1, int(seconds / self.seconds_per_message))
 
     def messages(self) -> int:
         return max(1, int(self.part * min(BATCH_MESSAGES, BATCH_EVENTS / self.events_per_message)))
@@ -45,8 +53,10 @@ class BatchSizer:
         """Halve the batch size after a failure, because the batch may have been too large for the database."""
         self.part = max(self.part / 2, 1 / BATCH_MESSAGES)
 
-    def learn(self, messages: int, events: int) -> None:
-        """Update the estimate of events per message after a successful batch."""
+    def learn(self, messages: int, events: int, seconds: float = 0.0) -> None:
+        """Update the estimates after a successful batch, which took ``seconds`` in the engines."""
+        if messages and seconds > 0:
+            self.seconds_per_message = (self.seconds_per_message + seconds / messages) / 2
         self.part = min(1.0, 2 * self.part)
         if messages:
             self.events_per_message = max(1.0, (self.events_per_message + events / messages) / 2)
@@ -132,7 +142,7 @@ class Intake:
     def split(self, deliveries: Sequence[Delivery]) -> list[Sequence[Delivery]]:
         """Split a backlog into batches of different partitions, where possible. Each queue keeps its order."""
         largest = self.pace.messages()
-        smallest = max(1, largest // 3)
+        smallest = min(largest, self.pace.messages_in(MIN_BATCH_SECONDS))
         if len(deliveries) < 2 * smallest:
             return [deliveries]
         by_partition: dict[int, list[Delivery]] = {}
