@@ -1,4 +1,4 @@
-"""How fast events are accepted over HTTP while the chain takes them; Alerta beside it.
+"""How fast events are accepted over HTTP while the chain takes them; Icinga 2, Alertmanager and Alerta beside it.
 
 Starts a broker, a database, the engines and the web server itself. Load, servers and engines share the machine. The
 exit code tells whether an event was refused or lost; it never depends on time.
@@ -9,10 +9,14 @@ from __future__ import annotations
 import argparse
 import json
 import random
+import shutil
 import sys
 import time
 import uuid
 from collections.abc import Callable, Iterable, Iterator
+from concurrent import futures
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from functools import partial
 from itertools import count, islice
 from pathlib import Path
@@ -21,17 +25,23 @@ from typing import Any
 import alerta
 import empty_flask
 import filling
+import peers
 from figures import cpu_seconds, listeners, table
 from http_load import Result, ask, cron, flood, request
 from load import MIXES, OUTPUT, Mix, bodies, endless, warm_up
 from own_events import OwnEvents
+from rules import save
 from site_of_benchmark import Site, for_web, free_port, headers_of, own_engines, own_servers, own_web
 
 from canopsis.ops import wait
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
 
+# isort: split
+from tests.support.receiver import Receiver
+
 BURST = 100_000
+STORM = 50_000
 SENDERS = 1000
 BULK = 5000
 DRAIN_SECONDS = 300.0
@@ -59,10 +69,10 @@ def _events(name: str, mix: str) -> Iterator[bytes]:
         yield body
 
 
-def burst(name: str) -> Iterator[bytes]:
-    """Yield requests that open ``BURST`` alarms, 500 each, and go on with nothing new."""
+def burst(name: str, total: int) -> Iterator[bytes]:
+    """Yield requests that open ``total`` alarms, 500 each, and go on with nothing new."""
     for begin in count(0, 500):
-        body = json.dumps([_opening(name, number % BURST) for number in range(begin, begin + 500)]).encode()
+        body = json.dumps([_opening(name, number % total) for number in range(begin, begin + 500)]).encode()
         yield request("POST", "/api/v1/events", headers_of("operator"), body)
 
 
@@ -114,18 +124,18 @@ class Run:
         events = [body for _, body in warm_up(Mix("normal", bodies(self.name), MIXES["normal"]))]
         self.settle(flood(self.port, iter([_array(events)]), 1, 0.0), 0, len(events))
 
-    def burst(self) -> dict[str, Any]:
-        """Open many alarms at once; return how long it takes from the first event until all are open."""
+    def burst(self, total: int) -> dict[str, Any]:
+        """Open ``total`` alarms at once; return how long it takes from the first event until all are open."""
         # Counted by the database as it goes: looking at the alarms would take it away from those that are opened.
         alarms = self.db.alarms.estimated_document_count
         before, began = alarms(), time.monotonic()
-        requests = burst(self.name + "b")
+        requests = burst(f"{self.name}b{total}", total)
         sent = 0
-        while sent < BURST:
+        while sent < total:
             sent += 500 * flood(self.port, requests, 4, 0.0).statuses[202]
         seconds = time.monotonic() - began
-        wait.until(lambda: alarms() - before >= BURST, DRAIN_SECONDS)
-        return {"burst": f"{BURST:,} alarms", "accepted after s": seconds, "open after s": time.monotonic() - began}
+        wait.until(lambda: alarms() - before >= total, DRAIN_SECONDS)
+        return {"burst": f"{total:,} alarms", "accepted after s": seconds, "open after s": time.monotonic() - began}
 
     def _cpu(self) -> dict[str, float]:
         web = {"web": cpu_seconds(listeners(self.port)), "load": cpu_seconds(["self"])}  # type: ignore[list-item]
@@ -190,12 +200,61 @@ def bulk_load(run: Run) -> Iterator[dict[str, Any]]:
     yield {"bulk load, events": run.settle(result, before, BULK), "s": result.seconds, "next alarm after s": waited}
 
 
+def beside_peers(run: Run) -> Iterator[dict[str, Any]]:
+    """Yield the posts a second of Canopsis, Icinga 2 and Alertmanager under the same load, in three rounds."""
+    if not (shutil.which("wrk") and shutil.which("icinga2")):
+        yield {"peers": "not measured: apt-get install --no-install-recommends wrk icinga2-bin"}
+        return
+    ours = peers.canopsis(run.port, run.name)
+    with peers.icinga() as icinga, peers.alertmanager() as alertmanager:
+        for target in (icinga, alertmanager):
+            peers.warm_up(target)
+        for connections in (16, 256) * 3:
+            before = run.own.count()
+            result = peers.post(ours, connections, run.seconds)
+            run.settle(result, before, 1)
+            theirs = [peers.post(target, connections, run.seconds).rate for target in (icinga, alertmanager)]
+            rates = dict(zip(("Canopsis/s", "Icinga 2/s", "Alertmanager/s"), (result.rate, *theirs), strict=True))
+            yield {"connections": connections, **rates, "ours ÷ Icinga 2": result.rate / theirs[0]}
+
+
+def during_storm(run: Run) -> Iterator[dict[str, Any]]:
+    """Yield how long another sender's new problem takes to be listed and to be sent, while many alarms open."""
+    name = run.name + "p"
+    with closing(Receiver()) as hook, ThreadPoolExecutor() as pool:
+        save(run.db, [{"id": "pager", "notifier": "webhook", "settings": {"url": hook.url}}], "receiver")
+        save(run.db, [{"id": "page", "pattern": {"connector": name}, "to": ["pager"]}], "notification-rule")
+
+        def probe(number: int) -> dict[str, Any]:
+            event, began = _opening(name, 10 * number), time.monotonic()
+            entity_id = "resource:{component}/{resource}".format(**event)
+            ask(run.port, request("POST", "/api/v1/events", headers_of("operator"), json.dumps(event).encode()))
+            wait.until(lambda: run.site.seen(run.db, [entity_id]), DRAIN_SECONDS)
+            listed = time.monotonic() - began
+            wait.until(lambda: any(entity_id == each["entity_id"] for each in hook.bodies), DRAIN_SECONDS)
+            return {"listed after s": listed, "message after s": time.monotonic() - began}
+
+        storm, probes = pool.submit(run.burst, STORM), []
+        began = time.monotonic()
+        while not futures.wait([storm], 3.0).done:
+            probes.append((time.monotonic() - began, pool.submit(probe, len(probes))))
+        for posted, found in probes:
+            yield {
+                "storm of": STORM,
+                "lasted s": storm.result()["open after s"],
+                "posted at s": posted,
+                **found.result(),
+            }
+
+
 PARTS: dict[str, Callable[[Run], Iterable[dict[str, Any]]]] = {
     "runs": rates,
     "flask": beside_flask,
     "cron": cron_jobs,
     "bulk": bulk_load,
-    "burst": lambda run: [run.burst()],
+    "burst": lambda run: [run.burst(BURST)],
+    "storm": during_storm,
+    "peers": beside_peers,
 }
 
 
