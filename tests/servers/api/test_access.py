@@ -72,7 +72,7 @@ def with_people(site_db, request):
 
 
 @pytest.fixture(scope="module", name="client")
-def with_client(rabbitmq, mongodb, site_db):
+def with_client(rabbitmq, mongodb, site_db, people):  # noqa: ARG001 - it caches roles, so they must exist first
     """A client of the application itself: no server between, for many questions."""
     settings = WebSettings(secret="a secret of the test")
     app = create_app(settings, replace(mongodb.settings(), database=site_db.name), rabbitmq.settings())
