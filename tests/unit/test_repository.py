@@ -61,6 +61,12 @@ def test_there_is_no_circle_of_imports():
     assert set(TopologicalSorter(imported).static_order()) == graph.modules
 
 
+def test_only_the_runner_catches_everything():
+    broad = re.compile(r"^\s*except\s*(\(?(Base)?Exception\)?( as \w+)?)?:", re.MULTILINE)
+    found = [shown(path) for path in files("*.py", folders=CODE) if broad.search(path.read_text())]
+    assert {name.startswith("canopsis/runtime/") for name in found} == {True}, found
+
+
 def test_nothing_is_left_undone():
     found = [
         shown(path, number)
