@@ -142,7 +142,9 @@ def test_strange_parameters_are_named(web, path, field):
     assert (answer.status, answer.json["field"]) == (400, field)
 
 
-@pytest.mark.parametrize("text", ["(", "[a-", "*", "\\", "a{5000}", "(?=", "$", "^^", "a|b", "#", "x y", "%", "ü ß"])
+@pytest.mark.parametrize(
+    "text", ["(", "[a-", "*", "zq*qz", "\\", "a{5000}", "(?=", "$", "^^", "a|b", "#", "x y", "%", "ü ß"]
+)
 def test_any_text_may_be_searched(web, text):
     for path in ("alarms", "events", "entities", "metrics", "dead-letters"):
         answer = web.get(f"/api/v1/{path}?search=" + "".join(f"%{byte:02X}" for byte in text.encode()))

@@ -339,6 +339,13 @@ class TestBacklog:
         backlog.work.handle_backlog(*partitions)
         assert "process host1" not in backlog.log[: backlog.log.index("write host0")]
 
+    @pytest.mark.parametrize(("seconds", "batches"), [(0.0001, 1), (1.0, 2)])
+    def test_only_messages_that_take_long_are_split(self, seconds, batches):
+        intake = Work(FakeEngine("context")).runner.intake
+        for _ in range(20):
+            intake.pace.learn(1, 1, seconds)
+        assert len(intake.split([delivery(f"Engine_context.0{at % 2}", b"[]") for at in range(10)])) == batches
+
     def test_nothing_follows_a_fenced_batch(self, servers):
         backlog = Backlog(servers)
         backlog.during_write = lambda: Fenced("missed")
