@@ -178,7 +178,7 @@ class Engine:
     manifest, and names the engine's section in ``etc/amqp2engines.conf``.
 
     Set ``partitioned`` if the engine works with several instances: a batch never depends on what a batch of another
-    partition has just written. If all engines of a process do, it processes one batch while another is being written.
+    partition has just written. If all its engines set it, a process handles one batch while it writes another.
     """
 
     name: str = ""

@@ -39,7 +39,7 @@ _GC_THRESHOLD = 50_000
 _FAILURE_LENGTH = 300
 
 _SWITCH_INTERVAL = 0.0005
-"""The thread that writes a batch needs the interpreter briefly after each reply. By default it would wait 5 ms."""
+"""The thread that writes a batch needs the GIL after each reply from MongoDB. By default it would wait 5 ms."""
 
 _STOPPING = (signal.SIGTERM, signal.SIGINT)
 

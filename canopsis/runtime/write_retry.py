@@ -127,7 +127,7 @@ class BatchWriter:
         self._is_closed = False
 
     def start(self, writes: Writes, claim: Claim) -> None:
-        """Begin to write a batch. The previous one must be finished. Raises as ``RetryingStore.write`` does."""
+        """Begin to write a batch. Call ``finish`` for the previous one first. Raises Fenced."""
         if self._thread is None:
             self._running = futures.Future()
             self._running.set_result(self._store.write(writes, self._alive, claim))
@@ -135,7 +135,7 @@ class BatchWriter:
             self._running = self._thread.submit(self._store.write, writes, self._stop_if_closed, claim)
 
     def finish(self) -> Rejections | None:
-        """Wait for the batch. Returns and raises as ``RetryingStore.write`` does."""
+        """Wait for the write. Return the rejected documents, or None if the process is stopping. Raises Fenced."""
         # ``alive`` uses the broker connection, which belongs to this thread.
         while futures.wait([self._running], _MAX_PAUSE).not_done:
             self._alive()

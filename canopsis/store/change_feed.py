@@ -50,7 +50,7 @@ def insert_entry(topic: str, items: Sequence[object], new_id: str, now: float) -
 
 
 def insert_alarms(topic: str, alarms: Sequence[Alarm], fields: Collection[str], new_id: str, now: float) -> Insert:
-    """Return the insert that adds snapshots of changed alarms to the change feed, with these of their fields."""
+    """Return the insert that adds a snapshot of each alarm to the change feed. It holds only ``fields``."""
     names = sorted({"rev", "open", *fields}.intersection(Alarm.__struct_fields__))
     entry = insert_entry(topic, [alarm.id for alarm in alarms], new_id, now)
     entry.document.update(fields=names, alarms=msgspec.json.encode(list(map(attrgetter(*names), alarms))))
@@ -75,7 +75,7 @@ class ChangedAlarms:
 
 
 def unread_alarms(db: Store, topic: str, fields: Collection[str], enough: int) -> ChangedAlarms:
-    """Read the oldest entries of a topic of alarms, until they have at least ``enough`` items. Raises StoreError."""
+    """Read a topic's oldest alarm snapshots, and stop after about ``enough`` of them. Raises StoreError."""
     needed = set(fields).intersection(Alarm.__struct_fields__)
     changed, count = ChangedAlarms(), 0
     with store_errors("reading the change feed"), _entries(db, topic) as entries:

@@ -43,7 +43,7 @@ class _RegroupRetry:
     pause: float = FIRST_PAUSE / 2
 
     def is_overdue(self, now: float) -> bool:
-        """Return whether the event was sent, and is about to be sent again."""
+        """Return whether the ``regroup`` event was sent, and its time to take effect has passed."""
         return -inf < self.at <= now - self.pause
 
 
@@ -79,11 +79,10 @@ class AlarmGrouper:
         snapshots = self._without_outdated(changed)
         if reload_all:
             ids, found = set[str](), ctx.ask(alarms.for_grouping, None, fields)
-        else:
-            ids, found = self._current_alarms(changed, snapshots, now, ctx)
-        if reload_all:
             self._rules, self._causes, self._stored, self._retries = rules, CauseGraph(rules), {}, {}
             self._host_checks = HostChecks()
+        else:
+            ids, found = self._current_alarms(changed, snapshots, now, ctx)
         # If anything below fails, the next run reloads all alarms.
         self._last_run = -inf
         read = self._update_graph(found, ids)
@@ -99,9 +98,9 @@ class AlarmGrouper:
         return self._events(now), {change_feed.COLLECTION: done} if done else {}
 
     def _without_outdated(self, changed: ChangedAlarms) -> dict[str, Document]:
-        """Return the snapshots that are no older than those of the last runs.
+        """Return the snapshots, except those with a lower revision than a recent run has already applied.
 
-        An entry is read after a later one if it was committed during a read, or if deleting it failed.
+        An old entry can appear late: it was committed while the feed was being read, or deleting it failed.
         """
         seen = self._revisions
         snapshots = {name: each for name, each in changed.snapshots.items() if each["rev"] >= seen.get(name, 0)}
@@ -115,8 +114,8 @@ class AlarmGrouper:
     def _current_alarms(
         self, changed: ChangedAlarms, snapshots: dict[str, Document], now: float, ctx: Context
     ) -> tuple[set[str], list[Document]]:
-        """Return the ids of the changed alarms, and those of them that are open. Only doubtful ones are read again."""
-        # A regrouping that is not applied in time may be about an alarm that the database rejected.
+        """Return the ids of all changed alarms, and the data of the open ones. Snapshots are used where reliable."""
+        # An overdue ``regroup`` can mean that the alarm is in the feed, but the database rejected its write.
         doubtful = changed.unknown | {name for name, retry in self._retries.items() if retry.is_overdue(now)}
         if not changed.is_complete:
             doubtful |= snapshots.keys()

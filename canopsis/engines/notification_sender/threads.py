@@ -26,7 +26,7 @@ class DeliveryPool:
         self._pool = ThreadPoolExecutor(size, "notify")
         self._lock = threading.Condition()
         self._queued: dict[str, deque[Lane]] = {}
-        """The waiting lanes of each class. The class that has waited longest comes first."""
+        """The lanes that wait for a thread, by notifier or ``_FAILING``. The key served last moves to the end."""
         self._running: dict[Lane, str] = {}
         self._resume_times: dict[Lane, float] = {}
         self._failing: set[Lane] = set()

@@ -24,7 +24,7 @@ OVERLAPPING_BATCHES = 3
 """With a backlog, this many batches are read at once, so that one can be processed while another is written."""
 
 MIN_BATCH_SECONDS = 0.08
-"""A backlog is not split into batches that take less time in the engines, because each needs its own transaction."""
+"""The minimum processing time of each part of a split backlog. Smaller parts would mostly pay for transactions."""
 
 RAW_PREFETCH = 2 * BATCH_MESSAGES
 PARTITION_PREFETCH = 64

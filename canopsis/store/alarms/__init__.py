@@ -349,7 +349,7 @@ _BATCH_SIZE = 10_000
 
 
 def for_grouping(db: Store, alarm_ids: Collection[str] | None, fields: Collection[str]) -> list[Document]:
-    """Return the open alarms with these ids (None: all), with these of their fields. Raises StoreError."""
+    """Return the open alarms with these ids (None: all), with only the given ``fields``. Raises StoreError."""
     shown = {"open", *(name for name in fields if name in Alarm.__struct_fields__)}
     # Filter by ``_id`` only: with ``open``, the planner may scan an index of all open alarms.
     wanted = {"open": True} if alarm_ids is None else {"_id": {"$in": list(alarm_ids)}}

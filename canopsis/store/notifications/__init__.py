@@ -270,7 +270,7 @@ def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float
 
 
 def only_pending(db: Store, lane: Lane) -> Document | None:
-    """Return the pending notification of ``lane``, if it has just one and that is no digest. Raises StoreError."""
+    """Return the lane's only pending notification; None for zero, several or a digest. Raises StoreError."""
     with store_errors("reading notifications"):
         found = list(db[COLLECTION].find(lane.waiting, limit=2, hint=f"by_{lane.field}"))
     return found[0] if len(found) == 1 and found[0]["alarm_id"] else None

@@ -90,7 +90,7 @@ def release(db: Store, held: LaneLock) -> None:
 def _unconfirmed(db: Store) -> Collection[Document]:
     """Return the collection for writes that wait for neither the disk nor other members.
 
-    The claim of a message comes after the lock, and confirms both. If a release is lost, the lock expires.
+    This is safe: the next write claims a message, and makes the lock durable too. An unreleased lock expires.
     """
     return db[COLLECTION].with_options(write_concern=WriteConcern(w=1, j=False))
 
