@@ -22,8 +22,8 @@ from figures import cpu_seconds, listeners, table
 from filling import fill_alarms
 
 from canopsis.api.http.arguments import read_object
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import Event
-from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext

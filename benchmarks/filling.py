@@ -13,8 +13,8 @@ from load import ENTITIES, OUTPUT, RESOURCES, Body, bodies
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import Event
-from canopsis.core.events.normalise import normalise
 from canopsis.engines.eventstore import EventStore
 from canopsis.engines.perfdata import Perfdata
 from canopsis.ids import new_id

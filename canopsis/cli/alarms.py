@@ -17,11 +17,11 @@ from typing import Any
 from canopsis.cli.arguments import count_argument, seconds_argument
 from canopsis.cli.common import DONE, clear_screen, command, parser, print_line, show_json, table
 from canopsis.core.alarms.change import DISPLAY_NAME
-from canopsis.core.alarms.status import NAMES as STATUSES
-from canopsis.core.alarms.status import OFF, STATES, WEIGHTS
-from canopsis.core.entities.facts import INFOS
+from canopsis.core.facts import INFOS
 from canopsis.core.matching import search
 from canopsis.core.notifications.wording import counted
+from canopsis.core.status import NAMES as STATUSES
+from canopsis.core.status import OFF, STATES, WEIGHTS
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.client.pagination import parts

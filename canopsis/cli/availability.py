@@ -12,10 +12,10 @@ from zoneinfo import ZoneInfo
 from canopsis.cli.alarms import states
 from canopsis.cli.common import DONE, command, parser, print_line, print_progress, show_json, table
 from canopsis.cli.maintenance import times
-from canopsis.core.alarms.status import STATES
 from canopsis.core.entities.entity import id_of
 from canopsis.core.schedules.durations import has_unit, read_duration, text_of
 from canopsis.core.schedules.zones import earliest, local
+from canopsis.core.status import STATES
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix

@@ -12,9 +12,9 @@ from typing import Any
 from canopsis.cli.arguments import seconds_argument
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, print_progress, show_json
 from canopsis.cli.send_options import add_options, sender_of
-from canopsis.core.alarms.status import STATES
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events import plugin_output
-from canopsis.core.events.normalise import normalise
+from canopsis.core.status import STATES
 from canopsis.errors import InvalidEvent
 from canopsis.ops import plugin_runner
 from canopsis.ops.client.sending import SendResult

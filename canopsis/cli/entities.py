@@ -26,9 +26,10 @@ from canopsis.cli.common import (
     write_export,
 )
 from canopsis.core.entities.edits import EDITABLE_FIELDS, INFO, KINDS
-from canopsis.core.entities.entity import id_of, names_in
-from canopsis.core.entities.facts import INFOS, parent_host_names
+from canopsis.core.entities.entity import id_of
+from canopsis.core.facts import INFOS, parent_host_names
 from canopsis.core.matching import search
+from canopsis.core.subject import names_in
 from canopsis.errors import InputError, SiteError
 from canopsis.formats.entities import cells, sheets
 from canopsis.ops.client import entity_imports

@@ -5,8 +5,8 @@ from __future__ import annotations
 from hashlib import blake2b
 from typing import Any
 
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.events import json_body
-from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import InvalidEvent
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, RawMessage, RejectedMessage
 from canopsis.runtime.manifest import ChainPosition, Manifest

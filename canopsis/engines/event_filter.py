@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from canopsis.core.decoding.envelope import Decision, Envelope
 from canopsis.core.entities.entity import partition_of
-from canopsis.core.entities.facts import FACTS, UNKNOWN, KnownEntity
 from canopsis.core.event_filter.rule import KIND, FilterResult, Filters, apply_filters, with_facts
-from canopsis.core.events.envelope import Decision, Envelope
 from canopsis.core.events.event import Event
+from canopsis.core.facts import FACTS, UNKNOWN, KnownEntity
 from canopsis.core.matching.prefilter import Prefilter
 from canopsis.engines.context.entity_cache import KnownEntities
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from canopsis.core.events.envelope import Decision
+from canopsis.core.decoding.envelope import Decision
 from canopsis.core.events.event import Event
 from canopsis.core.notifications import receiver
 from canopsis.core.notifications.happenings import RESOLVED, happened

@@ -13,8 +13,9 @@ from typing import Annotated, Self
 from msgspec import Meta, structs
 
 from canopsis.core.notifications import mail_server
-from canopsis.core.notifications.mail_server import ADDRESS, DEFAULT, MailServer
+from canopsis.core.notifications.mail_server import DEFAULT, MailServer
 from canopsis.core.notifications.message import Message
+from canopsis.core.on_call.addresses import ADDRESS
 from canopsis.deadline import socket_deadline
 from canopsis.errors import DeliveryError, InputError, bounded
 from canopsis.http_client import shared_tls_context

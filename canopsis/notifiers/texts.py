@@ -9,12 +9,12 @@ from dataclasses import replace
 
 import msgspec
 
-from canopsis.core.alarms.status import STATES
 from canopsis.core.notifications.digest_summary import urgent_statuses
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.message_content import Fact, MessageContent
 from canopsis.core.notifications.message_status import ACTIVE_STATUSES, worst_state
 from canopsis.core.notifications.wording import ELLIPSIS
+from canopsis.core.status import STATES
 
 OPEN = "Open in Canopsis"
 """The label of the link to the console."""

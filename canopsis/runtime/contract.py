@@ -13,8 +13,8 @@ from typing import Concatenate, ParamSpec, Protocol, TypeVar
 
 import msgspec
 
+from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.event_types import LOGGED_EVENTS
-from canopsis.core.events.envelope import Envelope
 from canopsis.core.events.event import Event, routing_key
 from canopsis.runtime.monitoring.source_counters import CounterName, Counts
 from canopsis.store import rules

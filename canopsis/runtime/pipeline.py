@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 
-from canopsis.core.events.envelope import Envelope
+from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.events.event import Event
 from canopsis.errors import CanopsisError, StoreError, reason_of
 from canopsis.runtime.contract import (

@@ -14,10 +14,10 @@ from typing import Any, TypeGuard
 
 import msgspec
 
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import Event
 from canopsis.core.events.extra_fields import MAX_FLOAT
 from canopsis.core.events.fields import EARLIEST
-from canopsis.core.events.normalise import normalise
 from canopsis.errors import InvalidEvent
 from canopsis.sources.rates import Counters
 from canopsis.sources.types_db import KINDS, DataSource, Types

@@ -7,12 +7,12 @@ from typing import Annotated
 
 import msgspec
 
-from canopsis.core.alarms.status import STATES
-from canopsis.core.entities.facts import INFOS
 from canopsis.core.entities.selection import Selection, selection_of
-from canopsis.core.entities.subject import names_of
+from canopsis.core.facts import INFOS
 from canopsis.core.matching.search import all_words, any_of, named, of_infos
 from canopsis.core.parameters import ANY_KEY, flag, repeated, several, text, texts
+from canopsis.core.status import STATES
+from canopsis.core.subject import names_of
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.mongo.query import Query, given
 

@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 from functools import lru_cache
 
 from canopsis.core.alarms import delay_rule, flapping_rule
-from canopsis.core.alarms.circumstances import TimingRules
+from canopsis.core.lifecycle.circumstances import TimingRules
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota as StoredRota
 from canopsis.core.rules import rule_set

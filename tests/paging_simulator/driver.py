@@ -15,21 +15,22 @@ from math import floor, inf
 
 import msgspec
 
-from canopsis.core.alarms import lifecycle, timers
+from canopsis.core import lifecycle
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import WITH_CAUSE, LifecycleRules
-from canopsis.core.alarms.circumstances import AlarmContext, TimingRules
-from canopsis.core.alarms.status import FLAPPING
-from canopsis.core.entities.facts import KnownEntity
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.regroup import GroupMembership, Regroup
 from canopsis.core.event_types.wake import Wake
+from canopsis.core.facts import KnownEntity
 from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
 from canopsis.core.grouping.links import RECOVERY_GRACE
 from canopsis.core.grouping.node import BASE_FIELDS, fields_read, node_of
+from canopsis.core.lifecycle import timers
+from canopsis.core.lifecycle.circumstances import AlarmContext, TimingRules
 from canopsis.core.maintenance import maintenance_window
 from canopsis.core.rules.rule_set import RuleSet
+from canopsis.core.status import FLAPPING
 from tests.paging_simulator import documents, scenario
 from tests.paging_simulator.documents import MIDNIGHT
 from tests.paging_simulator.observations import (

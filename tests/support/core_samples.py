@@ -7,13 +7,13 @@ from typing import Any, TypeVar
 
 from hypothesis import strategies as st
 
-from canopsis.core.alarms import lifecycle
+from canopsis.core import lifecycle
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import Change, LifecycleRules
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event
-from canopsis.core.events.normalise import normalise
 
 _E = TypeVar("_E", bound=Event)
 

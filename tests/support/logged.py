@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import Event
-from canopsis.core.events.normalise import normalise
 from canopsis.store import metrics
 from canopsis.store.history import event_log, segments
 from canopsis.store.mongo.client import Store

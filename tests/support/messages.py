@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.rules.notification import USUAL, Folded, Message
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.notifier import notifier_of

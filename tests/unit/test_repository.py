@@ -14,14 +14,14 @@ from pathlib import Path
 import grimp
 import pytest
 
-from canopsis.core.alarms.alert import alert_body
 from canopsis.core.alarms.change import LifecycleRules
-from canopsis.core.alarms.lifecycle import apply
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types.check import Check
 from canopsis.core.events import perfdata
 from canopsis.core.events.event import routing_key
-from canopsis.core.events.normalise import normalise
 from canopsis.core.events.warnings import Warnings
+from canopsis.core.lifecycle import apply
+from canopsis.core.lifecycle.alert import alert_body
 from canopsis.engines.chain import default_chain
 from tests.support.checkout import ROOT
 

@@ -11,7 +11,7 @@ from flask import Response, render_template, request
 
 from canopsis.api.ack_links.texts import LANGUAGES, format_duration
 from canopsis.api.http.responses import root_of
-from canopsis.core.alarms.status import STATES
+from canopsis.core.status import STATES
 
 
 def choose_language() -> str:

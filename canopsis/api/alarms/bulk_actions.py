@@ -21,9 +21,9 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.lifecycle import APPLIED
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import Objection
+from canopsis.core.lifecycle import APPLIED
 from canopsis.errors import InputError, RequestError
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery

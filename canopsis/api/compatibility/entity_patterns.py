@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.entities.entity import id_of
-from canopsis.core.entities.facts import INFOS
+from canopsis.core.facts import INFOS
 from canopsis.core.text import name_of
 from canopsis.errors import InputError
 

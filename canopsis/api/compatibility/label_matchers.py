@@ -15,12 +15,12 @@ import msgspec
 from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.labels import SENT_LABELS, labels_by_name
-from canopsis.core.alarms.status import STATES
-from canopsis.core.entities.facts import INFOS
-from canopsis.core.entities.subject import SOURCE_NAMES
 from canopsis.core.event_types.alerts import worst
+from canopsis.core.facts import INFOS
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching import regex
+from canopsis.core.status import STATES
+from canopsis.core.subject import SOURCE_NAMES
 from canopsis.errors import InputError
 from canopsis.store import alarms
 from canopsis.store.alarms import AlarmQuery

@@ -25,8 +25,8 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one, page_of
 from canopsis.core.entities.entity import id_of
-from canopsis.core.entities.subject import EntityType
 from canopsis.core.parameters import integer, text, words
+from canopsis.core.subject import EntityType
 from canopsis.errors import InputError, RequestError
 from canopsis.store import entities, metrics
 from canopsis.store.entities import EntityQuery

@@ -21,8 +21,8 @@ from canopsis.api.http.body import MAX_BODY, Body
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
+from canopsis.core.decoding.normalise import elements_of
 from canopsis.core.events.json_body import encode, loads
-from canopsis.core.events.normalise import elements_of
 from canopsis.core.parameters import text
 from canopsis.core.text import replace_surrogates
 from canopsis.errors import InputError

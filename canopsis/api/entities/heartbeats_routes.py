@@ -16,11 +16,11 @@ from canopsis.api.http.body import ANY, MAX_BODY, Body
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import PREFIX, Resource
 from canopsis.api.rules.crud import crud_of
-from canopsis.core.alarms.status import STATES
 from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.heartbeat import CONNECTOR, CONNECTOR_NAME, HOST, KIND, Heartbeat
 from canopsis.core.events.fields import MAX_LONG_OUTPUT
 from canopsis.core.parameters import choice, integer
+from canopsis.core.status import STATES
 from canopsis.errors import RequestError
 from canopsis.store import entities, rules
 from canopsis.store.mongo.client import Store

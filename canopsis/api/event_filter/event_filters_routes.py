@@ -10,10 +10,10 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.rules.crud import crud_of
 from canopsis.api.rules.dry_runs import MAX_DRY_RUN_ITEMS, DryRunItems, DryRunRequest, DryRunRoute
-from canopsis.core.entities.facts import FACTS
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_filter.rule import KIND, Filters, explain
 from canopsis.core.events.event import COMPUTED, Event
-from canopsis.core.events.normalise import normalise
+from canopsis.core.facts import FACTS
 from canopsis.errors import InputError, InvalidEvent
 from canopsis.store import entities
 from canopsis.store.history import event_log

@@ -14,12 +14,12 @@ from canopsis.api.auth.permissions import NOTHING
 from canopsis.api.backend.interfaces import Backend, Publication
 from canopsis.api.http.call import Call
 from canopsis.api.http.error_responses import members_of, unconfirmed
+from canopsis.core.decoding.normalise import elements_of, normalise
 from canopsis.core.entities.scope import Scope
 from canopsis.core.event_types import SENT_BY_SOURCES
 from canopsis.core.event_types.downtime import Downtime
 from canopsis.core.events import json_body
 from canopsis.core.events.event import Event, event_type, routing_key
-from canopsis.core.events.normalise import elements_of, normalise
 from canopsis.core.parameters import flag, scale
 from canopsis.errors import InputError, InvalidEvent, RequestError, TransportError
 from canopsis.transport.codec import pack

@@ -16,8 +16,8 @@ from canopsis.api.http.body import FORM, JSON, MAX_BODY, Body
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many, partial_success
+from canopsis.core.decoding.normalise import elements_of
 from canopsis.core.events.json_body import loads
-from canopsis.core.events.normalise import elements_of
 from canopsis.store.history import event_log, events
 from canopsis.store.history.events import EventQuery, StoredEvent
 

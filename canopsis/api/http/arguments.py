@@ -11,8 +11,8 @@ from urllib.parse import unquote_to_bytes
 import msgspec
 from werkzeug.datastructures import MultiDict
 
-from canopsis.core.entities.facts import INFO_NAMES, is_info_name
 from canopsis.core.entities.scope import Scope
+from canopsis.core.facts import INFO_NAMES, is_info_name
 from canopsis.core.matching import search
 from canopsis.core.parameters import ANY_KEY, Parameter, choice, declared_name, integer, text, words
 from canopsis.core.schedules.durations import AmbiguousDurationError

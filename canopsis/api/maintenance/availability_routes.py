@@ -12,13 +12,13 @@ from flask import Response
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
-from canopsis.core.alarms.status import STATES
-from canopsis.core.entities.facts import subject_of
+from canopsis.core.facts import subject_of
 from canopsis.core.maintenance import periods
 from canopsis.core.maintenance.availability import measure
 from canopsis.core.matching import pattern
 from canopsis.core.parameters import moment, several, text
 from canopsis.core.schedules.schedule import Period
+from canopsis.core.status import STATES
 from canopsis.errors import InputError, RequestError
 from canopsis.store import entities
 from canopsis.store.maintenance import histories, windows

@@ -14,11 +14,11 @@ from canopsis.api.http.body import object_in
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import one
 from canopsis.api.maintenance.windows import WINDOWS, find
-from canopsis.core.alarms.status import STATES
 from canopsis.core.entities.entity import id_of
 from canopsis.core.maintenance.maintenance_window import MaintenanceWindow
 from canopsis.core.maintenance.periods import Span, schedule_of, span_of
 from canopsis.core.rules.rule import document_of
+from canopsis.core.status import STATES
 from canopsis.store.maintenance import coverage
 from canopsis.store.maintenance.coverage import MAX_ALARMS_SHOWN
 

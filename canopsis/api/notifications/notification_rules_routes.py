@@ -18,7 +18,7 @@ from canopsis.api.notifications.references import demand_known, directory
 from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
 from canopsis.api.rules.dry_runs import MAX_DRY_RUN_ITEMS, DryRunRequest, DryRunRoute
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.maintenance import maintenance_window
 from canopsis.core.notifications.rule import KIND, CompiledRule, NotificationRule
 from canopsis.core.notifications.why.dry_run import DryRunInput, RuleDryRun, dry_run_rules, problem_started_at

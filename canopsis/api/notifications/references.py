@@ -9,9 +9,9 @@ from canopsis.api.http.call import Call
 from canopsis.api.rules.crud import stored_rule, stored_rules
 from canopsis.core.config_as_code.items import MUTUALLY_REFERRING_KINDS
 from canopsis.core.notifications import mail_server, notification_settings, receiver
-from canopsis.core.notifications.addresses import address_of
 from canopsis.core.notifications.directory import KINDS, Directory
 from canopsis.core.on_call import contact, rota
+from canopsis.core.on_call.addresses import address_of
 from canopsis.core.rules import notification
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, bounded

@@ -8,7 +8,7 @@ import msgspec
 
 from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.happenings import TEST
 from canopsis.store import notifications
 

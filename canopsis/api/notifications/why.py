@@ -14,7 +14,7 @@ from canopsis.api.http.responses import one
 from canopsis.api.notifications.references import directory
 from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.circumstances import TimingRules
+from canopsis.core.lifecycle.circumstances import TimingRules
 from canopsis.core.notifications.notice import Phase
 from canopsis.core.notifications.rule import BY_HAND, KIND
 from canopsis.core.notifications.why import applied_rules

@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 
 from canopsis.api.http.call import Endpoint
-from canopsis.core.entities import subject
+from canopsis.core import subject
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.declaration import EventType

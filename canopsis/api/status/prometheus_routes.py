@@ -22,9 +22,9 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.server.traffic import SHARED
 from canopsis.core import health
-from canopsis.core.alarms.status import STATES
 from canopsis.core.forecasts.forecast import Forecast
 from canopsis.core.health import HealthFacts
+from canopsis.core.status import STATES
 from canopsis.errors import StoreError
 from canopsis.store.alarms import OpenAlarmCount
 from canopsis.store.mongo.operations import Document

@@ -11,8 +11,8 @@ from zoneinfo import ZoneInfo
 from canopsis.cli.alarms import cut
 from canopsis.cli.common import table
 from canopsis.cli.maintenance.times import shown
-from canopsis.core.alarms.status import STATES
 from canopsis.core.maintenance.maintenance_window import DEFAULT_TYPE
+from canopsis.core.status import STATES
 
 Found = Mapping[str, Any]
 

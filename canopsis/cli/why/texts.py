@@ -7,8 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from canopsis.cli.alarms import LINKS
-from canopsis.core.alarms.status import STATES
-from canopsis.core.events.envelope import Decision
+from canopsis.core.decoding.envelope import Decision
 from canopsis.core.notifications.rule import BY_HAND
 from canopsis.core.notifications.why.dry_run import RuleDryRun, StageResult
 from canopsis.core.notifications.why.explanation import AlarmExplanation, AppliedRule, Delivery, EventTrail
@@ -16,6 +15,7 @@ from canopsis.core.notifications.why.findings import Finding
 from canopsis.core.notifications.why.summary import ENGINE
 from canopsis.core.notifications.wording import counted
 from canopsis.core.schedules.durations import text_of
+from canopsis.core.status import STATES
 
 NO_RULE = "No notification rule matches this alarm."
 

@@ -8,6 +8,8 @@ from typing import Any, Literal, get_args
 
 import msgspec
 
+from canopsis.core.status import CANCELLED, NO_EVENTS, OFF, ONGOING
+
 SYSTEM = "canopsis"
 """The author name for changes that Canopsis makes itself."""
 
@@ -287,3 +289,13 @@ def builtins_of(alarm: Alarm, names: Iterable[str]) -> dict[str, Any]:
         if found[name] is not None:
             found[name] = msgspec.to_builtins(found[name])
     return found
+
+
+def status_of(state: int, cancelled: bool, silent: bool = False, unstable: UnstableMark | None = None) -> int:
+    if cancelled:
+        return CANCELLED
+    if silent:
+        return NO_EVENTS
+    if unstable is not None:
+        return unstable.status
+    return ONGOING if state else OFF

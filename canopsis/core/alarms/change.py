@@ -15,9 +15,8 @@ from typing import Any, Literal
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, Mark, Step
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Mark, Step, status_of
 from canopsis.core.alarms.marks import MutingMark, marks_ended_by
-from canopsis.core.alarms.status import status_of
 from canopsis.core.events.event import Event
 
 MAX_MESSAGE = 1024

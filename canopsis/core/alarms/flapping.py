@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from canopsis.core.alarms.alarm import FlapHistory, UnstableMark
-from canopsis.core.alarms.status import FLAPPING, STEALTHY
+from canopsis.core.status import FLAPPING, STEALTHY
 
 MAX_CHANGES = 100
 

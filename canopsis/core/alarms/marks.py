@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Literal
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.status import STATES, WEIGHTS
+from canopsis.core.status import STATES, WEIGHTS
 
 MutingMark = Literal["ack", "snooze", "cancel"]
 """The fields of an alarm with which an operator stops its notifications."""

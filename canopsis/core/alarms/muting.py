@@ -13,7 +13,7 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, MuteState, Step
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Draft
-from canopsis.core.alarms.status import FLAPPING
+from canopsis.core.status import FLAPPING
 
 OPENED, ACTIVATE, RESUME, FLAPS = "opened", "activate", "resume", "flapping"
 ENTER, LEAVE = "pbhenter", "pbhleave"

@@ -11,8 +11,9 @@ from typing import Any, Literal
 
 import msgspec
 
-from canopsis.core.entities.entity import connector_id, id_of, names_in
-from canopsis.core.entities.facts import (
+from canopsis.core.entities.entity import connector_id, id_of
+from canopsis.core.events.fields import MAX_TAGS
+from canopsis.core.facts import (
     INFO_NAMES,
     INFO_VALUES,
     INFOS,
@@ -24,7 +25,7 @@ from canopsis.core.entities.facts import (
     info_of,
     is_info_name,
 )
-from canopsis.core.events.fields import MAX_TAGS
+from canopsis.core.subject import names_in
 from canopsis.core.text import NAMES, is_name, name_of, replace_surrogates
 from canopsis.errors import InputError
 

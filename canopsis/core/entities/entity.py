@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from urllib.parse import unquote
 from zlib import crc32
 
-from canopsis.core.entities.subject import EntityType
 from canopsis.core.events.event import Event
+from canopsis.core.subject import EntityType
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,13 +40,6 @@ def quoted(name: str) -> str:
     if "/" in name or "%" in name:
         return name.replace("%", "%25").replace("/", "%2F")
     return name
-
-
-def names_in(entity_id: str) -> tuple[str, str, str | None]:
-    """Split an entity id into its type and names: component and resource, or connector and connector name."""
-    kind, _, names = entity_id.partition(":")
-    first, slash, second = names.partition("/")
-    return kind, unquote(first), unquote(second) if slash else None
 
 
 def entity_id(event: Event) -> str:

@@ -8,8 +8,8 @@ from typing import Any
 
 from msgspec import structs
 
-from canopsis.core.entities import facts
-from canopsis.core.entities.facts import INFOS, KnownEntity
+from canopsis.core import facts
+from canopsis.core.facts import INFOS, KnownEntity
 from canopsis.core.text import NAMES, name_of
 from canopsis.errors import InputError
 

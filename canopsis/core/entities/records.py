@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.entities.edits import INFO, Edit, Facts, check_count
-from canopsis.core.entities.facts import MAX_INFOS, KnownEntity
+from canopsis.core.facts import MAX_INFOS, KnownEntity
 from canopsis.errors import InputError
 
 MUST_EXIST = "an entity that exists; use the action set to create it"

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 from typing import NamedTuple
 
-from canopsis.core.entities.facts import INFOS, is_info_name
+from canopsis.core.facts import INFOS, is_info_name
 from canopsis.core.matching import search, wildcards
 from canopsis.core.parameters import ANY_KEY, text
 from canopsis.errors import InputError

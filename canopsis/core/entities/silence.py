@@ -6,9 +6,10 @@ from collections.abc import Sequence
 
 import msgspec
 
-from canopsis.core.entities.entity import connector_id, id_of, names_in
+from canopsis.core.entities.entity import connector_id, id_of
 from canopsis.core.schedules.cron import next_run
 from canopsis.core.schedules.durations import text_of
+from canopsis.core.subject import names_in
 
 MIN_INTERVAL = 60.0
 SILENCE_FACTOR = 3

@@ -7,10 +7,10 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.entities.facts import INFO_VALUES, INFOS, info_of
-from canopsis.core.entities.subject import NAMES
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import COMPUTED, Event, event_type
-from canopsis.core.events.normalise import normalise
+from canopsis.core.facts import INFO_VALUES, INFOS, info_of
+from canopsis.core.subject import NAMES
 from canopsis.errors import InputError, InvalidEvent, RuleFailure
 
 _DERIVED_FIELDS = COMPUTED | {"source_type", "late"}

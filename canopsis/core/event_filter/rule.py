@@ -8,16 +8,16 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from canopsis.core.entities.facts import INFOS, UNKNOWN, KnownEntity, fields_of
-from canopsis.core.entities.subject import NAMES
 from canopsis.core.event_filter.actions import Action
 from canopsis.core.event_filter.draft import EventDraft, Target
 from canopsis.core.event_types import SENT_BY_SOURCES
 from canopsis.core.events.event import Event, event_type, to_document
+from canopsis.core.facts import INFOS, UNKNOWN, KnownEntity, fields_of
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
 from canopsis.core.rules.template import Template
+from canopsis.core.subject import NAMES
 from canopsis.errors import InputError, RuleFailure, bounded
 
 Outcome = Literal["pass", "break", "drop"]

@@ -7,9 +7,9 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm, Alert
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, truncate_message
 from canopsis.core.alarms.labels import combined_labels
-from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
+from canopsis.core.status import WEIGHTS
 
 MAX_ALERTS = 100
 """Maximum number of firing alerts tracked per entity. Beyond that, the oldest are dropped."""

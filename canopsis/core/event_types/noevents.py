@@ -5,9 +5,9 @@ from __future__ import annotations
 from canopsis.core.alarms.alarm import Alarm, Silence
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, open_new_alarm
 from canopsis.core.alarms.marks import marks_ended_by
-from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
+from canopsis.core.status import WEIGHTS
 
 WATCHED = "watched"
 """The extra field with the id of the silent entity. For a silent source, this differs from the alarm's entity."""

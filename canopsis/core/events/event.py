@@ -9,8 +9,8 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.entities.subject import SourceType
 from canopsis.core.events.perfdata import PerfData
+from canopsis.core.subject import SourceType
 
 COMPUTED = frozenset({"entity_id", "warnings", "sent_timestamp", "moved_by"})
 """The event fields that only Canopsis sets, never a source."""

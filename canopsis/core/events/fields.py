@@ -13,11 +13,11 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.alarms.status import STATES
-from canopsis.core.entities.subject import SOURCE_TYPES
 from canopsis.core.events.extra_fields import MAX_FLOAT, fix_unicode_or_warn
 from canopsis.core.events.warnings import Warnings
 from canopsis.core.schedules.durations import parse_duration
+from canopsis.core.status import STATES
+from canopsis.core.subject import SOURCE_TYPES
 from canopsis.core.text import MAX_NAME, NAMES, is_name, name_of
 from canopsis.errors import InvalidEvent, shorten
 

@@ -6,8 +6,8 @@ from bisect import bisect_right
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.grouping.node import AlarmNode
+from canopsis.core.status import WEIGHTS
 
 
 class Burst(NamedTuple):

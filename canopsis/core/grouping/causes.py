@@ -11,11 +11,11 @@ from functools import cache
 from typing import Generic, NamedTuple, TypeVar
 
 from canopsis.core.alarms.alarm import Cause, Followers
-from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.event_types.regroup import GroupMembership
 from canopsis.core.grouping import bursts, links
 from canopsis.core.grouping.links import RECOVERY_GRACE, Edge
 from canopsis.core.grouping.node import AlarmNode, GroupingKey, Rules, host_key
+from canopsis.core.status import WEIGHTS
 
 K = TypeVar("K")
 

@@ -8,9 +8,9 @@ from typing import Any, NamedTuple
 import msgspec
 
 from canopsis.core.alarms.alarm import TEST_TAG, ManualGrouping
-from canopsis.core.entities.subject import NAMES
 from canopsis.core.grouping.rule import CompiledGroupingRule, GroupingRule
 from canopsis.core.rules.rule_set import LoadedRule, RuleSet
+from canopsis.core.subject import NAMES
 
 Rules = RuleSet[GroupingRule, CompiledGroupingRule]
 

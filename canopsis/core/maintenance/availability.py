@@ -13,8 +13,8 @@ from typing import NamedTuple
 
 from canopsis.core.alarms.alarm import Step
 from canopsis.core.alarms.muting import ENTER, LEAVE
-from canopsis.core.alarms.status import STATES
 from canopsis.core.schedules.schedule import Period
+from canopsis.core.status import STATES
 
 STATE_STEPS = frozenset({"stateinc", "statedec", "changestate"})
 

@@ -8,12 +8,12 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
-from canopsis.core.entities.subject import SOURCE_NAMES
 from canopsis.core.events.event import COMPUTED
 from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.mappers.jsonpath import ABSENT, Path, is_path
 from canopsis.core.rules.template import Template
 from canopsis.core.structs import describe_validation_error, prepare
+from canopsis.core.subject import SOURCE_NAMES
 from canopsis.errors import InputError, RuleFailure, shorten
 
 MAX_DEPTH = 10

@@ -8,9 +8,9 @@ from typing import Annotated, Any
 
 import msgspec
 
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import Event, to_document
 from canopsis.core.events.json_body import loads
-from canopsis.core.events.normalise import normalise
 from canopsis.core.mappers.jsonpath import ABSENT, Path
 from canopsis.core.mappers.mapping import FieldSetter, MappingInput, compile_setters
 from canopsis.core.matching import pattern as patterns

@@ -9,12 +9,12 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any
 
-from canopsis.core.alarms.status import NAMES, STATES
-from canopsis.core.entities import subject
-from canopsis.core.entities.facts import INFOS
+from canopsis.core import subject
+from canopsis.core.facts import INFOS
 from canopsis.core.matching import wildcards
 from canopsis.core.parameters import Parameter, declared_name
 from canopsis.core.schedules.durations import has_unit
+from canopsis.core.status import NAMES, STATES
 
 TEXT_PARAMETER = "search"
 """The query parameter that receives the free-text words of a search."""

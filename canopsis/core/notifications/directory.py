@@ -10,9 +10,9 @@ from math import inf
 from typing import Any, NamedTuple
 
 from canopsis.core.notifications import notification_settings, receiver
-from canopsis.core.notifications.addresses import address_of
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.on_call import contact, rota, shifts
+from canopsis.core.on_call.addresses import address_of
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shifts import Shift

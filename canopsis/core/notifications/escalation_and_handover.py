@@ -14,7 +14,6 @@ from msgspec import structs
 
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
-from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.notifications.context import MessageContext, Occasion
 from canopsis.core.notifications.directory import Audience, Destination
 from canopsis.core.notifications.happenings import ESCALATED, REPEATED, STATE_WORDS
@@ -31,6 +30,7 @@ from canopsis.core.notifications.outgoing import OutgoingMessage
 from canopsis.core.notifications.rule import CompiledRule, Mode
 from canopsis.core.notifications.situation import Situation
 from canopsis.core.notifications.verdicts import Verdict
+from canopsis.core.status import WEIGHTS
 
 DELIVERY_TIMEOUT = 180.0
 """Seconds after which an undelivered page counts as reaching nobody. The outbox goes on retrying it."""

@@ -10,7 +10,6 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.notifications.notice import (
     DeliveryResult,
     EscalationRun,
@@ -21,6 +20,7 @@ from canopsis.core.notifications.notice import (
     Recipient,
 )
 from canopsis.core.notifications.rule import BY_HAND
+from canopsis.core.status import WEIGHTS
 
 LEGACY_FIELDS = ("names", "told", "told_at", "level", "level_at", "urged_at", "over")
 

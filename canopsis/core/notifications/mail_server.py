@@ -9,13 +9,13 @@ from typing import Annotated, Literal
 from msgspec import Meta
 
 from canopsis.core.addresses import is_safe_for_secrets
+from canopsis.core.on_call.addresses import ADDRESS
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.errors import InputError
 
 DEFAULT = "default"
 """The id of the mail server that is used when a rule does not choose one."""
 
-ADDRESS = re.compile(r"[A-Za-z0-9.!#$%&'*+/=?^_`{|}~-]{1,64}@[A-Za-z0-9.-]{1,253}")
 _HOST = re.compile(r"[A-Za-z0-9.:_-]{1,253}")
 _TOKEN_URL = re.compile(r"https?://[\w-]{1,63}(\.[\w-]{1,63})*(:[0-9]{1,5})?/[!-~]*", re.ASCII)
 

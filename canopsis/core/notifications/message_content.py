@@ -8,13 +8,13 @@ from dataclasses import dataclass
 from datetime import tzinfo
 from typing import Any, NamedTuple
 
-from canopsis.core.alarms.status import STATES, WEIGHTS
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.happenings import RESOLVED
 from canopsis.core.notifications.message_reasons import explain
 from canopsis.core.notifications.message_status import ACTIVE_STATUSES, count_active_followers, message_status
 from canopsis.core.notifications.wording import MAX_LISTED, counted, format_time, join_names, one_line, title_of
 from canopsis.core.schedules.durations import text_of
+from canopsis.core.status import STATES, WEIGHTS
 
 RUNBOOK_INFO = "runbook_url"
 

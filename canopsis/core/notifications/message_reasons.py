@@ -8,11 +8,11 @@ from typing import Any
 
 from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.alarms.muting import ENTER, FLAPS, LEAVE, OPENED
-from canopsis.core.alarms.status import FLAPPING, STATES, WEIGHTS
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED
 from canopsis.core.notifications.message_status import message_status, worst_state
 from canopsis.core.notifications.wording import counted, join_names, one_line, title_of
+from canopsis.core.status import FLAPPING, STATES, WEIGHTS
 
 MAX_COMMENT = 500
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from canopsis.core.alarms.status import STATES, WEIGHTS
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.happenings import RESOLVED
+from canopsis.core.status import STATES, WEIGHTS
 
 ACTIVE_STATUSES = ("critical", "unknown", "warning")
 

@@ -6,12 +6,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from canopsis.core.alarms.muting import ENTER, OPENED
-from canopsis.core.alarms.status import STATES
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.happenings import ESCALATED, REPEATED, RESOLVED, TEST
 from canopsis.core.notifications.message_reasons import find_actions, is_flapping
 from canopsis.core.notifications.message_status import count_active_followers, message_status
 from canopsis.core.notifications.wording import counted, one_line, title_of
+from canopsis.core.status import STATES
 
 MAX_SUBJECT_OUTPUT = 120
 

@@ -8,7 +8,7 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.notifications.addresses import MAX_ADDRESSES, address_of
+from canopsis.core.on_call.addresses import MAX_ADDRESSES, address_of
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.errors import InputError
 

@@ -9,8 +9,8 @@ from typing import Any
 from msgspec import to_builtins
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
-from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.alarms.muting import OPENED
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.context import NO_CONTEXT, MessageContext, with_context
 from canopsis.core.notifications.happenings import RESOLVED
 

@@ -5,13 +5,13 @@ A short recovery pauses the timer and does not reset it. Otherwise a service in 
 
 from __future__ import annotations
 
-from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.event_types.regroup import JOIN, LEAVE
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.happenings import PROBLEM_WORDS
 from canopsis.core.notifications.notice import PRIVATE_RECEIVER, Notice, Page
 from canopsis.core.notifications.rule import ActiveRule, Mode
 from canopsis.core.notifications.situation import Situation
+from canopsis.core.status import WEIGHTS
 
 RECOVERY_TIME = 300.0
 """Seconds that a problem must be gone for its return to count as a new problem."""

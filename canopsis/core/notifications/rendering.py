@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from canopsis.core.alarms.status import STATES
 from canopsis.core.notifications import webhook_subjects
 from canopsis.core.notifications.context import split_context
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.message_subjects import default_subject
 from canopsis.core.rules.template import Template
+from canopsis.core.status import STATES
 
 SUBJECT = (
     "[{{ 'resolved' if 'resolve' in happened else state_name }}] "

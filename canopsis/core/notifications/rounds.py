@@ -10,7 +10,7 @@ from typing import Protocol
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
-from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.fallback import find_unnotified, note_reached_alone, page_fallback

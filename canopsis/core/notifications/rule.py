@@ -12,13 +12,13 @@ import msgspec
 
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
-from canopsis.core.notifications.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
 from canopsis.core.notifications.context import CONTEXT_KEY
 from canopsis.core.notifications.directory import alarm_roles
 from canopsis.core.notifications.happenings import HAPPENINGS, PROBLEM_WORDS, RESOLVED, happened
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.receiver import Receiver
 from canopsis.core.notifications.rendering import SUBJECT, render_message
+from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
 from canopsis.core.rules.table import Tables

@@ -9,13 +9,13 @@ from typing import Any
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.status import FLAPPING
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.directory import Destination, Directory
 from canopsis.core.notifications.notice import Notice
 from canopsis.core.notifications.outgoing import OutgoingMessage, notification_id
 from canopsis.core.notifications.verdicts import Verdict
+from canopsis.core.status import FLAPPING
 
 
 @dataclass(slots=True, kw_only=True)

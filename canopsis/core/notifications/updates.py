@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from canopsis.core.alarms.muting import FLAPS, OPENED
-from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.notifications import holds
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.context import NO_CONTEXT, MessageContext
@@ -15,6 +14,7 @@ from canopsis.core.notifications.notice import PRIVATE_RECEIVER, Notice, Page
 from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, ActiveRule, Mode
 from canopsis.core.notifications.situation import Situation
 from canopsis.core.notifications.verdicts import Verdict
+from canopsis.core.status import WEIGHTS
 
 MAX_REMEMBERED_EVENTS = 50
 

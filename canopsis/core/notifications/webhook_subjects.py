@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from canopsis.core.alarms.status import STATES
 from canopsis.core.notifications.digest_summary import DigestItem
 from canopsis.core.notifications.happenings import RESOLVED
 from canopsis.core.notifications.message_status import STATUSES, webhook_status
 from canopsis.core.notifications.wording import counted, name_of
+from canopsis.core.status import STATES
 
 _IMPLIED_STEPS = frozenset({"opened", "stateinc", "statedec", "statusinc", "statusdec", "resolve"})
 

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
-from canopsis.core.notifications.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
+from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from canopsis.core.notifications.addresses import address_of
+from canopsis.core.on_call.addresses import address_of
 from canopsis.core.on_call.contact import Contact
 from canopsis.errors import InputError
 

@@ -12,10 +12,10 @@ from typing import Any
 import msgspec
 from msgspec import inspect
 
-from canopsis.core.alarms.status import STATES
-from canopsis.core.entities import subject
+from canopsis.core import subject
 from canopsis.core.rules.rule import ConfigKind, ConfigObject, Rule
 from canopsis.core.schedules import durations
+from canopsis.core.status import STATES
 from canopsis.errors import InputError
 
 _NUMBER_FIELDS = ("state", "status", "state_type")

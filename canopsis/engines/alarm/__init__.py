@@ -12,17 +12,17 @@ from msgspec import UNSET, UnsetType, structs
 
 from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import Alarm, FlapHistory
-from canopsis.core.alarms.alert import alert_body, alert_routing_key
 from canopsis.core.alarms.change import Change, LifecycleRules
-from canopsis.core.alarms.circumstances import EMPTY_CONTEXT, AlarmContext, TimingRules
 from canopsis.core.alarms.late_checks import is_late
-from canopsis.core.alarms.lifecycle import ACTING, UNPUBLISHED_FIELDS, apply, can_skip_lifecycle, outcome_of
+from canopsis.core.decoding.envelope import Envelope, Suppression
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.wake import Wake
-from canopsis.core.events.envelope import Envelope, Suppression
 from canopsis.core.events.event import Action, Event
 from canopsis.core.grouping import rule as grouping_rule
+from canopsis.core.lifecycle import ACTING, UNPUBLISHED_FIELDS, apply, can_skip_lifecycle, outcome_of
+from canopsis.core.lifecycle.alert import alert_body, alert_routing_key
+from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, TimingRules
 from canopsis.core.maintenance import maintenance_window
 from canopsis.engines.alarm import ticket_numbers
 from canopsis.engines.alarm.grouping import AlarmGrouper, fields_needed

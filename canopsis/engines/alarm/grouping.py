@@ -12,12 +12,12 @@ from math import inf
 
 import msgspec
 
-from canopsis.core.alarms.timers import internal_event
 from canopsis.core.event_types.regroup import GroupMembership, Regroup
 from canopsis.core.events.event import Event
 from canopsis.core.grouping import rule as grouping
 from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
 from canopsis.core.grouping.node import Rules, fields_read, node_of
+from canopsis.core.lifecycle.timers import internal_event
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.engines.alarm.host_checks import HostChecks
 from canopsis.engines.alarm.timers import FIRST_PAUSE, MAX_PAUSE

@@ -12,11 +12,11 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import Change, alarm_id
-from canopsis.core.alarms.lifecycle import OPENING, steps_of_event
 from canopsis.core.event_types import LOGGED_EVENTS
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.duplicates import REUSED, Content, content_of, derived_id
 from canopsis.core.events.event import Event
+from canopsis.core.lifecycle import OPENING, steps_of_event
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms as stored_alarms
 from canopsis.store.alarms import steps as alarm_steps

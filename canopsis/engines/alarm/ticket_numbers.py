@@ -6,8 +6,8 @@ after the broker has confirmed its event, so a crash may repeat an event but nev
 
 from __future__ import annotations
 
-from canopsis.core.alarms.timers import internal_event
 from canopsis.core.event_types.ticket import AssocTicket
+from canopsis.core.lifecycle.timers import internal_event
 from canopsis.runtime.contract import Context, Effects, to_the_chain
 from canopsis.store.notifications import tickets
 from canopsis.store.notifications.tickets import TicketAnnouncement

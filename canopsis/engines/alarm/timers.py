@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from canopsis.core.alarms.change import LifecycleRules
-from canopsis.core.alarms.timers import next_wake, wake_events
 from canopsis.core.events.event import Event
+from canopsis.core.lifecycle.timers import next_wake, wake_events
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms
 

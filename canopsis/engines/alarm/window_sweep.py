@@ -11,9 +11,9 @@ from math import inf
 
 from msgspec import to_builtins
 
-from canopsis.core.alarms.timers import internal_event
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Event
+from canopsis.core.lifecycle.timers import internal_event
 from canopsis.core.maintenance.maintenance_window import MaintenanceWindow, Windows, find_covering_window
 from canopsis.core.schedules.schedule import Period
 from canopsis.runtime.contract import Context

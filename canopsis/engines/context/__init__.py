@@ -8,17 +8,17 @@ from typing import Any
 import msgspec
 from msgspec import structs
 
+from canopsis.core.decoding.envelope import Decision
 from canopsis.core.entities import learning
 from canopsis.core.entities.entity import entities_of, partition_of
-from canopsis.core.entities.facts import INFOS, UNKNOWN
 from canopsis.core.entities.silence import SilenceTimeout, silence_output
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.entity_changes import EntityDeleted, EntityUpdated
 from canopsis.core.event_types.noevents import RESUMED_OUTPUT, WATCHED, NoEvents
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.event_types.wake import Wake
-from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Action, Event
+from canopsis.core.facts import INFOS, UNKNOWN
 from canopsis.engines.context.downtimes import Downtimes
 from canopsis.engines.context.entity_cache import INVALIDATING_EVENTS, MAX_CACHED_ENTITIES, KnownEntities
 from canopsis.engines.context.last_seen import LastSeenRecorder

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from canopsis.core.decoding.envelope import Decision
 from canopsis.core.event_types.downtime import Downtime
-from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event
 from canopsis.core.maintenance.downtimes import apply_downtime, window_id
 from canopsis.core.maintenance.maintenance_window import KIND, MaintenanceWindow

@@ -7,11 +7,11 @@ from collections.abc import Iterable, Mapping
 import msgspec
 
 from canopsis.core.entities.entity import partition_of
-from canopsis.core.entities.facts import UNKNOWN, KnownEntity, host_of, inherited
 from canopsis.core.entities.silence import SilenceTimeout, source_of_alarm
 from canopsis.core.event_types.entity_changes import INHERITED, EntityDeleted, EntityUpdated
 from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.events.event import Event
+from canopsis.core.facts import UNKNOWN, KnownEntity, host_of, inherited
 from canopsis.runtime.contract import Context
 from canopsis.store import entities
 from canopsis.store.mongo.operations import Document

@@ -13,12 +13,12 @@ from zlib import crc32
 import msgspec
 
 from canopsis.core.entities import heartbeat, silence_rule
-from canopsis.core.entities.closed_hours import DeadlineExtension, end_of_closed_hours
-from canopsis.core.entities.facts import host_of, subject_of
 from canopsis.core.entities.heartbeat import Heartbeat
 from canopsis.core.entities.silence import SHORTEST_TIMEOUT, SendingPattern, SilenceTimeout
 from canopsis.core.entities.silence_rule import SilenceRule
+from canopsis.core.facts import host_of, subject_of
 from canopsis.core.maintenance import maintenance_window
+from canopsis.core.maintenance.closed_hours import DeadlineExtension, end_of_closed_hours
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import RuleSet, build_rule_set
 from canopsis.errors import InvalidRule

@@ -12,14 +12,15 @@ from time import monotonic
 
 from msgspec import structs
 
-from canopsis.core.alarms.timers import internal_event
 from canopsis.core.entities import heartbeat
-from canopsis.core.entities.entity import connector_id, entities_of, names_in
+from canopsis.core.entities.entity import connector_id, entities_of
 from canopsis.core.entities.silence import names_of_alarm
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.entity_changes import INHERITED, EntityDeleted, EntityUpdated
 from canopsis.core.event_types.noevents import WATCHED, NoEvents
 from canopsis.core.events.event import Event
+from canopsis.core.lifecycle.timers import internal_event
+from canopsis.core.subject import names_in
 from canopsis.engines.context.silence_monitor import SilenceMonitor
 from canopsis.engines.context.writes import EntityWrites
 from canopsis.engines.upgrades import is_upgrading

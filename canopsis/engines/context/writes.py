@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 
 from canopsis.core.entities.entity import EntityFacts, id_of
-from canopsis.core.entities.facts import FACTS, INFOS, host_of
 from canopsis.core.entities.learning import FactUpdate
+from canopsis.core.facts import FACTS, INFOS, host_of
 from canopsis.store.entities import CHANGED, DUE_NOW
 from canopsis.store.mongo.field_names import escape
 from canopsis.store.mongo.operations import Document, Operation, Upsert

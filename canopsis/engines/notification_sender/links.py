@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from urllib.parse import urlencode
 
-from canopsis.core.alarms import status
+from canopsis.core import status
 from canopsis.core.notifications import rule
 from canopsis.core.notifications.ack_links import LIFETIME, PATH, AckLink, derive_link_id, sign_link
 from canopsis.core.notifications.message import Message

@@ -10,8 +10,8 @@ from hashlib import blake2b
 
 import msgspec
 
-from canopsis.core.entities.subject import NAMES
 from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.core.subject import NAMES
 from canopsis.notifiers.notifier import Notifier, Receipt, Settings, TicketReceipt
 from canopsis.runtime.contract import Context
 from canopsis.store.notifications import Lane, tickets

@@ -11,7 +11,7 @@ import re
 
 import msgspec
 
-from canopsis.core.entities.facts import Info, info_of
+from canopsis.core.facts import Info, info_of
 from canopsis.formats.spreadsheets import is_totals_label
 
 UNNAMED_DEVICE = "Unnamed device"

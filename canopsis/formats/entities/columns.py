@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from canopsis.core.entities.edits import INFO
-from canopsis.core.entities.facts import INFO_NAMES, is_info_name
+from canopsis.core.facts import INFO_NAMES, is_info_name
 from canopsis.errors import InputError, bounded
 from canopsis.formats import spreadsheets
 from canopsis.formats.entities import cells

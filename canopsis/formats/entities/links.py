@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from canopsis.core.entities.edits import as_parent, edit_of, error_at_position
-from canopsis.core.entities.facts import MAX_PARENTS
+from canopsis.core.facts import MAX_PARENTS
 from canopsis.errors import InputError
 from canopsis.formats.entities.sheets import ParseResult
 

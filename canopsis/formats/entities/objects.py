@@ -9,7 +9,7 @@ import msgspec
 
 from canopsis.core.entities.edits import Action, Edit, edit_of, error_at_position
 from canopsis.core.entities.entity import connector_id
-from canopsis.core.entities.facts import INFOS
+from canopsis.core.facts import INFOS
 from canopsis.errors import InputError
 from canopsis.formats import json_items
 from canopsis.formats.entities import icinga

@@ -9,7 +9,7 @@ from itertools import chain, islice
 from typing import Any
 
 from canopsis.core.entities.edits import EDITABLE_FIELDS, IDENTITY_FIELDS, INFO, Edit, edit_of, error_at_position
-from canopsis.core.entities.facts import INFOS
+from canopsis.core.facts import INFOS
 from canopsis.errors import InputError
 from canopsis.formats import spreadsheets
 from canopsis.formats.entities import cells

@@ -7,9 +7,9 @@ from typing import Literal
 
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import OPENED
-from canopsis.core.alarms.status import WEIGHTS
 from canopsis.core.notifications.happenings import ESCALATED, REPEATED
 from canopsis.core.notifications.message import Message
+from canopsis.core.status import WEIGHTS
 from canopsis.notifiers.notifier import Receipt
 
 Action = Literal["open", "acknowledge", "close"]

@@ -10,8 +10,8 @@ from urllib.parse import quote
 
 import msgspec
 
-from canopsis.core.alarms.status import STATES, WEIGHTS
 from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.core.status import STATES, WEIGHTS
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, basic, check_token, check_url, request
 from canopsis.notifiers.notifier import Notifier, TicketReceipt, secret, setting

@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterable
 from math import exp, inf
 from time import monotonic
 
-from canopsis.core.alarms.lifecycle import ACTING
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event
+from canopsis.core.lifecycle import ACTING
 
 MAX_DELAY = 0.25
 """The longest time to buffer events, in seconds. It applies at a high message rate, and shrinks with the rate."""

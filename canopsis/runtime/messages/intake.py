@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
-from canopsis.core.events.envelope import Envelope, decode_batch
+from canopsis.core.decoding.envelope import Envelope, decode_batch
 from canopsis.core.events.event import Event
 from canopsis.errors import InvalidEvent
 from canopsis.runtime.contract import Batch, RejectedMessage

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
+from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.entities.entity import partition_of
-from canopsis.core.events.envelope import Envelope
 from canopsis.core.events.event import Event
 from canopsis.errors import InputError
 from canopsis.runtime.contract import InternalMessage, Publication, RejectedMessage

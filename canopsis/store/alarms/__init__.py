@@ -12,11 +12,10 @@ import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 from pymongo.client_session import ClientSession
 
-from canopsis.core.alarms import status
+from canopsis.core import status, subject
 from canopsis.core.alarms.alarm import Alarm, FlapHistory, Step
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.alarms.steps import restore_steps
-from canopsis.core.entities import subject
 from canopsis.core.entities.scope import Scope
 from canopsis.core.health import UnnotifiedAlarms
 from canopsis.core.matching import pattern

@@ -7,9 +7,9 @@ from typing import Annotated
 
 import msgspec
 
-from canopsis.core.entities import subject
-from canopsis.core.entities.facts import INFOS, is_info_name
+from canopsis.core import subject
 from canopsis.core.entities.selection import FIELDS
+from canopsis.core.facts import INFOS, is_info_name
 from canopsis.core.parameters import ANY_KEY, PRINTABLE, text
 from canopsis.store import alarms
 from canopsis.store.alarms import HANDLED_BY, AlarmQuery

@@ -18,14 +18,14 @@ import msgspec
 from pymongo import ASCENDING, IndexModel
 
 from canopsis.core.entities.edits import KINDS
-from canopsis.core.entities.entity import id_of, names_in
-from canopsis.core.entities.facts import INFOS, UNKNOWN, KnownEntity, host_of, inherited, parent_host_names
+from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.scope import Scope
 from canopsis.core.entities.silence import SilenceTimeout
-from canopsis.core.entities.subject import EntityType
+from canopsis.core.facts import INFOS, UNKNOWN, KnownEntity, host_of, inherited, parent_host_names
 from canopsis.core.health import SilentSource
 from canopsis.core.matching.search import named
 from canopsis.core.parameters import choice, flag, text, words
+from canopsis.core.subject import EntityType, names_in
 from canopsis.store.entities import members
 from canopsis.store.filters import Literally, TaggedQuery
 from canopsis.store.mongo.client import Store, store_errors

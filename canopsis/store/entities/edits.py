@@ -15,9 +15,10 @@ from pymongo import InsertOne, UpdateOne
 from pymongo.errors import BulkWriteError
 
 from canopsis.core.entities.edits import EDITABLE_FIELDS, Edit, error_at_position
-from canopsis.core.entities.entity import id_of, names_in
-from canopsis.core.entities.facts import INFOS, host_of
+from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.records import Difference, Origin, Record, apply_entity_edit, differences, flat, nested
+from canopsis.core.facts import INFOS, host_of
+from canopsis.core.subject import names_in
 from canopsis.errors import InputError, StoreError
 from canopsis.store import entities
 from canopsis.store.entities import CHANGED, COLLECTION, comments

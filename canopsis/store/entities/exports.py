@@ -6,9 +6,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from canopsis.core.entities.edits import EDITABLE_FIELDS, as_parent
-from canopsis.core.entities.entity import names_in
-from canopsis.core.entities.facts import INFOS
 from canopsis.core.entities.records import flat, nested
+from canopsis.core.facts import INFOS
+from canopsis.core.subject import names_in
 from canopsis.store import entities
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.field_names import unescape

@@ -9,10 +9,10 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from canopsis.core.entities.entity import id_of, quoted
-from canopsis.core.entities.facts import INFOS
 from canopsis.core.entities.scope import Scope, intersect_scopes
 from canopsis.core.entities.selection import Members, Selection, Term
 from canopsis.core.entities.silence import alarm_entity_of_source
+from canopsis.core.facts import INFOS
 from canopsis.core.matching import search, wildcards
 from canopsis.errors import InputError
 from canopsis.store.filters import FactQuery

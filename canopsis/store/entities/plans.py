@@ -7,10 +7,11 @@ from dataclasses import dataclass, field
 
 from canopsis.core.entities.cycles import ParentLink, find_cycle_link
 from canopsis.core.entities.edits import Edit, error_at_position
-from canopsis.core.entities.entity import id_of, names_in
-from canopsis.core.entities.facts import host_of
+from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.records import MUST_EXIST, Origin
 from canopsis.core.entities.scope import Scope
+from canopsis.core.facts import host_of
+from canopsis.core.subject import names_in
 from canopsis.errors import InputError
 from canopsis.store import entities
 from canopsis.store.mongo.client import Store, store_errors

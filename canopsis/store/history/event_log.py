@@ -11,8 +11,8 @@ from typing import NamedTuple
 import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
+from canopsis.core.decoding.envelope import Decision
 from canopsis.core.events.duplicates import Content, content_of
-from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event, to_document
 from canopsis.store.history import segments
 from canopsis.store.history.segments import RawGroup

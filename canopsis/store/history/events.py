@@ -17,10 +17,10 @@ import bson
 import msgspec
 from pymongo import ASCENDING, DESCENDING
 
-from canopsis.core.entities import subject
+from canopsis.core import subject
+from canopsis.core.decoding.envelope import Decision
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event
 from canopsis.core.events.perfdata import PerfData
 from canopsis.core.matching import pattern

@@ -17,8 +17,8 @@ from typing import Any
 import msgspec
 import zstandard
 
+from canopsis.core.decoding.envelope import Decision
 from canopsis.core.event_types import AnyEvent
-from canopsis.core.events.envelope import Decision
 from canopsis.core.events.event import Event, event_type
 from canopsis.store.mongo.operations import Document
 

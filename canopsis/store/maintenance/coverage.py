@@ -14,10 +14,10 @@ import pymongo
 from pymongo.errors import PyMongoError
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.entities.entity import names_in
-from canopsis.core.entities.facts import FACTS, INFOS, host_of, subject_of
 from canopsis.core.entities.scope import Scope
+from canopsis.core.facts import FACTS, INFOS, host_of, subject_of
 from canopsis.core.matching import pattern as patterns
+from canopsis.core.subject import names_in
 from canopsis.store import alarms, entities
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.field_names import escape

@@ -6,11 +6,11 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Annotated, NamedTuple, get_args
 
-from canopsis.core.entities.entity import names_in
 from canopsis.core.entities.scope import Scope
 from canopsis.core.maintenance.maintenance_window import DEFAULT_TYPE, KIND, WindowType
 from canopsis.core.maintenance.periods import TIME_FIELDS, schedule_of
 from canopsis.core.parameters import Parameter, choice, flag, words
+from canopsis.core.subject import names_in
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document

@@ -15,9 +15,9 @@ from bson import Regex
 from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import PyMongoError
 
-from canopsis.core.entities.facts import INFOS
 from canopsis.core.entities.scope import Scope
 from canopsis.core.entities.selection import Members
+from canopsis.core.facts import INFOS
 from canopsis.core.matching import wildcards
 from canopsis.core.matching.search import all_words
 from canopsis.errors import InputError

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Any
 
-from canopsis.core.alarms.status import STATES
+from canopsis.core.status import STATES
 from tests.console.browser import Visitor
 from tests.console.story.story_scenes import HOSTS, POLLERS, WEB, WINDOW, Alert, Scene, rules
 from tests.console.story.story_site import StorySite

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Mapping
 import msgspec
 
 from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
-from canopsis.core.alarms.alert import alert_body, snapshot_alert
+from canopsis.core.lifecycle.alert import alert_body, snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.notice import DeliveryResult, Notice, Phase, Problem

@@ -9,11 +9,17 @@ MODULES = {
     "alarms.delay_rule": "rules.timing.delay",
     "alarms.flapping_rule": "rules.timing.flapping",
     "event_types.regroup": "event_types.causes.regroup",
+    "facts": "entities.facts",
+    "lifecycle": "alarms.lifecycle",
+    "lifecycle.alert": "alarms.alert",
+    "lifecycle.circumstances": "alarms.circumstances",
+    "lifecycle.timers": "alarms.timers",
     "maintenance.maintenance_window": "rules.timing.maintenance_window",
     "notifications.why.explanation": "why.explanation",
     "notifications.why.summary": "why.summary",
     "on_call.contact": "rules.notifying.contact",
     "on_call.rota": "rules.notifying.rota",
+    "status": "alarms.status",
 }
 """The release's name of each module of ``canopsis.core`` that has moved."""
 

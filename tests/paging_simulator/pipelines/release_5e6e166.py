@@ -12,7 +12,7 @@ from canopsis.core.why.explanation import Delivery
 from canopsis.core.why.forecast import forecast
 from canopsis.core.why.summary import Record, folded_by
 
-from canopsis.core.alarms.alert import alert_body
+from canopsis.core.lifecycle.alert import alert_body
 from canopsis.core.rules.notification import KIND, USUAL, happened
 from tests.paging_simulator import documents
 from tests.paging_simulator.observations import Prediction

@@ -18,7 +18,7 @@ from canopsis.api.backend.interfaces import Backend
 from canopsis.api.http.call import EXTENSION, create_site
 from canopsis.api.settings import WebSettings
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.ack_links import LIFETIME
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.message import DigestItem, Message

@@ -10,7 +10,7 @@ from urllib.parse import quote_plus
 
 import pytest
 
-from canopsis.core.events.normalise import decode, normalise
+from canopsis.core.decoding.normalise import decode, normalise
 from tests.support.servers import HOST, eventually
 from tests.support.web import key_of
 

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from canopsis.core.entities.facts import KnownEntity, subject_of
+from canopsis.core.facts import KnownEntity, subject_of
 from canopsis.core.matching import pattern
 from tests.support.clocked import Clocked, at
 

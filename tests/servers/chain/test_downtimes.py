@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 
-from canopsis.core.events.normalise import normalise
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.maintenance.maintenance_window import KIND
 from canopsis.engines.context import ContextEngine
 from canopsis.runtime.context import StoreContext

@@ -19,7 +19,7 @@ import msgspec
 import pytest
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import snapshot_alert
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.engines.notification_sender.delivery import CLAIM_SECONDS
 from canopsis.store import alarms, change_feed, notifications, rules

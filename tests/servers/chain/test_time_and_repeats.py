@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from canopsis.core.alarms.steps import MAX_INLINE_STEPS
-from canopsis.core.events.normalise import normalise
+from canopsis.core.decoding.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext

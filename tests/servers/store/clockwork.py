@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.entities.entity import id_of
-from canopsis.core.events.normalise import decode, normalise
 from canopsis.core.notifications import directory
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.notification import KIND

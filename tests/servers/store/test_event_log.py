@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import Event, to_document
-from canopsis.core.events.normalise import normalise
 from canopsis.engines.eventstore import EventStore
 from canopsis.engines.perfdata import Perfdata
 from canopsis.errors import InputError

@@ -8,9 +8,9 @@ import pytest
 from canopsis.api.http.arguments import read_object
 from canopsis.core.entities import selection
 from canopsis.core.entities.entity import connector_id, id_of
-from canopsis.core.entities.facts import fields_of
 from canopsis.core.entities.scope import Scope
 from canopsis.core.entities.selection import Members, Selection
+from canopsis.core.facts import fields_of
 from canopsis.errors import InputError
 from canopsis.store import alarms, entities, metrics, notifications
 from canopsis.store.entities import members

@@ -6,9 +6,9 @@ import msgspec
 import pytest
 
 from canopsis.api.http.arguments import read_object
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.entities.scope import Scope
 from canopsis.core.event_types.check import opened
-from canopsis.core.events.normalise import normalise
 from canopsis.core.matching import pattern
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext

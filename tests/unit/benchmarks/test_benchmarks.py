@@ -15,8 +15,8 @@ from typing import Any
 
 import pytest
 
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.events.event import routing_key
-from canopsis.core.events.normalise import decode, normalise
 from tests.support.checkout import ROOT
 
 BENCHMARKS = ROOT / "benchmarks"

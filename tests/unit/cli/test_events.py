@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from canopsis.cli import check, send_event
-from canopsis.core.events.normalise import normalise
+from canopsis.core.decoding.normalise import normalise
 from canopsis.ops.client.apiclient import ApiResponse
 from tests.unit.cli.cli_fakes import Asked, FakeApi
 

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
 from canopsis.cli import forecast, status
-from canopsis.core.events.normalise import normalise
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.forecasts.trend import DAY, HOUR
 from canopsis.errors import SiteError
 from canopsis.ops import free_disk

@@ -10,10 +10,10 @@ import msgspec
 
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.steps import Segment
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.duplicates import Content, content_of
 from canopsis.core.events.event import Event
-from canopsis.core.events.normalise import normalise
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import InternalMessage
 from canopsis.store import alarms, change_feed, entities, notifications, rules

@@ -14,10 +14,10 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import alarm_id
 from canopsis.core.alarms.steps import MAX_INLINE_STEPS, Segment, split_counter
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Event
-from canopsis.core.events.normalise import decode, normalise
 from canopsis.engines import alarm as alarm_module
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.errors import StoreError

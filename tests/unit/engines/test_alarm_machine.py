@@ -28,10 +28,10 @@ from hypothesis.stateful import (
 from canopsis.core.alarms import steps as core_steps
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import alarm_id
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.duplicates import Content, content_of, derived_id
 from canopsis.core.events.event import Event
-from canopsis.core.events.normalise import normalise
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.contract import Batch, Effects

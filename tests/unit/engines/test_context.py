@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.entities.entity import partition_of
-from canopsis.core.entities.facts import KnownEntity
-from canopsis.core.events.envelope import Envelope
+from canopsis.core.facts import KnownEntity
 from canopsis.engines import context
 from canopsis.engines.context import ContextEngine
 from canopsis.errors import StoreError

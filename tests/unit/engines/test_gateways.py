@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.event_types.perf import Perf
-from canopsis.core.events.normalise import decode, normalise
 from canopsis.engines.chain import default_chain
 from canopsis.engines.collectdgw import EXPIRY_SECONDS, NO_VALUE, CollectdGateway
 from canopsis.engines.dead_letters import DeadLetters, reason_of

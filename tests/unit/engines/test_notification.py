@@ -6,8 +6,8 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.entities.facts import KnownEntity
-from canopsis.core.events.envelope import Envelope
+from canopsis.core.decoding.envelope import Envelope
+from canopsis.core.facts import KnownEntity
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions
 from canopsis.engines.notification import NotificationEngine
 from canopsis.runtime.contract import Batch

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
+from canopsis.core.decoding.envelope import Decision, Envelope
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.duplicates import REUSED
-from canopsis.core.events.envelope import Decision, Envelope
 from canopsis.core.events.event import Event, to_document
 from canopsis.engines import perfdata
 from canopsis.engines.alarm import AlarmEngine, AlarmOptions

@@ -13,9 +13,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis import log_format
+from canopsis.core.decoding.envelope import Decision, Envelope, decode_batch
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.entities.entity import partition_of
-from canopsis.core.events.envelope import Decision, Envelope, decode_batch
-from canopsis.core.events.normalise import decode, normalise
 from canopsis.errors import InputError
 from canopsis.runtime.contract import Batch, Publication, RejectedMessage, encode
 from canopsis.runtime.messages import dead_letters, intake

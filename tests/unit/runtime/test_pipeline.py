@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.entities.facts import KnownEntity
-from canopsis.core.events.envelope import Decision, Envelope, decode_batch
+from canopsis.core.decoding.envelope import Decision, Envelope, decode_batch
+from canopsis.core.facts import KnownEntity
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Publication, RejectedMessage
 from canopsis.runtime.pipeline import BatchResult, Pipeline, Stage, stages_of

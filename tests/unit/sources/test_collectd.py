@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.event_types.perf import Perf
-from canopsis.core.events.normalise import decode, normalise
 from canopsis.core.events.perfdata import PerfData
 from canopsis.errors import InvalidEvent
 from canopsis.sources.collectd import UNKNOWN, ConversionResult, ValueList, map_message, parse_putval

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 import yaml
 
-from canopsis.core.events.normalise import normalise
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.mappers.rule import KIND
 from canopsis.core.rules.rule_set import build_rule_set

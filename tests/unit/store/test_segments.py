@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from canopsis.core.events.normalise import normalise
+from canopsis.core.decoding.normalise import normalise
 from canopsis.store.history import segments
 
 HOUR = 1_700_000_000 // 3600

@@ -7,17 +7,17 @@ from typing import Any
 
 from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
-from canopsis.core.alarms.circumstances import TimingRules
 from canopsis.core.alarms.muting import ENTER
-from canopsis.core.alarms.status import ONGOING
+from canopsis.core.decoding.envelope import Decision
 from canopsis.core.entities import silence_rule
-from canopsis.core.events.envelope import Decision
+from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.lifecycle.circumstances import TimingRules
 from canopsis.core.maintenance import maintenance_window
 from canopsis.core.matching import pattern
 from canopsis.core.notifications.why.explanation import AppliedRule, EventTrail, UnmatchedRule
 from canopsis.core.rules.rule import Rule
+from canopsis.core.status import ONGOING
 
 MAX_EVENTS = 20
 

@@ -10,10 +10,10 @@ from typing import Annotated, Any
 import msgspec
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.event_types.regroup import JOIN, LEAVE
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications import holds
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.context import MessageContext

@@ -8,7 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.alarms.alarm import Cause, Followers, UnnotifiedMark
-from canopsis.core.events.envelope import Decision
+from canopsis.core.decoding.envelope import Decision
 from canopsis.core.notifications.why.findings import Finding
 
 

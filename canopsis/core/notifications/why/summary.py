@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import snapshot_alert
-from canopsis.core.events.envelope import Decision
+from canopsis.core.decoding.envelope import Decision
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.holds import explain_silence
 from canopsis.core.notifications.notice import PRIVATE_RECEIVER, Notice
 from canopsis.core.notifications.rule import ActiveRule

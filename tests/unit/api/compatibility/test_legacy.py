@@ -9,8 +9,8 @@ import pytest
 
 from canopsis.api.auth.passwords import hash_password
 from canopsis.api.compatibility import legacy_formats
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.entities.entity import connector_id, id_of
-from canopsis.core.events.normalise import normalise
 from canopsis.core.role import Role
 from canopsis.store import entities, metrics
 from canopsis.store.access.users import AuthKey, User

@@ -10,8 +10,8 @@ from canopsis.api.compatibility.label_matchers import labels_of, read
 from canopsis.api.compatibility.silence_windows import SubmittedSilence, matchers_of, window_of
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import LifecycleRules
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.events.normalise import normalise
 from canopsis.core.maintenance.maintenance_window import MaintenanceWindow
 from canopsis.core.matching import pattern
 from canopsis.core.rules.rule import parse

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from werkzeug.test import TestResponse
 
 from canopsis.api.events import intake as event_intake
-from canopsis.core.events.normalise import decode, normalise
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.store.access.users import AuthKey, User
 from tests.unit.api.api_fakes import NOW, Api, event, sha256
 

@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 
 from canopsis.api.backend.interfaces import Backend
 from canopsis.api.events import intake as event_intake
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import routing_key
-from canopsis.core.events.normalise import normalise
 from canopsis.core.text import name_of
 from canopsis.errors import RequestError
 from tests.unit.api.api_fakes import NOW, FakeBroker, FakeDatabase, event

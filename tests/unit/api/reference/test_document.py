@@ -11,7 +11,7 @@ from jsonschema import Draft202012Validator
 
 from canopsis.api.app import RESOURCES
 from canopsis.api.reference.openapi import document
-from canopsis.core.events.normalise import normalise
+from canopsis.core.decoding.normalise import normalise
 from tests.support.checkout import ROOT
 from tests.unit.api.api_fakes import NOW, event, validator
 

@@ -10,7 +10,6 @@ import pytest
 
 from canopsis.core.alarms.alarm import Mark
 from canopsis.core.alarms.change import LifecycleRules
-from canopsis.core.alarms.timers import due_events
 from canopsis.core.event_types.ack import Ack, AckRemove
 from canopsis.core.event_types.cancel import Cancel, Uncancel
 from canopsis.core.event_types.changestate import ChangeState
@@ -18,6 +17,7 @@ from canopsis.core.event_types.comment import Comment
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.event_types.snooze import Snooze
 from canopsis.core.event_types.ticket import AssocTicket
+from canopsis.core.lifecycle.timers import due_events
 from canopsis.errors import InvalidEvent
 from tests.support.core_samples import LATER, NOW, RULES, act, alarm_after, apply, check, good, run, steps_of
 

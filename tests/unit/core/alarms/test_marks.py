@@ -4,16 +4,16 @@ import pytest
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Followers
-from canopsis.core.alarms.alert import published_fields
 from canopsis.core.alarms.change import WITH_CAUSE
-from canopsis.core.alarms.status import ONGOING
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.ack import Ack, AckRemove
 from canopsis.core.event_types.cancel import Cancel
 from canopsis.core.event_types.changestate import ChangeState
 from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.event_types.snooze import Snooze
-from canopsis.core.events.normalise import normalise
+from canopsis.core.lifecycle.alert import published_fields
+from canopsis.core.status import ONGOING
 from tests.support.core_samples import NOW, act, alarm_after, apply, check
 
 OK, WARNING, CRITICAL, UNKNOWN = range(4)

@@ -10,13 +10,13 @@ from hypothesis import strategies as st
 from msgspec.structs import replace
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.alert import alert_body
 from canopsis.core.alarms.change import LifecycleRules
+from canopsis.core.decoding.envelope import decode_batch
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.event_types.comment import Comment
-from canopsis.core.events.envelope import decode_batch
 from canopsis.core.events.event import Event
-from canopsis.core.events.normalise import decode, normalise
 from canopsis.core.events.plugin_output import parse_output
+from canopsis.core.lifecycle.alert import alert_body
 from tests.support.core_samples import NOW, RULES, act, apply, check, raw_check, run, steps_of
 
 START = int(NOW) - 10_000

@@ -4,8 +4,8 @@ import pytest
 
 from canopsis.core.entities.cycles import find_cycle_link
 from canopsis.core.entities.edits import Edit, as_parent, edit_of, error_at_position, host_named
-from canopsis.core.entities.facts import MAX_INFOS, KnownEntity
 from canopsis.core.entities.records import Difference, Origin, Record, apply_entity_edit, differences, flat, nested
+from canopsis.core.facts import MAX_INFOS, KnownEntity
 from canopsis.errors import InputError
 
 HOST = "component:web1"

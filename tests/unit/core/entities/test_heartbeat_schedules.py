@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from canopsis.core.entities.closed_hours import end_of_closed_hours
 from canopsis.core.entities.heartbeat import Heartbeat
 from canopsis.core.entities.silence import silence_output
 from canopsis.core.maintenance import maintenance_window
+from canopsis.core.maintenance.closed_hours import end_of_closed_hours
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.errors import InputError

@@ -12,12 +12,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from canopsis.core.decoding.envelope import decode_batch
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_filter.draft import EventDraft
 from canopsis.core.event_filter.rule import KIND, FilterResult, Filters, apply_filters, explain
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
-from canopsis.core.events.envelope import decode_batch
 from canopsis.core.events.event import Event, to_document
-from canopsis.core.events.normalise import normalise
 from canopsis.core.rules.rule_set import build_rule_set
 from tests.support.core_samples import good, needed
 

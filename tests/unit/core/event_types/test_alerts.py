@@ -1,9 +1,9 @@
 """Several alerts of one entity: one alarm, as bad as the worst that burns."""
 
 from canopsis.core.alarms.alarm import Alert
-from canopsis.core.alarms.lifecycle import UNPUBLISHED_FIELDS, can_skip_lifecycle
-from canopsis.core.alarms.timers import due_events
 from canopsis.core.event_types.alerts import MAX_ALERTS
+from canopsis.core.lifecycle import UNPUBLISHED_FIELDS, can_skip_lifecycle
+from canopsis.core.lifecycle.timers import due_events
 from tests.support.core_samples import LATER, NOW, RULES, alarm_after, apply, check, steps_of
 
 

@@ -3,9 +3,9 @@
 import pytest
 
 from canopsis.core.alarms.alarm import Assignee
-from canopsis.core.alarms.lifecycle import apply, outcome_of
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.assign import Assign, Unassign
+from canopsis.core.lifecycle import apply, outcome_of
 from canopsis.errors import InvalidEvent
 from tests.support.core_samples import NOW, RULES, act, alarm_after, check, good
 

@@ -3,8 +3,8 @@
 import pytest
 
 from canopsis.core.alarms.alarm import Mark
-from canopsis.core.alarms.lifecycle import can_skip_lifecycle, outcome_of
 from canopsis.core.event_types.changestate import ChangeState
+from canopsis.core.lifecycle import can_skip_lifecycle, outcome_of
 from tests.support.core_samples import NOW, RULES, act, alarm_after, apply, check, steps_of
 
 ALARM = alarm_after(check(1, 0, "e1"))

@@ -8,7 +8,7 @@ import pytest
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Mark
-from canopsis.core.events.normalise import normalise
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.maintenance.downtimes import apply_downtime, window_id
 from canopsis.core.maintenance.maintenance_window import KIND, find_covering_window
 from canopsis.core.rules.rule import document_of

@@ -6,11 +6,11 @@ import pytest
 from msgspec.structs import replace
 
 from canopsis.core.alarms.alarm import SnoozeMark
-from canopsis.core.alarms.lifecycle import outcome_of
-from canopsis.core.alarms.timers import due_events
 from canopsis.core.event_types.comment import Comment
 from canopsis.core.event_types.snooze import Snooze, Unsnooze
 from canopsis.core.events.event import Event
+from canopsis.core.lifecycle import outcome_of
+from canopsis.core.lifecycle.timers import due_events
 from canopsis.errors import InvalidEvent
 from tests.support.core_samples import NOW, RULES, act, alarm_after, apply, check, good, steps_of
 

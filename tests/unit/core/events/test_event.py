@@ -9,16 +9,16 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from canopsis.core.decoding.envelope import decode_batch
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.comment import Comment
 from canopsis.core.event_types.declaration import EventType, Field, fields_of
 from canopsis.core.event_types.log import Log
 from canopsis.core.event_types.perf import Perf
 from canopsis.core.event_types.resolve import Resolve
-from canopsis.core.events.envelope import decode_batch
 from canopsis.core.events.event import Event, event_type, routing_key, to_document
 from canopsis.core.events.fields import state, text_check
-from canopsis.core.events.normalise import decode, normalise
 from canopsis.core.events.perfdata import PerfData
 from canopsis.errors import InvalidEvent
 from tests.support.core_samples import (

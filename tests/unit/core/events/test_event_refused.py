@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.events.envelope import decode_batch
+from canopsis.core.decoding.envelope import decode_batch
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.events.event import Action, Event, routing_key, to_document
 from canopsis.core.events.extra_fields import MAX_EXTRA
 from canopsis.core.events.json_body import encode
-from canopsis.core.events.normalise import decode, normalise
 from canopsis.core.events.warnings import MAX_WARNING_LENGTH, MAX_WARNINGS
 from canopsis.errors import InvalidEvent
 from tests.support.core_samples import NOW, any_texts, anything, good, raw_check

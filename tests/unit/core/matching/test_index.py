@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.core.events.normalise import normalise
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.matching import index, regex
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching.index import Index

@@ -22,11 +22,9 @@ from canopsis.core.alarms.alarm import (
     Step,
     UnstableMark,
 )
-from canopsis.core.alarms.alert import snapshot_alert
 from canopsis.core.alarms.change import WITH_CAUSE
-from canopsis.core.alarms.status import FLAPPING
-from canopsis.core.events.normalise import normalise
-from canopsis.core.notifications.addresses import Address, address_of
+from canopsis.core.decoding.normalise import normalise
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.context import FROM_MESSAGE, MessageContext
 from canopsis.core.notifications.directory import Directory
@@ -41,10 +39,12 @@ from canopsis.core.notifications.rounds import run_round
 from canopsis.core.notifications.routing import is_relevant, route_change
 from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, KIND, NotificationRule
 from canopsis.core.notifications.verdicts import Verdict
+from canopsis.core.on_call.addresses import Address, address_of
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.core.status import FLAPPING
 from canopsis.errors import InputError, InvalidRule
 
 MONDAY = datetime(2030, 1, 7, 9, tzinfo=UTC).timestamp()

@@ -19,8 +19,8 @@ from canopsis.core.alarms.alarm import (
     Step,
     UnstableMark,
 )
-from canopsis.core.alarms.circumstances import TimingRules
-from canopsis.core.events.envelope import Decision
+from canopsis.core.decoding.envelope import Decision
+from canopsis.core.lifecycle.circumstances import TimingRules
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.notice import LogEntry, Notice, Phase, Recipient
 from canopsis.core.notifications.verdicts import STAGES, Verdict

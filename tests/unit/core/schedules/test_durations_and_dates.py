@@ -11,8 +11,8 @@ from canopsis.api.http.body import read_struct
 from canopsis.api.rules.crud import parse_submitted_rule
 from canopsis.cli.maintenance import times
 from canopsis.core import parameters
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types.snooze import Snooze
-from canopsis.core.events.normalise import normalise
 from canopsis.core.matching import search
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import Rule, parse

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.entities.entity import partition_of
-from canopsis.core.events.normalise import normalise
 from canopsis.engines.registry import registry
 from canopsis.runtime.messages.batcher import BUSY_RATE, MAX_DELAY, Batcher
 from canopsis.runtime.messages.outbox import Outbox

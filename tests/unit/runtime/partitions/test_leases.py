@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from canopsis.core.events.normalise import decode, normalise
+from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.errors import StoreError, TransportError
 from canopsis.runtime.beat import RETRY_SECONDS, RULES_SECONDS, BeatScheduler, BeatTask
 from canopsis.runtime.contract import Context, Effects, Publication, RejectedMessage

@@ -2,10 +2,10 @@
 
 import pytest
 
-from canopsis.core.entities import facts
-from canopsis.core.entities.facts import UNKNOWN, KnownEntity, inherited, subject_of
+from canopsis.core import facts
 from canopsis.core.entities.learning import extract_fact_update
 from canopsis.core.entities.silence import SendingPattern, SilenceTimeout, names_of_alarm, silence_output
+from canopsis.core.facts import UNKNOWN, KnownEntity, inherited, subject_of
 
 OWN = KnownEntity({"site": "paris", "apps": ["a", "b"]}, team="net", parents=("sw",))
 

@@ -6,6 +6,7 @@ Every list of these fields is derived from ``FIELDS``. ``store/filters.py`` offe
 from __future__ import annotations
 
 from typing import Any, Literal, NamedTuple, get_args
+from urllib.parse import unquote
 
 SourceType = Literal["component", "resource"]
 """The types of entities that an event can be about."""
@@ -53,3 +54,10 @@ def names_of(subject: object) -> dict[str, Any]:
 def source_type_of(resource: str | None) -> SourceType:
     """Return the ``source_type`` of an event: "resource" if it names one, otherwise "component"."""
     return "component" if resource is None else "resource"
+
+
+def names_in(entity_id: str) -> tuple[str, str, str | None]:
+    """Split an entity id into its type and names: component and resource, or connector and connector name."""
+    kind, _, names = entity_id.partition(":")
+    first, slash, second = names.partition("/")
+    return kind, unquote(first), unquote(second) if slash else None

@@ -7,7 +7,7 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.entities.entity import names_in
+from canopsis.core.subject import names_in
 from canopsis.core.text import MAX_NAME, is_name
 
 INFOS = "infos"

@@ -1,8 +1,6 @@
-"""The status of an alarm, derived from its state and from operator actions."""
+"""The states of a check, and the statuses of an alarm."""
 
 from __future__ import annotations
-
-from canopsis.core.alarms.alarm import UnstableMark
 
 STATES = ("ok", "warning", "critical", "unknown")
 
@@ -21,13 +19,3 @@ NO_EVENTS = 5
 NAMES = {OFF: "off", ONGOING: "ongoing", STEALTHY: "stealthy", FLAPPING: "flapping", CANCELLED: "cancelled"} | {
     NO_EVENTS: "no events"
 }
-
-
-def status_of(state: int, cancelled: bool, silent: bool = False, unstable: UnstableMark | None = None) -> int:
-    if cancelled:
-        return CANCELLED
-    if silent:
-        return NO_EVENTS
-    if unstable is not None:
-        return unstable.status
-    return ONGOING if state else OFF

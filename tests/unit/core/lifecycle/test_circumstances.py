@@ -8,12 +8,9 @@ from datetime import UTC, datetime
 import msgspec
 import pytest
 
-from canopsis.core.alarms import delay_rule, flapping_rule, lifecycle
-from canopsis.core.alarms.alert import alert_body
-from canopsis.core.alarms.circumstances import AlarmContext, TimingRules
-from canopsis.core.alarms.timers import due_events
+from canopsis.core import lifecycle
+from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.entities import silence_rule
-from canopsis.core.entities.facts import UNKNOWN, KnownEntity
 from canopsis.core.entities.heartbeat import Heartbeat
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.cancel import Cancel
@@ -21,6 +18,10 @@ from canopsis.core.event_types.changestate import ChangeState
 from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.event_types.snooze import Snooze
 from canopsis.core.event_types.wake import Wake
+from canopsis.core.facts import UNKNOWN, KnownEntity
+from canopsis.core.lifecycle.alert import alert_body
+from canopsis.core.lifecycle.circumstances import AlarmContext, TimingRules
+from canopsis.core.lifecycle.timers import due_events
 from canopsis.core.maintenance import maintenance_window
 from canopsis.core.rules.notification import happened
 from canopsis.core.rules.rule_set import build_rule_set

@@ -8,11 +8,8 @@ from typing import Any
 import msgspec
 import pytest
 
-from canopsis.core.alarms.alarm import Alarm, Mark, Step
+from canopsis.core.alarms.alarm import Alarm, Mark, Step, status_of
 from canopsis.core.alarms.change import MAX_MESSAGE, Change, LifecycleRules, alarm_id
-from canopsis.core.alarms.lifecycle import can_skip_lifecycle, kind_of, outcome_of
-from canopsis.core.alarms.status import CANCELLED, OFF, ONGOING, status_of
-from canopsis.core.alarms.timers import due_events, next_wake, wake_events
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.ack import Ack, AckRemove
 from canopsis.core.event_types.cancel import Cancel, Uncancel
@@ -22,6 +19,9 @@ from canopsis.core.event_types.log import Log
 from canopsis.core.event_types.perf import Perf
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Event
+from canopsis.core.lifecycle import can_skip_lifecycle, kind_of, outcome_of
+from canopsis.core.lifecycle.timers import due_events, next_wake, wake_events
+from canopsis.core.status import CANCELLED, OFF, ONGOING
 from tests.support.core_samples import LATER, NOW, RULES, act, alarm_after, apply, check, steps_of
 
 SOFT = LifecycleRules(resolve_delay=60, cancel_resolve_delay=3600, soft_states=True)

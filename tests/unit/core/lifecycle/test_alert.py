@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import msgspec
 
-from canopsis.core.alarms.alert import alert_body, alert_routing_key, published_fields
 from canopsis.core.alarms.change import Change
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Event
+from canopsis.core.lifecycle.alert import alert_body, alert_routing_key, published_fields
 from tests.support.core_samples import NOW, RULES, act, alarm_after, apply, check, run
 
 

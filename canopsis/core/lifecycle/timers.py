@@ -11,10 +11,10 @@ from typing import Any, TypeVar
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm
 from canopsis.core.alarms.change import LifecycleRules
-from canopsis.core.entities.subject import NAMES, names_of, source_type_of
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Action, Event
+from canopsis.core.subject import NAMES, names_of, source_type_of
 
 E = TypeVar("E", bound=Event)
 

@@ -11,13 +11,13 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
 from canopsis.core.alarms.change import Change, ChangeType, LifecycleRules, alarm_id, has_future_timestamps
-from canopsis.core.alarms.circumstances import EMPTY_CONTEXT, AlarmContext, apply_context
 from canopsis.core.alarms.late_checks import is_late
-from canopsis.core.alarms.timers import next_wake
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check, is_same
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Action, Event, event_type
+from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, apply_context
+from canopsis.core.lifecycle.timers import next_wake
 
 APPLIED = "applied"
 """Outcome of an action that changed its alarm."""

@@ -7,10 +7,10 @@ from typing import Any
 import msgspec
 import pytest
 
-from canopsis.core.entities.facts import KnownEntity
-from canopsis.core.events.envelope import MAX_DECISIONS, Decision, Envelope, Suppression, decode_batch
+from canopsis.core.decoding.envelope import MAX_DECISIONS, Decision, Envelope, Suppression, decode_batch
+from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import Event
-from canopsis.core.events.normalise import normalise
+from canopsis.core.facts import KnownEntity
 from canopsis.errors import InvalidEvent
 
 KNOWN = KnownEntity({"site": "Lyon"}, enabled=False, category="network", impact=3)

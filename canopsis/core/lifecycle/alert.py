@@ -8,8 +8,8 @@ from msgspec import to_builtins
 
 from canopsis.core.alarms.alarm import Alarm, builtins_of
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change
-from canopsis.core.alarms.lifecycle import kind_of
 from canopsis.core.events.event import Event, event_type, routing_key
+from canopsis.core.lifecycle import kind_of
 
 _OMITTED = {"id", "rev", "last_event", "events_count", "initial_output", "steps", "older", "wake_at", "written_by"}
 _OMITTED |= {"entity_tags", "resolve_delay", "swings", "needs", "placed", "with_cause", "unnotified"}

@@ -8,13 +8,13 @@ from typing import Any, TypeVar
 
 import msgspec
 
-from canopsis.core.entities import subject
+from canopsis.core import subject
+from canopsis.core.decoding.fast_path import plain_check
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events import extra_fields, fields, perfdata
 from canopsis.core.events.event import Action, Event, routing_key
-from canopsis.core.events.fast_path import plain_check
 from canopsis.core.events.fields import FieldCheck
 from canopsis.core.events.json_body import loads
 from canopsis.core.events.perfdata import PerfData

@@ -11,11 +11,11 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.entities.facts import UNKNOWN, KnownEntity
+from canopsis.core.decoding.normalise import decode_typed
 from canopsis.core.event_types import AnyEvent
 from canopsis.core.events.duplicates import Content
 from canopsis.core.events.event import Event
-from canopsis.core.events.normalise import decode_typed
+from canopsis.core.facts import UNKNOWN, KnownEntity
 
 MAX_DECISIONS = 100
 """Maximum number of engine decisions recorded for one event. Later ones are dropped."""

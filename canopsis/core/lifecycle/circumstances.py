@@ -9,15 +9,14 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from canopsis.core.alarms import flapping
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, FlapHistory, Maintenance
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, FlapHistory, Maintenance, status_of
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change, Draft, truncate_message
 from canopsis.core.alarms.delay_rule import DelayRule, Delays, delays_of
 from canopsis.core.alarms.flapping import FlapThresholds
 from canopsis.core.alarms.flapping_rule import FlappingRule
 from canopsis.core.alarms.muting import ENTER, LEAVE, mute
-from canopsis.core.alarms.status import status_of
-from canopsis.core.entities.facts import UNKNOWN, KnownEntity, fields_of
 from canopsis.core.events.event import Action, Event
+from canopsis.core.facts import UNKNOWN, KnownEntity, fields_of
 from canopsis.core.maintenance.maintenance_window import Windows, find_covering_window
 from canopsis.core.rules.rule_set import RuleSet
 

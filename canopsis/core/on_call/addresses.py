@@ -6,9 +6,10 @@ import re
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
-from canopsis.core.notifications.mail_server import ADDRESS
 from canopsis.core.rules.rule import ID
 from canopsis.errors import InputError
+
+ADDRESS = re.compile(r"[A-Za-z0-9.!#$%&'*+/=?^_`{|}~-]{1,64}@[A-Za-z0-9.-]{1,253}")
 
 ADDRESSES_DESCRIPTION = (
     "One per line: the id of a receiver, a mail address, contact:ID, rota:ID, rota:ID/2 for the second on call, "

@@ -8,9 +8,8 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
-from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm, status_of
 from canopsis.core.alarms.change import Change, LifecycleRules
-from canopsis.core.alarms.status import status_of
 from canopsis.core.event_types.changestate import ChangeState
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.resolve import resolve_due

@@ -6,7 +6,7 @@ from typing import Any
 
 import msgspec
 
-from canopsis.core.entities import subject
+from canopsis.core import subject
 from canopsis.core.event_types.check import Check
 from canopsis.core.events import perfdata
 from canopsis.core.events.fields import EARLIEST, EVENT_ID, MAX_LONG_OUTPUT, MAX_OUTPUT

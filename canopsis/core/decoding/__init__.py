@@ -1,0 +1,1 @@
+"""Turns JSON from sources and from other engines into typed events."""
