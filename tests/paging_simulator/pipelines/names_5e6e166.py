@@ -43,6 +43,8 @@ def add_current_names() -> None:
         sys.modules[package] = ModuleType(package)
     for current, former in MODULES.items():
         sys.modules[f"canopsis.core.{current}"] = import_module(f"canopsis.core.{former}")
+    # The release has a module where there is a package now.
+    sys.modules["canopsis.core.lifecycle"].timers = sys.modules["canopsis.core.lifecycle.timers"]
     for name, renamed in NAMES.items():
         module = import_module(f"canopsis.core.{name}")
         for current, former in renamed.items():
