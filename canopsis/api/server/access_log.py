@@ -35,7 +35,7 @@ class AccessLogEntry(NamedTuple):
     seconds: float
 
     def line(self) -> str:
-        request_line = f"{self.method} {hide_keys(self.uri)} {self.protocol}".replace('"', '\\"')
+        request_line = _masked_request_line(self.method, self.uri, self.protocol)
         moment = _format_time(int(time.time()))
         return f'{self.client} {moment} "{request_line}" {self.status} {self.sent} {int(self.seconds * 1000)}ms\n'
 
@@ -78,6 +78,11 @@ class AccessLogger(Logger):  # type: ignore[misc]
                 for begin in range(0, len(lines), _LINES_PER_WRITE):
                     stream.write("".join(lines[begin : begin + _LINES_PER_WRITE]))
                     stream.flush()
+
+
+@lru_cache(16)
+def _masked_request_line(method: str, uri: str, protocol: str) -> str:
+    return f"{method} {hide_keys(uri)} {protocol}".replace('"', '\\"')
 
 
 @lru_cache(1)

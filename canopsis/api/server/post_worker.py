@@ -94,8 +94,7 @@ class PostWorker(Worker):
         done.add_done_callback(partial(self.method_queue.defer, self.finish_request, conn))
 
     def _handle_with_flask(self, post: Post) -> bool:
-        request, conn = post.request, post.connection
-        request.body = post.unread()
+        request, conn = post.own_request(), post.connection
         try:
             # Drain the body now. Doing it later would clear the deadline for the next request's headers.
             return bool(self._keepalive_after(conn, super()._respond(request, conn)))

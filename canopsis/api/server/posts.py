@@ -7,6 +7,7 @@ import re
 import socket
 import time
 from collections.abc import Iterable
+from copy import copy
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -19,10 +20,18 @@ from canopsis.api.http.body import SMALL_POST
 from canopsis.api.http.call import Endpoint
 from canopsis.api.server.connection import Connection, RequestBody
 
+_MAX_CACHED_HEADS = 1024
+_MAX_CACHED_HEAD_BYTES = 2048
+
 
 @dataclass(slots=True, eq=False)
 class Post:
-    """A small, fully read POST of events. ``failed_fast`` is set if the fast path passed it back to Flask."""
+    """A small, fully read POST of events.
+
+    Attributes:
+        request: gunicorn's parsed request line and headers. Other posts may share it, so do not change it.
+        failed_fast: Whether the fast path passed it back to Flask.
+    """
 
     connection: Connection
     request: Any
@@ -30,9 +39,12 @@ class Post:
     arrived: float = field(default_factory=time.monotonic)
     failed_fast: bool = False
 
-    def unread(self) -> RequestBody:
-        """Return the body as a new ``wsgi.input`` stream."""
-        return RequestBody(Body(io.BytesIO(self.body)), self.connection)
+    def own_request(self) -> Any:  # noqa: ANN401 - gunicorn's
+        """Return a copy of the request for the WSGI application, with this post's client and body."""
+        request = copy(self.request)
+        request.peer_addr = request.remote_addr = self.connection.client
+        request.body = RequestBody(Body(io.BytesIO(self.body)), self.connection)
+        return request
 
 
 class PostReader:
@@ -41,6 +53,7 @@ class PostReader:
     def __init__(self, endpoints: Iterable[Endpoint]) -> None:
         paths = [re.sub("<[^>]+>", "[^/? ]+", re.escape(each.path)) for each in endpoints if each.takes_events]
         self._line = re.compile(f"POST (?:{'|'.join(paths) or '(?!)'})/?[? ]".encode())
+        self._heads: dict[tuple[str, bytes], tuple[Any, int | None]] = {}
 
     def read_if_buffered(self, connection: Connection) -> Post | None:
         """Read a small POST if all of it is already in the socket buffer. Otherwise consume nothing and return None."""
@@ -50,16 +63,29 @@ class PostReader:
             data = connection.sock.recv(SMALL_POST, socket.MSG_PEEK | socket.MSG_DONTWAIT)
             if not self._line.match(data):
                 return None
-            unread = IterUnreader((data,))
-            request = Request(connection.cfg, unread, connection.client)
-            body = unread.take_buffered()
-            if len(body) != _length(request):
+            head, blank_line, body = data.partition(b"\r\n\r\n")
+            request, length = self._parse(connection, head + blank_line)
+            if len(body) != length:
                 return None
             connection.sock.recv(len(data))
         except (ParseException, OSError, ValueError):
             return None
         connection.init()
         return Post(connection, request, body)
+
+    def _parse(self, connection: Connection, head: bytes) -> tuple[Any, int | None]:
+        """Return the parsed head and its Content-Length. Senders repeat their heads, and parsing one is slow."""
+        # The address is part of the key, because gunicorn accepts some headers only from trusted proxies.
+        key = connection.address, head
+        if found := self._heads.get(key):
+            return found
+        request = Request(connection.cfg, IterUnreader((head,)), connection.client)
+        found = request, _length(request)
+        if len(self._heads) >= _MAX_CACHED_HEADS:
+            self._heads.clear()
+        if len(head) <= _MAX_CACHED_HEAD_BYTES:
+            self._heads[key] = found
+        return found
 
     def read_after_headers(self, connection: Connection, request: Any) -> Post | None:  # noqa: ANN401 - gunicorn's
         """Read the body of a small POST after a thread has parsed its headers. Return None for any other request."""

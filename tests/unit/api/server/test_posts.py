@@ -1,0 +1,35 @@
+"""Reading small posts from a socket's buffer."""
+
+import socket
+from types import SimpleNamespace
+
+from gunicorn.config import Config
+
+from canopsis.api.server.connection import Connection
+from canopsis.api.server.posts import PostReader
+
+HEAD = b"POST /event HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\n"
+
+
+def read(reader, data, port=1):
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        theirs.sendall(data)
+        return reader.read_if_buffered(Connection(Config(), ours, ("192.0.2.1", port), None))
+
+
+def new_reader():
+    return PostReader([SimpleNamespace(path="/event", takes_events=True)])
+
+
+def test_posts_with_the_same_head_keep_their_own_body_and_client():
+    reader = new_reader()
+    posts = [read(reader, HEAD + b"one", 1), read(reader, HEAD + b"two", 2)]
+    requests = [post.own_request() for post in posts]
+    assert [(each.body.read(), each.peer_addr[1]) for each in requests] == [(b"one", 1), (b"two", 2)]
+
+
+def test_an_incomplete_or_pipelined_post_is_left_to_a_thread_even_if_its_head_is_known():
+    reader = new_reader()
+    assert read(reader, HEAD + b"one") is not None
+    assert [read(reader, data) for data in (HEAD[:-2], HEAD + b"on", HEAD + b"one" + HEAD)] == [None] * 3
