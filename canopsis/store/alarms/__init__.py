@@ -73,7 +73,7 @@ INDEXES = (
 )
 """No index has a field that every event changes: an update that touches an index is four times as expensive."""
 
-RETIRED_INDEXES = ("by_fact",)
+RETIRED_INDEXES = ("by_fact", "by_last_event", "by_state")
 """Indexes of earlier releases that ``INDEXES`` has replaced."""
 
 prepare(Alarm)
@@ -412,13 +412,6 @@ def expire_renamed(db: Store) -> None:
 _RENAMED_CONNECTORS = ("alertmanager", "grafana", "azure")
 _RENAMED_END_IN = 86_400.0
 """In seconds. By default, Alertmanager repeats a firing alert every four hours."""
-
-
-def drop_moved_indexes(db: Store) -> None:
-    """Migration: drop the indexes of earlier releases that every event had to update. Raises StoreError."""
-    with store_errors("dropping an index"):
-        for name in {"by_last_event", "by_state"} & set(db[COLLECTION].index_information()):
-            db[COLLECTION].drop_index(name)
 
 
 _AWAITING_RESOLUTION: list[Document] = [{"state": 0}, {"cancel": {"$ne": None}}]

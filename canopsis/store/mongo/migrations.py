@@ -79,7 +79,6 @@ RETIRED_INDEXES: dict[str, Sequence[str]] = {alarms.COLLECTION: alarms.RETIRED_I
 STEPS: tuple[tuple[int, str, Migration], ...] = (
     (2, "filter_rules become rules of the event filter", rules.migrate_filter_rules),
     (3, "open alarms get timers", alarms.set_wake_at),
-    (5, "alarms lose the indexes that every event updated", alarms.drop_moved_indexes),
     (6, "users have several roles", users.adopt_roles),
     (7, "alarms of renamed alerts expire in a day", alarms.expire_renamed),
     (8, "rules are listed in their order", rules.add_default_order),

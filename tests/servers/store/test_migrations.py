@@ -251,7 +251,7 @@ def test_an_index_that_events_moved_goes(db, version, name):
     migrations.ensure(db)
     db.meta.update_one({"_id": "schema"}, {"$set": {"version": version}})
     db.alarms.create_index([("open", 1), (name.removeprefix("by_"), -1)], name=name)
-    assert "step 5: alarms lose the indexes that every event updated" in migrations.ensure(db)
+    assert f"index alarms.{name} dropped" in migrations.ensure(db)
     assert name not in db.alarms.index_information()
     assert migrations.ensure(db) == []
 
