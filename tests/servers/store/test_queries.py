@@ -470,3 +470,13 @@ def test_budget_of_commands(watched, what, budget):
     INDEXED[what](store)
     assert len(commands.names()) <= len(budget)
     assert all(name in budget for name in commands.names())
+
+
+def test_alarms_behind_a_parent_are_found_by_their_index(watched):
+    store, commands = watched
+    store.alarms.insert_many([alarm(number, parents=[f"component:sw{number % 100}"]) for number in range(600)])
+    commands.sent.clear()
+    alarms.listing(store, AlarmQuery(parent=["component:sw2"]))
+    match = next(command for command in commands.sent if command["command"] == "aggregate")["pipeline"][0]["$match"]
+    asked = {"find": "alarms", "filter": match, "sort": {"created": -1, "_id": -1}, "limit": 51}
+    assert "by_parent" in str(store.command("explain", asked)["queryPlanner"]["winningPlan"])
