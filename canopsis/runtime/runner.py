@@ -11,10 +11,11 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import chain
 
-from canopsis.core.health import THROTTLE_LAG
+from canopsis.core.health import THROTTLE_BACKLOG, THROTTLE_LAG
 from canopsis.errors import Fenced, StoreError, TransportError, reason_of
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.manifest import Registry
+from canopsis.runtime.messages.backlog import BacklogEstimate, size_of
 from canopsis.runtime.messages.batcher import Batcher
 from canopsis.runtime.messages.dead_letters import dead_letter_writes, minimal
 from canopsis.runtime.messages.intake import OVERLAPPING_BATCHES, Intake, ReceivedBatch
@@ -63,6 +64,10 @@ class ProcessedBatch:
     claim: Claim
 
 
+class StoppingError(Exception):
+    """The process was asked to stop while it waited for the database."""
+
+
 class Runner:
     """Consumes messages and runs the engines of one process until ``stop`` is set. Not thread-safe."""
 
@@ -92,6 +97,7 @@ class Runner:
         self.overlaps_writes = pipeline.is_partitioned and self.intake.reads_only_partitions
         self.partitions: frozenset[int] = frozenset()
         """The partitions that this instance currently consumes."""
+        self.backlog = BacklogEstimate()
         self._oldest = math.inf
 
     def run(self, lease: Lease) -> None:
@@ -134,11 +140,11 @@ class Runner:
 
     def handle(
         self, deliveries: Sequence[Delivery], outbox: Outbox, alive: Callable[[], object]
-    ) -> list[ProcessedBatch] | None:
+    ) -> list[ProcessedBatch]:
         """Run messages through the engines, then write and publish the results. The caller acknowledges them.
 
         A backlog is split into batches of different partitions, and each is processed while the previous one is being
-        written. Returns None if the process is stopping. Raises Fenced, TransportError.
+        written. Raises Fenced, TransportError, StoppingError.
         """
         parts = self.intake.split(deliveries) if self.overlaps_writes else [deliveries]
         batches: list[ProcessedBatch] = []
@@ -147,23 +153,19 @@ class Runner:
             for part in parts:
                 taken = self.take(part)
                 if unwritten is not None and unwritten.taken.partitions & taken.partitions:
-                    if not self._publish(unwritten, writer.finish(), outbox, alive):
-                        return None
+                    self._publish(unwritten, _written(writer.finish()), outbox, alive)
                     unwritten = None
                 batch = self._process(taken, len(part), alive)
-                if batch is None:
-                    return None
-                rejected = writer.finish() if unwritten is not None else []
-                if rejected is None:
-                    return None
+                rejected = _written(writer.finish()) if unwritten is not None else []
                 writer.start(batch.writes, batch.claim)
-                if unwritten is not None and not self._publish(unwritten, rejected, outbox, alive):
-                    return None
+                if unwritten is not None:
+                    self._publish(unwritten, rejected, outbox, alive)
                 batches.append(unwritten := batch)
-            return batches if self._publish(batches[-1], writer.finish(), outbox, alive) else None
+            self._publish(batches[-1], _written(writer.finish()), outbox, alive)
+        return batches
 
-    def _process(self, taken: ReceivedBatch, messages: int, alive: Callable[[], object]) -> ProcessedBatch | None:
-        """Run a batch through the engines, and retry while the database is unavailable. Returns None if stopping."""
+    def _process(self, taken: ReceivedBatch, messages: int, alive: Callable[[], object]) -> ProcessedBatch:
+        """Run a batch through the engines, and retry while the database is unavailable."""
         while True:
             try:
                 claim = self._fence.claim(taken.partitions)
@@ -173,22 +175,19 @@ class Runner:
                 break
             except StoreError as error:
                 if not self._store.wait(error, alive):
-                    return None
+                    raise StoppingError from None
         taken.add_rejected(outcome)
         writes = outcome.write | dead_letter_writes(outcome.dead, ctx.now)
         return ProcessedBatch(messages=messages, taken=taken, outcome=outcome, writes=writes, claim=claim)
 
     def _publish(
-        self, batch: ProcessedBatch, rejected: Rejections | None, outbox: Outbox, alive: Callable[[], object]
-    ) -> bool:
-        """Publish a batch that is written, and store what was rejected as dead letters. Returns False if stopping."""
-        if rejected is None:
-            return False
+        self, batch: ProcessedBatch, rejected: Rejections, outbox: Outbox, alive: Callable[[], object]
+    ) -> None:
+        """Publish a batch that is written, and store what was rejected as dead letters."""
         rejected = rejected + outbox.publish(batch.outcome)
-        if not rejected:
-            return True
-        self._pipeline.forget(None)
-        return self._store.write(dead_letter_writes(rejected, time.time()), alive) is not None
+        if rejected:
+            self._pipeline.forget(None)
+            _written(self._store.write(dead_letter_writes(rejected, time.time()), alive))
 
     def take(self, deliveries: Sequence[Delivery]) -> ReceivedBatch:
         """Decode broker messages into a batch, and record the age of the oldest for ``waited``."""
@@ -299,6 +298,13 @@ class Runner:
         return self._health.say("running")
 
 
+def _written(rejected: Rejections | None) -> Rejections:
+    """Return the result of a finished write. Raises StoppingError if the write was abandoned."""
+    if rejected is None:
+        raise StoppingError
+    return rejected
+
+
 class _Session:
     """Consumes messages over one broker connection, until it is lost or the process stops."""
 
@@ -311,31 +317,44 @@ class _Session:
         self._batcher = Batcher()
         self._unacknowledged: list[Delivery] = []
         self._uncounted: list[ProcessedBatch] = []
+        self._bytes_in_progress = 0
+        self._is_behind = False
 
     def work(self) -> None:
         runner, intake = self._runner, self._runner.intake
         intake.subscribe(self._consumer, frozenset())
-        pacing, is_behind = BatchPacer(), False
+        pacing = BatchPacer()
         while not runner.is_stopping():
             has_changed = runner.hold(self._consumer, self._lease.wanted)
-            was_behind, is_behind = is_behind, runner.waited() > THROTTLE_LAG
-            if runner.running() or has_changed or is_behind != was_behind:
+            if runner.running() or has_changed:
                 self._lease.hurry()
             limit = max(1, runner.max_messages() - len(self._unacknowledged))
             wait = self._batcher.seconds_left() if self._unacknowledged else _IDLE_SECONDS
             deliveries = self._consumer.gather(limit, wait)
             self._restore()
             begun = time.monotonic()
-            self._batch(deliveries)
-            self._send_due(is_full=len(deliveries) == limit)
+            self._bytes_in_progress = size_of(deliveries)
             if not deliveries:
                 runner.reset_lag()
-            else:
+            self._report_backlog()
+            self._batch(deliveries)
+            self._send_due(is_full=len(deliveries) == limit)
+            runner.backlog.learn(self._bytes_in_progress, time.monotonic() - begun)
+            if deliveries:
                 pause = pacing.seconds()
                 if len(deliveries) < limit:
                     runner.rest(begun + pause - time.monotonic())
         self._flush_and_ack()
         self._consumer.close()
+
+    def _report_backlog(self) -> None:
+        """Update the backlog, and report at once when it starts or ends, so that the API throttles bulk posts."""
+        runner = self._runner
+        runner.backlog.update(self._bytes_in_progress + size_of(self._consumer.buffered))
+        is_behind = runner.waited() > THROTTLE_LAG or runner.backlog.seconds > THROTTLE_BACKLOG
+        if is_behind != self._is_behind:
+            self._is_behind = is_behind
+            self._lease.hurry()
 
     def _send_due(self, *, is_full: bool) -> None:
         if is_full or self._batcher.is_all_due():
@@ -386,6 +405,8 @@ class _Session:
         """Process a group of messages. Returns False if the messages after them must not be processed now."""
         try:
             batches = self._runner.handle(deliveries, self._outbox, self._alive)
+        except StoppingError:
+            return False
         except Fenced as error:
             self._flush_and_ack()
             self._runner.fenced(error)
@@ -395,8 +416,6 @@ class _Session:
             raise
         except Exception as error:  # noqa: BLE001 - no message may stop the process
             return self._find_poison(deliveries, error)
-        if batches is None:
-            return False
         self._unacknowledged += deliveries
         self._uncounted += batches
         # Acknowledge redelivered messages at once, or another restart would make them look like poison messages.
@@ -425,3 +444,4 @@ class _Session:
 
     def _alive(self) -> None:
         self._connection.serve()
+        self._report_backlog()

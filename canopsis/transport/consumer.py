@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -47,6 +47,11 @@ class Consumer:
     @property
     def queues(self) -> frozenset[str]:
         return frozenset(self._subscriptions)
+
+    @property
+    def buffered(self) -> Sequence[Delivery]:
+        """The messages that have arrived and that ``gather`` has not returned yet."""
+        return self._ready
 
     def add(self, queue: str, prefetch: int | None = None) -> None:
         """Subscribe to a queue, optionally with its own ``prefetch``. Raises TransportError, also if it is missing."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pymongo.errors import DuplicateKeyError
 
-from canopsis.core.health import THROTTLE_LAG
+from canopsis.core.health import THROTTLE_BACKLOG, THROTTLE_LAG
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 
@@ -75,8 +75,8 @@ def hosts_before(db: Store, schema: int, max_age: float) -> list[str]:
 
 def is_behind(db: Store) -> bool:
     """Return whether any running instance reports a backlog of events. Raises StoreError."""
-    running = instances(db, _BACKLOG_REPORT_SECONDS)
-    return any(each.get("state") == "running" and each.get("waited", 0) >= THROTTLE_LAG for each in running)
+    running = [each for each in instances(db, _BACKLOG_REPORT_SECONDS) if each.get("state") == "running"]
+    return any(each.get("waited", 0) >= THROTTLE_LAG or each.get("backlog", 0) >= THROTTLE_BACKLOG for each in running)
 
 
 def all_instances(db: Store, process: str | None = None) -> list[Document]:

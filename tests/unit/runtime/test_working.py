@@ -26,7 +26,7 @@ from canopsis.runtime.monitoring.health import Health
 from canopsis.runtime.monitoring.source_counters import source_of
 from canopsis.runtime.partitions.assignment import Instance, Lease
 from canopsis.runtime.pipeline import Pipeline, Stage
-from canopsis.runtime.runner import Runner
+from canopsis.runtime.runner import Runner, StoppingError
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
 from canopsis.runtime.write_retry import RetryingStore
 from canopsis.store.coordination import fences
@@ -391,7 +391,8 @@ class TestRunner:
         servers.fail(FakeWrite(StoreError("away")))
         work = Work(FakeEngine("context", writing))
         work.stop.set()
-        assert work.handle("a") is None
+        with pytest.raises(StoppingError):
+            work.handle("a")
         assert work.publisher.sent == []
 
     def test_an_engine_that_cannot_read_is_asked_again_with_a_clean_memory(self, servers):

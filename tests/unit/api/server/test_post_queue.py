@@ -76,11 +76,18 @@ BEHIND, KEEPING_UP = {"state": "running", "waited": 9.0}, {"state": "running", "
     ("size", "said", "asked"),
     [
         (1 << 20, [BEHIND, BEHIND, KEEPING_UP], 3),
+        (1 << 20, [KEEPING_UP | {"backlog": 1.5}, KEEPING_UP], 2),
         (SMALL_POST, [BEHIND], 0),
         (1 << 20, [BEHIND | {"state": "waiting for the database"}], 1),
         (1 << 20, [None], 1),
     ],
-    ids=["until they keep up", "never a small post", "not in an outage", "not without a database"],
+    ids=[
+        "until they keep up",
+        "before events are late",
+        "never a small post",
+        "not in an outage",
+        "not without a database",
+    ],
 )
 def test_a_bulk_load_waits_for_the_engines(monkeypatch, size, said, asked):
     left = list(said)
