@@ -19,7 +19,7 @@ from canopsis.store.mongo.query import Query, given
 Tags = Annotated[Sequence[str] | None, repeated("Only this tag; repeat it to require several.", "a tag")]
 Teams = Annotated[Sequence[str], texts("Only this team; repeat it for any of several.")]
 Owners = Annotated[Sequence[str], texts("Only this owner; repeat it for any of several.")]
-Parents = Annotated[Sequence[str], texts("Only entities with this parent host; repeat it for any of several.")]
+Parents = Annotated[Sequence[str], texts("Only what is behind this parent host; repeat it for any of several.")]
 Literally = Annotated[bool, flag("Take `*` in names, tags and words as an ordinary character.")]
 Infos = Annotated[
     Sequence[tuple[str, str]], texts("Only this value of an info, as in `infos.site`; repeat it for any of several.")
@@ -67,9 +67,9 @@ class SubjectQuery(FactQuery, frozen=True):
     state: Annotated[Sequence[int] | None, several("Only these states.", (0, 1, 2, 3), STATES)] = None
     connector: Annotated[str | None, text("Only this connector.")] = None
     connector_name: Annotated[str | None, text("Only this instance of a connector.")] = None
-    component: Annotated[str | None, text("Only this component.")] = None
-    resource: Annotated[str | None, text("Only this resource.")] = None
-    entity_id: Annotated[str | None, text("Only this entity.")] = None
+    component: Annotated[str | None, text("Only this host.")] = None
+    resource: Annotated[str | None, text("Only this service.")] = None
+    entity_id: Annotated[str | None, text("Only the host or service with this id.")] = None
     tag: Tags = None
     literal: Literally = False
 

@@ -43,7 +43,7 @@ Names = list[str] | None
 class EntityChange(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """The entity attributes to change. An omitted field is left unchanged, and null removes a value."""
 
-    enabled: Annotated[bool | None, msgspec.Meta(description="A disabled entity has no alarm.")] = None
+    enabled: Annotated[bool | None, msgspec.Meta(description="A disabled host or service has no alarm.")] = None
     team: Annotated[str | None, msgspec.Meta(description="The team that looks after it.")] = None
     owner: Annotated[str | None, msgspec.Meta(description="The person who is responsible for it.")] = None
     tags: Annotated[Names, msgspec.Meta(description="Its own tags; in a form, one per line.")] = None

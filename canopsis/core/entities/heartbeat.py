@@ -40,7 +40,9 @@ class Heartbeat(ConfigObject, kw_only=True):
     grace: Annotated[Duration, duration("How late a call may be.")] = "5m"
     component: Annotated[str, Meta(description="The host that the alarm belongs to.", max_length=128)] = HOST
     state: AlarmState = 2
-    team: Annotated[str, Meta(description="The team of its alarm, unless the entity has a team of its own.")] = ""
+    team: Annotated[
+        str, Meta(description="The team of its alarm, unless its host or service has a team of its own.")
+    ] = ""
     enabled: Annotated[bool, Meta(description="Turn it off to accept calls without expecting them.")] = True
 
     @property

@@ -30,7 +30,7 @@ class SilenceRule(Rule, kw_only=True):
     watch: Annotated[Literal["host", "service", "source"], Meta(description=_WATCH_DESCRIPTION)] = "host"
     after: Annotated[Duration, duration(f"The longest silence that is normal, or {NEVER} for no alarm.")]
     state: AlarmState = 2
-    team: Annotated[str, Meta(description="The team of the watched entities that have none.")] = ""
+    team: Annotated[str, Meta(description="The team of the watched hosts and services that have none.")] = ""
 
     def check(self) -> None:
         super().check()

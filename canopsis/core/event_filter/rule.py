@@ -62,7 +62,7 @@ class FilterRule(Rule, kw_only=True):
     connector_name: Annotated[str | None, _name_field_meta("connector_name")] = None
     component: Annotated[str | None, _name_field_meta("component")] = None
     resource: Annotated[
-        str | None, _field_meta("resource", 'The new name, a template; empty: unchanged; "" removes the resource.')
+        str | None, _field_meta("resource", 'The new name, a template; empty: unchanged; "" removes the service.')
     ] = None
     on_success: Annotated[Outcome, _field_meta("on_success", f"The next step for the event: {_OUTCOMES}")] = "pass"
     on_failure: Annotated[Outcome, _field_meta("on_failure", f"The next step if the rule fails: {_OUTCOMES}")] = "pass"

@@ -37,7 +37,7 @@ class MaintenanceWindow(Rule, kw_only=True):
         list[str], Meta(description="Covers these hosts and their services, one name per line.", max_length=MAX_COVERED)
     ] = msgspec.field(default_factory=list)
     entities: Annotated[
-        list[str], Meta(description="Covers exactly these entities, one id per line.", max_length=MAX_COVERED)
+        list[str], Meta(description="Covers exactly these hosts and services, one id per line.", max_length=MAX_COVERED)
     ] = msgspec.field(default_factory=list)
     pattern: Annotated[
         dict[str, Any], Meta(title="Conditions", description="Also covers whatever meets all these conditions.")

@@ -117,13 +117,13 @@ class EntityQuery(TaggedQuery, frozen=True):
 
     LIST = _LIST
 
-    type: Annotated[str | None, choice("Only entities of this type.", get_args(EntityType))] = None
-    name: Annotated[str | None, text("Only entities of this name.")] = None
-    component: Annotated[str | None, text("Only this component and its resources.")] = None
-    connector: Annotated[str | None, text("Only entities of this connector, by its entity id.")] = None
-    enabled: Annotated[bool | None, flag("Only entities that are, or are not, enabled.")] = None
-    silent: Annotated[bool | None, flag("Only entities that are, or are not, silent.")] = None
-    origin: Annotated[str | None, text("Only entities that the imports of this origin list.")] = None
+    type: Annotated[str | None, choice("Only this type.", get_args(EntityType))] = None
+    name: Annotated[str | None, text("Only this name.")] = None
+    component: Annotated[str | None, text("Only this host and its services.")] = None
+    connector: Annotated[str | None, text("Only what this source reports on, by its id.")] = None
+    enabled: Annotated[bool | None, flag("Only what is, or is not, enabled.")] = None
+    silent: Annotated[bool | None, flag("Only what is, or is not, silent.")] = None
+    origin: Annotated[str | None, text("Only what the imports of this origin list.")] = None
     search: Annotated[str, words("Words to find in the id.")] = ""
     literal: Literally = False
 
