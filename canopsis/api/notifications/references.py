@@ -10,7 +10,7 @@ from canopsis.api.rules.crud import stored_rule, stored_rules
 from canopsis.core.config_as_code.items import MUTUALLY_REFERRING_KINDS
 from canopsis.core.notifications import mail_server, notification_settings, receiver
 from canopsis.core.notifications.directory import KINDS, Directory
-from canopsis.core.on_call import contact, rota
+from canopsis.core.on_call import contact, rota, team
 from canopsis.core.on_call.addresses import address_of
 from canopsis.core.rules import notification
 from canopsis.core.rules.rule import parse
@@ -24,10 +24,11 @@ Reference = tuple[str, str]
 """The kind and the id of a referenced item."""
 
 
-def demand_known(call: Call, addresses: Sequence[str], field: str) -> None:
+def demand_known(call: Call, addresses: Sequence[str], field: str, *, needs_mail_server: bool = True) -> None:
     """Raise InputError for the first address that refers to an item that does not exist. Raises StoreError."""
     for place, text in enumerate(addresses):
-        if named := _reference_of(text, f"{field}[{place}]"):
+        named = _reference_of(text, f"{field}[{place}]")
+        if named and (needs_mail_server or named[0] != mail_server.KIND.name):
             demand_stored(call, named, f"{field}[{place}]", text)
 
 
@@ -111,6 +112,10 @@ def _rota_references(now: float, item: Document) -> Iterator[Reference]:
     return ((contact.KIND.name, each) for each in parse(rota.Rota, without_metadata(item)).contacts(now))
 
 
+def _team_references(item: Document) -> Iterator[Reference]:
+    return iter(parse(team.Team, without_metadata(item)).references().values())
+
+
 def _reference_finders(call: Call) -> dict[str, Callable[[Document], Iterator[Reference]]]:
     """Return, for each item kind, a function that yields the references in a stored item of that kind."""
     return {
@@ -118,5 +123,6 @@ def _reference_finders(call: Call) -> dict[str, Callable[[Document], Iterator[Re
         receiver.KIND.name: _settings_references,
         contact.KIND.name: _to_references,
         rota.KIND.name: partial(_rota_references, call.now),
+        team.KIND.name: _team_references,
         notification_settings.KIND.name: _fallback_references,
     }

@@ -2,13 +2,23 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
+from typing import cast
 
+from flask import Response
+
+from canopsis.api.access.users_routes import USERS
+from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import one
 from canopsis.api.notifications.references import demand_known, demand_no_cycle, demand_unused
 from canopsis.api.rules.crud import crud_of
+from canopsis.core.on_call.addresses import ADDRESS
 from canopsis.core.on_call.contact import KIND, Contact
+from canopsis.errors import InputError, RequestError
+from canopsis.store import user_contacts
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("contacts", service="contacts")
@@ -18,10 +28,42 @@ def _allow(call: Call, sent: Contact | None, found: Document | None) -> None:
     if sent is not None:
         for place, address in enumerate(sent.to):
             demand_no_cycle(call, (KIND.name, sent.id), address, f"to[{place}]")
-        demand_known(call, sent.to, "to")
+        # People can be entered before the mail server. The set-up checklist reports that it is missing.
+        demand_known(call, sent.to, "to", needs_mail_server=False)
     elif found is not None:
         demand_unused(call, KIND.name, found["id"])
 
 
 CONTACTS = replace(crud_of(KIND), allow=_allow)
 CONTACTS.declare(resource)
+
+
+@resource.post(
+    "/users/<user_id>/contact",
+    "Make a contact of a user, which follows their name and mail address.",
+    role="admin",
+    segments=USERS.thing.segments,
+    answer=CONTACTS.answer,
+    answers={
+        200: "The user already has this contact.",
+        201: "Created.",
+        404: USERS.thing.none,
+        409: "Another contact has the id.",
+    },
+)
+def make_contact_of_user(call: Call) -> Response:
+    # The contact reveals the user's address, so this also needs the right to read users.
+    call.site.roles.scope(cast(Identity, call.identity), "users:read")
+    user = USERS.thing.find(call)
+    if linked := call.ask(user_contacts.of_user, user["id"]):
+        return one(linked[0])
+    if not ADDRESS.fullmatch(user["mail"]):
+        raise InputError("mail", user["mail"], f"a mail address: give the user {user['id']} one first")
+
+    contact_id = re.sub(r"[^A-Za-z0-9_.-]", "_", user["id"])
+    new = Contact(id=contact_id, name=user["full_name"], to=[user["mail"]], user=user["id"])
+    stored = call.changes["after"] = call.ask(CONTACTS.put, new, call.user, 0)
+    if stored is None:
+        detail = f"the contact {contact_id} already exists: set its field user to {user['id']} to link them"
+        raise RequestError(409, detail, {"field": "user_id", "value": user["id"]})
+    return one(stored, status=201)

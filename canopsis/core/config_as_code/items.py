@@ -19,11 +19,11 @@ from canopsis.errors import InputError
 VIEW = "view"
 DEFAULT_KIND = "event-filter"
 
-_REFERRING_KINDS = ("receiver", "contact", "rota", "notification-settings")
+_REFERRING_KINDS = ("receiver", "contact", "rota", "team", "notification-settings")
 """The kinds that are not rules but refer to other items. Each is listed after the kinds that it usually refers to."""
 
-MUTUALLY_REFERRING_KINDS = ("contact", "rota")
-"""These kinds can refer to each other, so no write order always works: a team contact names a rota of contacts."""
+MUTUALLY_REFERRING_KINDS = ("contact", "rota", "team")
+"""These kinds can refer to each other, so no write order always works: a contact may name a rota of contacts."""
 
 _ITEMS = "objects with an id; in YAML, put an id of digits in quotes"
 

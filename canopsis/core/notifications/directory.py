@@ -11,13 +11,14 @@ from typing import Any, NamedTuple
 
 from canopsis.core.notifications import notification_settings, receiver
 from canopsis.core.notifications.verdicts import Verdict
-from canopsis.core.on_call import contact, rota, shifts
-from canopsis.core.on_call.addresses import address_of
+from canopsis.core.on_call import contact, rota, shifts, team
+from canopsis.core.on_call.addresses import Address, address_of
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shifts import Shift
+from canopsis.core.on_call.team import Team
 
-KINDS = (receiver.KIND, contact.KIND, rota.KIND, notification_settings.KIND)
+KINDS = (receiver.KIND, contact.KIND, rota.KIND, team.KIND, notification_settings.KIND)
 """The kinds of configuration objects that are needed to resolve recipients."""
 
 SHIFT_LOOKAHEAD = 7 * 86_400.0
@@ -76,7 +77,7 @@ def alarm_roles(addresses: Iterable[str]) -> frozenset[str]:
 
 @dataclass(frozen=True)
 class Directory:
-    """The receivers, contacts and rotas of a site. It caches shifts, so use it in one thread.
+    """The receivers, contacts, rotas and teams of a site. It caches shifts, so use it in one thread.
 
     Attributes:
         receivers: The ids of all receivers.
@@ -91,6 +92,7 @@ class Directory:
     fallback: Sequence[str] = ()
     tracking: Collection[str] = ()
     repeating: Collection[str] = ()
+    teams: Mapping[str, Team] = field(default_factory=dict)
     _shifts: dict[str, Shift] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     @classmethod
@@ -108,6 +110,7 @@ class Directory:
             receivers=receivers,
             contacts=by_kind[contact.KIND.name],
             rotas=by_kind[rota.KIND.name],
+            teams=by_kind.get(team.KIND.name, {}),
             fallback=() if settings is None else settings.fallback,
             tracking={name for name, each in receivers.items() if each.notifier in tracking_notifiers},
             repeating={name for name, each in receivers.items() if each.notifier in repeating_notifiers},
@@ -145,15 +148,28 @@ class Directory:
                     queue.append((f"contact:{shift.contacts[address.place - 1]}", None, True))
                 else:
                     audience.missing.append(Verdict("gap", text))
-            elif address.kind == "alarm" and (contact_ids := self._owner_contacts(address.name, owners)):
-                queue.extend((f"contact:{name}", None, via_rota) for name in contact_ids)
+            elif address.kind == "team" and (of_team := self._team_addresses(address)):
+                queue.extend((each, None, via_rota) for each in of_team)
+            elif address.kind == "alarm" and (of_owners := self._owner_addresses(text, owners)):
+                queue.extend((each, None, via_rota) for each in of_owners)
             else:
                 audience.missing.append(Verdict("unknown", text))
         return audience
 
-    def _owner_contacts(self, role: str, owners: Collection[str]) -> list[str]:
-        names = (owner.removeprefix(f"{role}:") for owner in sorted(owners) if owner.startswith(f"{role}:"))
-        return [name for name in names if name in self.contacts]
+    def _team_addresses(self, address: Address) -> list[str]:
+        found = self.teams.get(address.name)
+        return [] if found is None else found.addresses(address.place, address.role)
+
+    def _owner_addresses(self, text: str, owners: Collection[str]) -> list[str]:
+        """Resolve an ``alarm:`` address. Without a suffix such as ``/2``, a contact comes before a team of its id."""
+        role, slash, suffix = text.removeprefix("alarm:").partition("/")
+        addresses = []
+        for name in (owner.removeprefix(f"{role}:") for owner in sorted(owners) if owner.startswith(f"{role}:")):
+            if name in self.contacts and not suffix:
+                addresses.append(f"contact:{name}")
+            elif name in self.teams:
+                addresses.append(f"team:{name}{slash}{suffix}")
+        return addresses
 
     def _shift(self, rota_id: str, now: float) -> Shift:
         shift = self._shifts.get(rota_id)

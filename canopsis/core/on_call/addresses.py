@@ -12,22 +12,32 @@ from canopsis.errors import InputError
 ADDRESS = re.compile(r"[A-Za-z0-9.!#$%&'*+/=?^_`{|}~-]{1,64}@[A-Za-z0-9.-]{1,253}")
 
 ADDRESSES_DESCRIPTION = (
-    "One per line: the id of a receiver, a mail address, contact:ID, rota:ID, rota:ID/2 for the second on call, "
-    "alarm:team, alarm:owner or alarm:assignee."
+    "One per line: the id of a receiver, a mail address, contact:ID, rota:ID, team:ID, alarm:team, alarm:owner or "
+    "alarm:assignee. Add /2 to a rota or a team for the second on call, and /manager or /members to a team."
 )
 
 MAX_ADDRESSES = 50
 
+MANAGER, MEMBERS = "manager", "members"
+
 _ROTA = re.compile(rf"rota:({ID.pattern})(?:/([1-9]))?")
+_TEAM = re.compile(rf"(?:team:({ID.pattern})|alarm:team(?=/))(?:/([1-9])|/({MANAGER}|{MEMBERS}))?")
 _ALARM_ROLES = ("team", "owner", "assignee")
 
 
 class Address(NamedTuple):
-    """A parsed recipient. ``name`` is an id, mail address or alarm field. ``place`` is 2 for the second on call."""
+    """A parsed recipient.
 
-    kind: Literal["receiver", "mail", "contact", "rota", "alarm"]
+    Attributes:
+        name: An id, a mail address or a field of the alarm.
+        place: 2 for the second on call.
+        role: ``manager`` or ``members`` of a team; empty for whoever is on call.
+    """
+
+    kind: Literal["receiver", "mail", "contact", "rota", "team", "alarm"]
     name: str
     place: int = 1
+    role: str = ""
 
 
 def address_of(text: str, field: str = "to") -> Address:
@@ -43,6 +53,8 @@ def address_of(text: str, field: str = "to") -> Address:
         return Address("alarm", name)
     if found := _ROTA.fullmatch(text):
         return Address("rota", found[1], int(found[2] or 1))
+    if found := _TEAM.fullmatch(text):
+        return Address("team" if found[1] else "alarm", found[1] or "team", int(found[2] or 1), found[3] or "")
     raise InputError(field, text, ADDRESSES_DESCRIPTION.removeprefix("One per line: ").removesuffix("."))
 
 

@@ -15,6 +15,9 @@ class Contact(ConfigObject, kw_only=True):
 
     to: Annotated[list[str], Meta(description=ADDRESSES_DESCRIPTION, min_length=1, max_length=MAX_ADDRESSES)]
     name: Annotated[str, Meta(description="The name in messages and on screens; empty: the id.", max_length=255)] = ""
+    user: Annotated[
+        str, Meta(description="The user whose name and mail address this contact follows.", max_length=64)
+    ] = ""
 
     def check(self) -> None:
         super().check()

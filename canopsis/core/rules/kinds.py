@@ -18,6 +18,7 @@ _MODULES = (
     "notifications.notification_settings",
     "notifications.receiver",
     "on_call.rota",
+    "on_call.team",
     "role",
     "rules.table",
     "alarms.delay_rule",

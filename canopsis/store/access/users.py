@@ -21,7 +21,7 @@ from canopsis.core.parameters import INVISIBLE_CHARACTERS
 from canopsis.core.role import BuiltInRole
 from canopsis.core.structs import prepare
 from canopsis.errors import InputError
-from canopsis.store import views
+from canopsis.store import user_contacts, views
 from canopsis.store.access import sessions
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
@@ -168,7 +168,14 @@ def change(
         sessions.end(db, name, bound_to=done.after.binding if done.after and done.after.enabled else None)
     if done is not None and done.after is None:
         views.delete_of(db, name)
+    if done is not None and done.before is not None and done.after is not None:
+        _update_contacts(db, done.before, done.after)
     return done
+
+
+def _update_contacts(db: Store, before: User, after: User) -> None:
+    old, new = (user_contacts.Person(each.full_name, each.mail) for each in (before, after))
+    user_contacts.follow(db, after.name, old, new)
 
 
 def read(document: Document) -> User:
@@ -229,7 +236,8 @@ def admit(db: Store, user: User) -> User | None:
     kept = {name: value for name, value in msgspec.to_builtins(user).items() if name not in facts}
     theirs = {"source": kept.pop("source"), "subject": kept.pop("subject")}
     with store_errors("writing users"):
-        found = db[COLLECTION].find_one(theirs | facts)
+        before = db[COLLECTION].find_one(theirs)
+        found = before if before and all(before.get(name) == value for name, value in facts.items()) else None
         # With two concurrent first logins of the same user, one gets a duplicate key error, so try twice.
         for _ in range(0 if found else 2):
             with suppress(DuplicateKeyError):
@@ -238,6 +246,8 @@ def admit(db: Store, user: User) -> User | None:
                     theirs, change, upsert=True, return_document=ReturnDocument.AFTER
                 )
                 break
+    if before and found:
+        _update_contacts(db, read(before), read(found))
     return read(found) if found else None
 
 

@@ -27,6 +27,7 @@ DIRECTORY = {
     "receiver": [{"id": "chat", "notifier": "webhook", "settings": SETTINGS}],
     "contact": [{"id": "ann", "to": ["ann@example.org", "chat"]}],
     "notification-settings": [],
+    "team": [],
     "rota": [{"id": "ops", "members": ["ann"], "start": "2001-01-01T00:00:00Z"}],
 }
 

@@ -1,0 +1,52 @@
+"""Teams: their members, rota and manager. One notification rule can escalate for all of them."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.core.on_call.addresses import MANAGER, MEMBERS
+from canopsis.core.rules.rule import ID, ConfigKind, ConfigObject
+from canopsis.errors import InputError
+
+
+class Team(ConfigObject, kw_only=True):
+    """A group of contacts. Its id is the value of the field ``team`` on the hosts that it looks after."""
+
+    id: Annotated[str, Meta(description="The team as it is written on its hosts, such as network.")]
+    name: Annotated[str, Meta(description="The name in messages and on screens; empty: the id.", max_length=255)] = ""
+    members: Annotated[list[str], Meta(description="The contacts in the team.", max_length=100)] = msgspec.field(
+        default_factory=list
+    )
+    rota: Annotated[str, Meta(description="Decides who is on call. Without one, all members are notified.")] = ""
+    manager: Annotated[str, Meta(description="The contact that a rule can escalate to.")] = ""
+
+    def check(self) -> None:
+        super().check()
+        for field, (kind, name) in self.references().items():
+            if not ID.fullmatch(name):
+                raise InputError(field, name, f"the id of a {kind}")
+        if not self.members and not self.rota:
+            raise InputError("members", self.members, "at least one contact, or else a rota")
+
+    def references(self) -> dict[str, tuple[str, str]]:
+        """Return the kind and id of each item that the team names, by the path of its field."""
+        found = {f"members[{index}]": ("contact", member) for index, member in enumerate(self.members)}
+        if self.rota:
+            found["rota"] = "rota", self.rota
+        if self.manager:
+            found["manager"] = "contact", self.manager
+        return found
+
+    def addresses(self, place: int, role: str) -> list[str]:
+        """Return the addresses of the manager, of all members, or else of whoever is on call at ``place``."""
+        if role == MANAGER:
+            return [f"contact:{self.manager}"] if self.manager else []
+        if self.rota and role != MEMBERS:
+            return [f"rota:{self.rota}" if place == 1 else f"rota:{self.rota}/{place}"]
+        return [f"contact:{member}" for member in self.members] if place == 1 else []
+
+
+KIND: ConfigKind[Team] = ConfigKind("team", Team, columns=("name", "members", "rota", "manager"))

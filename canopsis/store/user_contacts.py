@@ -1,0 +1,39 @@
+"""Keeps the contact of a user in step with the user's name and mail address."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from canopsis.core.on_call import contact
+from canopsis.core.on_call.addresses import ADDRESS
+from canopsis.store import rules
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+
+
+class Person(NamedTuple):
+    """The fields of a user that a contact repeats."""
+
+    name: str
+    mail: str
+
+
+def of_user(db: Store, user: str) -> list[Document]:
+    """Return the contacts that are linked to a user. Raises StoreError."""
+    with store_errors("reading contacts"):
+        ids = db[rules.COLLECTION].distinct("id", {"kind": contact.KIND.name, "rule.user": user})
+    return list(rules.get_all(db, contact.KIND.name, ids).values())
+
+
+def follow(db: Store, user: str, before: Person, after: Person) -> None:
+    """Apply a user's new name or address to their contacts. Values that were set by hand stay. Raises StoreError."""
+    for stored in of_user(db, user) if before != after else ():
+        old = rules.without_metadata(stored)
+        new = dict(old)
+        if after.name and old.get("name", "") == before.name:
+            new["name"] = after.name
+        # A removed or invalid address leaves the old one in place: an extra message is better than a missed one.
+        if ADDRESS.fullmatch(after.mail):
+            new["to"] = [after.mail if each == before.mail else each for each in old["to"]]
+        if new != old:
+            rules.put(db, rules.RuleUpdate(contact.KIND.name, new, author=user), stored["rev"])

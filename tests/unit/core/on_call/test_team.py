@@ -1,0 +1,65 @@
+"""Who the addresses of a team reach."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from canopsis.core.notifications.directory import Directory
+from canopsis.core.on_call.addresses import address_of
+from canopsis.core.on_call.contact import Contact
+from canopsis.core.on_call.rota import Rota
+from canopsis.core.on_call.team import Team
+from canopsis.core.rules.rule import parse
+from canopsis.errors import InputError, InvalidRule
+
+START = datetime(2030, 1, 7, tzinfo=UTC)
+DIRECTORY = Directory(
+    receivers=(),
+    contacts={name: Contact(id=name, to=[f"{name}@example.org"]) for name in ("ann", "bob", "boss", "db")},
+    rotas={"net": Rota(id="net", members=["ann", "bob"], start=START)},
+    teams={
+        "net": Team(id="net", members=["ann", "bob"], rota="net", manager="boss"),
+        "web": Team(id="web", members=["ann", "bob"]),
+        "db": Team(id="db", rota="net"),
+    },
+)
+
+
+@pytest.mark.parametrize(
+    ("address", "team", "reached"),
+    [
+        ("alarm:team", "net", "ann"),
+        ("alarm:team/2", "net", "bob"),
+        ("alarm:team/manager", "net", "boss"),
+        ("alarm:team/members", "net", "ann bob"),
+        ("team:net/2", "web", "bob"),
+        ("alarm:team", "web", "ann bob"),
+        ("alarm:team/2", "web", ""),
+        ("alarm:team/manager", "web", ""),
+        ("alarm:team", "db", "db"),
+        ("alarm:team/1", "db", "ann"),
+        ("alarm:team/2", "unknown", ""),
+        ("team:unknown", "net", ""),
+    ],
+)
+def test_an_address_reaches_its_people_or_is_reported_as_missing(address, team, reached):
+    audience = DIRECTORY.audience([address], [f"team:{team}"], START.timestamp() + 60)
+    assert (audience.people, bool(audience.missing)) == (reached.split(), not reached)
+
+
+def test_whoever_is_on_call_for_a_team_is_handed_over_with_the_rota():
+    audience = DIRECTORY.audience(["alarm:team"], ["team:net"], START.timestamp() + 60)
+    assert audience.destinations["ann@example.org"].via_rota
+    assert audience.valid_until == START.timestamp() + 7 * 86_400
+
+
+@pytest.mark.parametrize("text", ["team:", "team:net/0", "team:net/boss", "alarm:owner/2", "alarm:team/"])
+def test_an_invalid_address_is_rejected(text):
+    with pytest.raises(InputError):
+        address_of(text)
+
+
+@pytest.mark.parametrize(("fields", "field"), [({}, "members"), ({"rota": "a b"}, "rota")])
+def test_an_invalid_team_is_rejected_with_its_field(fields, field):
+    with pytest.raises(InvalidRule, match=field):
+        parse(Team, {"id": "t"} | fields)
