@@ -14,10 +14,10 @@ from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import page_of, part_of
 from canopsis.api.notifications import manual_send
 from canopsis.core import parameters
-from canopsis.core.alarms.alarm import Alarm, Step
+from canopsis.core.alarms.alarm import Step
 from canopsis.errors import RequestError
 from canopsis.store import alarms
-from canopsis.store.alarms import MAX_STEPS_PER_PAGE, AlarmQuery
+from canopsis.store.alarms import MAX_STEPS_PER_PAGE, AlarmQuery, ListedAlarm
 from canopsis.store.alarms import counts as groups
 from canopsis.store.alarms import steps as alarm_steps
 
@@ -36,9 +36,13 @@ class StepsQuery(msgspec.Struct, frozen=True):
 
 
 resource.listing(
-    "/alarms", "List alarms, by default the open ones, the newest first.", alarms.listing, AlarmQuery, answer=Alarm
+    "/alarms",
+    "List alarms, by default the open ones, the newest first.",
+    alarms.listing,
+    AlarmQuery,
+    answer=ListedAlarm,
 )
-resource.item("/alarms/<alarm_id>", "Show an alarm with its newest steps.", ALARM_WITH_STEPS, answer=Alarm)
+resource.item("/alarms/<alarm_id>", "Show an alarm with its newest steps.", ALARM_WITH_STEPS, answer=ListedAlarm)
 
 
 @resource.get(

@@ -16,6 +16,7 @@ from canopsis.core import status, subject
 from canopsis.core.alarms.alarm import Alarm, FlapHistory, Step
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.alarms.steps import restore_steps
+from canopsis.core.alarms.worst_state import needs_older_steps, worst_of
 from canopsis.core.entities.scope import Scope
 from canopsis.core.health import UnnotifiedAlarms
 from canopsis.core.matching import pattern
@@ -167,7 +168,15 @@ class AlarmQuery(SubjectQuery, frozen=True):
     until: Annotated[float | None, moment("Only alarms created before this time.")] = msgspec.field(
         name="to", default=None
     )
+    resolved_from: Annotated[float | None, moment("Only alarms resolved at this time or later.")] = None
     filters_or_tags: Sequence[FilterOrTags] = ()
+
+
+class ListedAlarm(Alarm, kw_only=True):
+    __doc__ = Alarm.__doc__
+
+    worst_state: Annotated[int | None, msgspec.Meta(description="Of a resolved alarm: its worst state.")] = None
+    worst_output: Annotated[str, msgspec.Meta(description="Of a resolved alarm: its output in that state.")] = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,10 +203,28 @@ def listing(db: Store, query: AlarmQuery) -> Page:
     always: Condition = {"open": {"$in": [True, False]}} if query.show == "all" else {}
     listed = replace(_LIST, default_sort=default, always=always)
     if not query.fold:
-        return fetch(db, listed, condition(query), query.paging)
+        page = fetch(db, listed, condition(query), query.paging)
+        return replace(page, data=_with_worst_state(db, page.data))
     found = causes(db, query, query.paging.within)
     page = fetch(db, listed, condition(query, found), query.paging)
-    return replace(page, counts={"alarms": page.total + _count_followers(db, query, found)})
+    counts = {"alarms": page.total + _count_followers(db, query, found)}
+    return replace(page, data=_with_worst_state(db, page.data), counts=counts)
+
+
+def _with_worst_state(db: Store, documents: list[Document], session: ClientSession | None = None) -> list[Document]:
+    """Add the fields of ``ListedAlarm`` to the resolved alarms. They come from the steps, which a list omits."""
+    resolved = {each["_id"]: each for each in documents if not each["open"]}
+    if resolved:
+        fields = ["state", "initial_output", "steps", "older"]
+        with store_errors("reading alarms"):
+            for each in db[COLLECTION].find({"_id": {"$in": list(resolved)}}, fields, session=session):
+                with_steps = _with_older_steps(db, each) if needs_older_steps(each) else each
+                _add_worst_state(resolved[each["_id"]], with_steps)
+    return documents
+
+
+def _add_worst_state(shown: Document, with_steps: Document) -> None:
+    shown["worst_state"], shown["worst_output"] = worst_of(with_steps)
 
 
 def causes(db: Store, query: AlarmQuery, within: Scope | None) -> frozenset[str]:
@@ -252,13 +279,22 @@ def listed(db: Store, alarm_ids: Sequence[str], session: ClientSession | None = 
         found = db[COLLECTION].find(
             {"_id": {"$in": list(alarm_ids)}}, dict.fromkeys(_LIST.without, False), session=session
         )
-        return {document["_id"]: document for document in found}
+        return {document["_id"]: document for document in _with_worst_state(db, list(found), session)}
 
 
 def get_with_steps(db: Store, alarm_id: str) -> Document | None:
     """Return an alarm with its recent history, including steps stored in separate segments. Raises StoreError."""
     alarm = get(db, alarm_id)
-    if alarm is None or not alarm.get("older"):
+    if alarm is None:
+        return None
+    alarm = _with_older_steps(db, alarm)
+    if not alarm["open"]:
+        _add_worst_state(alarm, alarm)
+    return alarm
+
+
+def _with_older_steps(db: Store, alarm: Document) -> Document:
+    if not alarm.get("older"):
         return alarm
     steps = msgspec.convert(alarm["steps"], list[Step])
     found = alarm_steps.read_older_steps(db, alarm["_id"], alarm["older"], MAX_STEPS_SHOWN - len(steps))
@@ -477,6 +513,7 @@ def _pattern(query: AlarmQuery) -> Condition:
 
 def _filter_pattern(query: AlarmQuery) -> Condition:
     found = query.pattern(query.search, SEARCHED) | given(status=query.status, created=window(query.since, query.until))
+    found |= given(resolved=window(query.resolved_from, None))
     marks = {"ack": query.acked, "snooze": query.snoozed, "maintenance": query.maintenance}
     for name, wanted in (marks | {"pending_until": query.pending, "assignee": query.assigned}).items():
         if wanted is not None:

@@ -1,0 +1,32 @@
+"""Finds the worst moment in the history of an alarm."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from canopsis.core.status import WEIGHTS
+
+STATE_STEPS = frozenset({"stateinc", "statedec", "changestate"})
+
+
+def worst_of(alarm: Mapping[str, Any]) -> tuple[int, str]:
+    """Return the worst state of a stored alarm, and the output with which it first had that state.
+
+    Older steps are only counted in the alarm. If the worst state is among them, the output is the alarm's first.
+    """
+    first_output = alarm.get("initial_output", "")
+    seen: list[tuple[int, str]] = []
+    archived: list[tuple[int, str]] = []
+    for step in alarm.get("steps", ()):
+        if step["type"] in STATE_STEPS:
+            seen.append((step["value"], step["message"] or first_output))
+        counts = step.get("counts", {})
+        archived += [(state, first_output) for state in range(len(WEIGHTS)) if counts.get(f"state{state}")]
+    return max([*seen, *archived, (alarm["state"], first_output)], key=lambda each: WEIGHTS[each[0]])
+
+
+def needs_older_steps(alarm: Mapping[str, Any]) -> bool:
+    """Return whether the older steps have several problem states, so that the worst may not be the first."""
+    counts = [name for step in alarm.get("steps", ()) for name in step.get("counts", {})]
+    return sum(f"state{state}" in counts for state in range(1, len(WEIGHTS))) > 1

@@ -1,0 +1,22 @@
+"""The worst moment of an alarm."""
+
+import pytest
+
+from canopsis.core.alarms.worst_state import worst_of
+
+
+def step(kind, value, message="", **counts):
+    return {"type": kind, "value": value, "message": message, "counts": counts}
+
+
+@pytest.mark.parametrize(
+    ("steps", "worst"),
+    [
+        ([step("stateinc", 2, "down"), step("stateinc", 3, "timeout"), step("statedec", 2, "again")], (2, "down")),
+        ([step("stateinc", 1), step("statusinc", 2, "not a state")], (1, "first")),
+        ([step("statecounter", 9, state2=1), step("statedec", 1, "slow")], (2, "first")),
+        ([], (0, "first")),
+    ],
+)
+def test_the_worst_state_comes_with_its_first_output(steps, worst):
+    assert worst_of({"state": 0, "initial_output": "first", "steps": steps}) == worst
