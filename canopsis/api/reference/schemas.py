@@ -116,6 +116,10 @@ _ENVELOPE: Schema = {
             "type": "integer",
             "description": "Only in a grouped list: the number of alarms, including those grouped under a cause.",
         },
+        **{
+            state: {"type": "integer", "description": f"Only in the list of problems: the number of {state} causes."}
+            for state in ("warning", "critical", "unknown")
+        },
         "exact": {"const": False, "description": "Present if counting stopped early: `total` is a minimum."},
         "next": {
             "type": ["integer", "string"],

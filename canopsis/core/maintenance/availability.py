@@ -13,10 +13,9 @@ from typing import NamedTuple
 
 from canopsis.core.alarms.alarm import Step
 from canopsis.core.alarms.muting import ENTER, LEAVE
+from canopsis.core.alarms.worst_state import STATE_STEPS
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.status import STATES
-
-STATE_STEPS = frozenset({"stateinc", "statedec", "changestate"})
 
 
 class AlarmHistory(NamedTuple):
@@ -53,20 +52,40 @@ class _Transition(NamedTuple):
     value: int
 
 
-def measure(span: Period, alarms: Iterable[AlarmHistory], windows: Iterable[Period]) -> StateDurations:
-    """Sum an entity's time per state within ``span``, given its alarms (oldest first) and maintenance periods."""
+class Interval(NamedTuple):
+    """A period in which an entity's state and maintenance did not change."""
+
+    start: float
+    stop: float
+    state: int
+    maintenance: bool
+
+
+def intervals(span: Period, alarms: Iterable[AlarmHistory], windows: Iterable[Period]) -> list[Interval]:
+    """Divide ``span`` by an entity's state, given its alarms (oldest first) and maintenance periods."""
     transitions = [transition for alarm in alarms for transition in _alarm_transitions(alarm)]
     for period in windows:
         transitions += [_Transition(period.start, "windows", 1), _Transition(period.stop, "windows", -1)]
-    seconds = [0.0] * (len(STATES) + 1)
+    found: list[Interval] = []
     current = {"open": 0, "state": 0, "marked": 0, "windows": 0}
     before = span.start
     for t, variable, value in [*sorted(transitions, key=lambda each: each.t), _Transition(inf, "windows", 0)]:
         until = max(before, min(t, span.stop))
-        in_maintenance = current["marked"] if current["open"] else current["windows"]
-        seconds[-1 if in_maintenance else current["state"]] += until - before
+        state, in_maintenance = current["state"], bool(current["marked"] if current["open"] else current["windows"])
+        if found and (found[-1].state, found[-1].maintenance) == (state, in_maintenance):
+            found[-1] = found[-1]._replace(stop=until)
+        elif until > before:
+            found.append(Interval(before, until, state, in_maintenance))
         current[variable] = current[variable] + value if variable == "windows" else value
         before = until
+    return found
+
+
+def measure(span: Period, alarms: Iterable[AlarmHistory], windows: Iterable[Period]) -> StateDurations:
+    """Sum an entity's time per state within ``span``."""
+    seconds = [0.0] * (len(STATES) + 1)
+    for each in intervals(span, alarms, windows):
+        seconds[-1 if each.maintenance else each.state] += each.stop - each.start
     return StateDurations(tuple(seconds[:-1]), seconds[-1])
 
 

@@ -10,7 +10,8 @@ from pymongo import DESCENDING
 from canopsis.core.alarms.alarm import Step
 from canopsis.core.alarms.muting import ENTER, LEAVE
 from canopsis.core.alarms.steps import split_counter
-from canopsis.core.maintenance.availability import STATE_STEPS, AlarmHistory
+from canopsis.core.alarms.worst_state import STATE_STEPS
+from canopsis.core.maintenance.availability import AlarmHistory
 from canopsis.store import alarms
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.mongo.client import Store, store_errors

@@ -87,7 +87,7 @@ def test_effective_values_say_where_they_come_from(prefix):
         ("engine:alarm.resolve_delay", ["amqp2engines.conf [engine:alarm]"]),
         ("engine:alarm.next", ["amqp2engines.conf [engine:NAME]"]),
         ("authkey", ["client.conf [api]"]),
-        ("hosts", ["amqp.conf [master]", "storage.conf [master]"]),
+        ("hosts", ["amqp.conf [master]", "storage.conf [master]", "webserver.conf [webservices]"]),
         ("storage.conf:master.hosts", ["storage.conf [master]"]),
         ("services", ["hypcontrol.conf [backend]", "hypcontrol.conf [middleware]", "hypcontrol.conf [frontend]"]),
         ("session", ["webserver.conf [session]"] * 2),

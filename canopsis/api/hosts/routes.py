@@ -1,0 +1,118 @@
+"""Routes for the health of hosts: the list, and the timeline of one host and its services."""
+
+from __future__ import annotations
+
+from typing import Annotated, cast
+
+import msgspec
+from flask import Response
+
+from canopsis.api.auth import Identity
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import page_of
+from canopsis.api.maintenance.history import history_of, requested_range
+from canopsis.core.entities.scope import Scope, intersect_scopes
+from canopsis.core.maintenance.availability import intervals
+from canopsis.core.parameters import integer, moment, text
+from canopsis.core.schedules.schedule import Period
+from canopsis.errors import InputError, RequestError
+from canopsis.store import hosts
+from canopsis.store.hosts import Host, HostQuery
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Page
+
+resource = Resource("hosts", service="hosts")
+
+MAX_INTERVALS = 500
+
+_SECONDS_PER_CHECK = 0.1
+"""The time limit for reading the history of one service."""
+
+
+class TimelineQuery(msgspec.Struct, frozen=True):
+    """Selects a host, a time range and a page of its services."""
+
+    host: Annotated[str, text("Required: the name of the host.")] = ""
+    since: Annotated[float | None, moment("The start; default: 30 days before the end.")] = msgspec.field(
+        name="from", default=None
+    )
+    until: Annotated[float | None, moment("The end; default and latest: now.")] = msgspec.field(name="to", default=None)
+    start: Annotated[int, integer("The number of rows to skip.", 0, 100_000)] = 0
+    limit: Annotated[int, integer("The maximum number of rows.", 1, 50)] = 20
+
+
+class StateInterval(msgspec.Struct):
+    """A period in one state. Times are Unix seconds."""
+
+    start: float
+    stop: float
+    state: int
+    maintenance: bool
+
+
+class TimelineRow(msgspec.Struct, kw_only=True):
+    """The host itself (``service`` is null) or one of its services.
+
+    - ``state``: the current one; null if no tool has reported on it.
+    - ``intervals``: the newest 500, oldest first. They begin later than requested if nothing earlier is known.
+    """
+
+    entity_id: str
+    service: str | None
+    state: int | None
+    output: str
+    alarm_id: str | None
+    intervals: list[StateInterval]
+
+
+@resource.get(
+    "/hosts",
+    "List hosts with their state and the states of their services, the worst first.",
+    subject="entities",
+    bounded=True,
+    query=HostQuery,
+    answer=Host,
+)
+def list_hosts(call: Call) -> Response:
+    return page_of(call.ask(hosts.listing, call.query, _scope(call)))
+
+
+@resource.get(
+    "/host-timeline",
+    "Show the states and the maintenance of a host and its services over time.",
+    subject="entities",
+    bounded=True,
+    query=TimelineQuery,
+    answer=TimelineRow,
+    answers={404: "There is no such host."},
+)
+def host_timeline(call: Call) -> Response:
+    query: TimelineQuery = call.query
+    if not query.host:
+        raise InputError("host", None, "the name of a host, such as web1")
+    requested = requested_range(query.since, query.until, call.now)
+    checks = call.ask(hosts.checks_of, query.host, _scope(call))
+    if not checks:
+        raise RequestError(404, f"there is no host {query.host}", {"field": "host", "value": query.host})
+    end = query.start + query.limit
+    rows = [_row(call, entity, alarm, requested) for entity, alarm in checks[query.start : end]]
+    return page_of(Page(len(checks), [], next=end if end < len(checks) else None), rows)
+
+
+def _scope(call: Call) -> Scope | None:
+    """Return the entities whose alarms the caller may read too. Raises RequestError (403) without that right."""
+    return intersect_scopes(call.scope, call.site.roles.scope(cast(Identity, call.identity), "alarms:read"))
+
+
+def _row(call: Call, entity: Document, alarm: Document, requested: Period) -> TimelineRow:
+    state = alarm.get("state", 0 if entity.get("connectors") else None)
+    found = [] if state is None else intervals(*history_of(call, entity, requested, _SECONDS_PER_CHECK))
+    return TimelineRow(
+        entity_id=entity["_id"],
+        service=entity["name"] if entity["type"] == "resource" else None,
+        state=state,
+        output=alarm.get("output", ""),
+        alarm_id=alarm.get("_id"),
+        intervals=[StateInterval(*each) for each in found[-MAX_INTERVALS:]],
+    )

@@ -1,0 +1,1 @@
+"""The checklist for setting up a site."""

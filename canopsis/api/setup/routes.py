@@ -1,0 +1,17 @@
+"""The route of the set-up checklist."""
+
+from __future__ import annotations
+
+from flask import Response
+
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import one
+from canopsis.store import setup
+
+resource = Resource("setup", service="setup")
+
+
+@resource.get("/setup", "Show which steps of setting up the site are done.", answer=setup.Setup)
+def show_setup(call: Call) -> Response:
+    return one(call.ask(setup.progress))

@@ -1,0 +1,39 @@
+"""``canopsis hosts``: list hosts with their state and the states of their services."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
+from canopsis.core.status import STATES
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.config_files.files import client
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis hosts                               the worst first
+canopsis hosts problems:yes team:network
+canopsis hosts parent:switch1                the hosts behind a switch
+"""
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    parse = parser("canopsis hosts", "List hosts with their state and the states of their services.", EXAMPLES)
+    parse.add_argument("search", nargs="*", metavar="SEARCH", help="words of the name, or filters such as team:web")
+    parse.add_argument("--limit", type=int, default=100, help="the number of hosts to show (%(default)s)")
+    parse.add_argument("--json", action="store_true", help="print JSON")
+    args = parse.parse_args(argv)
+    query = {"q": " ".join(args.search) or None, "limit": args.limit}
+    hosts = Api(client(Prefix.find())).data("GET", f"{PREFIX}/hosts", query=query)
+    if args.json:
+        show_json(hosts)
+    else:
+        print_line(table(("STATE", "HOST", "TEAM", "SERVICES"), map(_row, hosts)))
+    return DONE
+
+
+def _row(host: Mapping[str, Any]) -> tuple[str, ...]:
+    services = ", ".join(f"{count} {state}" for state, count in reversed(host["services"].items()) if count)
+    return "no data" if host["state"] is None else STATES[host["state"]], host["name"], host["team"], services

@@ -1,0 +1,67 @@
+"""``canopsis overview``: what needs attention now, and what is left to set up."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
+
+from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
+from canopsis.core.schedules.durations import text_of
+from canopsis.core.status import STATES
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.config_files.files import client
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis overview
+canopsis overview --json
+"""
+
+_MAX_PROBLEMS = 20
+
+_OPTIONAL_PARTS = {"on_call": "on-call", "maintenance": "maintenance-windows?when=active", "setup": "setup"}
+"""The parts that are left out if the key may not read them."""
+
+_STEPS = {
+    "tool": "connect a tool",
+    "hosts": "import hosts",
+    "channel": "add a mail server or a chat",
+    "people": "add people and a rota",
+    "rule": "add a notification rule",
+    "test": "send a test page",
+}
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    parse = parser("canopsis overview", "Show unhandled problems by cause, who is on call, and maintenance.", EXAMPLES)
+    parse.add_argument("--json", action="store_true", help="print JSON")
+    args = parse.parse_args(argv)
+    api = Api(client(Prefix.find()))
+    found = {"problems": api.data("GET", f"{PREFIX}/problems", query={"limit": _MAX_PROBLEMS})}
+    for name, path in _OPTIONAL_PARTS.items():
+        response = api.call("GET", f"{PREFIX}/{path}")
+        if response.good:
+            found[name] = response.json()["data"]
+    if args.json:
+        show_json(found)
+    else:
+        print_line("\n\n".join(_paragraphs(found, time.time())))
+    return DONE
+
+
+def _paragraphs(found: Mapping[str, Any], now: float) -> Iterator[str]:
+    rows = [
+        (STATES[each["state"]], each["name"], each["unhandled"], text_of(max(0, now - each["since"])), each["output"])
+        for each in found["problems"]
+    ]
+    yield table(("STATE", "CAUSE", "UNHANDLED", "FOR", "OUTPUT"), rows) if rows else "no unhandled problem"
+    if len(rows) == _MAX_PROBLEMS:
+        yield f"these are the worst {_MAX_PROBLEMS}; for all, run: canopsis alarms unhandled:yes"
+    if duties := found.get("on_call"):
+        yield table(("ROTA", "ON CALL"), ((x["rota"], x["first"]["name"] if x["first"] else "nobody") for x in duties))
+    if windows := found.get("maintenance"):
+        yield "in maintenance: " + ", ".join(each.get("reason") or each["id"] for each in windows)
+    if left := [text for done in found.get("setup", ()) for step, text in _STEPS.items() if not done[step]]:
+        yield f"left to set up (in the console: Settings > Set-up): {', '.join(left)}"

@@ -1,0 +1,141 @@
+"""Lists the unhandled alarms by cause, and counts the alarms that open and resolve over time."""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import Annotated
+
+import msgspec
+from msgspec import structs
+
+from canopsis.core.parameters import integer
+from canopsis.core.status import STATES, WEIGHTS
+from canopsis.store import alarms
+from canopsis.store.alarms import AlarmQuery
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import Listing, Page, check_paging, restrict_to_scope, sort_order
+
+HOUR = 3600
+
+_LIST = Listing(
+    alarms.COLLECTION,
+    {"state": "weight", "unhandled": "unhandled", "since": "since"},
+    "-state",
+    then={"weight": "unhandled"},
+    entity="entity_id",
+    host="component",
+)
+
+
+class ProblemQuery(AlarmQuery, frozen=True):
+    """Filters for the unhandled alarms, as in the list of alarms."""
+
+    LIST = _LIST
+
+
+class UnhandledProblem(msgspec.Struct, kw_only=True):
+    """One cause with unhandled alarms: itself, some of the alarms behind it, or both.
+
+    - ``state``: the worst state among the unhandled alarms.
+    - ``unhandled``: their number.
+    - ``since``: when the oldest of them opened, in Unix seconds.
+    - ``is_handled``: whether the cause itself is handled, so that the alarms behind it are new.
+    - ``output``, ``team``: those of the cause; empty if it is outside the caller's scope.
+    """
+
+    alarm_id: str
+    name: str
+    state: int
+    unhandled: int
+    since: float
+    is_handled: bool = False
+    output: str = ""
+    team: str = ""
+
+
+class TrendQuery(AlarmQuery, frozen=True):
+    """Filters for the alarms to count, and the number of hours."""
+
+    PAGED = False
+
+    hours: Annotated[int, integer("The number of hours, up to and including the current one.", 1, 168)] = 24
+
+
+class TrendHour(msgspec.Struct):
+    """The alarms that opened and that were resolved in the hour from ``start``, a Unix time."""
+
+    start: int
+    opened: int
+    resolved: int
+
+
+def listing(db: Store, query: ProblemQuery) -> Page:
+    """Return a page of causes, the worst first. ``counts`` has the alarms, and the causes by state.
+
+    Raises InputError, StoreError.
+    """
+    paging = query.paging
+    check_paging(paging)
+    order = dict(sort_order(paging.sort or _LIST.default_sort, _LIST))
+    by_cause: Document = {
+        "_id": {"$ifNull": ["$cause.alarm_id", "$_id"]},
+        "name": {"$max": "$cause.name"},
+        "weight": {"$max": {"$arrayElemAt": [list(WEIGHTS), "$state"]}},
+        "unhandled": {"$sum": 1},
+        "since": {"$min": "$created"},
+    }
+    parts: Document = {
+        "page": [{"$sort": order}, {"$skip": paging.skip}, {"$limit": paging.limit or 1}],
+        "totals": [{"$group": {"_id": "$weight", "causes": {"$sum": 1}, "alarms": {"$sum": "$unhandled"}}}],
+    }
+    unhandled = alarms.selected(db, structs.replace(query, show="open", unhandled=True, fold=False))
+    with store_errors("counting alarms"):
+        [found] = db[alarms.COLLECTION].aggregate([{"$match": unhandled}, {"$group": by_cause}, {"$facet": parts}])
+        rows = found["page"][: paging.limit]
+        wanted = restrict_to_scope(_LIST, {"_id": {"$in": [row["_id"] for row in rows]}}, paging.within)
+        fields = ["component", "resource", "output", "team", *alarms.HANDLED_BY]
+        causes = {each["_id"]: each for each in db[alarms.COLLECTION].find(wanted, fields)}
+
+    counts = dict.fromkeys(STATES[1:], 0) | {
+        STATES[WEIGHTS.index(row["_id"])]: row["causes"] for row in found["totals"]
+    }
+    total, end = sum(counts.values()), paging.skip + paging.limit
+    return Page(
+        total,
+        [structs.asdict(_problem(row, causes.get(row["_id"]))) for row in rows],
+        next=end if rows and end < total else None,
+        counts=counts | {"alarms": sum(row["alarms"] for row in found["totals"])},
+    )
+
+
+def _problem(row: Document, cause: Document | None) -> UnhandledProblem:
+    problem = UnhandledProblem(
+        alarm_id=row["_id"],
+        name=row["name"] or "",
+        state=WEIGHTS.index(row["weight"]),
+        unhandled=row["unhandled"],
+        since=row["since"],
+    )
+    if cause is not None:
+        problem.name = "/".join(filter(None, (cause["component"], cause.get("resource"))))
+        problem.is_handled = any(cause.get(mark) for mark in alarms.HANDLED_BY)
+        problem.output, problem.team = cause.get("output", ""), cause.get("team") or ""
+    return problem
+
+
+def trend(db: Store, query: TrendQuery, now: float) -> list[TrendHour]:
+    """Return the counts of each of the last hours, oldest first. Raises InputError, StoreError."""
+    first = (int(now) // HOUR - query.hours + 1) * HOUR
+    matching = alarms.selected(db, structs.replace(query, show="all", fold=False))
+
+    def by_hour(field: str, is_open: object) -> Counter[int]:
+        # The indexes on both times begin with ``open``.
+        recent = {"$and": [{"open": is_open, field: {"$gte": first}}, matching]}
+        hours = {"_id": {"$floor": {"$divide": [f"${field}", HOUR]}}, "count": {"$sum": 1}}
+        with store_errors("counting alarms"):
+            rows = db[alarms.COLLECTION].aggregate([{"$match": recent}, {"$group": hours}])
+            return Counter({int(row["_id"]) * HOUR: row["count"] for row in rows})
+
+    opened, resolved = by_hour("created", {"$in": [True, False]}), by_hour("resolved", False)
+    return [TrendHour(start, opened[start], resolved[start]) for start in range(first, int(now) + 1, HOUR)]

@@ -1,0 +1,60 @@
+"""Finds out which steps of setting up a site are done."""
+
+from __future__ import annotations
+
+import re
+from typing import Annotated
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.core.notifications import mail_server, receiver
+from canopsis.core.notifications import rule as notification_rule
+from canopsis.core.on_call import contact, rota
+from canopsis.store import demo, entities, notifications, rules
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+
+_OWN_SOURCE = re.compile(r"^connector:(canopsis[^/]*|Engine|collectd|console)/")
+"""Matches the sources that every site has without connecting a tool."""
+
+
+class Setup(msgspec.Struct, kw_only=True):
+    """The steps from an empty site to the first page. Each is true once it is done."""
+
+    tool: Annotated[bool, Meta(description="A monitoring tool has sent an event.")]
+    hosts: Annotated[bool, Meta(description="A host was imported, or has a team or a parent.")]
+    channel: Annotated[bool, Meta(description="There is a mail server or a receiver.")]
+    people: Annotated[bool, Meta(description="There is a contact and a rota.")]
+    rule: Annotated[bool, Meta(description="A notification rule is enabled.")]
+    test: Annotated[bool, Meta(description="A message was delivered in the last 30 days.")]
+    needs_mail_server: Annotated[bool, Meta(description="A contact has a mail address, but there is no server.")]
+    demo: Annotated[bool, Meta(description="The site has the data of `canopsis demo`.")]
+
+
+def progress(db: Store) -> Setup:
+    """Return the state of each step. Raises StoreError."""
+
+    def has(collection: str, wanted: Document) -> bool:
+        return db[collection].find_one(wanted, ["_id"]) is not None
+
+    def has_item(kind: str, wanted: Document | None = None) -> bool:
+        return has(rules.COLLECTION, {"kind": kind} | (wanted or {}))
+
+    described: list[Document] = [
+        {"origins": {"$exists": True}},
+        {"team": {"$gt": ""}},
+        {"type": "component", "parents": {"$gt": ""}},
+    ]
+    with store_errors("reading the site's set-up"):
+        has_mail_server = has_item(mail_server.KIND.name, {"id": mail_server.DEFAULT})
+        return Setup(
+            tool=has(entities.COLLECTION, {"type": "connector", "_id": {"$not": _OWN_SOURCE}}),
+            hosts=any(has(entities.COLLECTION, each) for each in described),
+            channel=has_mail_server or has_item(receiver.KIND.name),
+            people=has_item(contact.KIND.name) and has_item(rota.KIND.name),
+            rule=has_item(notification_rule.KIND.name, {"rule.enabled": {"$ne": False}}),
+            test=has(notifications.COLLECTION, {"state": "sent"}),
+            needs_mail_server=not has_mail_server and has_item(contact.KIND.name, {"rule.to": {"$regex": "@"}}),
+            demo=demo.installed(db) is not None,
+        )
