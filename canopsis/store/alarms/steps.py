@@ -43,6 +43,18 @@ def insert(document: str, segments: Sequence[Segment]) -> Insert:
     return Insert({"_id": document, "segments": found}, guarded=True)
 
 
+def erase(db: Store, alarm_ids: Sequence[str]) -> None:
+    """Delete the older steps of these alarms. It scans the collection. Raises StoreError."""
+    own: Document = {"$in": list(alarm_ids)}
+    # A segment's id is its place in the document, so an empty one takes the place of each.
+    empty = {"alarm_id": "", "older": "", "steps": []}
+    with store_errors("deleting steps of alarms"):
+        db[COLLECTION].delete_many({"segments": {"$exists": True, "$not": {"$elemMatch": {"alarm_id": {"$not": own}}}}})
+        db[COLLECTION].update_many(
+            {"segments.alarm_id": own}, {"$set": {"segments.$[own]": empty}}, array_filters=[{"own.alarm_id": own}]
+        )
+
+
 def get(db: Store, segment: str) -> Document | None:
     document, _, place = segment.partition(_SEPARATOR)
     if not (place or "0").isdecimal():

@@ -104,6 +104,24 @@ def count(db: Store, since: int, until: int) -> int:
     return int(found[0]["n"]) if found else 0
 
 
+def remove_entities(db: Store, entity_ids: Collection[str], since: float) -> int:
+    """Delete the events of these entities that arrived after ``since``, and return their number. Raises StoreError."""
+    removed = 0
+    with store_errors("deleting events"):
+        for segment in db[COLLECTION].find({"_id": {"$gte": segments.position(since - _CLOCK_SKEW)}}, batch_size=50):
+            if not any(head.entity_id in entity_ids for head in segments.heads(segment)):
+                continue
+            rest = segments.without_entities(segment, entity_ids)
+            # ``n`` differs if the upkeep has merged the segment meanwhile. The caller repeats until nothing is found.
+            unchanged = {"_id": segment["_id"], "n": segment["n"]}
+            if rest is None:
+                db[COLLECTION].delete_one(unchanged)
+            else:
+                db[COLLECTION].replace_one(unchanged, rest)
+            removed += segment["n"] - (rest["n"] if rest else 0)
+    return removed
+
+
 class Progress(NamedTuple):
     """A background job's position in the event log: the last finished segment, and the parts done after it."""
 

@@ -9,7 +9,7 @@ Fields:
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from hashlib import blake2b
 from typing import Any
@@ -291,6 +291,21 @@ def merged(parts: Sequence[Mapping[str, Any]], *, values: bool = True) -> Docume
         "z": compress(payload),
         "v": compress(_MSGPACK.encode(together)) if together else b"",
     }
+
+
+def without_entities(segment: Mapping[str, Any], entity_ids: Collection[str]) -> Document | None:
+    """Return a segment without the events of these entities, or None if no event is left."""
+    kept: list[Group] = []
+    for group in groups(segment):
+        if events := [each for each in group.events if each.entity_id not in entity_ids]:
+            trail = {each.event_id: group.trail[each.event_id] for each in events if each.event_id in group.trail}
+            kept.append(Group(group.received, events, trail))
+    if not kept:
+        return None
+    left = [event for group in kept for event in group.events]
+    document = _document(segment["_id"], left, _JSON.encode(kept), kept[-1].received)
+    # Merging drops the values that are stored by the hour, and they must not come back.
+    return document if segment["v"] else document | {"v": b""}
 
 
 def _union(lists: Iterable[Iterable[Any]]) -> list[Any]:

@@ -1,0 +1,103 @@
+"""Records what ``canopsis demo`` added to a site, stores its history, and deletes that again."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from datetime import UTC, datetime
+
+import msgspec
+from pymongo import UpdateOne
+
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.store import alarms, entities, metrics, notifications
+from canopsis.store.alarms import steps as alarm_steps
+from canopsis.store.history import event_log
+from canopsis.store.history.segments import Value
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.migrations import META
+from canopsis.store.mongo.operations import Upsert
+from canopsis.store.notifications import ack_links, lanes, notices
+
+_ID = "demo"
+
+
+class DemoRecord(msgspec.Struct):
+    """What the demo owns.
+
+    Attributes:
+        since: The Unix time when it was added.
+        items: The kind and id of each configuration item, in the order of their creation.
+        entity_ids: Its hosts, services and sources.
+    """
+
+    since: float
+    items: list[tuple[str, str]]
+    entity_ids: list[str]
+
+
+def installed(db: Store) -> DemoRecord | None:
+    with store_errors("reading the demo"):
+        found = db[META].find_one({"_id": _ID})
+    return None if found is None else msgspec.convert(found, DemoRecord)
+
+
+def remember(db: Store, record: DemoRecord) -> None:
+    with store_errors("recording the demo"):
+        db[META].replace_one({"_id": _ID}, msgspec.to_builtins(record), upsert=True)
+
+
+def forget(db: Store) -> None:
+    with store_errors("removing the demo"):
+        db[META].delete_one({"_id": _ID})
+
+
+def add_history(db: Store, resolved: Sequence[Alarm], entity_ids: Collection[str], since: float) -> None:
+    """Store resolved alarms, and date the entities back to ``since``. Raises StoreError."""
+    with store_errors("storing the demo's history"):
+        db[alarms.COLLECTION].insert_many(msgspec.to_builtins(resolved))
+        db[entities.COLLECTION].update_many({"_id": {"$in": list(entity_ids)}}, {"$set": {"created": since}})
+
+
+def add_metrics(db: Store, series: Mapping[tuple[str, str, str], Sequence[Value]]) -> None:
+    """Store past values by entity id, metric name and unit. Raises StoreError."""
+    names, hours = [], []
+    for (entity_id, metric, unit), values in series.items():
+        key = metrics.name(entity_id, metric).document["_id"]
+        names.append(UpdateOne({"_id": key}, {"$set": {"u": unit}}, upsert=True))
+        upserts = [each for each in metrics.hourly(entity_id, {metric: values}) if isinstance(each, Upsert)]
+        hours += [UpdateOne({"_id": each.id}, each.change, upsert=True) for each in upserts]
+    with store_errors("storing the demo's metrics"):
+        db[metrics.NAMES].bulk_write(names)
+        db[metrics.HOURLY].bulk_write(hours)
+
+
+def is_deleted(db: Store, record: DemoRecord) -> bool:
+    """Return whether the engines have removed the demo's entities and resolved their alarms. Raises StoreError."""
+    own = {"$in": record.entity_ids}
+    with store_errors("reading the demo"):
+        has_entities = db[entities.COLLECTION].find_one({"_id": own}, ["_id"]) is not None
+        return not has_entities and db[alarms.COLLECTION].find_one({"entity_id": own, "open": True}, ["_id"]) is None
+
+
+def purge(db: Store, record: DemoRecord) -> int:
+    """Delete the alarms, messages, events and metrics of the demo. Return how many there were. Raises StoreError."""
+    own = {"$in": record.entity_ids}
+    receivers = [name for kind, name in record.items if kind == "receiver"]
+    since = datetime.fromtimestamp(record.since, UTC)
+    deleted = event_log.remove_entities(db, frozenset(record.entity_ids), record.since)
+    with store_errors("removing the demo"):
+        alarm_ids = db[alarms.COLLECTION].distinct("_id", {"entity_id": own})
+        alarm_steps.erase(db, alarm_ids)
+        of_alarms = {"alarm_id": {"$in": alarm_ids}}
+        for collection, wanted in (
+            (notices.COLLECTION, of_alarms),
+            (ack_links.COLLECTION, of_alarms),
+            (notifications.COLLECTION, of_alarms),
+            (notifications.COLLECTION, {"receiver": {"$in": receivers}, "created": {"$gte": since}}),
+            (lanes.COLLECTION, {"_id": {"$in": [f"receiver/{name}" for name in receivers]}}),
+            (metrics.HOURLY, {"_id.e": own}),
+            (metrics.NAMES, {"_id.e": own}),
+            (alarms.COLLECTION, {"entity_id": own, "open": False}),
+        ):
+            deleted += db[collection].delete_many(wanted).deleted_count
+    return deleted
