@@ -14,6 +14,7 @@ PARTS = (
     "packages",
     "requirements",
     "canopsis",
+    "canopsis/manual",  # In a checkout this is a link, which the search of its parent does not follow.
     "setup.cfg",
     "pyproject.toml",
     "README.md",
@@ -29,8 +30,8 @@ MARK = ".archive"
 
 def locate_part(part: str, source: Path) -> Path:
     """Return the path of a top-level source file or folder, in a checkout or an installed wheel."""
-    if part == SHARE[0] and source.parts[-len(SHARE) :] == SHARE:
-        return source.parents[len(SHARE) - 2]
+    if Path(part).parts[0] == SHARE[0] and source.parts[-len(SHARE) :] == SHARE:
+        return source.parents[len(SHARE) - 1] / part
     return source / part
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import mimetypes
+import posixpath
 import re
 from functools import cache
 from pathlib import Path
@@ -13,6 +14,7 @@ from flask import Response, render_template, request
 
 import canopsis
 from canopsis.api.auth.sessions import COOKIE
+from canopsis.api.console import manual
 from canopsis.api.http import compression
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
@@ -26,8 +28,9 @@ SERVED_SUFFIXES = frozenset({".css", ".js", ".json", ".svg"})
 _SOURCE_LANGUAGE = "en"
 """The language of the strings in the source code. Every other language has a translation file."""
 _WORKER = "stream/worker.js"
-NOT_PRELOADED = frozenset({"vendor/uplot.js", "vendor/yaml.js", _WORKER})
-"""Scripts that the page does not preload: the plot and YAML libraries, which load on demand, and the stream worker."""
+_STATIC_IMPORT = re.compile(r'^(?:import|export) [^;]*?from "(\.[^"]+)";', re.MULTILINE)
+_SCREEN = re.compile(r'name: "([\w-]+)"[^{}]*?import\("\./([^"]+)"\)')
+_DEFAULT_SCREEN, _LIST_MODULE = "alarms", "lists/list.js"
 _HOST = re.compile(r"[\w.-]+")
 
 resource = Resource("console", service="console", prefix=PAGE)
@@ -48,7 +51,7 @@ def page(_call: Call) -> Response:
         "console.html",
         language=request.accept_languages.best_match([_SOURCE_LANGUAGE, *languages()]) or _SOURCE_LANGUAGE,
         languages=[_SOURCE_LANGUAGE, *languages()],
-        modules=[name for name in names() if name.endswith(".js") and name not in NOT_PRELOADED],
+        modules=preloaded(request.args.get("screen", _DEFAULT_SCREEN)),
         styles=[name for name in names() if name.endswith(".css")],
         root=root_of(request.path),
         files=f"{root_of(request.path)}{PAGE[1:]}/{release()}",
@@ -86,6 +89,60 @@ def file(call: Call) -> Response:
     if call.path["release"] == release():
         response.headers["Cache-Control"] = "public, max-age=31536000, immutable"
     return response
+
+
+@resource.get(
+    "/manual/<path:name>",
+    "Show a page of the manual.",
+    role=None,
+    light=True,
+    segments={"name": "The page, such as alarms.md, or a file that it links to."},
+    shown=f"{PAGE}/manual/{{name}}",
+    answer=str,
+    media="*/*",
+    answers={404: "There is no such page."},
+)
+def manual_page(call: Call) -> Response:
+    name = call.path["name"]
+    if name not in manual.names():
+        raise RequestError(404, f"the manual has no page {name}", {"field": "name", "value": name})
+    if not name.endswith(".md"):
+        media = "image/png" if name.endswith(".png") else "text/plain; charset=utf-8"
+        return Response((manual.FOLDER / name).read_bytes(), content_type=media)
+    title, content = manual.render(name)
+    text = render_template(
+        "manual.html",
+        title=title,
+        content=content,
+        styles=[name for name in names() if name.endswith(".css")],
+        files=f"{root_of(request.path)}{PAGE[1:]}/{release()}",
+    )
+    response = Response(text, content_type="text/html; charset=utf-8")
+    response.headers["Content-Security-Policy"] = _content_security_policy()
+    return response
+
+
+def preloaded(screen: str) -> list[str]:
+    """Return the scripts that a screen needs at once. Other screens load theirs when they are opened."""
+    return sorted(_with_imports("app.js") | _with_imports(_screen_modules().get(screen, _LIST_MODULE)))
+
+
+@cache
+def _screen_modules() -> dict[str, str]:
+    return dict(_SCREEN.findall(read("screens.js").data.decode()))
+
+
+@cache
+def _with_imports(module: str) -> frozenset[str]:
+    """Return a script and all that it imports statically, directly or not."""
+    found, waiting = {module}, [module]
+    while waiting:
+        name = waiting.pop()
+        imports = _STATIC_IMPORT.findall(read(name).data.decode())
+        new = {posixpath.normpath(posixpath.join(posixpath.dirname(name), each)) for each in imports} - found
+        found |= new
+        waiting += new
+    return frozenset(found)
 
 
 @cache

@@ -24,6 +24,7 @@ OPEN = {
     "/api/docs/style.css",
     "/console",
     "/console/<release>/<path:name>",
+    "/console/manual/<path:name>",
     "/api/v1",
     "/api/v1/healthz",
     "/api/v1/readyz",
