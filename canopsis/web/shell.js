@@ -1,15 +1,16 @@
 /** The frame around every screen: navigation, connection badge and account menu. */
-import { Badge } from "./alarms/badge.js";
 import { address, call } from "./base/api.js";
 import { operation } from "./base/document.js";
-import { html, useEffect } from "./base/html.js";
+import { html, useEffect, useLayoutEffect, useState } from "./base/html.js";
 import { logOut, may, me } from "./base/me.js";
 import { prefer, prefs, THEMES } from "./base/prefs.js";
-import { follow, link, route } from "./base/route.js";
+import { follow, link, route, show } from "./base/route.js";
 import { useStore } from "./base/store.js";
-import { languages, t } from "./base/text.js";
-import { List } from "./lists/list.js";
+import { languages, number, t } from "./base/text.js";
+import { MainMenu, ManualLink, SectionMenu } from "./navigation.js";
+import { useUnhandledCount } from "./overview/count.js";
 import { SCREENS } from "./screens.js";
+import { progress, SetupBanner } from "./setup/progress.js";
 import { ask, Dialog } from "./ui/dialog.js";
 import { Menu } from "./ui/menu.js";
 import { complain, Toast } from "./ui/toast.js";
@@ -18,28 +19,48 @@ import { complain, Toast } from "./ui/toast.js";
 
 const PASSWORD = "/api/v1/me/password";
 
+const loadList = () => import("./lists/list.js").then((found) => found.List);
+
 export function Shell() {
   const state = useStore(route);
   const open = SCREENS.filter((each) => may(operation("GET", each.path)));
   const shown = open.find((each) => each.name === (state.screen ?? "alarms")) ?? open[0];
+  const View = useView(shown);
+  const unhandled = useUnhandledCount();
   useEffect(() => {
-    document.title = `${t(shown?.title ?? "")} · Canopsis`;
-  }, [shown]);
+    document.title = `${unhandled ? `(${number(unhandled)}) ` : ""}${t(shown?.title ?? "")} · Canopsis`;
+  }, [shown, unhandled]);
+  useLayoutEffect(() => {
+    const stop = progress.watch(() => {
+      stop();
+      const isNewSite = progress.value && !progress.value.tool && !progress.value.rule;
+      if (isNewSite && !location.search && may(operation("POST", "/api/v1/notification-rules"))) show({ screen: "setup" }, { replace: true });
+    });
+    return stop;
+  }, []);
   if (!shown) return html`<main class="empty"><p>${t("Your roles do not give access to any screen.")}</p><${Account} /></main>`;
-  const View = shown.view ?? List;
   return html`
-    ${!state.board && html`<header class="top"><a class="brand" aria-label="Canopsis" href=${link({})} onClick=${follow}><i class="logo"></i><span>Canopsis</span></a>
-      <${Ways} open=${open} shown=${shown} />${shown.name === "alarms" && html`<${Badge} />`}<${Account} /></header>`}
-    <${View} key=${shown.name} screen=${shown} />
+    ${!state.board && html`<header><div class="top"><a class="brand" aria-label="Canopsis" href=${link({})} onClick=${follow}><i class="logo"></i><span>Canopsis</span></a>
+      <${MainMenu} allowed=${open} current=${shown} />${View?.Badge && html`<${View.Badge} />`}<${ManualLink} page=${shown.help} /><${Account} /></div>
+      <${SetupBanner} screen=${shown.name} /></header>`}
+    <div class="workspace">${!state.board && html`<${SectionMenu} allowed=${open} current=${shown} />`}
+      <div class="view">${View && html`<${View} key=${shown.name} screen=${shown} />`}</div></div>
     <${Dialog} /><${Toast} />`;
 }
 
-/** @param {{open: Screen[], shown: Screen}} props */
-function Ways({ open, shown }) {
-  const way = (/** @type {Screen} */ each) => html`<a href=${link({ screen: each.name, ...each.filter })} onClick=${follow} aria-current=${each === shown ? "page" : undefined}>${t(each.title)}</a>`;
-  const groups = [...new Set(open.map((each) => each.group ?? ""))].filter(Boolean);
-  return html`<nav aria-label=${t("Main menu")}>${open.filter((each) => !each.group).map(way)}
-    ${groups.map((group) => html`<${Menu} key=${group} label=${shown.group === group ? html`<b>${t(group)}</b>` : t(group)}>${open.filter((each) => each.group === group).map(way)}<//>`)}</nav>`;
+const LoadingFailed = () => html`<main class="empty"><p role="alert">${t("This screen could not be loaded.")}</p><button onClick=${() => location.reload()}>${t("Refresh")}</button></main>`;
+
+/**
+ * Returns the view of a screen once its code is loaded. A view may have a `Badge` for the bar at the top.
+ * @param {Screen | undefined} screen
+ */
+function useView(screen) {
+  const [views, setViews] = useState(/** @type {Record<string, any>} */ ({}));
+  useLayoutEffect(() => {
+    if (!screen || views[screen.name]) return;
+    (screen.load ?? loadList)().catch(() => LoadingFailed).then((view) => setViews((before) => ({ ...before, [screen.name]: view })));
+  }, [screen]);
+  return screen && views[screen.name];
 }
 
 function Account() {

@@ -21,6 +21,7 @@ PATIENCE = 60_000
 PLAIN = "console.test"
 """A name of this host that a browser does not trust as it trusts loopback: a page there is no secure context."""
 
+SCREENS = re.findall(r'name: "([\w-]+)"', (ROOT / "canopsis" / "web" / "screens.js").read_text())
 PICTURES = ROOT / "log" / "tests" / "console"
 THEMES = ("light", "dark", "contrast", "safe")
 DESK = {"viewport": {"width": 1440, "height": 810}}
@@ -73,7 +74,12 @@ class Visitor:
         self.page.get_by_label("Name").fill(name)
         self.page.get_by_label("Password").fill(PASSWORD)
         self.page.keyboard.press("Enter")
-        expect(self.page.get_by_role("navigation")).to_be_visible()
+        expect(self.page.get_by_role("navigation").first).to_be_visible()
+
+    def await_screen(self):
+        """Wait until the screen has its first content."""
+        content = "main :is(.row, td, .empty:not([aria-busy]), .trend, .welcome), .setup li"
+        expect(self.page.locator(content).first).to_be_visible()
 
     def await_live(self):
         """Wait until what is shown is how the site is."""
@@ -92,6 +98,12 @@ class Visitor:
         """Press keys, one after the other."""
         for key in keys:
             self.page.keyboard.press(key)
+
+    def choose_action(self, name: str):
+        """Choose an action from the menu in the details of an alarm."""
+        actions = self.page.locator(".drawer").get_by_role("group", name="Actions")
+        actions.get_by_text("More", exact=True).click()
+        actions.get_by_role("button", name=name, exact=True).click()
 
     def said(self, text: str) -> Locator:
         """Return the message that tells what was done."""

@@ -11,13 +11,26 @@ from typing import Any
 
 from canopsis.api.backend.broker import AmqpBroker
 from canopsis.api.backend.interfaces import Publication
+from canopsis.ops.client.apiclient import Api
+from canopsis.ops.client.settings import ClientSettings
 from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
 from canopsis.transport.topology import EVENTS
 from tests.support.servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, eventually, start_engine
-from tests.support.web import DATABASE, FILES, Web, add_server_user, add_users, write_files
+from tests.support.web import DATABASE, FILES, Web, add_server_user, add_users, key_of, write_files
 
 ENGINES = ("cleaner", "worker")
+WITH_SENDER = (*ENGINES, "sender")
+CHAIN_WITH_SENDER = (
+    SHORT_CHAIN.replace("next = perfdata", "next = notification")
+    + """
+[engine:notification]
+next = perfdata
+[engine:notification_sender]
+process = sender
+beat_interval = 1
+"""
+)
 
 USUAL = (
     ("web1", "http", 2, "HTTP CRITICAL: 502 Bad Gateway, 312 bytes in 0.034 s", "time=0.034s;1;5"),
@@ -48,6 +61,11 @@ class ConsoleSite:
     def url(self) -> str:
         """Where the console is."""
         return f"http://{HOST}:{self.web.port}/console"
+
+    @property
+    def api(self) -> Api:
+        """A client like that of the commands, with the key of an administrator."""
+        return Api(ClientSettings((f"http://{HOST}:{self.web.port}",), key_of("admin")))
 
     def send(self, *events: dict[str, Any]):
         """Have the broker take events."""
@@ -84,22 +102,27 @@ def serving(folder: Path, python: tuple[str, ...] = (sys.executable,)) -> Iterat
 
 
 @contextmanager
-def running(folder: Path) -> Iterator[ConsoleSite]:
+def running(folder: Path, engines: tuple[str, ...] = ENGINES) -> Iterator[ConsoleSite]:
     """Start a site; nothing of it is left at the end."""
     with serving(folder) as site, ExitStack() as stack:
         web = site.web
-        write_files(web.prefix, site.broker, site.database, {"amqp2engines.conf": SHORT_CHAIN})
-        for name in ENGINES:
+        write_files(
+            web.prefix,
+            site.broker,
+            site.database,
+            {"amqp2engines.conf": CHAIN_WITH_SENDER if "sender" in engines else SHORT_CHAIN},
+        )
+        for name in engines:
             engine = start_engine(web.prefix, name)
             stack.callback(engine.wait, 60)
             stack.callback(engine.terminate)
-        eventually(lambda: _is_whole(web))
+        eventually(lambda: _is_whole(web, engines))
         yield site
 
 
-def _is_whole(web: Web) -> bool:
+def _is_whole(web: Web, engines: tuple[str, ...]) -> bool:
     [found] = web.get("/api/v1/status").json["data"]
-    return {each["process"] for each in found["engines"] if each["alive"]} == {*ENGINES} and len(
+    return {each["process"] for each in found["engines"] if each["alive"]} == {*engines} and len(
         found["partitions"]
     ) == 2
 

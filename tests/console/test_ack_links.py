@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import email.policy
-from contextlib import ExitStack
 from email.message import EmailMessage
 
 import pytest
@@ -12,45 +10,20 @@ from playwright.sync_api import expect
 
 from canopsis.store import alarms
 from tests.console.browser import visiting
-from tests.console.console_site import check, serving
-from tests.support.servers import HOST, SHORT_CHAIN, eventually, free_port, start_engine
-from tests.support.web import write_files
+from tests.console.console_site import WITH_SENDER, check, running
+from tests.console.inbox import Inbox
+from tests.support.servers import HOST, eventually, free_port
 
 # What a browser leaves of the screen of a small phone.
 PHONE = {"viewport": {"width": 390, "height": 664}, "has_touch": True, "is_mobile": True}
-CHAIN = (
-    SHORT_CHAIN.replace("next = perfdata", "next = notification")
-    + """
-[engine:notification]
-next = perfdata
-[engine:notification_sender]
-process = sender
-beat_interval = 1
-"""
-)
 DB_TEAM = ["contact:some-operator", "dba@example.org"]
 SETTINGS = "/api/v1/notification-settings/default"
-
-
-class Inbox:
-    def __init__(self):
-        self.mails: list[EmailMessage] = []
-
-    async def handle_DATA(self, _server, _session, envelope) -> str:  # noqa: N802 - the name is aiosmtpd's
-        self.mails.append(email.message_from_bytes(envelope.content, policy=email.policy.default))
-        return "250 OK"
 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     """A site of its own, because the shared one sends no notifications."""
-    with serving(tmp_path_factory.mktemp("ack_links")) as found, ExitStack() as stack:
-        write_files(found.web.prefix, found.broker, found.database, {"amqp2engines.conf": CHAIN})
-        for process in ("cleaner", "worker", "sender"):
-            engine = start_engine(found.web.prefix, process)
-            stack.callback(engine.wait, 60)
-            stack.callback(engine.terminate)
-        eventually(lambda: len(found.web.get("/api/v1/status").json["data"][0]["partitions"]) == 2)
+    with running(tmp_path_factory.mktemp("ack_links"), WITH_SENDER) as found:
         yield found
 
 
@@ -140,14 +113,13 @@ def test_the_settings_form_offers_the_address_of_the_browser_and_the_recipients_
         visitor.log_in()
         visitor.open("screen=notification-settings")
         page.get_by_role("button", name="Edit").click()
-        expect(dialog.get_by_role("button", name="contact:some-operator")).to_be_visible()
-        expect(dialog.get_by_role("button", name="alarm:team")).to_have_count(0)
+        dialog.get_by_label("Add from the list").select_option("contact:some-operator")
+        expect(dialog.locator("[value='alarm:team']")).to_have_count(0)
         visitor.take_picture("notification-settings-form")
         dialog.get_by_role("button", name=site.url).click()
-        dialog.get_by_role("button", name="contact:some-operator").click()
         dialog.get_by_role("button", name="Save").click()
         expect(dialog).to_have_count(0)
-        expect(page.get_by_text("contact:some-operator")).to_be_visible()
+        expect(page.get_by_role("cell", name="some-operator")).to_be_visible()
         visitor.take_picture("notification-settings")
     [saved] = site.web.get(SETTINGS).json["data"]
     assert (saved["console_url"], saved["fallback"]) == (site.url, ["contact:some-operator"])

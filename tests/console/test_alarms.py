@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import csv
 import re
 import time
 import uuid
@@ -26,7 +27,8 @@ def group(site):
     name = f"g{uuid.uuid4().hex[:8]}"
     yield name
     found = site.web.get(f"/api/v1/alarms?limit=1000&search={name}").json["data"]
-    site.send(*(check(each["component"], 0, each["resource"]) for each in found))
+    if found:
+        site.send(*(check(each["component"], 0, each["resource"]) for each in found))
     eventually(lambda: site.alarms(f"&search={name}&state=1,2,3") == 0)
 
 
@@ -41,6 +43,7 @@ def test_rows_stand_still_while_alarms_come_change_and_go(admin, site, group):
     admin.open(f"search={group}")
     admin.await_live()
     expect(admin.page.locator(".row")).to_have_count(3)
+    admin.page.locator(".rows").hover()
     before = admin.page.locator(".row").evaluate_all("rows => rows.map(row => row.id)")
     site.send(check(f"{group}-01", 1, output="it is better now"), check(f"{group}-new", 2), check(f"{group}-02", 0))
     expect(admin.row("it is better now")).to_be_visible()
@@ -119,11 +122,11 @@ def test_no_button_moves_when_another_operator_acts(admin, site, group):
     admin.open(f"search={group}")
     admin.row(f"{group}-00").click(position={"x": 300, "y": 10})
     buttons = admin.page.get_by_role("group", name="Actions")
-    comment = buttons.get_by_role("button", name="Comment")
-    before = comment.bounding_box()
+    snooze = buttons.get_by_role("button", name="Snooze")
+    before = snooze.bounding_box()
     site.send(check(f"{group}-00", 2) | {"event_type": "ack", "author": "another", "output": "I look at it"})
-    expect(buttons.get_by_role("button", name="Remove acknowledgement")).to_be_visible()
-    assert comment.bounding_box() == before
+    expect(buttons.get_by_role("button", name="Acknowledge")).to_be_disabled()
+    assert snooze.bounding_box() == before
 
 
 def test_what_was_done_to_all_is_taken_back(admin, site, group):
@@ -161,7 +164,7 @@ def test_a_search_is_suggested_narrows_with_the_counts_and_is_in_the_address(adm
     admin.press("ArrowDown", "Enter", "Enter")
     expect(page).to_have_url(re.compile("state=2"))
     expect(page.locator(".row")).to_have_count(site.alarms("&state=2"))
-    hosts = page.locator(".facets section", has=page.get_by_role("heading", name="Component"))
+    hosts = page.locator(".facets section", has=page.get_by_role("heading", name="Host"))
     host = hosts.get_by_role("button", name="host01")
     # The panel shows six hosts, and alarms of other tests may come first.
     expect(host.or_(hosts.locator(".more")).first).to_be_visible()
@@ -169,7 +172,7 @@ def test_a_search_is_suggested_narrows_with_the_counts_and_is_in_the_address(adm
         hosts.locator(".more").click()
     host.click()
     expect(page.locator(".row")).to_have_count(1)
-    expect(page.get_by_role("combobox", name="Search")).to_have_value("state:critical component:host01")
+    expect(page.get_by_role("combobox", name="Search")).to_have_value("state:critical host:host01")
     page.reload()
     expect(page.locator(".row")).to_have_count(1)
     page.go_back()
@@ -185,7 +188,7 @@ def test_a_search_leaves_out_and_takes_wildcards(admin, site, group):
     search.fill(f"host:{group}-* -state:warning not {group}-01 since:1h")
     admin.press("Enter")
     expect(admin.page.locator(".row")).to_have_count(2)
-    expect(search).to_have_value(f"component:{group}-* -state:warning -{group}-01 from:-1h")
+    expect(search).to_have_value(f"host:{group}-* -state:warning -{group}-01 from:-1h")
 
 
 def test_keys_are_for_the_marked_row_and_not_for_a_menu_that_is_open(admin):
@@ -326,3 +329,41 @@ def test_two_tags_find_what_has_both(admin, site, group):
     admin.page.get_by_role("combobox").fill(f"tag:a tag:{group} ")
     admin.press("Enter")
     expect(admin.page.locator(".row")).to_have_text([re.compile("-both")])
+
+
+def test_a_new_alarm_appears_at_once_unless_the_pointer_is_in_the_list(admin, site, group):
+    page = admin.page
+    open_alarms(site, group, 1)
+    admin.open(f"search={group}")
+    admin.await_live()
+    open_alarms(site, group, 2)
+    expect(page.locator(".row")).to_have_count(2)
+    expect(page).to_have_title(re.compile(r"^\(\d+\) Alarms"))
+
+    page.locator(".rows").hover()
+    open_alarms(site, group, 3)
+    waiting = page.get_by_role("button", name="1 new, 0 gone").bounding_box()
+    assert waiting["y"] + waiting["height"] <= page.locator(".row").first.bounding_box()["y"]
+    page.mouse.move(0, 0)
+    expect(page.locator(".row")).to_have_count(3)
+
+
+def test_the_view_of_resolved_alarms_has_one_that_opened_days_ago_with_its_worst_state(admin, site, group):
+    began = time.time() - 3 * 86_400
+    site.send(check(group, 1, timestamp=began), check(group, 2, timestamp=began + 60), check(group, 0))
+    eventually(lambda: site.alarms(f"&search={group}&show=resolved") == 1)
+    admin.open()
+    admin.page.locator(".tools summary").first.click()
+    admin.page.get_by_role("button", name="Resolved in the last 24 hours").click()
+    expect(admin.row(group)).to_have_text(re.compile("^critical.*disk is full.*resolved after 3d"))
+
+
+def test_an_export_keeps_a_formula_as_text(admin, site, group):
+    site.send(check(group, 2, output='=HYPERLINK("x"), café'))
+    admin.open(f"search={group}")
+    expect(admin.row(group)).to_be_visible()
+    admin.page.get_by_text("Display", exact=True).click()
+    with admin.page.expect_download() as download:
+        admin.page.get_by_role("button", name="Export as CSV").click()
+    [row] = csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines())
+    assert (row["Host"], row["Output"]) == (group, '\'=HYPERLINK("x"), café')

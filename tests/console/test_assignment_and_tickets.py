@@ -40,9 +40,9 @@ def test_i_take_an_alarm_find_it_among_mine_and_give_it_up(admin, name):
     page.locator(".tools").get_by_role("button", name="Assigned to me").click()
     expect(admin.row(name).locator("b")).to_have_text([f"{name}-1"])
     admin.row(f"{name}-1").locator("b").click()
-    page.get_by_role("button", name="Remove assignment").click()
+    admin.choose_action("Remove assignment")
     expect(page.locator(".steps li").first).to_contain_text("assignment removed")
-    expect(page.get_by_role("button", name="Remove assignment")).to_be_hidden()
+    expect(page.get_by_text("Remove assignment", exact=True)).to_have_count(0)
 
 
 @pytest.fixture
@@ -63,7 +63,7 @@ def make_ticket(admin, host: str, desk: str, **result: str):
     page = admin.page
     admin.row(host).locator("b").click()
     expect(page.locator(".drawer h2")).to_contain_text(host)
-    page.get_by_role("button", name="Make a ticket").click()
+    admin.choose_action("Make a ticket")
     page.get_by_role("dialog").get_by_label("Receiver").select_option(label=f"{desk} (glpi)")
     admin.take_picture("make-ticket")
     with page.expect_response("**/send") as sent:

@@ -78,7 +78,7 @@ def test_rows_that_were_shown_fold_behind_a_late_cause_which_comes_first(admin, 
     expect(rows).to_have_count(4)
     site.send(host(f"{name}-sw", 2, timestamp=time.time() - 60), check(f"{name}-other", 1))
     expect(button(admin, "2 causes, 14 alarms")).to_be_visible()
-    expect(rows.first).to_contain_text(f"12 alarmsthe parent {name}-sw is down")
+    expect(rows.first).to_contain_text("12 alarmsPING failed")
     admin.press("n")
     expect(rows).to_contain_text([f"{name}-sw", f"{name}-other"])
 
@@ -88,7 +88,7 @@ def test_rows_that_were_shown_fold_behind_a_late_cause_which_comes_first(admin, 
     details = admin.page.get_by_role("complementary", name="Details")
     expect(details.locator(".steps li").first).to_contain_text(re.compile(f"joined the group of.*{name}-sw"))
     details.get_by_role("link", name=f"{name}-sw").click()
-    expect(details).to_contain_text(f"Probably the cause of 12 alarms on 4 other hosts (the parent {name}-sw is down).")
+    expect(details).to_contain_text("Probably the cause of 12 alarms on 4 other hosts.")
     admin.take_picture("cause")
     assert admin.barriers() == []
     admin.press("o")
@@ -207,7 +207,7 @@ def test_the_form_of_a_grouping_rule_asks_for_what_its_way_needs(admin, site, na
     dialog.get_by_label("Id *").fill(name)
     for group, value in (("Conditions", f"{name}-app"), ("Cause", f"{name}-db")):
         conditions = dialog.get_by_role("group", name=re.compile(f"^{group}"))
-        conditions.get_by_label("Field").fill("component")
+        conditions.get_by_label("Field").select_option("component")
         conditions.get_by_label("Value").fill(value)
     admin.take_picture("grouping-rule")
     try:
@@ -269,7 +269,7 @@ def test_a_follower_that_was_acknowledged_with_its_line_can_be_acknowledged_unti
     acknowledge = details.get_by_role("button", name="Acknowledge", exact=True)
     acknowledge.click()
     eventually(lambda: site.alarms(f"&search={storm}&acked=false") == 0)
-    expect(details.get_by_role("button", name="Remove acknowledgement")).to_be_enabled()
+    expect(details.locator("header .tag")).to_contain_text("✓")
     expect(acknowledge).to_be_enabled()
 
     admin.open(f"search={storm}&item={follower['_id']}")
@@ -293,3 +293,71 @@ def test_the_history_says_why_an_acknowledgement_ended(admin, site, name):
     site.send(check(name, 2, "disk"))
     expect(details.locator(".steps")).to_contain_text("The alarm was acknowledged at warning and is now critical.")
     expect(acknowledge).to_be_enabled()
+
+
+@pytest.fixture
+def late_followers(site, name):
+    """A switch that was acknowledged before its followers failed."""
+    site.send(host(f"{name}-sw", 2), host(f"{name}-sw", 2, event_type="ack", author="bob"))
+    eventually(lambda: site.alarms(f"&search={name}&acked=true") == 1)
+    site.send(*followers(name))
+    await_lines(site, name, BEHIND)
+    return name
+
+
+def test_followers_of_an_acknowledged_cause_are_one_unhandled_line(admin, site, late_followers):
+    rows, name = admin.page.locator(".row"), late_followers
+    admin.open(f"search={name}")
+    expect(rows).to_have_text([re.compile("12 alarms.*12 new")])
+    expect(rows).not_to_have_class(re.compile("handled"))
+
+    admin.open(f"search={name}&unhandled=true")
+    expect(rows).to_have_text([re.compile(f"12 new behind {name}-sw")])
+    admin.await_live()
+    admin.press("j")
+    site.send(check(f"{name}-h0", 2, "late"))
+    expect(rows).to_have_text([re.compile(f"13 new behind {name}-sw")])
+    admin.press("a")
+    expect(admin.said("Acknowledge: 13 done")).to_be_visible()
+    eventually(lambda: site.alarms(f"&search={name}&unhandled=true") == 0)
+
+
+def test_the_handover_report_counts_by_cause_and_names_who_is_on_call(admin, site, storm):
+    items = [
+        {"kind": "contact", "id": storm, "name": "Ann Lee", "to": ["alarm:owner"]},
+        {"kind": "rota", "id": storm, "members": [storm], "start": "2020-01-06T09:00:00Z"},
+    ]
+    assert site.web.post("/api/v1/config/apply", {"items": items}, "admin").status == 200
+    try:
+        admin.open(f"search={storm}")
+        admin.await_live()
+        # The switch is back, and its line stands for what still fails.
+        site.send(host(f"{storm}-sw", 0))
+        expect(admin.row(f"{storm}-sw").first).to_contain_text("OK again")
+        admin.page.get_by_text("Display", exact=True).click()
+        button(admin, "Handover report").click()
+        report = admin.page.get_by_role("dialog").locator("pre")
+        expect(report).to_contain_text(f"On call, {storm}: Ann Lee")
+        expect(report).to_contain_text(f"Unhandled (1 cause, 12 alarms)\n- critical: {storm}-sw")
+    finally:
+        for kind in ("rotas", "contacts"):
+            site.web.call("DELETE", f"/api/v1/{kind}/{storm}")
+
+
+def test_details_show_the_output_first_and_a_snooze_says_how_many_alarms_it_covers(admin, storm):
+    admin.open(f"search={storm}")
+    admin.row(f"{storm}-sw").locator("b").click()
+    details = admin.page.locator(".drawer")
+    expect(details.locator("header + *")).to_have_text("PING failed")
+    expect(details.get_by_role("group", name="Actions").get_by_role("button")).to_have_text(
+        ["Acknowledge", "Snooze", "Assign"]
+    )
+    expect(details.locator("button.main")).to_have_text("Acknowledge")
+    button(admin, "Snooze").click()
+    expect(admin.page.get_by_role("dialog")).to_have_accessible_name("Snooze: 13 alarms")
+
+
+def test_an_acknowledged_storm_has_its_mark_on_a_phone(browser, site, session, late_followers):
+    with visiting(browser, site, storage_state=session, **PHONE) as visitor:
+        visitor.open(f"search={late_followers}")
+        expect(visitor.page.locator(".row .tag", has_text="✓ bob")).to_be_in_viewport(ratio=0.9)

@@ -1,6 +1,5 @@
 """Servers that go away while somebody looks: the page says so, and is whole again without being loaded."""
 
-import re
 import uuid
 
 import pytest
@@ -27,7 +26,5 @@ def test_the_badge_tells_the_truth_and_the_list_is_whole_again(browser, site, se
                 expect(visitor.page.locator(".badge.cut, .badge.delayed")).to_be_visible()
             site.send(check(name, 2))
         visitor.await_live()
-        expect(visitor.page.get_by_role("button", name=re.compile(r"\b[1-9]\d* new"))).to_be_visible()
-        visitor.press("n")
         expect(visitor.row(name)).to_be_visible()
         assert visitor.page.evaluate("window.isTheSamePage")

@@ -32,7 +32,7 @@ def test_a_file_is_shown_before_it_is_imported_and_comes_back_as_an_export(admin
     expect(dialog.get_by_role("alert")).to_contain_text("line 3, column enabled")
     # Blank lines make it large enough to go in parts.
     choose(dialog, HOSTS + (" " * 1000 + "\n") * 2200)
-    expect(dialog.get_by_role("row", name="facts-b")).to_contain_text('site (none) → "lyon"')
+    expect(dialog.get_by_role("row", name="facts-b")).to_contain_text("site (none) → lyon")
     assert site.web.get(PATH + "a").status == 404
     admin.take_picture("entities-import")
     assert admin.barriers() == []
@@ -80,7 +80,7 @@ def test_parents_come_from_the_definitions_of_nagios(admin, site):
     dialog = page.get_by_role("dialog")
     expect(dialog.get_by_label("File", exact=True)).to_have_attribute("accept", re.compile(r"\.cache\b"))
     choose(dialog, "define host {\nhost_name facts-a\nuse elsewhere\nparents facts-sw\n}\n")
-    expect(dialog.get_by_role("row", name="facts-a")).to_contain_text('(none) → ["facts-sw"]')
+    expect(dialog.get_by_role("row", name="facts-a")).to_contain_text("(none) → facts-sw")
     expect(dialog).to_contain_text("line 1: skipped the template elsewhere")
     admin.take_picture("entities-import-parents")
     dialog.get_by_role("button", name="Import").click()
@@ -93,7 +93,7 @@ def test_a_host_is_made_changed_commented_disabled_and_deleted(admin, site):
     admin.open("screen=entities&search=facts-")
     dialog, drawer = page.get_by_role("dialog"), page.get_by_role("complementary", name="Details")
     page.get_by_role("button", name="New").click()
-    dialog.get_by_label("Component").fill("facts-a")
+    dialog.get_by_label("Host *").fill("facts-a")
     dialog.get_by_label("Team").fill("web")
     for name, value in (("rack", "7"), ("zip", "007"), ("old", "x")):
         dialog.get_by_label("Name of the info").last.fill(name)

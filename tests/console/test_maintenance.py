@@ -48,7 +48,7 @@ def test_weekly_work_is_planned_over_a_clock_change(admin, site):
     expect(day(page, "2041-03-31")).to_contain_text("23 h")
     day(page, "2041-03-23").get_by_role("button").click()
     expect(dialog.get_by_label("Start")).to_have_value("2041-03-23T22:00")
-    dialog.get_by_label("Hosts").fill("sql1\nsql11")
+    dialog.get_by_label("Hosts", exact=True).fill("sql1\nsql11")
     dialog.get_by_label("Reason").fill("Database patches")
     dialog.get_by_label("Stop").fill("2041-03-23T06:00")
     expect(dialog.get_by_role("alert")).to_contain_text("after start")
@@ -135,7 +135,7 @@ def test_a_calendar_file_is_tried_imported_and_exported(admin, site):
     file = {"name": "carrier.ics", "mimeType": "text/calendar", "buffer": content.encode()}
     page.locator("[type=file]").set_input_files(file)
     expect(dialog.get_by_label("Preview")).to_contain_text("Refused: 1")
-    dialog.get_by_label("Hosts").fill("sql1")
+    dialog.get_by_label("Hosts", exact=True).fill("sql1")
     expect(dialog.get_by_label("Preview")).to_contain_text("New: 1")
     admin.take_picture("calendar-import")
     assert stored(site) == []
@@ -183,7 +183,26 @@ def test_the_calendar_works_on_a_phone_in_french(browser, site, session):
         page.get_by_role("button", name="Périodes : 1").tap()
         expect(page.get_by_role("row", name="fibre")).to_contain_text("09:00\N{EN DASH}11:30")
         page.get_by_role("button", name="Planifier une maintenance le").tap()
-        page.get_by_label("Hôtes").fill("sql1")
+        page.get_by_label("Hôtes", exact=True).fill("sql1")
         expect(page.get_by_label("Aperçu")).to_contain_text("Hôtes : 1")
         visitor.take_picture("window-form-phone")
         assert page.get_by_role("dialog").evaluate("box => box.scrollWidth <= box.clientWidth")
+
+
+def test_a_condition_may_name_an_info_as_its_column_does_and_the_preview_has_the_zone_of_the_window(admin, site):
+    assert site.web.post("/api/v1/entities", {"component": "in-brest", "infos": {"port": "brest"}}).status == 201
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open(MARCH)
+    day(page, "2041-03-23").get_by_role("button").click()
+    dialog.get_by_role("button", name="Add a condition").click()
+    expect(dialog.get_by_label("Field").locator("[value='infos.port']")).to_have_text("port")
+    dialog.get_by_label("Field").select_option(label="Another field…")
+    dialog.get_by_label("Field").fill("port")
+    dialog.get_by_label("Value").fill("brest")
+    dialog.get_by_label("Time zone").select_option("America/New_York")
+    preview = dialog.get_by_label("Preview")
+    expect(preview).to_contain_text("in-brest")
+    expect(preview).to_contain_text(
+        re.compile(r"America/New_York.*23 Mar 2041, 22:00.*Europe/Paris: .*24 Mar 2041, 03:00")
+    )
+    site.web.call("DELETE", "/api/v1/entities/component:in-brest")

@@ -30,22 +30,21 @@ def test_a_contact_and_a_rota_are_made_and_changed(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=contacts")
     page.get_by_role("button", name="New").click()
-    dialog.get_by_label("Id *").fill("duty-cy")
-    dialog.get_by_label("To *").fill("contact:duty-bo")
+    dialog.get_by_label("Name", exact=True).fill("Duty Cy")
+    dialog.get_by_label("To *").fill("cy@example.org")
     dialog.get_by_role("button", name="Save").click()
-    page.get_by_text("duty-cy", exact=True).click()
+    page.get_by_role("button", name="Duty Cy").click()
     page.get_by_role("button", name="Subscribe to the shifts").click()
     expect(dialog).to_contain_text("/api/v1/on-call-calendar?contact=duty-cy&authkey=KEY")
     admin.open(MARCH)
     page.get_by_role("button", name="New rota").click()
     dialog.get_by_label("Id *").fill("duty-ops")
-    dialog.get_by_label("Members").fill("duty-cy\nduty-b")
+    for name in ("Bo", "Duty Cy"):
+        dialog.get_by_label("Members").select_option(label=name)
+    dialog.get_by_role("button", name="Duty Cy: earlier").click()
     dialog.get_by_label("Start").fill("2041-03-27T09:00")
     dialog.get_by_role("button", name="Save").click()
-    expect(dialog.get_by_role("alert")).to_contain_text("make duty-b first")
-    dialog.get_by_label("Members").fill("duty-cy\nduty-bo")
-    dialog.get_by_role("button", name="Save").click()
-    expect(day(page, "2041-04-03")).to_have_text(["→ 09:00 duty-cy second: Bo", "09:00 → Bo second: duty-cy"])
+    expect(day(page, "2041-04-03")).to_have_text(["→ 09:00 Duty Cy second: Bo", "09:00 → Bo second: Duty Cy"])
     page.get_by_role("button", name="Edit").click()
     dialog.get_by_label("Hours").fill("Mon-Fri")
     dialog.get_by_label("Turns that count").select_option(label="All turns")
@@ -100,3 +99,22 @@ def test_a_calendar_is_tried_imported_and_exported_in_french(browser, site, sess
         with page.expect_download() as export:
             page.locator("a[download]").click()
         assert "SUMMARY:On call - Bo - duty-ops" in export.value.path().read_text()
+
+
+def test_a_user_joins_a_team_without_being_typed_again(admin, site):
+    user = {"id": "duty-cy", "full_name": "Cy Young", "mail": "cy@example.org"}
+    assert site.web.post(f"{API}/users", user, "admin").status == 201
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open("screen=teams")
+    page.get_by_role("button", name="New").click()
+    dialog.get_by_label("Id *").fill("duty-team")
+    dialog.get_by_label("Members").select_option(label="Cy Young")
+    expect(dialog.locator(".recipients")).to_contain_text("Cy Young")
+    dialog.get_by_label("Manager").select_option(label="Bo")
+    admin.take_picture("team-form")
+    assert admin.barriers(["light"]) == []
+    dialog.get_by_role("button", name="Save").click()
+    expect(page.get_by_role("row", name="duty-team")).to_have_text("duty-teamCy YoungBo")
+    assert site.web.get(f"{API}/contacts/duty-cy").json["data"][0]["to"] == ["cy@example.org"]
+    for path in ("teams/duty-team", "users/duty-cy"):
+        site.web.call("DELETE", f"{API}/{path}")

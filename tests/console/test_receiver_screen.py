@@ -8,12 +8,12 @@ from tests.console.browser import visiting
 
 NAME = "screen-bot"
 WORDS = {
-    "en": ("New", "Save", "Edit", "Test", "waiting", "tried again: 503", "is sent: sent as message 7"),
+    "en": ("New", "Save", "Edit", "Send a test", "waiting", "tried again: 503", "is sent: sent as message 7"),
     "fr": (
         "Nouveau",
         "Enregistrer",
         "Modifier",
-        "Tester",
+        "Envoyer un test",
         "en attente",
         "réessayé : 503",
         "envoyé : sent as message 7",
@@ -59,6 +59,7 @@ def test_a_receiver_is_made_changed_and_tested(browser, site, session, language)
         assert "S3CRET" not in page.content()
 
         page.get_by_role("button", name=test, exact=True).click()
+        expect(dialog.locator(".form-summary")).to_contain_text(NAME)
         dialog.get_by_role("button", name=test, exact=True).click()
         result = page.locator(".drawer").get_by_role("status")
         expect(result).to_contain_text(waiting)
@@ -72,3 +73,14 @@ def test_a_receiver_is_made_changed_and_tested(browser, site, session, language)
             )
             expect(result).to_contain_text(said)
         visitor.take_picture(f"receiver-test-{language}")
+
+
+def test_in_french_a_dry_run_is_not_named_like_the_test_that_pages_somebody(browser, site, session):
+    path, rule = "/api/v1/notification-rules/pages", {"pattern": {"component": "none"}, "to": ["alarm:team"]}
+    assert site.web.call("PUT", path, body=rule).status == 201
+    with visiting(browser, site, storage_state=session, locale="fr") as visitor:
+        visitor.open("screen=notification-rules&item=pages")
+        expect(visitor.page.get_by_role("button", name="Simuler")).to_be_visible()
+        visitor.page.get_by_role("button", name="Envoyer un test").click()
+        expect(visitor.page.get_by_role("dialog")).to_contain_text("envoie réellement un message de test à : l")
+    site.web.call("DELETE", path)

@@ -88,7 +88,9 @@ def test_wildcards_and_words_are_rows_of_the_form(admin, site):
     admin.open("screen=event-filters")
     admin.page.get_by_role("button", name="wild").click()
     admin.page.get_by_role("button", name="Edit").click()
-    expect(admin.page.locator(".condition option:checked")).to_have_text([re.compile("^matches"), re.compile("case$")])
+    expect(admin.page.get_by_label("Comparison").locator("option:checked")).to_have_text(
+        [re.compile("^matches"), re.compile("case$")]
+    )
     admin.open("screen=event-filters")
     site.web.call("DELETE", f"{FILTERS}/wild")
 
@@ -103,10 +105,10 @@ def test_a_rule_is_made_tried_changed_and_deleted(admin, site):
     expect(dialog.get_by_role("alert")).to_have_count(0)
     expect(dialog.get_by_label("Actions")).to_have_count(0)
     dialog.get_by_label("Id *").fill("lab")
-    dialog.get_by_label("Field").fill("component")
+    dialog.get_by_label("Field").select_option("component")
     dialog.get_by_label("Value").fill("lab1")
     dialog.get_by_role("button", name="Add a condition").click()
-    dialog.get_by_label("Field").last.fill("state")
+    dialog.get_by_label("Field").last.select_option("state")
     dialog.get_by_label("Value").last.select_option("critical")
     dialog.get_by_role("radio", name="enrich").check(force=True)
     dialog.get_by_role("button", name="Add", exact=True).click()
@@ -140,7 +142,8 @@ def test_a_delay_rule_applies_at_night_in_another_zone(admin, site):
     admin.open("screen=delay-rules")
     page.get_by_role("button", name="New").click()
     dialog.get_by_label("Id *").fill("nights")
-    expect(dialog.locator("datalist [value=team]")).to_have_count(1)
+    expect(dialog.get_by_label("Field").locator("[value=team]")).to_have_count(1)
+    dialog.get_by_label("Field").select_option(label="Another field…")
     dialog.get_by_label("Field").fill("infos.site")
     dialog.get_by_label("Value").fill("boston")
     dialog.get_by_label("Problem delay").fill("soon")
@@ -179,6 +182,8 @@ def test_a_heartbeat_shows_the_command_that_calls_it(admin, site):
     admin.press("Enter")
     page.get_by_role("button", name="nightly-dump").click()
     expect(page.locator(".code")).to_contain_text(f":{site.web.port}/api/v1/heartbeats/nightly-dump")
+    expect(page.locator(".drawer")).to_contain_text("Not called yet. A missed call opens an alarm: critical.")
+    expect(page.locator(".state")).to_have_count(0)
     assert admin.barriers() == []
     site.web.call("DELETE", "/api/v1/heartbeats/nightly-dump")
 
@@ -212,7 +217,7 @@ def test_a_notification_rule_tells_what_is_wrong_with_it(browser, site, session,
         page.get_by_role("button", name=words[0]).click()
         dialog = page.get_by_role("dialog")
         dialog.locator("[name=id]").fill("team")
-        dialog.locator(".condition input").first.fill("component")
+        dialog.locator(".condition select").first.select_option("component")
         dialog.locator(".condition input").last.fill("web1")
         expect(dialog.locator("[value=opened]")).to_be_checked()
         dialog.locator("summary").first.click()
@@ -243,7 +248,7 @@ def test_a_mail_server_is_made_in_a_form_and_a_rule_needs_only_recipients(admin,
     dialog = admin.page.get_by_role("dialog")
     admin.open("screen=mail-servers")
     admin.page.get_by_role("button", name="New").click()
-    for name, value in {"id": "default", "host": "mail.example.org", "sender": "ops@example.org"}.items():
+    for name, value in {"host": "mail.example.org", "sender": "ops@example.org"}.items():
         dialog.locator(f"[name={name}]").fill(value)
     admin.take_picture("mail-server")
     dialog.get_by_role("button", name="Save").click()

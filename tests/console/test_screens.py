@@ -1,15 +1,9 @@
 """Every screen: it is shown without an error, in every theme anybody can read and use it, and a picture is kept."""
 
-import re
-from pathlib import Path
-
 import pytest
 from playwright.sync_api import expect
 
-import canopsis
-from tests.console.browser import THEMES, visiting
-
-SCREENS = re.findall(r'name: "([\w-]+)"', (Path(canopsis.__file__).parent / "web" / "screens.js").read_text())
+from tests.console.browser import SCREENS, THEMES, visiting
 
 
 @pytest.fixture(scope="module")
@@ -25,7 +19,7 @@ def test_a_screen_can_be_used_by_everybody(visitor, name, request):
     first, *others = THEMES
     themes = THEMES if request.config.option.all else (first, others[SCREENS.index(name) % len(others)])
     visitor.open(f"screen={name}")
-    expect(visitor.page.locator("main .row, main td, main .empty:not([aria-busy])").first).to_be_visible()
+    visitor.await_screen()
     visitor.take_picture(name)
     assert visitor.barriers(themes) == []
 

@@ -62,7 +62,7 @@ def test_alarms_are_handled_on_a_phone(browser, site, session):
         visitor.page.get_by_role("toolbar").get_by_role("button", name="Acknowledge", exact=True).tap()
         eventually(lambda: site.alarms("&component=host05&acked=true") == 1)
         row.tap(position={"x": 200, "y": 20})
-        visitor.page.locator(".drawer").get_by_role("button", name="Comment").tap()
+        visitor.choose_action("Comment")
         visitor.page.get_by_label("Message").fill("seen on the way")
         visitor.page.get_by_role("dialog").get_by_role("button", name="Comment").tap()
         expect(visitor.page.locator(".steps li", has_text="seen on the way")).to_be_visible()
@@ -76,7 +76,7 @@ def test_alarms_are_handled_on_a_phone(browser, site, session):
 def test_a_french_reader_is_spoken_to_in_french(browser, site, session):
     with visiting(browser, site, storage_state=session, locale="fr-FR") as visitor:
         visitor.open("search=host01")
-        expect(visitor.page.get_by_role("link", name="Alarmes")).to_be_visible()
+        expect(visitor.page.get_by_role("link", name="Alarmes").first).to_be_visible()
         expect(visitor.row("host01")).to_contain_text("critique")
         expect(visitor.row("host01")).to_contain_text("il y a")
 
@@ -103,7 +103,7 @@ def test_a_view_is_saved_and_shown_again_and_travels_as_a_file(admin, tmp_path):
     admin.open()
     admin.page.locator(".tools summary").first.click()
     admin.page.get_by_role("button", name="My criticals", exact=True).click()
-    expect(admin.page.get_by_role("columnheader").nth(1)).to_have_text("Component")
+    expect(admin.page.get_by_role("columnheader").nth(1)).to_have_text("Host")
     expect(admin.page.get_by_role("columnheader")).to_have_count(3)
     expect(admin.row("host00")).to_have_count(0)
     admin.page.locator(".tools summary").first.click()

@@ -8,7 +8,7 @@ import { mayPlan } from "../maintenance/form.js";
 import { maintain } from "../maintenance/quick.js";
 import { ask } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
-import { isFolded, leads } from "./causes/folding.js";
+import { causeOf, isFolded, leads } from "./causes/folding.js";
 import { askCause, lead } from "./causes/hand.js";
 import { makeTicket } from "./ticket.js";
 
@@ -76,7 +76,8 @@ export async function act(action, rows, asks = false) {
     await maintain(rows);
     return;
   }
-  const about = rows.length > 1 ? t("{action}: {count} alarms", { action: action.label, count: number(rows.length) }) : action.label;
+  const count = coveredBy(action, rows);
+  const about = count > 1 ? t("{action}: {count} alarms", { action: action.label, count: number(count) }) : action.label;
   if (action.name === "lead") return void (await Promise.all(rows.map(lead)).catch(complain));
   if (action.name === "send") return makeTicket(/** @type {Row} */ (rows[0])).catch(complain);
   if (action.name === "group") return askCause(about, rows, (others, parameters) => begin(action, others, parameters));
@@ -94,6 +95,18 @@ export async function act(action, rows, asks = false) {
   ask(about, { ...action.operation.body, properties }, send, { button: action.label });
 }
 
+/** @param {Action} action @param {Row[]} rows */
+const takesFollowers = (action, rows) => isFolded(route.value) && rows.some(leads) && !ALONE.includes(action.name);
+
+/**
+ * Counts the alarms that an action is for, with those behind the lines.
+ * @param {Action} action @param {Row[]} rows
+ */
+function coveredBy(action, rows) {
+  const causes = new Map(takesFollowers(action, rows) ? rows.filter(leads).map((row) => [row._id, row.followers.alarms]) : []);
+  return rows.filter((row) => !causes.has(causeOf(row))).length + [...causes.values()].reduce((sum, each) => sum + each, 0);
+}
+
 /** Returns the names that an alarm is likely to be assigned to: the reader, and the contacts if they may see those. */
 async function assignees() {
   const contacts = may(operation("GET", CONTACTS)) ? (await get(CONTACTS, { limit: 1000 })).data : [];
@@ -105,7 +118,7 @@ async function assignees() {
  * @param {Action} action @param {Row[]} rows @param {Record<string, any>} parameters
  */
 async function begin(action, rows, parameters) {
-  const lines = isFolded(route.value) && rows.some(leads) && !ALONE.includes(action.name);
+  const lines = takesFollowers(action, rows);
   await start(action, rows, { alarm_ids: rows.map((each) => each._id), parameters, ...(lines && { with_followers: true }) });
 }
 

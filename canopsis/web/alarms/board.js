@@ -1,6 +1,6 @@
 /** The wall board: a large, read-only, live list. */
-import { fetched } from "../base/api.js";
 import { html, useEffect } from "../base/html.js";
+import { useReloadAfterUpgrade } from "../base/reload.js";
 import { change, route, show } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
@@ -9,15 +9,10 @@ import { Summary } from "./summary.js";
 import { UnnotifiedBanner } from "./unnotified.js";
 import { load, stateOf, views } from "./views.js";
 
-const MINUTE = 60_000;
-
 /** @param {{list: import("./list.js").AlarmList, children?: any}} props */
 export function Board({ list, children }) {
   const { rotate = "", board = "" } = useStore(route);
-  useEffect(() => {
-    const timer = setInterval(renew, MINUTE);
-    return () => clearInterval(timer);
-  }, []);
+  useReloadAfterUpgrade(true);
   useEffect(() => {
     if (!Number(rotate)) return undefined;
     load();
@@ -38,14 +33,4 @@ function next(own) {
   turn += 1;
   const view = views.value[turn % views.value.length];
   if (view) show({ ...stateOf(view), ...own }, { replace: true });
-}
-
-let known = "";
-
-/** Loads the page again when the site has another release. */
-async function renew() {
-  const answer = await fetched(location.pathname, { cache: "no-cache" }).then(({ response }) => response, () => null);
-  const found = answer?.ok ? answer.headers.get("ETag") ?? "" : known;
-  if (known && found !== known) location.reload();
-  known = found;
 }

@@ -1,7 +1,7 @@
 /** The columns of the alarm list. */
 import { html } from "../base/html.js";
 import { exact, t } from "../base/text.js";
-import { Moment, shown, State, statusOf } from "../ui/format.js";
+import { lasted, Moment, shown, State, statusOf } from "../ui/format.js";
 import { INFO, reader, titleOf } from "./fields.js";
 import { Marks } from "./marks.js";
 import { Tickets } from "./ticket.js";
@@ -15,10 +15,10 @@ import { Tickets } from "./ticket.js";
 /** @type {Column[]} */
 export const COLUMNS = [
   { name: "state", title: "State", width: "6.6em", sorts: true, cell: (alarm) => html`<${State} state=${alarm.state} />` },
-  { name: "component", title: "Component", width: "minmax(7em, 1.1fr)", sorts: true, cell: (alarm) => html`<b>${alarm.component}</b> <span class="with">${alarm.resource}</span>` },
-  { name: "resource", title: "Resource", width: "minmax(4em, .7fr)", sorts: true, cell: (alarm) => alarm.resource },
+  { name: "component", title: "Host", width: "minmax(7em, 1.1fr)", sorts: true, cell: (alarm) => html`<b>${alarm.component}</b> <span class="with">${alarm.resource}</span>` },
+  { name: "resource", title: "Service", width: "minmax(4em, .7fr)", sorts: true, cell: (alarm) => alarm.resource },
   { name: "output", title: "Output", width: "minmax(9em, 2.6fr)", cell: (alarm) => alarm.output },
-  { name: "marks", title: "Handling", width: "minmax(6em, 1.1fr)", cell: (alarm) => html`<${Marks} alarm=${alarm} />${marks(alarm)}${alarm.maintenance && html`<span class="said">${alarm.maintenance.reason}</span>`}` },
+  { name: "marks", title: "Handling", width: "minmax(6em, 1.3fr)", cell: (alarm) => html`<${Marks} alarm=${alarm} />${marks(alarm)}${alarm.maintenance && html`<span class="said">${alarm.maintenance.reason}</span>`}` },
   { name: "tags", title: "Tags", width: "minmax(5em, .8fr)", cell: (alarm) => shown("tags", alarm.tags) },
   { name: "team", title: "Team", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.team },
   { name: "owner", title: "Owner", width: "minmax(5em, .6fr)", sorts: true, cell: (alarm) => alarm.owner },
@@ -40,6 +40,12 @@ export function ofInfo(name) {
   // In an address, a comma parts the names of an order.
   return { name, title: "", width: "minmax(5em, .6fr)", sorts: !name.includes(","), cell: (alarm) => read(alarm).join(", ") };
 }
+
+/**
+ * Returns a resolved alarm with the state and the output of its worst moment, instead of its last.
+ * @param {Row} alarm @returns {Row}
+ */
+export const asItFailed = (alarm) => (alarm.worst_state ? { ...alarm, state: alarm.worst_state, output: alarm.worst_output } : alarm);
 
 /** @param {Column} column */
 export const headOf = (column) => (column.title ? t(column.title) : titleOf(column.name));
@@ -72,6 +78,7 @@ export const written = (columns) =>
 export function marks(alarm) {
   const { ack, assignee, cancel, snooze, last_comment: said } = alarm;
   return html`
+    ${!alarm.open && html`<span class="tag resolved" title=${exact(alarm.resolved)}>${t("resolved after {duration}", { duration: lasted(alarm.updated - alarm.created) })}</span>`}
     ${ack && html`<span class="tag" title=${`${exact(ack.t)} ${ack.message}`}>✓ ${ack.author}</span>`}
     ${assignee && html`<span class="tag" title=${`${t("Assigned by {name}", { name: assignee.author })}, ${exact(assignee.t)} ${assignee.message}`}>→ ${assignee.name}</span>`}
     ${cancel && html`<span class="tag" title=${cancel.message}>⊘ ${t("cancelled")}</span>`}

@@ -1,22 +1,24 @@
 /** The alarm details panel: state, actions, history and metrics. */
 import { get, getOne } from "../base/api.js";
 import { html, useEffect, useState } from "../base/html.js";
+import { mayRead } from "../base/loading.js";
 import { change, follow, link } from "../base/route.js";
 import { brief, exact, t, title } from "../base/text.js";
 import { worded } from "../forms/control.js";
 import { shown, State, STATES, statusOf } from "../ui/format.js";
+import { Menu } from "../ui/menu.js";
 import { Metrics } from "../ui/metrics.js";
 import { Why } from "../why/section.js";
 import { act, actions, isMissing } from "./actions.js";
 import { InDetails } from "./causes/parts.js";
-import { marks } from "./columns.js";
+import { asItFailed, marks } from "./columns.js";
 import { infosOf, reader, titleOf } from "./fields.js";
 import { Explained, ToWindow } from "./marks.js";
 
 /** @typedef {import("./list.js").Row} Row */
 /** @typedef {{type: string, t: number, author: string, message: string, value: number, e: string}} Step */
 
-const FACTS = ["entity_id", "connector", "connector_name", "display_name", "created", "updated", "last_event", "events_count", "resolved", "team", "owner", "parents", "tags"];
+const FACTS = ["connector", "connector_name", "display_name", "created", "updated", "last_event", "events_count", "resolved", "team", "owner", "parents", "tags"];
 /** Steps of maintenance; their message is "WINDOW: reason". */
 const PLANNED = ["pbhenter", "pbhleave"];
 /** Statuses that a rule gives: stealthy, flapping, no events. */
@@ -24,7 +26,8 @@ const MARKED = [2, 3, 5];
 /** Steps that end an operator's mark. A worse state adds them, with the reason as their message. */
 const ENDINGS = ["ackremove", "unsnooze", "uncancel"];
 const PLOTS = 4;
-const QUIET = ["ackremove", "unsnooze", "uncancel", "unassign", "declareticket", "group"];
+/** Actions that have a button, the main one first. The others are in a menu. */
+const BUTTONS = ["ack", "snooze", "assign"];
 /** Actions that stand beside the cause of a follower. */
 const OF_FOLLOWERS = ["lead", "ungroup"];
 
@@ -52,15 +55,16 @@ export function Detail({ id, row, gone }) {
 function Known({ alarm }) {
   const { component, resource, entity_id } = alarm;
   const infos = infosOf([alarm]);
+  const failed = asItFailed(alarm);
   return html`
-    <header><${State} state=${alarm.state} /><h2>${component}${resource ? html`<span>${resource}</span>` : ""}</h2>
-      <p>${alarm.open ? statusOf(alarm.status) : t("resolved")} ${marks(alarm)}</p></header>
+    <header><${State} state=${failed.state} /><h2>${component}${resource ? html`<span>${resource}</span>` : ""}</h2>
+      <p>${alarm.open && statusOf(alarm.status)} ${marks(alarm)}</p></header>
+    <pre class="output">${failed.output}${alarm.open && alarm.long_output ? `\n${alarm.long_output}` : ""}</pre>
     ${alarm.open && html`<${Buttons} alarm=${alarm} />`}
     <${InDetails} alarm=${alarm}>${actions().filter((each) => OF_FOLLOWERS.includes(each.name)).map((each) =>
       html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`)}<//>
     <${Explained} alarm=${alarm} />
     ${alarm.open && alarm.ack && alarm.ack_until_ok && html`<p class="explained">${t("Acknowledged until it is OK, even if the state gets worse.")}</p>`}
-    <pre class="output">${alarm.output}${alarm.long_output ? `\n${alarm.long_output}` : ""}</pre>
     <${Metrics} query=${{ entity_id, limit: PLOTS }} />
     <${Why} alarm=${alarm} />
     <${Steps} alarm=${alarm} />
@@ -68,8 +72,9 @@ function Known({ alarm }) {
     <dl>${FACTS.filter((name) => shown(name, alarm[name]) !== "").map((name) => html`<dt>${title(name)}</dt><dd>${shown(name, alarm[name])}</dd>`)}</dl>
     ${infos.length > 0 && html`<h3>${t("Infos")}</h3>
       <dl>${infos.map((name) => html`<dt>${titleOf(name)}</dt><dd>${reader(name)(alarm).join(", ")}</dd>`)}</dl>`}
-    <p class="ways"><a href=${link({ screen: "events", entity_id })} onClick=${follow}>${t("Events of this entity")}</a>
-      <a href=${link({ entity_id, show: "all" })} onClick=${follow}>${t("All alarms of this entity")}</a></p>`;
+    <p class="ways"><a href=${link({ screen: "events", entity_id })} onClick=${follow}>${t("Its events")}</a>
+      <a href=${link({ entity_id, show: "all" })} onClick=${follow}>${t("All its alarms")}</a>
+      ${mayRead("/api/v1/hosts") && html`<a href=${link({ screen: "hosts", item: `component:${component.replace(/[%/]/g, encodeURIComponent)}` })} onClick=${follow}>${t("Its host")}</a>`}</p>`;
 }
 
 /**
@@ -84,9 +89,12 @@ function Buttons({ alarm }) {
     ack: !alarm.ack || again || ackedWithCause, ackremove: !!alarm.ack, snooze: !alarm.snooze || again, unsnooze: !!alarm.snooze, cancel: !alarm.cancel || again, uncancel: !!alarm.cancel,
     unassign: !!alarm.assignee,
   })[name] ?? true;
+  const all = actions().filter((each) => !OF_FOLLOWERS.includes(each.name));
+  const others = all.filter((each) => !BUTTONS.includes(each.name) && makesSense(each.name));
+  const button = (/** @type {import("./actions.js").Action} */ each) => html`<button key=${each.name} class=${each.name === BUTTONS[0] ? "main" : ""} disabled=${!makesSense(each.name)}
+    onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`;
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
-    ${actions().filter((each) => !OF_FOLLOWERS.includes(each.name)).map((each) => html`<button class=${QUIET.includes(each.name) ? "quiet" : ""} disabled=${!makesSense(each.name)}
-      onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`)}
+    ${all.filter((each) => BUTTONS.includes(each.name)).map(button)}${others.length > 0 && html`<${Menu} label=${t("More")}>${others.map(button)}<//>`}
   </div>`;
 }
 

@@ -1,12 +1,13 @@
 /** The handover report for the next shift. */
 import { html } from "../base/html.js";
+import { optionalItems } from "../base/loading.js";
 import { useStore } from "../base/store.js";
 import { brief, number, relative, t } from "../base/text.js";
 import { STATES, RANK } from "../ui/format.js";
 import { Copied } from "../ui/copy.js";
 import { open } from "../ui/dialog.js";
-import { gathered } from "./causes/folding.js";
-import { isHeld } from "./fields.js";
+import { gathered, stateOf } from "./causes/folding.js";
+import { isHeld, isUnhandled } from "./fields.js";
 
 /** @typedef {import("./list.js").Row} Row */
 
@@ -16,7 +17,7 @@ const MOST = 50;
 /** @type {{title: string, takes: (row: Row, now: number) => unknown, note: (row: Row) => string}[]} each alarm stands in the first that takes it */
 const PARTS = [
   { title: "Snoozes that end within 8 hours", takes: ({ snooze }, now) => snooze?.until && snooze.until < now + SOON, note: ({ snooze }) => relative(snooze?.until ?? 0) },
-  { title: "Unhandled", takes: (row) => !row.ack && !row.snooze && !row.cancel, note: (row) => relative(row.created) },
+  { title: "Unhandled", takes: isUnhandled, note: (row) => relative(row.created) },
   { title: "Acknowledged", takes: ({ ack }) => ack, note: ({ ack }) => `${ack?.author} ${relative(ack?.t ?? 0)}` },
 ];
 
@@ -28,23 +29,29 @@ function lineOf(row, note) {
 }
 
 /**
- * Returns the text.
- * @param {Row[]} rows @param {boolean} folds
+ * Returns the text. It counts as the list does, and a group is as bad as its worst alarm.
+ * @param {Row[]} rows @param {boolean} folds @param {Record<string, any>[]} duties who is on call
  */
-export function handover(rows, folds) {
+export function handover(rows, folds, duties) {
   const now = Date.now() / 1000;
-  let left = rows.filter((row) => !isHeld(row)).sort((one, other) => (RANK[other.state] ?? 0) - (RANK[one.state] ?? 0) || one.created - other.created);
+  const shown = (/** @type {Row} */ row) => (folds ? { ...row, state: stateOf(row) } : row);
+  let left = rows.filter((row) => !isHeld(row)).map(shown).sort((one, other) => (RANK[other.state] ?? 0) - (RANK[one.state] ?? 0) || one.created - other.created);
   const lines = [`${brief(now)}: ${t("{count} open alarm|{count} open alarms", { count: left.length })}`, location.href];
+  for (const { rota, first } of duties) lines.push(`${t("On call")}, ${rota}: ${first?.name ?? t("Nobody")}`);
   const planned = rows.filter((row) => row.maintenance).length;
   if (planned) lines.push(t("In maintenance, and not listed: {count}", { count: number(planned) }));
+  const actual = new Map(rows.map((row) => [row._id, row]));
   for (const { title, takes, note } of PARTS) {
-    const found = left.filter((row) => takes(row, now));
+    const found = left.filter((row) => takes(actual.get(row._id) ?? row, now));
     if (!found.length) continue;
-    left = left.filter((row) => !takes(row, now));
-    const { heads, behind } = folds ? gathered(found, {}) : { heads: found, behind: new Map() };
+    const taken = new Set(found);
+    left = left.filter((row) => !taken.has(row));
+    const { heads, behind } = folds ? gathered(found, { standsIn: true }) : { heads: found, behind: new Map() };
     const size = (/** @type {Row} */ row) => behind.get(row._id)?.length ?? 0;
     const noted = (/** @type {Row} */ row) => (size(row) ? `${note(row)}, ${t("{count} behind it", { count: size(row) })}` : note(row));
-    lines.push("", `${t(title)} (${number(found.length)})`, ...heads.slice(0, MOST).map((row) => lineOf(row, noted(row))));
+    const described = (/** @type {Row} */ row) => ({ ...row, output: row.output || actual.get(row._id)?.output || "" });
+    const count = heads.length < found.length ? `${t("{count} cause|{count} causes", { count: heads.length })}, ${t("{count} alarm|{count} alarms", { count: found.length })}` : number(found.length);
+    lines.push("", `${t(title)} (${count})`, ...heads.slice(0, MOST).map((row) => lineOf(described(row), noted(row))));
     if (heads.length > MOST) lines.push(`- ${t("{count} more", { count: heads.length - MOST })}`);
   }
   return lines.join("\n");
@@ -53,6 +60,9 @@ export function handover(rows, folds) {
 /** @param {{list: import("./list.js").AlarmList}} props */
 export const Handover = ({ list }) => {
   const isWhole = useStore(list.tally) !== null;
-  const text = () => handover(list.current.filter((row) => row.open), list.folds);
-  return html`<button disabled=${!isWhole} onClick=${() => open(t("Handover report"), () => html`<${Copied} text=${text()} />`)}>${t("Handover report")}</button>`;
+  const show = async () => {
+    const text = handover(list.current.filter((row) => row.open), list.folds, await optionalItems("/api/v1/on-call", { limit: 100 }));
+    open(t("Handover report"), () => html`<${Copied} text=${text} />`);
+  };
+  return html`<button disabled=${!isWhole} onClick=${show}>${t("Handover report")}</button>`;
 };

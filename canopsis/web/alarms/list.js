@@ -1,8 +1,8 @@
 /**
  * The alarms of a list as they stand, and the order in which they are shown.
  *
- * What changes is shown where it is. What comes and what goes waits until `settle`: no row moves by itself, unless
- * it folds behind its cause or a storm begins.
+ * What changes is shown where it is. While somebody works in the list, what comes and what goes waits until `settle`: no row
+ * moves by itself, unless it folds behind its cause or a storm begins.
  */
 import { Store } from "../base/store.js";
 import { RANK } from "../ui/format.js";
@@ -91,6 +91,8 @@ export const isOwn = (row) => row.connector === OWN;
 
 /** Milliseconds between two countings of a list that keeps changing. */
 const COUNT = 500;
+/** Milliseconds for which rows stand still after the pointer or the cursor moved in the list. */
+const HOLD = 60_000;
 
 /** @extends {Store<Row[]>} */
 export class AlarmList extends Store {
@@ -135,6 +137,10 @@ export class AlarmList extends Store {
     this.refused = "";
     /** Whether rows may come, go and move as things happen. */
     this.follows = false;
+    /** Whether the followers of a cause that the list lacks share a line. */
+    this.standsIn = false;
+    /** @type {Map<string, number>} the pointer, the cursor or a selection, while it keeps the rows still; with its timer */
+    this.holds = new Map();
     this.drawing = 0;
     /** What all counters count, so that they agree: `current` as it was a moment ago, null until the list is whole. */
     this.tally = new Store(/** @type {Row[] | null} */ (null));
@@ -164,7 +170,36 @@ export class AlarmList extends Store {
    * @param {Row[]} rows
    */
   gather(rows) {
-    return gathered(rows, { isPlain: this.isPlain });
+    return gathered(rows, { isPlain: this.isPlain, standsIn: this.standsIn });
+  }
+
+  /**
+   * Keeps the rows still.
+   * @param {string} by @param {boolean} [expires]
+   */
+  hold(by, expires = true) {
+    clearTimeout(this.holds.get(by));
+    this.holds.set(by, expires ? setTimeout(() => this.release(by), HOLD) : 0);
+  }
+
+  /** @param {string} by */
+  release(by) {
+    clearTimeout(this.holds.get(by));
+    if (this.holds.delete(by)) this.draw();
+  }
+
+  /**
+   * Returns the alarms that a line stands for when it is acted on.
+   * @param {string} id @returns {Row[]}
+   */
+  alarmsOf(id) {
+    const own = this.known.get(id);
+    return own ? [own] : this.behind.get(id) ?? [];
+  }
+
+  /** @param {Row} row */
+  hasLeft(row) {
+    return row.isStandIn ? this.alarmsOf(row._id).every((each) => this.gone.has(each._id)) : this.gone.has(row._id);
   }
 
   /**
@@ -179,9 +214,9 @@ export class AlarmList extends Store {
   /** How many lines `settle` would add and remove. */
   get news() {
     if (!this.folds || !(this.fresh.size + this.gone.size)) return { fresh: this.fresh.size, gone: this.gone.size };
-    const among = (/** @type {Row[]} */ rows, /** @type {Set<string>} */ ids) => rows.filter((row) => ids.has(row._id)).length;
+    const isNew = (/** @type {Row} */ row) => (row.isStandIn ? !this.behind.has(row._id) : this.fresh.has(row._id));
     const drawn = this.heads.flatMap((row) => [row, ...this.inside(row._id)]);
-    return { fresh: among(this.gather(this.current).heads, this.fresh), gone: among(drawn, this.gone) };
+    return { fresh: this.gather(this.current).heads.filter(isNew).length, gone: drawn.filter((row) => this.hasLeft(row)).length };
   }
 
   /** The rows that are drawn, in order. */
@@ -264,7 +299,7 @@ export class AlarmList extends Store {
     this.drawing ||= requestAnimationFrame(() => {
       this.drawing = 0;
       const waits = this.fresh.size + this.gone.size || this.strays;
-      if ((waits && (this.follows || this.value.every(isOwn))) || this.hasNewStorm()) this.settle();
+      if ((waits && (this.follows || !this.holds.size || this.value.every(isOwn))) || this.hasNewStorm()) this.settle();
       else this.set(this.withFollowers(this.value.map((row) => this.known.get(row._id) ?? row)));
     });
   }
@@ -280,7 +315,8 @@ export class AlarmList extends Store {
    */
   withFollowers(rows) {
     if (!this.folds || !this.fresh.size) return rows;
-    const causes = rows.filter((row) => leads(row) && !this.gone.has(row._id));
+    const standIns = this.heads.filter((row) => row.isStandIn);
+    const causes = [...rows.filter((row) => leads(row) && !this.gone.has(row._id)), ...standIns];
     const waiting = [...this.fresh].flatMap((id) => this.known.get(id) ?? []).filter(causeOf);
     const { behind } = gathered([...causes, ...waiting], {});
     for (const [cause, followers] of behind) {
@@ -290,6 +326,6 @@ export class AlarmList extends Store {
         if (this.by) this.places.set(_id, this.places.get(cause) ?? "");
       }
     }
-    return rows.flatMap((row) => [row, ...(behind.get(row._id) ?? [])]);
+    return [...rows.flatMap((row) => [row, ...(behind.get(row._id) ?? [])]), ...standIns.flatMap((row) => behind.get(row._id) ?? [])];
   }
 }

@@ -4,9 +4,9 @@ import { change, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
 import { STATES } from "../ui/format.js";
-import { causeOf, stateOf } from "./causes/folding.js";
+import { causeOf, newBehind, stateOf } from "./causes/folding.js";
 import { InRow } from "./causes/parts.js";
-import { headOf } from "./columns.js";
+import { asItFailed, headOf } from "./columns.js";
 import { isHeld } from "./fields.js";
 import { Heading, isRow } from "./groups.js";
 import { Edge, layoutOf } from "./layout.js";
@@ -45,11 +45,12 @@ export function Rows({ list, selection, columns, sort, dense }) {
   const last = Math.min(rows.length, Math.ceil((view.top + view.height) / view.row) + SPARE);
   return html`<div class="rows ${dense ? "dense" : ""}" role="grid" tabindex="0" aria-label=${t("Alarms")} aria-multiselectable="true"
       aria-rowcount=${rows.length + 1} aria-activedescendant=${selection.place >= first && selection.place < last ? `row-${selection.at}` : undefined}
-      ref=${box} style=${{ "--layout": layoutOf(columns) }} onScroll=${() => setView(measured(box.current))}>
+      ref=${box} style=${{ "--layout": layoutOf(columns) }} onScroll=${() => setView(measured(box.current))}
+      onPointerMove=${() => list.hold("pointer")} onPointerDown=${() => list.hold("pointer")} onPointerLeave=${(/** @type {PointerEvent} */ event) => event.pointerType === "touch" || list.release("pointer")}>
     <${Head} columns=${columns} sort=${sort} />
     <div class="sizer" role="rowgroup" style=${{ height: `${rows.length * view.row}px` }}>
       ${rows.slice(first, last).map((line, at) => isRow(line) ? html`<${Line} key=${line._id} alarm=${line} place=${first + at} top=${(first + at) * view.row} columns=${columns}
-        chosen=${chosen.has(line._id)} at=${selection.at === line._id} gone=${list.gone.has(line._id)} list=${list} selection=${selection} />`
+        chosen=${chosen.has(line._id)} at=${selection.at === line._id} gone=${list.hasLeft(line)} list=${list} selection=${selection} />`
         : html`<${Heading} key=${`group ${line.value}`} group=${line} place=${first + at} top=${(first + at) * view.row} list=${list} selection=${selection} />`)}
     </div>
   </div>`;
@@ -95,11 +96,12 @@ function Head({ columns, sort }) {
  *   list: import("./list.js").AlarmList, selection: import("./selection.js").Selection}} props
  */
 function Line({ alarm, place, top, columns, chosen, at, gone, list, selection }) {
-  const shown = list.folds && alarm.followers ? { ...alarm, state: stateOf(alarm) } : alarm;
+  const shown = !alarm.open ? asItFailed(alarm) : list.folds && alarm.followers ? { ...alarm, state: stateOf(alarm) } : alarm;
+  const isHandled = (alarm.ack || alarm.snooze || alarm.cancel || isHeld(alarm) || !alarm.open) && !newBehind(alarm, list.behind.get(alarm._id));
   const isInside = list.inside(causeOf(alarm)).includes(alarm);
   const roomy = columns.find((each) => each.name === "output") ?? columns.at(-1);
   const group = (alarm.cause || alarm.followers) && html`<${InRow} alarm=${alarm} list=${list} isInside=${isInside} />`;
-  const names = [STATES[shown.state], isInside && "inside", chosen && "chosen", at && "at", gone && "gone", (alarm.ack || alarm.snooze || alarm.cancel || isHeld(alarm)) && "handled"];
+  const names = [STATES[shown.state], isInside && "inside", chosen && "chosen", at && "at", gone && "gone", isHandled && "handled"];
   const press = (/** @type {MouseEvent} */ event) => {
     if (event.shiftKey) return selection.reach(alarm._id);
     if (event.ctrlKey || event.metaKey || /** @type {HTMLElement} */ (event.target).closest(".pick")) return selection.toggle(alarm._id);

@@ -6,15 +6,19 @@ import { prefer, prefs } from "../base/prefs.js";
 import { change, filterBy, filterOf, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
+import { ExportButton } from "../lists/csv.js";
+import { screenCount } from "../overview/count.js";
 import { useKeys } from "../ui/keys.js";
 import { Menu } from "../ui/menu.js";
 import { Search } from "../ui/search.js";
 import { act, actions } from "./actions.js";
+import { Badge } from "./badge.js";
 import { Board } from "./board.js";
-import { isFolded } from "./causes/folding.js";
+import { countProblems, isFolded } from "./causes/folding.js";
 import { switchFolding } from "./causes/parts.js";
 import { chosen } from "./columns.js";
 import { Detail } from "./detail.js";
+import { tableOf } from "./export.js";
 import { counted, Facets } from "./facets.js";
 import { INFO, infosOf } from "./fields.js";
 import { GroupBy } from "./groups.js";
@@ -44,6 +48,7 @@ export function Alarms() {
   const asked = JSON.stringify(filter);
   useEffect(() => {
     list.isPlain = Object.entries(filter).every(([name, value]) => name === "show" && value === "open");
+    list.standsIn = filter.unhandled === "true" && !filter.cause;
     list.begin(sort);
     selection.none();
     const live = new Live(list, JSON.parse(asked));
@@ -64,6 +69,10 @@ export function Alarms() {
     list.hidesHeld = Boolean(state.board) && !(filter.maintenance || filter.window || filter.pending);
     list.draw();
   }, [follow, state.board, asked]);
+  useEffect(() => {
+    const stop = list.tally.watch(() => screenCount.set(list.isPlain && list.tally.value ? countProblems(list.tally.value) : null));
+    return () => (stop(), screenCount.set(null));
+  }, []);
   useKeys(() => shortcuts(list, selection));
 
   const columns = chosen(state.columns);
@@ -85,6 +94,8 @@ export function Alarms() {
     ${state.item && html`<${Opened} list=${list} id=${state.item} />`}
   </main>`;
 }
+
+Alarms.Badge = Badge;
 
 /**
  * Returns a filter with how the list is shown, which a search does not change.
@@ -108,7 +119,7 @@ function Tools({ list, filter, sort }) {
     <${Refused} list=${list} />
     <${Views} />
     <${Menu} label=${t("Display")} plain=${true}>
-      ${tick(t("Show new alarms immediately"), follow, () => prefer({ follow: !follow }))}
+      ${tick(t("Move rows even while I work in the list"), follow, () => prefer({ follow: !follow }))}
       ${tick(t("One line for each cause"), isFolded(route.value), switchFolding)}
       ${tick(t("Compact rows"), dense, () => (prefer({ dense: !dense }), change({ dense: "" }, { replace: true })))}
       ${tick(t("Filter panel"), facets, () => prefer({ facets: !facets }))}
@@ -116,10 +127,16 @@ function Tools({ list, filter, sort }) {
       ${tick(t("Play a sound"), alert === "sound", () => choose(filter, alert === "sound" ? "notice" : "sound"))}
       <hr /><${GroupBy} list=${list} />
       <hr /><${Columns} list=${list} />
-      <hr /><${Handover} list=${list} />
+      <hr /><${Handover} list=${list} /><${Export} list=${list} />
       <button onClick=${() => change({ board: "1", item: "" })}>${t("Wall board")}</button>
     <//>
   </div>`;
+}
+
+/** @param {{list: AlarmList}} props */
+function Export({ list }) {
+  const rows = useStore(list.tally);
+  return rows && html`<${ExportButton} name="alarms" table=${async () => (list.settle(), tableOf(list.value))} />`;
 }
 
 /** @param {{list: AlarmList}} props */

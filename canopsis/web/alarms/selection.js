@@ -15,11 +15,12 @@ export class Selection extends Store {
     this.at = "";
     this.anchor = "";
     list.watch(() => this.prune());
+    this.watch(() => (this.value.size ? list.hold("selection", false) : list.release("selection")));
   }
 
   /** Lets go of alarms whose rows have left the list. */
   prune() {
-    const kept = [...this.value].filter((id) => this.list.known.has(id));
+    const kept = [...this.value].filter((id) => this.list.alarmsOf(id).length);
     if (kept.length < this.value.size) this.set(new Set(kept));
   }
 
@@ -41,12 +42,13 @@ export class Selection extends Store {
   /** Returns what an action is for: what is chosen, else the row on which the keys work, unless that is hidden. */
   get rows() {
     const ids = this.value.size ? [...this.value] : this.place < 0 ? [] : [this.at];
-    return ids.flatMap((id) => this.list.known.get(id) ?? []);
+    return ids.flatMap((id) => this.list.alarmsOf(id));
   }
 
   /** @param {string} id */
   go(id) {
     this.at = id;
+    this.list.hold("cursor");
     this.changed();
   }
 

@@ -28,7 +28,7 @@ const shipped = () => [
   { id: "mine", title: t("Assigned to me"), query: { assignee: me.value?.name ?? "" } },
   { id: "critical", title: t("Critical"), query: { state: "2" } },
   { id: "old-acks", title: t("Acknowledged for more than a day"), query: { acked: "true", to: DAY, sort: "created" } },
-  { id: "resolved", title: t("Resolved in the last 24 hours"), query: { show: "resolved", from: DAY, sort: "-resolved" } },
+  { id: "resolved", title: t("Resolved in the last 24 hours"), query: { show: "resolved", resolved_from: DAY, sort: "-resolved" } },
 ];
 
 /** @type {Store<View[]>} */

@@ -23,13 +23,14 @@ const THEMES = [
  * @property {boolean} facets show the counts beside the alarms
  * @property {Record<string, string>} alerts how new alarms are told, `notice` or `sound`, by what the list asks for
  * @property {string[]} keysOff keys that do nothing
+ * @property {string[]} skippedSteps of the set-up checklist
  * @property {View[]} views where the site keeps none
  */
 
 /** @returns {Prefs} */
 function read() {
   /** @type {Prefs} */
-  const before = { theme: "auto", language: "", dense: false, follow: false, facets: true, alerts: {}, keysOff: [], views: [] };
+  const before = { theme: "auto", language: "", dense: false, follow: false, facets: true, alerts: {}, keysOff: [], skippedSteps: [], views: [] };
   try {
     return { ...before, ...JSON.parse(localStorage.getItem(KEY) ?? "{}") };
   } catch {

@@ -5,6 +5,7 @@ import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { span, t, title } from "../base/text.js";
+import { Health } from "../hosts/health.js";
 import { Related } from "../lists/related.js";
 import { mayPlan } from "../maintenance/form.js";
 import { maintain } from "../maintenance/quick.js";
@@ -28,6 +29,7 @@ export function Detail({ id, done }) {
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
     <header><h2>${nameOf(id)}<span>${found && title(found.entity.type)}${status && " · "}${status}</span></h2></header>
     ${found && html`<${Buttons} ...${found} after=${() => (read(), done())} done=${done} />
+      ${found.entity.type === "component" && html`<${Health} host=${found.entity.name} /><h3>${t("Properties")}</h3>`}
       <${Facts} entity=${found.entity} /><${Availability} id=${id} /><${Comments} id=${id} /><${Related} entity=${found.entity} />`}
   </aside>`;
 }

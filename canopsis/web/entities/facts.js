@@ -1,7 +1,7 @@
 /** The facts of an entity as a person reads them: its own, and those that it has from its host. */
 import { html } from "../base/html.js";
 import { t, title } from "../base/text.js";
-import { shown } from "../ui/format.js";
+import { nameOf, shown } from "../ui/format.js";
 
 /** @typedef {Record<string, any>} Entity */
 
@@ -10,8 +10,7 @@ export const ONE = `${PATH}/{entity_id}`;
 export const INFO = "infos.";
 export const NAMED = ["team", "owner", "tags", "parents"];
 
-/** @param {string} id @returns {string} the names in an id, as in `web1/disk` */
-export const nameOf = (id) => id.slice(id.indexOf(":") + 1).replace(/%2F|%25/g, decodeURIComponent);
+export { nameOf };
 
 /** @param {string} fact such as `team` or `infos.site` */
 export const titleOf = (fact) => (fact.startsWith(INFO) ? fact.slice(INFO.length) : title(fact));

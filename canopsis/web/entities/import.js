@@ -3,6 +3,7 @@ import { call, Problem } from "../base/api.js";
 import { html, useId, useState } from "../base/html.js";
 import { number, t } from "../base/text.js";
 import { open } from "../ui/dialog.js";
+import { inOneLine } from "../ui/format.js";
 import { say } from "../ui/toast.js";
 import { nameOf, titleOf } from "./facts.js";
 
@@ -25,7 +26,7 @@ const OUTCOMES = [
 ];
 
 /** @param {() => void} after */
-export const begin = (after) => open(t("Import entities"), (close) => html`<${Import} after=${after} close=${close} />`);
+export const begin = (after) => open(t("Import hosts and services"), (close) => html`<${Import} after=${after} close=${close} />`);
 
 /**
  * Sends a request of an import. Each is safe to repeat, so a busy moment does not end a long import.
@@ -123,7 +124,7 @@ function Import({ after, close }) {
         <input id="${id}-origin" value=${terms.origin} required=${terms.whole} onInput=${(/** @type {any} */ event) => set({ origin: event.currentTarget.value })} /></div>
       <div class="field flag"><label class="label" for="${id}-whole">${t("Whole import")}</label><small>${t("Also delete what this origin brought before and the file no longer has.")}</small>
         <input id="${id}-whole" type="checkbox" checked=${terms.whole} onInput=${(/** @type {any} */ event) => set({ whole: event.currentTarget.checked })} /></div>
-      <div class="field flag"><label class="label" for="${id}-skip">${t("Skip bad rows")}</label><small>${t("Leave out rows that are invalid or repeat an entity, and import the others.")}</small>
+      <div class="field flag"><label class="label" for="${id}-skip">${t("Skip bad rows")}</label><small>${t("Leave out rows that are invalid or repeat a host or service, and import the others.")}</small>
         <input id="${id}-skip" type="checkbox" checked=${terms.skip_bad_rows} onInput=${(/** @type {any} */ event) => set({ skip_bad_rows: event.currentTarget.checked })} /></div>
     </fieldset>
     ${problem && html`<div class="error" role="alert"><p>${problem.message}</p><ul>${problem.facts?.errors?.slice(1).map((/** @type {string} */ each) => html`<li>${each}</li>`)}</ul></div>`}
@@ -135,7 +136,7 @@ function Import({ after, close }) {
 }
 
 /** @param {any} value */
-const quoted = (value) => (value === null ? t("(none)") : JSON.stringify(value));
+const quoted = (value) => (value === null ? t("(none)") : inOneLine(value));
 
 /** @param {{report: Report}} props */
 function Changes({ report }) {
@@ -144,7 +145,7 @@ function Changes({ report }) {
   return html`<section class="changes" aria-label=${t("What would change")}><p role="status"><b>${t("Nothing is written yet.")}</b> ${summary(report)}</p>
     <ul>${report.warnings.map((each) => html`<li>⚠ ${each}</li>`)}
       ${report.skipped?.map((error) => html`<li>⚠ ${t("Skipped: {error}", { error })}</li>`)}</ul>
-    ${rows.length > 0 && html`<table><thead><tr><th scope="col">${t("Entity")}</th><th scope="col">${t("Outcome")}</th><th scope="col">${t("Before → after")}</th></tr></thead>
+    ${rows.length > 0 && html`<table><thead><tr><th scope="col">${t("Host or service")}</th><th scope="col">${t("Outcome")}</th><th scope="col">${t("Before → after")}</th></tr></thead>
       <tbody>${rows.map(({ entity, label }) => html`<tr><td>${nameOf(entity.id)}</td><td class=${entity.outcome}>${t(label)}</td>
         <td>${entity.reason}${entity.changes?.map((/** @type {any} */ each) => html`<div><b>${titleOf(each.fact)}</b> ${quoted(each.before)} → ${quoted(each.after)}</div>`)}</td></tr>`)}</tbody></table>`}
     ${isCut && html`<small>${t("The first {count} of each outcome are shown.", { count: SHOWN })}</small>`}

@@ -4,7 +4,8 @@ import { operation } from "../base/document.js";
 import { html } from "../base/html.js";
 import { may } from "../base/me.js";
 import { change, filterOf, route } from "../base/route.js";
-import { locale, t, title } from "../base/text.js";
+import { t, title } from "../base/text.js";
+import { usesSemicolons } from "../lists/csv.js";
 import { List } from "../lists/list.js";
 import { Menu } from "../ui/menu.js";
 import { Detail } from "./detail.js";
@@ -35,7 +36,7 @@ const chosen = (rows) => route.value.columns?.split("\t").filter(Boolean) ?? [..
 const columnsOf = (rows) => [
   { name: "name", heading: title("name"), cell: (entity) => nameOf(entity._id) },
   { name: "type", heading: title("type"), cell: (entity) => title(entity.type) },
-  { name: "status", heading: title("status"), cell: statusOf },
+  { name: "status", heading: t("Monitoring"), cell: (entity) => statusOf(entity) || t("Enabled") },
   ...chosen(rows).map((fact) => ({ name: fact, heading: titleOf(fact), cell: (/** @type {Entity} */ entity) => html`<${Fact} entity=${entity} fact=${fact} />` })),
 ];
 
@@ -51,8 +52,7 @@ function Tools({ rows, done }) {
   const now = chosen(rows);
   const toggle = (/** @type {string} */ fact) => change({ columns: (now.includes(fact) ? now.filter((each) => each !== fact) : [...now, fact]).join("\t") || "\t" });
   const { sort: _, ...filter } = filterOf(route.value);
-  // Where a comma is the decimal sign, spreadsheets expect semicolons.
-  const separator = (1.5).toLocaleString(locale()).includes(",") ? "semicolon" : "";
+  const separator = usesSemicolons() ? "semicolon" : "";
   return html`<${Menu} label=${t("Columns")} plain=${true}>
       ${[...new Set([...NAMED, ...infosIn(rows), ...now])].map((fact) => html`<label><input type="checkbox" checked=${now.includes(fact)} onChange=${() => toggle(fact)} />${titleOf(fact)}</label>`)}<//>
     <${Menu} label=${t("Export")}>

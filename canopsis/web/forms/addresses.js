@@ -1,47 +1,107 @@
-/** Who is told: addresses, one per line, with those of the site offered below. */
-import { get } from "../base/api.js";
+/** Chooses recipients or contacts from lists. The value has one entry on each line. */
+import { post } from "../base/api.js";
 import { operation } from "../base/document.js";
-import { html, useEffect, useRef, useState } from "../base/html.js";
+import { html, useState } from "../base/html.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
+import { addressInWords, contactName, loadDirectory, useDirectory } from "../on_call/directory.js";
+import { capitalised } from "../rules/conditions.js";
+import { complain } from "../ui/toast.js";
 
-const MOST_READ = 1000;
-const MOST_OFFERED = 12;
-/** @type {Record<string, (id: string) => string[]>} */
-const SOURCES = {
-  "/api/v1/rotas": (id) => [`rota:${id}`, `rota:${id}/2`],
-  "/api/v1/receivers": (id) => [id],
-  "/api/v1/contacts": (id) => [`contact:${id}`],
-};
-const OF_ALARM = ["alarm:team", "alarm:owner", "alarm:assignee"];
+/** @typedef {import("../on_call/directory.js").Directory} Directory */
+/** @typedef {{title: string, values: string[]}} Group */
 
-/** Returns the addresses of the site; what cannot be read can still be typed. */
-async function known() {
-  const lists = Object.entries(SOURCES).filter(([path]) => may(operation("GET", path))).map(([path, addresses]) =>
-    get(path, { limit: MOST_READ }).then(({ data }) => data.flatMap((/** @type {{id: string}} */ each) => addresses(each.id)), () => []));
-  return (await Promise.all(lists)).flat();
+const OF_ALARM = ["alarm:team", "alarm:team/2", "alarm:team/manager", "alarm:team/members", "alarm:owner", "alarm:assignee"];
+
+/** Marks a choice that is a user without a contact. Choosing it makes the contact. */
+const USER = "user:";
+
+/** @param {Directory} directory @returns {Group} */
+function usersWithoutContact({ users, contacts }) {
+  const taken = new Set(contacts.flatMap((contact) => [contact.id, contact.user]));
+  const usable = may(operation("POST", "/api/v1/users/{user_id}/contact")) ? users.filter((user) => user.mail && !taken.has(user.id)) : [];
+  return { title: "Users", values: usable.map((user) => USER + user.id) };
 }
 
+/** @param {Directory} directory @param {boolean} fixed @returns {Group[]} */
+const recipientGroups = (directory, fixed) => [
+  { title: "Depending on the alarm", values: fixed ? [] : OF_ALARM },
+  { title: "Rotas", values: directory.rotas.flatMap(({ id }) => [`rota:${id}`, `rota:${id}/2`]) },
+  {
+    title: "Teams",
+    values: directory.teams.flatMap(({ id }) => ["", "/2", "/manager", "/members"].map((suffix) => `team:${id}${suffix}`)),
+  },
+  { title: "Contacts", values: directory.contacts.map(({ id }) => `contact:${id}`) },
+  usersWithoutContact(directory),
+  { title: "Receivers", values: directory.receivers.map(({ id }) => id) },
+];
+
 /**
- * What is typed in the last line narrows the offer, and the address that is chosen replaces it.
- * @param {{input: Record<string, any>, change: (given: string) => void, fixed?: boolean}} props
- *   `fixed` leaves out the addresses that depend on the alarm
+ * @param {{input: Record<string, any>, change: (given: string) => void, mode: true | "fixed" | "contacts" | "turns"}} props
+ *   `fixed` leaves out the addresses that depend on the alarm. `contacts` and `turns` choose ids of contacts; `turns` are ordered and may repeat.
  */
-export function Addresses({ input, change, fixed = false }) {
-  const [all, setAll] = useState(/** @type {string[]} */ ([]));
-  const box = useRef(/** @type {any} */ (null));
-  useEffect(() => void known().then((found) => setAll(fixed ? found : [...found, ...OF_ALARM])), []);
+export function Addresses({ input, change, mode }) {
+  const directory = useDirectory();
+  // Text that is still being typed is the last line of the value, so that saving does not lose it.
+  const [typed, setTyped] = useState("");
   /** @type {string[]} */
-  const lines = input.value.split("\n");
-  const last = lines.at(-1)?.trim() ?? "";
-  const begun = all.includes(last) || last.includes("@") ? "" : last;
-  const offered = all.filter((each) => !lines.includes(each) && each.toLowerCase().includes(begun.toLowerCase()));
-  const choose = (/** @type {string} */ address) => {
-    change([...(begun ? lines.slice(0, -1) : lines).filter(Boolean), address, ""].join("\n"));
-    box.current.focus();
+  const chosen = input.value
+    .split("\n")
+    .filter(Boolean)
+    .slice(0, typed ? -1 : undefined);
+  const set = (/** @type {string[]} */ values, text = typed) => {
+    setTyped(text);
+    change([...values, text].filter(Boolean).join("\n"));
   };
-  return html`<textarea ...${input} ref=${box} rows=${Math.max(2, lines.length)} class="lines" spellcheck=${false}></textarea>
-    <div class="offered" role="group" aria-label=${t("Suggestions")}>
-      ${offered.slice(0, MOST_OFFERED).map((each) => html`<button type="button" key=${each} onClick=${() => choose(each)}>${each}</button>`)}
-      ${offered.length > MOST_OFFERED && html`<small>${t("Type to find others.")}</small>`}</div>`;
+
+  const onlyContacts = mode === "contacts" || mode === "turns";
+  const groups = onlyContacts
+    ? [{ title: "Contacts", values: directory.contacts.map(({ id }) => id) }, usersWithoutContact(directory)]
+    : recipientGroups(directory, mode === "fixed");
+  const labelOf = (/** @type {string} */ value) => {
+    const user = directory.users.find(({ id }) => USER + id === value);
+    if (user) return user.full_name || user.id;
+    if (onlyContacts) return contactName(value);
+    return value.includes(":") ? capitalised(addressInWords(value)) : value;
+  };
+  const add = async (/** @type {any} */ event) => {
+    const { value } = event.currentTarget;
+    event.currentTarget.value = "";
+    if (!value.startsWith(USER)) return set([...chosen, value]);
+    const [contact] = (await post(`/api/v1/users/${encodeURIComponent(value.slice(USER.length))}/contact`)).data;
+    set([...chosen, onlyContacts ? contact.id : `contact:${contact.id}`]);
+    return void (await loadDirectory());
+  };
+  const commitOnEnter = (/** @type {KeyboardEvent} */ event) => {
+    if (event.key !== "Enter" || !typed) return;
+    event.preventDefault();
+    set([...chosen, typed.trim()], "");
+  };
+
+  const chip = (/** @type {string} */ value, /** @type {number} */ index) => {
+    const [before, after, name] = [chosen.slice(0, index), chosen.slice(index + 1), labelOf(value)];
+    const moveUp = () => set([...before.slice(0, -1), value, ...before.slice(-1), ...after]);
+    return html`<li>${mode === "turns" && index > 0 && html`<button type="button" class="quiet" aria-label=${t("{name}: earlier", { name })} onClick=${moveUp}>‹</button>`}
+      <span>${name}</span><button type="button" class="quiet" aria-label=${t("Remove {name}", { name })} onClick=${() => set([...before, ...after])}>✕</button></li>`;
+  };
+  const optionGroup = (/** @type {Group} */ { title, values }) => {
+    const offered = values.filter((value) => mode === "turns" || !chosen.includes(value));
+    return (
+      offered.length > 0 &&
+      html`<optgroup label=${t(title)}>${offered.map((value) => html`<option value=${value}>${labelOf(value)}</option>`)}</optgroup>`
+    );
+  };
+  // Ids are typed only if the list cannot offer all contacts.
+  const isListComplete = onlyContacts && directory.contacts.length < 1000 && may(operation("GET", "/api/v1/contacts"));
+  const { value: _, onInput: __, ...labelled } = input;
+  return html`${chosen.length > 0 && html`<ol class="recipients">${chosen.map(chip)}</ol>`}
+    <div class="chooser">
+      <select ...${isListComplete ? labelled : { "aria-label": t("Add from the list") }} onChange=${(/** @type {Event} */ event) => add(event).catch(complain)}>
+        <option value="">${t("Choose…")}</option>${groups.map(optionGroup)}</select>
+      ${
+        !isListComplete &&
+        html`<input ...${labelled} value=${typed} placeholder=${onlyContacts ? t("or type an id") : t("or type a mail address")}
+        autocomplete="off" spellcheck=${false} onKeyDown=${commitOnEnter} onInput=${(/** @type {any} */ event) => set(chosen, event.currentTarget.value)} />`
+      }
+    </div>`;
 }

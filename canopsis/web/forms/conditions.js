@@ -1,9 +1,10 @@
 /** The condition editor: rows of field, comparison and value, or text for complex patterns. */
-import { html } from "../base/html.js";
-import { t, title } from "../base/text.js";
+import { html, useState } from "../base/html.js";
+import { t } from "../base/text.js";
+import { fieldTitle } from "../rules/conditions.js";
 import { Control, worded } from "./control.js";
 import { draftOf } from "./draft.js";
-import { COMPARISONS, patternOf, several, takesMany, takesNothing } from "./pattern.js";
+import { COMPARISONS, fieldNamed, patternOf, several, takesMany, takesNothing } from "./pattern.js";
 import { expectYaml, parse, write } from "./source.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
@@ -28,8 +29,7 @@ export function Conditions({ schema, draft, change, first, id, wrong }) {
     const isBegun = rows.some((each) => each.field);
     change({ kind: "source", given: isBegun ? write(patternOf(rows.filter((each) => each.value.trim() || takesNothing(each.comparison)), known, "")) : "" });
   };
-  return html`<datalist id="${id}-fields">${Object.keys(known).map((name) => html`<option value=${name}>${known[name].label ? t(known[name].label) : title(name)}</option>`)}</datalist>
-    ${rows.map((row, place) => html`<${Condition} id="${id}-${place}" fields="${id}-fields" row=${row} schema=${known[row.field] ?? {}} first=${first && place === 0}
+  return html`${rows.map((row, place) => html`<${Condition} id="${id}-${place}" fields=${known} row=${row} schema=${known[fieldNamed(row.field, known)] ?? {}} first=${first && place === 0}
       change=${(/** @type {Row} */ each) => set(rows.map((other, at) => (at === place ? each : other)))}
       remove=${rows.length > 1 ? () => set(rows.filter((_, at) => at !== place)) : null} />`)}
     <div class="more"><button type="button" onClick=${() => set([...rows, BLANK])}>${t("Add a condition")}</button>
@@ -55,7 +55,7 @@ function hint(comparison) {
   return comparison === "$regex" ? t("Text or regular expression") : t("Value");
 }
 
-/** @param {{id: string, fields: string, row: Row, schema: Schema, first: boolean, change: (row: Row) => void, remove: (() => void) | null}} props */
+/** @param {{id: string, fields: Schema, row: Row, schema: Schema, first: boolean, change: (row: Row) => void, remove: (() => void) | null}} props */
 function Condition({ id, fields, row, schema, first, change, remove }) {
   const set = (/** @type {Partial<Row>} */ part) => change({ ...row, ...part });
   const typed = (/** @type {keyof Row} */ name) => (/** @type {any} */ event) => set({ [name]: event.currentTarget.value });
@@ -63,12 +63,33 @@ function Condition({ id, fields, row, schema, first, change, remove }) {
   const chosen = several(row.value);
   const isListed = schema.enum && (many || ["$eq", "$ne"].includes(row.comparison));
   return html`<div class="condition">
-    <input list=${fields} aria-label=${t("Field")} placeholder=${t("Field")} autofocus=${first} value=${row.field} onInput=${typed("field")} />
+    <${FieldChooser} known=${fields} field=${row.field} first=${first} change=${(/** @type {string} */ field) => set({ field })} />
     <select aria-label=${t("Comparison")} value=${row.comparison} onInput=${typed("comparison")}>${COMPARISONS.map((each) => html`<option value=${each.name}>${t(each.label)}</option>`)}</select>
     ${takesNothing(row.comparison) ? html`<span></span>`
       : isListed && many ? html`<${Control} id=${id} name=${row.field} kind="ticks" schema=${{ items: schema }} given=${schema.enum.filter((/** @type {any} */ each) => chosen.includes(String(each)))} change=${(/** @type {any[]} */ given) => set({ value: given.join(", ") })} />`
         : isListed ? html`<select aria-label=${t("Value")} value=${row.value} onInput=${typed("value")}><option value=""></option>${schema.enum.map((/** @type {any} */ each) => html`<option value=${String(each)}>${worded(row.field, each)}</option>`)}</select>`
-          : html`<input aria-label=${t("Value")} placeholder=${hint(row.comparison)} value=${row.value} onInput=${typed("value")} />`}
+          : html`<input aria-label=${t("Value")} placeholder=${hint(row.comparison)} value=${row.value} onInput=${typed("value")} list="${id}-values" autocomplete="off" />`}
     ${remove && html`<button type="button" class="quiet" aria-label=${t("Remove the condition")} onClick=${remove}>✕</button>`}
+    <datalist id="${id}-values">${schema["x-values"]?.map((/** @type {string} */ each) => html`<option value=${each} />`)}</datalist>
   </div>`;
+}
+
+/** The value of the choice that turns the list into a text input. */
+const OTHER = "infos.";
+
+/**
+ * The field of a condition: one of those that are known, or any other by its name.
+ * @param {{known: Schema, field: string, first: boolean, change: (field: string) => void}} props
+ */
+function FieldChooser({ known, field, first, change }) {
+  const [types, setTypes] = useState(false);
+  const props = { "aria-label": t("Field"), autofocus: first, value: field };
+  const names = Object.keys(known).filter((name) => name !== OTHER);
+  if (types || !names.length || (field && !names.includes(field))) {
+    const typed = (/** @type {any} */ event) => (setTypes(true), change(event.currentTarget.value));
+    return html`<input ...${props} placeholder=${names.length ? "infos.site" : t("Field")} onInput=${typed} />`;
+  }
+  const choose = (/** @type {any} */ { currentTarget: { value } }) => (value === OTHER ? (setTypes(true), change("")) : change(value));
+  return html`<select ...${props} onInput=${choose}><option value="">${t("Choose a field…")}</option>
+    ${names.map((name) => html`<option value=${name}>${fieldTitle(name)}</option>`)}<option value=${OTHER}>${t("Another field…")}</option></select>`;
 }

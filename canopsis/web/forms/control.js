@@ -14,10 +14,10 @@ const MOST_ROWS = 14;
 
 /** Labels for the steps of an alarm, in forms and in its history. */
 const STEPS = [
-  { name: "stateinc", label: "state changed (higher code)" },
-  { name: "statedec", label: "state changed (lower code)" },
-  { name: "statusinc", label: "status changed (higher code)" },
-  { name: "statusdec", label: "status changed (lower code)" },
+  { name: "stateinc", label: "state rises" },
+  { name: "statedec", label: "state falls" },
+  { name: "statusinc", label: "status rises" },
+  { name: "statusdec", label: "status falls" },
   { name: "ack", label: "acknowledged" },
   { name: "cancel", label: "cancelled" },
   { name: "resolve", label: "resolved" },
@@ -39,6 +39,9 @@ const STEPS = [
   { name: "resume", label: "notifications resumed" },
   { name: "uncancel", label: "restored" },
   { name: "unsnooze", label: "snooze ended" },
+  { name: "change_entity", label: "move to another host or service" },
+  { name: "noevents", label: "no events" },
+  { name: "entity", label: "host or service" },
   { name: "wake", label: "timer expired" },
 ];
 
@@ -69,7 +72,7 @@ export function Control({ id, name, kind, schema, given, change, first = false, 
   if (kind === "chips") return html`<${Choices} id=${id} name=${name} type="radio" choices=${schema.enum} chosen=${[given]} first=${first} choose=${(/** @type {any} */ each) => change(String(each))} />`;
   if (kind === "ticks") {
     const tick = (/** @type {any} */ each) => change(given.includes(each) ? given.filter((/** @type {any} */ other) => other !== each) : [...given, each]);
-    return html`<${Choices} id=${id} name=${name} type="checkbox" choices=${resolved(schema.items).enum} chosen=${given} first=${first} choose=${tick} />`;
+    return html`<${Ticks} id=${id} name=${name} common=${schema["x-common"]} choices=${resolved(schema.items).enum} chosen=${given} first=${first} choose=${tick} />`;
   }
   if (kind === "choice") {
     const listed = schema.nullable || schema.default === undefined ? ["", ...schema.enum] : schema.enum;
@@ -77,7 +80,7 @@ export function Control({ id, name, kind, schema, given, change, first = false, 
     const choices = listed.map(String).includes(given) ? listed : [given, ...listed];
     return html`<select ...${props}>${choices.map((/** @type {any} */ each) => html`<option value=${String(each)}>${schema["x-labels"]?.get(each) ?? worded(name, each)}</option>`)}</select>`;
   }
-  if (kind === "lines" && schema["x-addresses"]) return html`<${Addresses} input=${props} change=${change} fixed=${schema["x-addresses"] === "fixed"} />`;
+  if (kind === "lines" && schema["x-addresses"]) return html`<${Addresses} input=${props} change=${change} mode=${schema["x-addresses"]} />`;
   if (kind === "lines" || kind === "source" || LONG.includes(name)) {
     const rows = Math.min(MOST_ROWS, Math.max(LONG.includes(name) ? 6 : 3, given.split("\n").length));
     return html`<textarea ...${props} rows=${rows} class=${kind === "lines" ? kind : "source"} spellcheck="false" onFocus=${kind === "source" ? expectYaml : undefined}></textarea>`;
@@ -109,6 +112,16 @@ function Suggesting({ input, suggested }) {
   useEffect(() => void suggested().then(setTexts, () => setTexts([])), []);
   return html`<input ...${input} list="${input.id}-texts" autocomplete="off" />
     <datalist id="${input.id}-texts">${texts.map((each) => html`<option value=${each} />`)}</datalist>`;
+}
+
+/**
+ * Checkboxes. If some are `common`, the others are shown on request, or if they were chosen.
+ * @param {{common?: string[], choices: any[], chosen: any[]}} props and those of Choices
+ */
+function Ticks({ common, choices, ...props }) {
+  const [offered, setOffered] = useState(() => choices.filter((each) => !common || common.includes(each) || props.chosen.includes(each)));
+  return html`<${Choices} ...${props} type="checkbox" choices=${offered} />
+    ${offered.length < choices.length && html`<div class="more"><button type="button" class="quiet" onClick=${() => setOffered(choices)}>${t("{count} more", { count: choices.length - offered.length })}</button></div>`}`;
 }
 
 /** @param {{id: string, name: string, type: string, choices: any[], chosen: any[], choose: (choice: any) => void, first?: boolean}} props */

@@ -82,11 +82,30 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
     if (good) done();
   };
   const wrong = problem && { field: problem.field, message: problem.message.replace(OWNER, "$1") };
+  const summary = summaryOf(schema, drafts);
   return html`<form ref=${box} onSubmit=${submit} novalidate>
-    <div><${Fields} schema=${schema} drafts=${drafts} change=${change} wrong=${wrong} first=${true} /></div>
+    <div>${summary && html`<div class="form-summary">${summary}</div>`}<${Fields} schema=${schema} drafts=${drafts} change=${change} wrong=${wrong} first=${true} /></div>
     ${effect ? html`<section class="effect" tabindex="0" aria-label=${t("Preview")} aria-live="polite">${seen}</section>` : seen && html`<div ref=${result}>${seen}</div>`}
     <footer><button type="button" class="quiet" onClick=${done}>${t("Cancel")}</button>
       ${preview && html`<button type="button" onClick=${() => attempted(async (given) => setSeen(await preview(given)))}>${t("Try")}</button>`}
       <button class="main" disabled=${busy}>${button}</button></footer>
   </form>`;
+}
+
+/**
+ * Returns what the schema's `x-summary` says of the fields that are complete so far.
+ * @param {Schema} schema @param {import("./draft.js").Drafts} drafts
+ */
+function summaryOf(schema, drafts) {
+  // Typed YAML can have any shape, so it is not put into words.
+  if (!schema["x-summary"] || Object.values(drafts).some((draft) => draft.kind === "source" && draft.given)) return null;
+  const values = {};
+  for (const [name, field] of fieldsOf(schema)) {
+    try {
+      Object.assign(values, valuesOf({ properties: { [name]: field } }, drafts));
+    } catch (error) {
+      if (!(error instanceof Problem)) throw error;
+    }
+  }
+  return schema["x-summary"](values);
 }

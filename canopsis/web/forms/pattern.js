@@ -38,6 +38,15 @@ export const takesNothing = (comparison) => comparison === EXISTS || comparison 
 export const several = (text) => text.split(",").map((each) => each.trim()).filter(Boolean);
 
 /**
+ * Returns the field that a typed name means: lists show the info `infos.site` as `site`, and `component` as host.
+ * @param {string} name @param {Record<string, Schema>} known
+ */
+export function fieldNamed(name, known) {
+  const alias = { host: "component", service: "resource" }[name];
+  return [name, `infos.${name}`, alias].find((each) => each && Object.hasOwn(known, each)) ?? name;
+}
+
+/**
  * Returns the pattern of rows; those without a field say nothing. Throws Problem, which names `field`.
  * @param {Row[]} rows @param {Record<string, Schema>} known the fields that there are @param {string} field
  */
@@ -45,7 +54,7 @@ export function patternOf(rows, known, field) {
   /** @type {Map<string, any>} */
   const found = new Map();
   const more = [];
-  for (const row of rows.filter((each) => each.field)) {
+  for (const row of rows.filter((each) => each.field).map((each) => ({ ...each, field: fieldNamed(each.field, known) }))) {
     const test = testOf(row, known[row.field], field);
     const before = found.get(row.field);
     if (!found.has(row.field)) found.set(row.field, test);

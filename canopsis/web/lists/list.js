@@ -6,12 +6,15 @@ import { may } from "../base/me.js";
 import { change, filterBy, filterOf, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
+import { ManualLink } from "../navigation.js";
+import { loadProgress } from "../setup/progress.js";
 import { ask } from "../ui/dialog.js";
 import { useKeys } from "../ui/keys.js";
 import { Search } from "../ui/search.js";
 import { complain, say, undo } from "../ui/toast.js";
+import { ExportButton, loadAll } from "./csv.js";
 import { formOf } from "./rules.js";
-import { Table } from "./table.js";
+import { Table, tableOf } from "./table.js";
 import { Thing } from "./thing.js";
 import { Trial, trying } from "./trial.js";
 
@@ -22,11 +25,13 @@ const PAGE = 100;
 
 /**
  * @param {{screen: Screen, tools?: (again: () => void, rows: Page["data"]) => any, details?: any, cells?: import("./table.js").Cells,
- *   columnsOf?: (rows: Page["data"]) => import("./table.js").Column[], seenIn?: (rows: Page["data"], name: string) => string[]}} props
+ *   columnsOf?: (rows: Page["data"]) => import("./table.js").Column[], seenIn?: (rows: Page["data"], name: string) => string[],
+ *   about?: any, omit?: string[], changed?: () => void}} props
  *   a screen may bring its own `tools` for the usual buttons, and its own `details` of an item;
- *   its columns, and the values that its search suggests, may depend on the rows
+ *   its columns, and the values that its search suggests, may depend on the rows;
+ *   `about` shows more in the details of an item, in the place of the fields in `omit`
  */
-export function List({ screen, tools, details = Thing, cells, columnsOf, seenIn }) {
+export function List({ screen, tools, details = Thing, cells, columnsOf, seenIn, about, omit, changed }) {
   const { path, title: name, columns = "" } = screen;
   const state = useStore(route);
   const filter = filterOf(state);
@@ -41,6 +46,7 @@ export function List({ screen, tools, details = Thing, cells, columnsOf, seenIn 
     setPage({ ...found, data: [...(before?.data ?? []), ...found.data] });
   };
   const again = () => read(null).catch(complain);
+  const saved = () => (again(), changed?.(), loadProgress());
   useEffect(() => void again(), [asked]);
   useKeys(() => [{ key: "u", label: t("Undo"), act: undo }, { key: "Escape", label: t("Close"), act: () => change({ item: "" }) }]);
 
@@ -52,14 +58,15 @@ export function List({ screen, tools, details = Thing, cells, columnsOf, seenIn 
       <${Search} parameters=${parameters} filter=${filter} change=${filterBy} seen=${(/** @type {string} */ of) => seenIn?.(page?.data ?? [], of) ?? []} />
       <span class="count">${page && number(page.total)}${page?.exact === false ? "+" : ""}</span>
       <button class="quiet" onClick=${again}>${t("Refresh")}</button>
-      ${tools?.(again, page?.data ?? []) ?? html`<${Trial} path=${path} /><${New} path=${path} name=${t(name)} done=${again} />`}
+      ${!columnsOf && html`<${ExportButton} name=${screen.name} table=${async () => tableOf((await loadAll(path, filter)).map((each) => whole(answer, each)), columns, cells)} />`}
+      ${tools?.(again, page?.data ?? []) ?? html`<${Trial} path=${path} /><${New} path=${path} name=${t(name)} done=${saved} />`}
     </div>
     <section class="list" tabindex="0" aria-label=${t(name)}>
       ${page && html`<${Table} rows=${page.data.map((each) => whole(answer, each))} columns=${columnsOf?.(page.data) ?? columns} cells=${cells} label=${t(name)} one=${one} chosen=${state.item} open=${(/** @type {any} */ row) => change({ item: keyOf(row, one) })} />`}
-      ${page && !page.data.length && html`<p class="empty">${t("Nothing to show.")}</p>`}
+      ${page && !page.data.length && html`<p class="empty">${t("Nothing to show.")} <${ManualLink} page=${screen.help}>${t("See the manual")}<//></p>`}
       ${page?.next !== undefined && html`<button class="more" onClick=${() => read(page).catch(complain)}>${t("Show more")}</button>`}
     </section>
-    ${state.item && html`<${details} key=${state.item} path=${path} id=${state.item} row=${item} about=${screen.about} done=${again} />`}
+    ${state.item && html`<${details} key=${state.item} path=${path} id=${state.item} row=${item} about=${about} omit=${omit} cells=${cells} done=${saved} />`}
   </main>`;
 }
 
@@ -68,11 +75,19 @@ function New({ path, name, done }) {
   const making = operation("POST", path);
   // What sources send is made by them, not here: a list whose things have no place of their own takes none.
   if (!may(making) || !may(operation("DELETE", pathOfOne(path)))) return "";
+  return html`<button class="main" onClick=${() => askForNew(path, `${t("New")}: ${name}`, done).catch(complain)}>${t("New")}</button>`;
+}
+
+/**
+ * Opens the form for a new item of a list.
+ * @param {string} path @param {string} title @param {() => void} done @param {Record<string, any>} [value] what the form begins with
+ */
+export async function askForNew(path, title, done, value) {
+  const schema = await formOf(path, operation("POST", path)?.body ?? {});
   const make = async (/** @type {Record<string, any>} */ given) => {
-    const { data } = await post(path, given);
+    const { data } = await post(path, schema["x-complete"]?.(given) ?? given);
     if (data[0]?.authkey) say({ text: t("Copy this secret now. It will not be shown again: {secret}", { secret: data[0].authkey }), stays: true });
     done();
   };
-  const begin = async () => ask(`${t("New")}: ${name}`, await formOf(path, making?.body ?? {}), make, { button: t("Save"), ...trying(path) });
-  return html`<button class="main" onClick=${() => begin().catch(complain)}>${t("New")}</button>`;
+  ask(title, schema, make, { value, button: t("Save"), ...trying(path) });
 }

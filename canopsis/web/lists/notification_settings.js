@@ -4,6 +4,7 @@ import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
+import { recipientsInWords, useDirectory } from "../on_call/directory.js";
 import { ask } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 
@@ -14,6 +15,7 @@ const ID = "default";
 /** @param {{screen: import("../screens.js").Screen}} props */
 export function NotificationSettings({ screen }) {
   const [settings, setSettings] = useState(/** @type {Settings | null} */ (null));
+  useDirectory();
   const load = () => get(screen.path).then(({ data }) => setSettings(data[0] ?? {}), complain);
   useEffect(() => void load(), []);
 
@@ -29,7 +31,12 @@ export function NotificationSettings({ screen }) {
     const ownAddress = `${location.origin}${location.pathname}`;
     const properties = {
       console_url: { ...fields.console_url, title: "Console address", "x-offer": ownAddress },
-      fallback: { ...fields.fallback, title: "Fallback recipients", "x-addresses": "fixed" },
+      fallback: {
+        ...fields.fallback,
+        title: "Fallback recipients",
+        description: t("Who is notified when a rule reaches nobody."),
+        "x-addresses": "fixed",
+      },
     };
     ask(t(screen.title), { properties }, save, { value: settings ?? {}, button: t("Save") });
   };
@@ -44,7 +51,7 @@ export function NotificationSettings({ screen }) {
         <tr><th scope="row">${t("Console address")}</th>
           <td>${settings.console_url || t("Not set. Links in messages use the address from the deployment.")}</td></tr>
         <tr><th scope="row">${t("Fallback recipients")}</th>
-          <td>${settings.fallback?.join(", ") || t("Not set. If a rule reaches nobody, no one else is notified.")}</td></tr>
+          <td>${recipientsInWords(settings.fallback ?? []) || t("Not set. If a rule reaches nobody, no one else is notified.")}</td></tr>
       </tbody></table>
     </section>`
     }

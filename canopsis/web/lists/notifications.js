@@ -3,6 +3,8 @@ import { html } from "../base/html.js";
 import { me } from "../base/me.js";
 import { follow, link } from "../base/route.js";
 import { number, t } from "../base/text.js";
+import { nameOf } from "../ui/format.js";
+import { fieldInWords } from "./facts.js";
 import { List } from "./list.js";
 
 /** @typedef {Record<string, any>} Item */
@@ -21,14 +23,14 @@ const CELLS = {
   state: (row) => (row.digest ? to({ digest: row.digest }, STATES.folded()) : STATES[row.state]()),
   receiver: (row) => row.receiver && to({ receiver: row.receiver }, row.receiver),
   // What waits for its first attempt has no words yet.
-  subject: (row) => (row.folded ? to({ digest: row._id }, row.subject) : row.subject || `${row.entity_id}: ${row.happened.join(", ")}`),
+  subject: (row) => (row.folded ? to({ digest: row._id }, row.subject) : row.subject || `${nameOf(row.entity_id)}: ${fieldInWords("happened", row.happened)}`),
 };
 
 /** @param {{screen: import("../screens.js").Screen}} props */
-export const Notifications = ({ screen }) => html`<${List} screen=${screen} cells=${CELLS} />`;
+export const Notifications = ({ screen }) => html`<${List} screen=${screen} cells=${CELLS} about=${NotificationLinks} />`;
 
 /** @param {{item: Item}} props */
-export function NotificationLinks({ item }) {
+function NotificationLinks({ item }) {
   // A digest is about many entities, so no scope reaches it.
   const isScoped = me.value?.bounded.includes("notifications:read");
   const links = [

@@ -6,6 +6,7 @@ import { may } from "../base/me.js";
 import { follow, link } from "../base/route.js";
 import { number, t } from "../base/text.js";
 import { complain } from "../ui/toast.js";
+import { Metrics } from "../ui/metrics.js";
 import { Table } from "./table.js";
 
 const FEW = 5;
@@ -14,12 +15,12 @@ const FEW = 5;
 const PARTS = [
   { name: "Open alarms", screen: "", path: "/api/v1/alarms", columns: "state resource output created" },
   { name: "Newest events", screen: "events", path: "/api/v1/events", columns: "state resource output timestamp" },
-  { name: "Metrics", screen: "", path: "/api/v1/metrics", columns: "metric unit" },
 ];
 
 /** @param {{entity: Record<string, any>}} props */
 export function Related({ entity }) {
-  return PARTS.map((part) => html`<${Part} key=${part.path} part=${part} entity=${entity} />`);
+  return html`${entity.type === "resource" && html`<${Metrics} query=${{ entity_id: entity._id, limit: FEW }} />`}
+    ${PARTS.map((part) => html`<${Part} key=${part.path} part=${part} entity=${entity} />`)}`;
 }
 
 /** @param {{part: typeof PARTS[number], entity: Record<string, any>}} props */

@@ -1,17 +1,21 @@
 /** Extra schemas for rule forms: condition fields and notifier settings. */
 import { get } from "../base/api.js";
 import { component, operation, resolved } from "../base/document.js";
+import { html } from "../base/html.js";
 import { zones } from "../base/zones.js";
 import { scheduleOf } from "../forms/schedule.js";
+import { MORE_OPTIONS, SCHEMAS } from "../on_call/schemas.js";
+import { Sentence } from "../rules/escalation.js";
+import { valuesInUse } from "../rules/inventory.js";
 import { STATES, STATUSES } from "../ui/format.js";
 
 /** @typedef {import("../base/document.js").Schema} Schema */
 
 const NOTIFIERS = "/api/v1/notifiers";
 const TEXT = { type: "string" };
-const FACTS = { team: TEXT, owner: TEXT, parents: { type: "array" }, "infos.": { label: "An info: add its name, as in infos.site" } };
+const FACTS = { team: TEXT, owner: TEXT, parents: { type: "array" } };
 /** What the engine keeps on an alarm for itself. */
-const INTERNAL = ["rev", "wake_at", "entity_tags", "alert_labels", "resolve_delay", "older", "written_by"];
+const INTERNAL = ["rev", "wake_at", "entity_tags", "alert_labels", "resolve_delay", "older", "written_by", "_id", "source_type", "with_cause", "needs", "worst_state", "worst_output"];
 
 const ofAlarm = () => operation("GET", "/api/v1/alarms")?.answer?.properties;
 const ofEntity = () => ({ component: TEXT, resource: TEXT, tags: { type: "array" }, connector: TEXT, connector_name: TEXT, entity_id: TEXT });
@@ -32,28 +36,38 @@ const FIRST = ["id", "description", "watch", "by"];
 const LAST = ["priority", "enabled", "start", "stop", "timezone", "rrule", "exceptions"];
 const FOLD = { title: "Apply only at certain times", shownWith: ["start", "stop"] };
 const DIRECT = { title: "Or send each change at once, without a receiver", shownWith: ["notifier"] };
+const COMMON_TRIGGERS = ["opened", "stateinc", "statedec", "resolve", "ack", "assign", "comment"];
+const RECIPIENTS = { label: "Choose people, rotas, teams or receivers." };
+/** The fields of a notification rule that few people change. */
+const RARE = ["description", "on", "subject", "body", "priority", "enabled"];
 
 /**
  * Returns the schema of a form for what a list has.
- * @param {string} path @param {Schema} schema of the body of the call
+ * @param {string} path @param {Schema} schema of the body of the call @returns {Promise<Schema>}
  */
 export async function formOf(path, schema) {
   const known = schema.properties ?? {};
-  if (known.cron) return { ...schema, properties: { ...known, timezone: { ...known.timezone, enum: zones(), format: "x-zone" } } };
+  if (path in SCHEMAS) return SCHEMAS[path]?.(schema);
+  if (known.cron) return { ...schema, properties: { ...known, state: { ...known.state, title: "State of the alarm if a call is missed" }, timezone: { ...known.timezone, enum: zones(), format: "x-zone" } } };
   if (!known.pattern && !known.notifier) return schema;
+  const fields = known.pattern ? fieldsOf(path, await valuesInUse()) : {};
   /** @type {Record<string, Record<string, Schema>>} fields that are asked for in the place of others */
-  const instead = { pattern: { pattern: { ...known.pattern, "x-fields": fieldsOf(path) } }, ...(known.notifier && (await receivers(known))) };
+  const instead = { pattern: { pattern: { ...known.pattern, "x-fields": fields } }, ...(known.notifier && (await receivers(known))) };
   // Without its empty default, the editor begins with a row to fill in.
-  if (known.cause) instead.cause = { cause: { ...known.cause, default: undefined, "x-fields": fieldsOf(path) } };
+  if (known.cause) instead.cause = { cause: { ...known.cause, default: undefined, "x-fields": fields } };
   if (known.escalate) Object.assign(instead, telling(known, instead));
   const schedule = Object.entries(known.pattern ? scheduleOf(known) : {}).map(([name, each]) => [name, { ...each, "x-folded": true }]);
   const properties = Object.entries({ ...known, ...Object.fromEntries(schedule) }).flatMap(([name, each]) => Object.entries(instead[name] ?? { [name]: each }));
   const place = (/** @type {[string, Schema]} */ [name]) => (FIRST.includes(name) ? FIRST.indexOf(name) - FIRST.length : LAST.indexOf(name) + 1);
-  return { ...schema, "x-fold": FOLD, properties: Object.fromEntries(properties.sort((one, other) => place(one) - place(other))) };
+  const ordered = properties.sort((one, other) => place(one) - place(other));
+  if (!known.escalate) return { ...schema, "x-fold": FOLD, properties: Object.fromEntries(ordered) };
+  const rare = ordered.filter(([name]) => RARE.includes(name)).map(([name, each]) => [name, { ...each, "x-folded": MORE_OPTIONS }]);
+  const summary = (/** @type {Record<string, any>} */ rule) => html`<${Sentence} rule=${rule} />`;
+  return { ...schema, "x-fold": FOLD, "x-summary": summary, properties: Object.fromEntries([...ordered.filter(([name]) => !RARE.includes(name)), ...rare]) };
 }
 
-/** @param {string} path @returns {Record<string, Schema>} */
-function fieldsOf(path) {
+/** @param {string} path @param {Map<string, string[]>} inUse the values that hosts have @returns {Record<string, Schema>} */
+function fieldsOf(path, inUse) {
   const found = SUBJECTS[/** @type {keyof typeof SUBJECTS} */ (path)]?.() ?? {};
   /** @type {[string, Schema][]} */
   const all = Object.entries(found).map(([name, each]) => [name, resolved(/** @type {Schema} */ (each))]);
@@ -62,7 +76,8 @@ function fieldsOf(path) {
   const known = { ...Object.fromEntries(plain), ...FACTS };
   const usual = USUAL.filter((name) => name in known).map((name) => [name, known[name]]);
   const listed = { ...(known.state && { state: { enum: [...STATES.keys()] } }), ...(known.status && { status: { enum: [...STATUSES.keys()] } }) };
-  return plain.length ? { ...Object.fromEntries(usual), ...known, ...listed } : {};
+  const offered = Object.fromEntries([...inUse].map(([name, values]) => [name, { ...known[name], "x-values": values }]));
+  return plain.length ? { ...Object.fromEntries(usual), ...offered, ...known, ...offered, ...listed } : {};
 }
 
 /**
@@ -71,16 +86,16 @@ function fieldsOf(path) {
  */
 function telling({ on, to, after, repeat, escalate = {} }, instead) {
   const step = resolved(escalate.items);
-  const items = { ...step, properties: { ...step.properties, to: { ...step.properties.to, "x-addresses": true } } };
+  const items = { ...step, properties: { ...step.properties, to: { ...step.properties.to, description: "", "x-addresses": true } } };
   const direct = (/** @type {string} */ name) =>
     Object.fromEntries(Object.entries(instead[name] ?? {}).map(([key, each]) => [key, { ...each, "x-without": "to", "x-folded": DIRECT }]));
   const who = {
-    to: { ...to, "x-addresses": true },
-    after: { ...after, "x-with": "to" },
-    repeat: { ...repeat, title: "Remind every", "x-with": "to" },
-    escalate: { ...escalate, title: "Escalation", items, "x-with": "to", "x-item": { title: "Step {number}", label: "Add a step" } },
+    to: { ...to, title: "Notify", description: RECIPIENTS.label, "x-addresses": true },
+    escalate: { ...escalate, title: "Escalation", items, "x-item": { title: "Step {number}", label: "Add a step" } },
+    after: { ...after, title: "Wait before the first message" },
+    repeat: { ...repeat, title: "Remind every" },
   };
-  return { on: { ...who, on }, to: {}, after: {}, repeat: {}, escalate: {}, notifier: direct("notifier"), settings: direct("settings") };
+  return { on: { ...who, on: { ...on, "x-common": COMMON_TRIGGERS } }, to: {}, after: {}, repeat: {}, escalate: {}, notifier: direct("notifier"), settings: direct("settings") };
 }
 
 /**

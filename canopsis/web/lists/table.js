@@ -2,7 +2,8 @@
 import { keyOf } from "../base/document.js";
 import { html } from "../base/html.js";
 import { t, title } from "../base/text.js";
-import { shown } from "../ui/format.js";
+import { exported } from "./csv.js";
+import { fieldInWords } from "./facts.js";
 
 /** @typedef {Record<string, any>} Thing */
 /** @typedef {Record<string, (thing: Thing) => any>} Cells how columns are shown that are not just a field */
@@ -19,9 +20,22 @@ function columnOf(name, cells) {
   const last = name.split(".").pop() ?? "";
   const cell = (/** @type {Thing} */ row) => {
     if (name === "enabled" && row.enabled && row.unusable) return html`<b class="error" title=${row.unusable}>${t("Unusable")}</b>`;
-    return cells[name] ? cells[name](row) : shown(last, read(row, name));
+    return cells[name] ? cells[name](row) : fieldInWords(last, read(row, name));
   };
   return { name, heading: title(last), cell };
+}
+
+/**
+ * Returns the header and the rows of a table for a spreadsheet.
+ * @param {Thing[]} rows @param {string} columns @param {Cells} [cells]
+ */
+export function tableOf(rows, columns, cells = {}) {
+  const all = columns.split(" ").map((name) => columnOf(name, cells));
+  const text = (/** @type {Thing} */ row, /** @type {Column} */ { name, cell }) => {
+    const [value, words] = [read(row, name), cell(row)];
+    return typeof words === "string" && typeof value !== "number" ? words : exported(name, value);
+  };
+  return [all.map((each) => each.heading), ...rows.map((row) => all.map((each) => text(row, each)))];
 }
 
 /**

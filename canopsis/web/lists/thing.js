@@ -5,24 +5,30 @@ import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { t, title } from "../base/text.js";
+import { recipientsInWords } from "../on_call/directory.js";
 import { ask, confirm } from "../ui/dialog.js";
-import { shown } from "../ui/format.js";
 import { complain, say } from "../ui/toast.js";
 import { Delivery } from "./delivery.js";
+import { Facts } from "./facts.js";
 import { formOf } from "./rules.js";
 import { trying } from "./trial.js";
 
 /** @typedef {Record<string, any>} Item */
 /** @typedef {import("../base/document.js").Operation} Operation */
 
-/** @param {{path: string, id: string, row: Item | undefined, about?: any, done: () => void}} props `row` is how the list has it */
-export function Thing({ path, id, row, about, done }) {
+const ACTIONS = [{ name: "test", label: "Send a test" }, { name: "contact", label: "Make a contact" }];
+
+/** @param {{path: string, id: string, row: Item | undefined, about?: any, omit?: string[], cells?: import("./table.js").Cells, done: () => void}} props `row` is how the list has it */
+export function Thing({ path, id, row, about, omit = [], cells = {}, done }) {
   const one = pathOfOne(path);
   const isRead = may(operation("GET", one));
   const [found, setFound] = useState(/** @type {{item: Item, etag: string} | null} */ (null));
   const read = () => isRead && get(placeOf(one, id)).then((answer) => setFound({ item: answer.data[0], etag: answer.etag }), complain);
   useEffect(() => void read(), [id]);
   const item = found?.item ?? row;
+  const schema = operation("GET", one)?.answer;
+  // The default of these says nothing.
+  const unchanged = ["subject", "timezone"].filter((name) => (item?.[name] ?? schema?.properties?.[name]?.default) === schema?.properties?.[name]?.default);
   const after = (/** @type {string} */ text) => {
     say({ text });
     done();
@@ -30,23 +36,13 @@ export function Thing({ path, id, row, about, done }) {
   };
   return html`<aside class="drawer" aria-label=${t("Details")}>
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
-    <header><h2>${id}</h2></header>
+    <header><h2>${item?.name || id}</h2></header>
     ${item?.unusable && html`<p class="error">${t("This release cannot use the rule. Change it or delete it.")}</p>`}
     ${item?.ambiguous && html`<p class="error">${t("The rule is in force, but one of its values is ambiguous. Edit the rule to correct it.")}</p>`}
     ${item && about && html`<${about} item=${item} />`}
     ${item && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} />
-      <dl>${Object.entries(whole(operation("GET", one)?.answer, item)).filter(([, value]) => !isNothing(value)).map(([name, value]) => html`<dt>${title(name)}</dt><dd><${Value} name=${name} value=${value} /></dd>`)}</dl>`}
+      <${Facts} item=${whole(schema, item)} omit=${[...omit, ...unchanged]} cells=${cells} />`}
   </aside>`;
-}
-
-/** @param {any} value */
-const isNothing = (value) => value === null || value === "" || (typeof value === "object" && !Object.keys(value).length);
-
-/** @param {{name: string, value: any}} props */
-function Value({ name, value }) {
-  const isDeep = typeof value === "object" && !(Array.isArray(value) && value.every((each) => typeof each !== "object"));
-  const isLong = typeof value === "string" && value.includes("\n");
-  return isDeep || isLong || name === "body" ? html`<pre tabindex="0">${isDeep ? JSON.stringify(value, null, 2) : value}</pre>` : shown(name, value);
 }
 
 /** @param {{path: string, one: string, id: string, item: Item, etag: string, after: (text: string) => void, done: () => void}} props */
@@ -83,7 +79,10 @@ function Buttons({ path, one, id, item, etag, after, done }) {
  *   `follow` gets the notifications that it queues
  */
 function Own({ action, id, item, after, follow }) {
-  const name = title(action.path.split("/").pop() ?? "");
+  const verb = action.path.split("/").pop() ?? "";
+  const name = t(ACTIONS.find((each) => each.name === verb)?.label ?? title(verb));
+  const warning = () => t("This really sends a test message to: {recipients}.", { recipients: item.to?.length ? recipientsInWords(item.to) : id });
+  const explanation = { test: warning, contact: () => t("The contact follows the name and the mail address of this user.") }[verb];
   const send = async (/** @type {Item} */ given) => {
     // What was left as it is is not sent: a letter whose body nobody touched is replayed as it came.
     const changed = Object.fromEntries(Object.entries(given).filter(([key, value]) => value !== item[key]));
@@ -91,5 +90,5 @@ function Own({ action, id, item, after, follow }) {
     if (action.answer?.properties?.notification_id) follow(answer.data.map((/** @type {Item} */ each) => each.notification_id));
     else after(t("{action}: done", { action: name }));
   };
-  return html`<button title=${action.summary} onClick=${() => ask(name, action.body ?? {}, send, { value: item, button: name })}>${name}</button>`;
+  return html`<button onClick=${() => ask(name, { ...action.body, "x-summary": explanation }, send, { value: item, button: name })}>${name}</button>`;
 }

@@ -78,11 +78,11 @@ export function timesOn({ start, stop }, day) {
 
 /**
  * Returns a period in words, with its true length.
- * @param {Span} span
+ * @param {Span} span @param {string} [timeZone] the browser's by default
  */
-export function inWords({ start, stop }) {
+export function inWords({ start, stop }, timeZone) {
   const year = new Date(start * 1000).getFullYear() === new Date().getFullYear() ? undefined : "numeric";
-  const times = format({ weekday: "short", day: "numeric", month: "short", year, ...CLOCK });
+  const times = format({ weekday: "short", day: "numeric", month: "short", year, ...CLOCK, timeZone });
   if (stop === null) return t("{start}, no end", { start: times.format(start * 1000) });
   const [unit, size] = stop - start >= 72 * HOUR ? ["day", 24 * HOUR] : stop - start >= HOUR ? ["hour", HOUR] : ["minute", 60];
   const length = ((stop - start) / size).toLocaleString(locale(), { style: "unit", unit, maximumFractionDigits: 1 });

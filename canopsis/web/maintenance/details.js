@@ -6,8 +6,9 @@ import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { brief, exact, t, title } from "../base/text.js";
 import { repeatInWords } from "../forms/schedule.js";
+import { conditionsInWords } from "../rules/conditions.js";
 import { ask, confirm } from "../ui/dialog.js";
-import { shown } from "../ui/format.js";
+import { nameOf as entityName, shown } from "../ui/format.js";
 import { complain } from "../ui/toast.js";
 import { inWords } from "./days.js";
 import { CALENDAR } from "./exchange.js";
@@ -70,8 +71,8 @@ function Facts({ window }) {
   const facts = [
     [t("Type"), t(type)],
     [t("Repeat"), rrule && `${repeatInWords(rrule)}, ${timezone}`],
-    ...["exceptions", "hosts", "entities"].map((name) => [title(name), someOf(window[name] ?? [])]),
-    [t("Conditions"), Object.keys(pattern).length > 0 && html`<pre tabindex="0">${JSON.stringify(pattern)}</pre>`],
+    ...["exceptions", "hosts", "entities"].map((name) => [title(name), someOf((window[name] ?? []).map((/** @type {string} */ each) => (name === "entities" ? entityName(each) : each)))]),
+    [t("Conditions"), Object.keys(pattern).length > 0 && conditionsInWords(pattern)],
     ...FACTS.map((name) => [title(name), shown(name, window[name])]),
   ];
   return html`<dl>${facts.filter(([, value]) => value).map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`;

@@ -4,7 +4,6 @@ import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { scheduleOf } from "../forms/schedule.js";
-import { formOf } from "../lists/rules.js";
 import { ask } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 import { dayNamed } from "./days.js";
@@ -31,6 +30,7 @@ export const placeOfWindow = (id) => placeOf(pathOfOne(WINDOWS), id);
  */
 export async function windowForm(names) {
   const body = operation("POST", WINDOWS)?.body ?? {};
+  const { formOf } = await import("../lists/rules.js");
   const { pattern } = (await formOf(WINDOWS, body)).properties;
   const known = { ...body.properties, ...scheduleOf(body.properties), pattern, id: { type: "string", default: "", description: ID.label } };
   return { "x-fold": FOLD, properties: Object.fromEntries(names.map((name) => [name, { ...known[name], "x-folded": RARE.includes(name) }])) };

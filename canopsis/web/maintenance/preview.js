@@ -2,7 +2,7 @@
 import { post } from "../base/api.js";
 import { html } from "../base/html.js";
 import { number, t } from "../base/text.js";
-import { ownZone } from "../base/zones.js";
+import { ownZone, zones } from "../base/zones.js";
 import { State } from "../ui/format.js";
 import { inWords } from "./days.js";
 
@@ -26,7 +26,7 @@ export const someOf = (names, total = names.length) =>
 export async function previewOf(window) {
   if (!window.hosts && !window.entities && !window.pattern) return html`<p>${t("Name hosts or add a condition to see what the window covers.")}</p>`;
   const { data } = await post(`${WINDOWS}/preview`, window);
-  return html`<${Covered} ...${data[0]} /><${Periods} periods=${data[0].periods} />`;
+  return html`<${Covered} ...${data[0]} /><${Periods} periods=${data[0].periods} zone=${zones().includes(window.timezone) ? window.timezone : ownZone()} />`;
 }
 
 /** @param {Record<string, any>} preview */
@@ -34,15 +34,17 @@ function Covered({ hosts, entities, alarms, unknown, exact }) {
   const count = (/** @type {number} */ total) => `${number(total)}${exact ? "" : "+"}`;
   return html`${unknown.total > 0 && html`<p class="error">${t("Not known, check the spelling: {names}", { names: someOf(unknown.names, unknown.total) })}</p>`}
     ${!entities && !alarms.total && exact && html`<p class="error">${t("The window covers nothing that is known today.")}</p>`}
-    <h3>${t("Hosts: {hosts}, entities: {entities}", { hosts: count(hosts.total), entities: count(entities) })}</h3>
+    <h3>${t("Hosts: {hosts}; with their services: {entities}", { hosts: count(hosts.total), entities: count(entities) })}</h3>
     <p>${someOf(hosts.names, hosts.total)}</p>
     <h3 class=${alarms.critical ? "error" : ""}>${t("Open alarms: {total}, critical: {critical}", { total: count(alarms.total), critical: count(alarms.critical) })}</h3>
     <ul>${alarms.items.slice(0, FEW).map((/** @type {any} */ each) => html`<li><${State} state=${each.state} short=${true} /> ${[each.component, each.resource].filter(Boolean).join(" / ")}</li>`)}
       ${alarms.total > FEW && html`<li><small>${t("{count} more", { count: count(alarms.total - FEW) })}</small></li>`}</ul>`;
 }
 
-/** @param {{periods: import("./days.js").Span[]}} props */
-function Periods({ periods }) {
-  return html`<h3>${t("Next periods")} <small>${ownZone()}</small></h3>
-    ${periods.length ? html`<ul>${periods.map((each) => html`<li>${inWords(each)}</li>`)}</ul>` : html`<p class="error">${t("None: the window has ended or is turned off.")}</p>`}`;
+/** @param {{periods: import("./days.js").Span[], zone?: string}} props the `zone` of the window, beside the reader's */
+function Periods({ periods, zone = ownZone() }) {
+  const isForeign = (/** @type {import("./days.js").Span} */ each) => inWords(each, zone) !== inWords(each);
+  const own = (/** @type {import("./days.js").Span} */ each) => isForeign(each) && html`<br /><small>${ownZone()}: ${inWords(each)}</small>`;
+  return html`<h3>${t("Next periods")} <small>${zone}</small></h3>
+    ${periods.length ? html`<ul>${periods.map((each) => html`<li>${inWords(each, zone)}${own(each)}</li>`)}</ul>` : html`<p class="error">${t("None: the window has ended or is turned off.")}</p>`}`;
 }

@@ -12,7 +12,7 @@ const HOUR = 3_600_000;
 const SPANS = [{ label: "in 1 hour", hours: 1 }, { label: "in 4 hours", hours: 4 }];
 const TIMES = [{ label: "today 08:00", days: 0, at: "08:00" }, { label: "today 18:00", days: 0, at: "18:00" }, { label: "tomorrow 08:00", days: 1, at: "08:00" }];
 const OTHER = { label: "another time" };
-const OWN = { label: "only these entities" };
+const OWN = { label: "only these hosts and services" };
 const HOSTS = { label: "their whole hosts" };
 
 /** Returns the ends to choose from, each as what returns it in milliseconds: a dialog may stay open for a while. */

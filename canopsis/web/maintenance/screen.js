@@ -6,6 +6,8 @@ import { t } from "../base/text.js";
 import { ownZone } from "../base/zones.js";
 import { repeatInWords } from "../forms/schedule.js";
 import { List } from "../lists/list.js";
+import { conditionsInWords } from "../rules/conditions.js";
+import { nameOf as entityName } from "../ui/format.js";
 import { useKeys } from "../ui/keys.js";
 import { complain, undo } from "../ui/toast.js";
 import { Month, Timeline } from "./calendar.js";
@@ -38,7 +40,7 @@ const CELLS = {
   period: periodOf,
   repeat: ({ rrule }) => rrule && repeatInWords(rrule),
   type: ({ type }) => t(type),
-  covers: ({ hosts = [], entities = [], pattern = {} }) => someOf([...(Object.keys(pattern).length ? [JSON.stringify(pattern)] : []), ...hosts, ...entities]),
+  covers: ({ hosts = [], entities = [], pattern = {} }) => someOf([...(Object.keys(pattern).length ? [conditionsInWords(pattern)] : []), ...hosts, ...entities.map(entityName)]),
 };
 
 const modeNow = () => MODES.find((each) => each.name === route.value.mode)?.name ?? "month";

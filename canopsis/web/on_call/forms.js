@@ -19,7 +19,8 @@ const MOST_CHOICES = 500;
 function fields() {
   const { id, description, members, start, timezone, every, hours, turns } = operation("POST", ROTAS)?.body?.properties ?? {};
   const turnLabels = new Map([["covered", t("Only turns within the hours")], ["all", t("All turns")]]);
-  return { id, description, members, start: { ...start, "x-zoned": true }, timezone: { ...timezone, enum: zones(), format: "x-zone" }, every, hours, turns: { ...turns, "x-labels": turnLabels } };
+  const people = { ...members, description: t("In the order of their turns."), "x-addresses": "turns" };
+  return { id, description, members: people, start: { ...start, "x-zoned": true }, timezone: { ...timezone, enum: zones(), format: "x-zone" }, every, hours, turns: { ...turns, "x-labels": turnLabels } };
 }
 
 /** @param {(id: string) => void} done */

@@ -7,6 +7,7 @@ import { change, route } from "../base/route.js";
 import { number, t } from "../base/text.js";
 import { dayNamed, dayOf, daysOf, format, inWords, moved, timesOn } from "../maintenance/days.js";
 import { complain } from "../ui/toast.js";
+import { colourOf } from "./bars.js";
 import { Exchange } from "./exchange.js";
 import { OVERRIDE, OVERRIDES, ROTA, addOverride, deleteRota, editRota, removeOverride } from "./forms.js";
 
@@ -61,10 +62,10 @@ function OneDay({ day, shifts, standIn }) {
     const said = html`<time>${timesOn(shift, day)}</time> <b>${name}</b>${shift.reason === "override" && html` <small>${t("override")}</small>`}
       ${second && html` <small>${t("second: {name}", { name: second })}</small>`}`;
     const part = { ...shift, start: Math.max(shift.start, day.start), stop: shift.stop - day.stop > day.stop - day.start ? day.stop : shift.stop };
-    return standIn && part.stop > Date.now() / 1000 ? html`<button class="duty ${shift.reason}" onClick=${() => standIn(part)}>${said}</button>` : html`<div class="duty ${shift.reason}">${said}</div>`;
+    return standIn && part.stop > Date.now() / 1000 ? html`<button class="duty ${shift.reason} ${colourOf(shift)}" onClick=${() => standIn(part)}>${said}</button>` : html`<div class="duty ${shift.reason} ${colourOf(shift)}">${said}</div>`;
   };
   return html`<td data-day=${day.name} aria-current=${day.name === dayNamed().name ? "date" : undefined}>
-    <span class="day">${format({ day: "numeric", month: "short" }).format(day.date)}</span>
+    <span class="day"><span>${format({ weekday: "short" }).format(day.date)} </span>${format({ day: "numeric", month: "short" }).format(day.date)}</span>
     ${shifts.filter((each) => each.start < day.stop && each.stop > day.start).map(one)}</td>`;
 }
 

@@ -9,6 +9,7 @@ import { t } from "../base/text.js";
 import { ownZone } from "../base/zones.js";
 import { format } from "../maintenance/days.js";
 import { complain } from "../ui/toast.js";
+import { ShiftBars } from "./bars.js";
 import { ROTAS, makeRota } from "./forms.js";
 import { Rota } from "./rota.js";
 
@@ -16,6 +17,8 @@ import { Rota } from "./rota.js";
 /** @typedef {{rota: string, description: string, first: Person, second: Person, next: Person, until: number | null, gap: import("./rota.js").Shift | null}} Duty */
 
 const PAGE = 100;
+/** The bars of each rota take a request. */
+const MOST_BARS = 20;
 /** Milliseconds after which a screen that stays open shows a handover. */
 const FRESH = 60_000;
 
@@ -52,28 +55,29 @@ export function OnCall({ screen }) {
   };
   const chosen = (duties?.find((each) => each.rota === item) ?? duties?.[0])?.rota;
   return html`<main class="things on-call">
-    <div class="tools"><h1>${t("On call")}</h1><span class="count">${ownZone()}</span>
+    <div class="tools"><h1>${t("Rotas")}</h1><span class="count">${ownZone()}</span>
       <button class="quiet" onClick=${again}>${t("Refresh")}</button>
-      ${may(operation("POST", ROTAS)) && html`<button onClick=${() => makeRota(made)}>${t("New rota")}</button>`}
+      ${may(operation("POST", ROTAS)) && html`<button class=${chosen ? "" : "main"} onClick=${() => makeRota(made)}>${t("New rota")}</button>`}
     </div>
     <section class="list" tabindex="0" aria-label=${t("On call")}>
-      ${duties && !chosen && html`<p class="empty">${t("There is no rota yet. Create contacts first, then a rota in which they take turns.")}</p>`}
+      ${duties && !chosen && html`<p class="empty">${t("There is no rota yet.")}</p>`}
       ${chosen && html`<table class="duties" aria-label=${t("On call now")}>
-        <thead><tr>${[t("Rota"), t("On call now"), t("Second on call"), t("Next handover"), t("Next gap")].map((each) => html`<th>${each}</th>`)}</tr></thead>
-        <tbody>${duties?.map((each) => html`<${Row} duty=${each} isChosen=${each.rota === chosen} />`)}</tbody></table>
+        <thead><tr>${[t("Rota"), t("On call now"), t("Second on call"), t("Next handover"), t("Next gap"), t("Next two weeks")].map((each) => html`<th>${each}</th>`)}</tr></thead>
+        <tbody>${duties?.map((each, place) => html`<${Row} key=${each.rota} duty=${each} revision=${place < MOST_BARS || each.rota === chosen ? turns.read : null} isChosen=${each.rota === chosen} />`)}</tbody></table>
         <${Rota} key=${chosen} id=${chosen} turn=${turns.read} changed=${again} />`}
     </section>
   </main>`;
 }
 
-/** @param {{duty: Duty, isChosen: boolean}} props */
-function Row({ duty: { rota, description, first, second, next, until, gap }, isChosen }) {
+/** @param {{duty: Duty, isChosen: boolean, revision: number | null}} props a row without a `revision` has no bars */
+function Row({ duty: { rota, description, first, second, next, until, gap }, isChosen, revision }) {
   const when = format({ weekday: "short", day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" });
   return html`<tr class=${isChosen ? "chosen" : ""}>
     <td><a href=${link({ ...route.value, item: rota })} aria-current=${isChosen} onClick=${follow}>${rota}</a> <small>${description}</small></td>
     <td><b class=${first ? "" : "error"}>${first?.name ?? t("Nobody")}</b></td>
-    <td>${second?.name}</td>
-    <td>${until && `${when.format(until * 1000)} → ${next?.name ?? t("Nobody")}`}</td>
-    <td class=${gap?.reason === "gap" ? "error" : ""}>${!gap ? t("None in 90 days") : first ? when.format(gap.start * 1000) : t("Now")}</td>
+    <td data-label=${t("Second on call")}>${second?.name}</td>
+    <td data-label=${t("Next handover")}>${until && `${when.format(until * 1000)} → ${next?.name ?? t("Nobody")}`}</td>
+    <td data-label=${t("Next gap")} class=${gap?.reason === "gap" ? "error" : ""}>${!gap ? t("None in 90 days") : first ? when.format(gap.start * 1000) : t("Now")}</td>
+    <td>${revision !== null && html`<${ShiftBars} rota=${rota} revision=${revision} />`}</td>
   </tr>`;
 }

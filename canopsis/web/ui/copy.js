@@ -26,10 +26,10 @@ async function copyText(text) {
 
 /**
  * Has the browser save a text as a file.
- * @param {string} name @param {string} text
+ * @param {string} name @param {string} text @param {string} [type]
  */
-export function download(name, text) {
-  const address = URL.createObjectURL(new Blob([text], { type: "application/json" }));
+export function download(name, text, type = "application/json") {
+  const address = URL.createObjectURL(new Blob([text], { type }));
   Object.assign(document.createElement("a"), { href: address, download: name }).click();
   URL.revokeObjectURL(address);
 }

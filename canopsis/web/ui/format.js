@@ -1,6 +1,6 @@
 /** How values of the API are shown. */
 import { html } from "../base/html.js";
-import { exact, number, relative, t } from "../base/text.js";
+import { exact, locale, number, relative, t } from "../base/text.js";
 
 export const STATES = ["ok", "warning", "critical", "unknown"];
 export const STATUSES = ["off", "ongoing", "stealthy", "flapping", "cancelled", "no events"];
@@ -29,6 +29,37 @@ export const State = ({ state, short = false }) =>
 export const Moment = ({ at }) => html`<time title=${exact(at)}>${relative(at)}</time>`;
 
 /**
+ * Returns how long something lasted, in its two largest units.
+ * @param {number} seconds
+ */
+export function lasted(seconds) {
+  const whole = Math.max(0, Math.round(seconds));
+  /** @type {[string, number][]} */
+  const parts = [["day", Math.floor(whole / 86400)], ["hour", Math.floor(whole / 3600) % 24], ["minute", Math.floor(whole / 60) % 60], ["second", whole % 60]];
+  const first = whole ? parts.findIndex(([, count]) => count) : parts.length - 1;
+  return parts.slice(first, first + 2).filter(([, count], place) => count || !place).map(([unit, count]) => count.toLocaleString(locale(), { style: "unit", unit, unitDisplay: "narrow" })).join(" ");
+}
+
+/**
+ * Returns the seconds since the epoch if a field is a moment, else null.
+ * @param {string} name @param {any} value @returns {number | null}
+ */
+export function momentOf(name, value) {
+  if (typeof value === "number") return SECONDS.test(name) && value > 1e8 ? value : null;
+  return typeof value === "string" && DATE.test(value) ? Date.parse(value) / 1000 : null;
+}
+
+/** @param {string} id @returns {string} the names in an id, as in `web1/disk` */
+export const nameOf = (id) => id.slice(id.indexOf(":") + 1).replace(/%2F|%25/g, decodeURIComponent);
+
+/** @param {any} value @returns {string} */
+export function inOneLine(value) {
+  if (Array.isArray(value)) return value.map(inOneLine).join(", ");
+  if (typeof value !== "object" || value === null) return String(value ?? t("(none)"));
+  return `(${Object.entries(value).map(([name, each]) => `${name}: ${inOneLine(each)}`).join(", ")})`;
+}
+
+/**
  * Shows a value of a list or of a thing.
  * @param {string} name @param {any} value
  * @returns {any}
@@ -37,8 +68,8 @@ export function shown(name, value) {
   if (value === null || value === undefined || value === "") return "";
   if (name === "state" && typeof value === "number") return html`<${State} state=${value} />`;
   if (typeof value === "boolean") return t(value ? "yes" : "no");
-  if (typeof value === "number") return SECONDS.test(name) && value > 1e8 ? html`<${Moment} at=${value} />` : number(value);
-  if (typeof value === "string") return DATE.test(value) ? html`<${Moment} at=${Date.parse(value) / 1000} />` : value;
-  if (Array.isArray(value) && value.every((each) => typeof each !== "object")) return value.join(", ");
-  return JSON.stringify(value);
+  const moment = momentOf(name, value);
+  if (moment !== null) return html`<${Moment} at=${moment} />`;
+  if (typeof value === "number") return name === "port" ? String(value) : number(value);
+  return name === "entity_id" && typeof value === "string" ? nameOf(value) : inOneLine(value);
 }

@@ -17,22 +17,22 @@ const SPANS = [["1 h", 3600], ["1 d", 86400], ["7 d", 604800]];
 
 /**
  * Draws the metrics that a query of their list finds.
- * @param {{query: import("../base/api.js").Query, of?: boolean}} props `of` names the entity of each
+ * @param {{query: import("../base/api.js").Query, of?: boolean, heading?: string}} props `of` names the entity of each
  */
-export function Metrics({ query, of = false }) {
+export function Metrics({ query, of = false, heading = "" }) {
   const [names, setNames] = useState(/** @type {Metric[]} */ ([]));
   const [span, setSpan] = useState(86400);
   const [lines, setLines] = useState(/** @type {Record<string, Lines>} */ ({}));
   useEffect(() => {
     const events = operation("GET", "/api/v1/events");
     const newest = { entity_id: query.entity_id, event_type: "check,perf", limit: 1 };
-    if (query.entity_id && may(events)) get("/api/v1/events", newest).then((found) => setLines(linesOf(found.data[0])), () => setLines({}));
-  }, [query.entity_id]);
+    if (query.entity_id && names.length && may(events)) get("/api/v1/events", newest).then((found) => setLines(linesOf(found.data[0])), () => setLines({}));
+  }, [query.entity_id, names.length]);
   useEffect(() => {
     if (may(operation("GET", "/api/v1/metrics"))) get("/api/v1/metrics", query).then((found) => setNames(found.data), () => setNames([]));
   }, [JSON.stringify(query)]);
   if (!names.length) return "";
-  return html`<section class="metrics"><h3>${t("Metrics")}</h3>
+  return html`<section class="metrics"><h3>${t("Metrics")}${heading && `: ${heading}`}</h3>
     <div class="choice" role="group" aria-label=${t("Time range")}>${SPANS.map(([label, seconds]) => html`<button aria-pressed=${span === seconds} onClick=${() => setSpan(seconds)}>${t(label)}</button>`)}</div>
     ${names.map((each) => html`<${Plot} key=${each.entity_id + each.metric} ...${each} span=${span} of=${of} lines=${lines[each.metric] ?? NONE} />`)}
   </section>`;

@@ -15,6 +15,8 @@ const PAGING = ["limit", "start", "after", "sort", "search", "q"];
 const NOT = "not";
 /** @type {Record<string, string>} what other tools call a parameter */
 const OTHER_NAMES = { host: "component", service: "resource", severity: "state", since: "from", until: "to" };
+/** @type {Record<string, string>} the names that the console writes */
+const SHOWN_NAMES = { component: "host", resource: "service" };
 /** Ends the name of a parameter that stands for many: `infos.NAME` takes `infos.site`. */
 const ANY_KEY = ".NAME";
 const NAME = String.raw`\w+(?:\.(?:"[^"]*"|[^\s:"]+))?`;
@@ -109,7 +111,7 @@ export function write(filter, parameters) {
 export function token(parameter, value) {
   if (parameter.name === NOT) return `-${/\s/.test(value) && !value.includes('"') ? `"${value}"` : value}`;
   const words = valuesOf(parameter).length ? value.split(",").map((each) => wordOf(parameter.name, each)).join(",") : value;
-  return `${spelt(parameter.name)}:${quotes(words)}`;
+  return `${spelt(SHOWN_NAMES[parameter.name] ?? parameter.name)}:${quotes(words)}`;
 }
 
 /**
@@ -129,9 +131,9 @@ export function suggestions(text, parameters, seen) {
     const keys = (/** @type {Parameter} */ each) => (typed && each.name.endsWith(ANY_KEY) ? seen(each.name) : []);
     const all = known.flatMap((each) => [each, ...keys(each).map((name) => ({ ...each, name }))]);
     const found = all.filter((each) => each.name.toLowerCase().startsWith(typed) || meant.includes(each.name));
-    const begun = (/** @type {string} */ name) => (name.endsWith(ANY_KEY) ? name.replace(ANY_KEY, ".") : `${spelt(name)}:`);
+    const begun = (/** @type {string} */ name) => (name.endsWith(ANY_KEY) ? name.replace(ANY_KEY, ".") : `${spelt(SHOWN_NAMES[name] ?? name)}:`);
     const about = (/** @type {Parameter} */ { description }) => description.split(" Allowed:")[0] ?? "";
-    return found.map((each) => ({ text: `${before}${begun(each.name)}`, label: `${each.name}:`, about: t(about(each)) }));
+    return found.map((each) => ({ text: `${before}${begun(each.name)}`, label: `${SHOWN_NAMES[each.name] ?? each.name}:`, about: t(about(each)) }));
   }
   const values = valuesOf(parameter).length ? valuesOf(parameter) : seen(parameter.name);
   const found = values.filter((each) => each.toLowerCase().includes(typed)).slice(0, 12);

@@ -1,6 +1,6 @@
 /** Which alarms stand behind the line of their cause. The list knows them all, and folds as the API's `fold` does. */
 import { RANK } from "../../ui/format.js";
-import { isHeld } from "../fields.js";
+import { isHeld, isUnhandled } from "../fields.js";
 
 /** @typedef {import("../list.js").Row} Row */
 
@@ -37,10 +37,10 @@ export function weightOf(alarm) {
 /**
  * Parts alarms into those that have a line, and those behind each of these.
  * @param {Row[]} rows
- * @param {{isPlain?: boolean, gone?: Set<string>}} list one that `isPlain` has no filter, and hides what is left of a
- *   past storm; a cause that is `gone` hides only what is gone too
+ * @param {{isPlain?: boolean, gone?: Set<string>, standsIn?: boolean}} list one that `isPlain` has no filter, and hides what is left of a
+ *   past storm; a cause that is `gone` hides only what is gone too; if it `standsIn`, a cause that it lacks has a line too
  */
-export function gathered(rows, { isPlain = false, gone = new Set() }) {
+export function gathered(rows, { isPlain = false, gone = new Set(), standsIn = false }) {
   /** @type {Map<string, Row[]>} */
   const behind = new Map(rows.filter(leads).map((row) => [row._id, []]));
   const heads = rows.filter((row) => {
@@ -50,5 +50,41 @@ export function gathered(rows, { isPlain = false, gone = new Set() }) {
     group?.push(row);
     return !group && !(isPlain && (!row.state || row.cancel));
   });
-  return { heads, behind };
+  return { heads: standsIn ? withStandIns(heads, behind) : heads, behind };
 }
+
+/**
+ * Replaces the followers of each cause that is not listed with one line, and adds them to `behind`.
+ * @param {Row[]} heads @param {Map<string, Row[]>} behind @returns {Row[]}
+ */
+function withStandIns(heads, behind) {
+  /** @type {Map<string, Row[]>} */
+  const orphans = new Map();
+  for (const row of heads) {
+    const cause = causeOf(row);
+    if (cause && !behind.has(cause)) (orphans.get(cause) ?? orphans.set(cause, []).get(cause))?.push(row);
+  }
+  return heads.flatMap((row) => {
+    const group = orphans.get(causeOf(row)) ?? [];
+    if (group.length < 2) return [row];
+    if (row !== group[0]) return [];
+    const { alarm_id: _id, name, by, detail } = row.cause;
+    const state = group.reduce((worst, each) => ((RANK[each.state] ?? 0) > (RANK[worst] ?? 0) ? each.state : worst), 0);
+    behind.set(_id, group);
+    const followers = { alarms: group.length, burning: group.length, state, by, detail };
+    return [{ ...row, _id, component: name, resource: null, output: "", state, cause: null, assignee: null, last_comment: null, followers, isStandIn: true }];
+  });
+}
+
+/**
+ * Counts the alarms that need somebody although their cause is handled.
+ * @param {Row} cause @param {Row[]} [followers]
+ */
+export const newBehind = (cause, followers = []) =>
+  cause.isStandIn || cause.ack || cause.snooze || cause.cancel ? followers.filter(isUnhandled).length : 0;
+
+/**
+ * Counts the causes that have an unhandled alarm, as the API's list of problems does.
+ * @param {Row[]} rows
+ */
+export const countProblems = (rows) => new Set(rows.filter((row) => row.open && isUnhandled(row)).map((row) => causeOf(row) || row._id)).size;

@@ -3,7 +3,7 @@ import { html, useMemo } from "../../base/html.js";
 import { change, follow, link, route } from "../../base/route.js";
 import { useStore } from "../../base/store.js";
 import { number, t } from "../../base/text.js";
-import { causeOf, isFolded, leads } from "./folding.js";
+import { causeOf, isFolded, leads, newBehind } from "./folding.js";
 
 /** @typedef {import("../list.js").Row} Row */
 /** @typedef {import("../list.js").AlarmList} AlarmList */
@@ -38,9 +38,14 @@ export function InRow({ alarm, list, isInside }) {
   const here = list.behind.get(alarm._id)?.filter((row) => !list.gone.has(row._id)).length ?? 0;
   const press = (/** @type {MouseEvent} */ event) => (event.stopPropagation(), here ? list.toggle(alarm._id) : follow(event));
   const size = here && here < group.alarms && !list.isPlain ? t("{part} of {whole}", { part: number(here), whole: alarms(group.alarms) }) : alarms(group.alarms);
+  const fresh = newBehind(alarm, list.behind.get(alarm._id)?.filter((row) => !list.gone.has(row._id)));
+  if (alarm.isStandIn) return html`<button class="tag followers" tabindex="-1" aria-expanded=${list.opened.has(alarm._id)} onClick=${press}>${t("{count} new behind {name}", { count: fresh, name: alarm.component })}</button>`;
+  // "The parent is down" explains a follower. The cause's own output says what is wrong with it.
+  const reason = ["parent", "host"].includes(group.by) ? "" : why(group);
+  const note = alarm.state || !group.burning ? reason : t("OK again; {burning}", { burning: burning(group.burning) });
   return html`${here ? html`<button class="tag followers" tabindex="-1" aria-expanded=${list.opened.has(alarm._id)} onClick=${press}>${size}</button>`
     : html`<a class="tag followers" tabindex="-1" href=${ofFollowers(alarm)} onClick=${press}>${size}</a>`}
-    <span class="why">${alarm.state || !group.burning ? why(group) : t("OK again; {burning}", { burning: burning(group.burning) })}</span>`;
+    ${fresh > 0 && html`<span class="tag fresh">${t("{count} new", { count: fresh })}</span>`}${note && html`<span class="why">${note}</span>`}`;
 }
 
 /**
@@ -72,7 +77,7 @@ export function InDetails({ alarm, children }) {
       ${alarm.open && html`<div class="corrections">${children}</div>`}</div>`;
   }
   return group && html`<p class="explained">${t("Probably the cause of")} <a href=${ofFollowers(alarm)} onClick=${follow}>${alarms(group.alarms)}</a>
-    ${group.hosts > 0 && ` ${t("on {count} other host|on {count} other hosts", { count: group.hosts })}`} (${why(group)}).
+    ${group.hosts > 0 && ` ${t("on {count} other host|on {count} other hosts", { count: group.hosts })}`}${["parent", "host"].includes(group.by) ? "" : ` (${why(group)})`}.
     ${alarm.open && group.burning < group.alarms && ` ${burning(group.burning)}.`}
     ${alarm.open && isFolded(state) && ` ${t("Actions apply to all of them.")}`}</p>`;
 }

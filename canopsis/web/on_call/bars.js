@@ -1,0 +1,52 @@
+/** The coming shifts of a rota as coloured bars. */
+import { get } from "../base/api.js";
+import { placeOf } from "../base/document.js";
+import { html, useEffect, useState } from "../base/html.js";
+import { t } from "../base/text.js";
+import { inWords } from "../maintenance/days.js";
+import { complain } from "../ui/toast.js";
+import { ROTA } from "./forms.js";
+
+/** @typedef {import("./rota.js").Shift} Shift */
+
+const COLOURS = 8;
+const SECONDS = 14 * 86_400;
+
+/** @type {Map<string, number>} */
+const colours = new Map();
+
+/**
+ * Returns the class that gives a shift the colour of its person. People get colours in the order in which they appear.
+ * @param {Shift} shift
+ */
+export function colourOf({ names: [name] }) {
+  if (name === undefined) return "";
+  if (!colours.has(name)) colours.set(name, colours.size % COLOURS);
+  return `person-${colours.get(name)}`;
+}
+
+/** @param {{rota: string, revision: number}} props a new `revision` reads the shifts again */
+export function ShiftBars({ rota, revision }) {
+  const [shifts, setShifts] = useState(/** @type {Shift[]} */ ([]));
+  useEffect(() => {
+    const request = new AbortController();
+    const now = Math.floor(Date.now() / 1000);
+    get(`${placeOf(ROTA, rota)}/shifts`, { from: now, to: now + SECONDS }, request.signal).then(
+      ({ data }) =>
+        setShifts(
+          data.map((/** @type {Shift} */ shift) => ({
+            ...shift,
+            start: Math.max(shift.start, now),
+            stop: Math.min(shift.stop, now + SECONDS),
+          })),
+        ),
+      (error) => request.signal.aborted || complain(error),
+    );
+    return () => request.abort();
+  }, [rota, revision]);
+  const bar = (/** @type {Shift} */ shift) => {
+    const name = shift.names[0] ?? (shift.reason === "gap" ? t("Nobody") : t("Outside the hours"));
+    return html`<span class="${colourOf(shift)} ${shift.reason}" style=${{ flexGrow: shift.stop - shift.start }} title=${`${name}: ${inWords(shift)}`}>${name}</span>`;
+  };
+  return html`<div class="shift-bars" role="img" aria-label=${t("Next two weeks")}>${shifts.map(bar)}</div>`;
+}

@@ -1,0 +1,27 @@
+/** The lists of contacts and of teams. */
+import { html } from "../base/html.js";
+import { List } from "../lists/list.js";
+import { contactName, loadDirectory, recipientsInWords, useDirectory } from "./directory.js";
+import { OwnShifts } from "./exchange.js";
+
+/** @typedef {{screen: import("../screens.js").Screen}} Props */
+
+/** @type {import("../lists/table.js").Cells} */
+const CELLS = {
+  name: ({ id, name }) => name || id,
+  to: ({ to }) => recipientsInWords(to),
+  members: ({ members = [] }) => members.map(contactName).join(", "),
+  manager: ({ manager }) => manager && contactName(manager),
+};
+
+/** @param {Props} props */
+export function Contacts({ screen }) {
+  useDirectory();
+  return html`<${List} screen=${screen} cells=${CELLS} about=${OwnShifts} changed=${loadDirectory} />`;
+}
+
+/** @param {Props} props */
+export function Teams({ screen }) {
+  useDirectory();
+  return html`<${List} screen=${screen} cells=${CELLS} changed=${loadDirectory} />`;
+}

@@ -1,0 +1,81 @@
+/** The site's contacts, rotas, teams and receivers: their names for sentences, and the choices for a form. */
+import { useEffect } from "../base/html.js";
+import { optionalItems } from "../base/loading.js";
+import { Store, useStore } from "../base/store.js";
+import { t } from "../base/text.js";
+
+/** @typedef {Record<string, any>} Item */
+/** @typedef {{contacts: Item[], rotas: Item[], teams: Item[], receivers: Item[], users: Item[]}} Directory */
+
+const directory = new Store(/** @type {Directory} */ ({ contacts: [], rotas: [], teams: [], receivers: [], users: [] }));
+
+/** @type {Promise<Directory> | null} */
+let loading = null;
+
+/** Reads the directory again. Callers that ask at the same time share the requests. */
+export function loadDirectory() {
+  const read = async () => {
+    const kinds = Object.keys(directory.value);
+    const lists = await Promise.all(kinds.map((kind) => optionalItems(`/api/v1/${kind}`)));
+    directory.set(/** @type {Directory} */ (Object.fromEntries(kinds.map((kind, index) => [kind, lists[index]]))));
+    return directory.value;
+  };
+  loading ??= read().finally(() => {
+    loading = null;
+  });
+  return loading;
+}
+
+/** Returns the directory, and loads it when the component appears. */
+export function useDirectory() {
+  useEffect(() => void loadDirectory(), []);
+  return useStore(directory);
+}
+
+/** @param {string} id */
+export const contactName = (id) => directory.value.contacts.find((contact) => contact.id === id)?.name || id;
+
+/** @param {string} id */
+const teamName = (id) => directory.value.teams.find((team) => team.id === id)?.name || id;
+
+/**
+ * Returns an id for a name, such as `chloe-petit`, that none of the given items has.
+ * @param {string} name @param {Item[]} items
+ */
+export function unusedId(name, items) {
+  const letters = name.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
+  const base =
+    letters
+      .replace(/[^a-z0-9]+/g, "-")
+      .replace(/^-|-$/g, "")
+      .slice(0, 60) || "contact";
+  const taken = new Set(items.map((item) => item.id));
+  let id = base;
+  for (let suffix = 2; taken.has(id); suffix += 1) id = `${base}-${suffix}`;
+  return id;
+}
+
+/** @param {string} name of a rota or a team @param {string} suffix */
+function roleInWords(name, suffix) {
+  if (suffix === "manager") return t("the manager of {name}", { name });
+  if (suffix === "members") return t("everybody in {name}", { name });
+  if (suffix === "2") return t("the second on call for {name}", { name });
+  return Number(suffix) > 2 ? t("number {place} on call for {name}", { name, place: suffix }) : t("on call for {name}", { name });
+}
+
+/**
+ * Returns an address of a rule, such as `rota:ops/2`, in words.
+ * @param {string} address
+ */
+export function addressInWords(address) {
+  const [, kind, id = "", suffix = ""] = /^(contact|rota|team|alarm):([^/]+)(?:\/(.+))?$/.exec(address) ?? [];
+  if (kind === "contact") return contactName(id);
+  if (kind === "rota") return roleInWords(id, suffix);
+  if (kind === "team") return roleInWords(teamName(id), suffix);
+  if (kind !== "alarm") return address;
+  if (id === "team") return roleInWords(t("its team"), suffix);
+  return id === "owner" ? t("its owner") : t("its assignee");
+}
+
+/** @param {string[]} addresses */
+export const recipientsInWords = (addresses) => addresses.map(addressInWords).join(", ");

@@ -1,0 +1,64 @@
+/** The forms of contacts, teams and mail servers. They ask for what is usual, and fold the rest away. */
+import { valuesInUse } from "../rules/inventory.js";
+import { loadDirectory, unusedId } from "./directory.js";
+
+/** @typedef {import("../base/document.js").Schema} Schema */
+
+export const MORE_OPTIONS = { title: "More options", shownWith: [] };
+
+const HELP = {
+  contactId: { label: "A name for scripts and files; empty: made from the name." },
+  name: { label: "As it appears in messages and on screens." },
+  to: { label: "A mail address, or a receiver such as a phone." },
+};
+
+/**
+ * Returns a schema with the `usual` fields first, and the others folded.
+ * @param {Schema} schema @param {Record<string, Schema>} usual changes to each usual field @returns {Schema}
+ */
+function withUsualFirst(schema, usual) {
+  const first = Object.entries(usual).flatMap(([name, changes]) =>
+    schema.properties[name] ? [[name, { ...schema.properties[name], ...changes }]] : [],
+  );
+  const others = Object.entries(schema.properties).filter(([name]) => !(name in usual));
+  const folded = others.map(([name, field]) => [name, { .../** @type {Schema} */ (field), "x-folded": MORE_OPTIONS }]);
+  return { ...schema, properties: Object.fromEntries([...first, ...folded]) };
+}
+
+/** @type {Record<string, (schema: Schema) => Promise<Schema>>} by the path of their list */
+export const SCHEMAS = {
+  "/api/v1/contacts": async (schema) => {
+    const { contacts } = await loadDirectory();
+    const usual = {
+      name: { description: HELP.name.label },
+      to: { "x-addresses": true, description: HELP.to.label },
+      id: { description: HELP.contactId.label, "x-folded": MORE_OPTIONS },
+    };
+    const complete = (/** @type {Record<string, any>} */ contact) => ({
+      id: unusedId(contact.name ?? contact.to[0], contacts),
+      ...contact,
+    });
+    return { ...withUsualFirst(schema, usual), required: ["to"], "x-complete": complete };
+  },
+
+  "/api/v1/teams": async (schema) => {
+    const { contacts, rotas } = await loadDirectory();
+    const choice = (/** @type {Record<string, any>[]} */ items) => {
+      const labels = new Map(items.map(({ id, name }) => [id, name || id]));
+      return { enum: ["", ...labels.keys()], "x-labels": labels };
+    };
+    const id = { suggested: async () => (await valuesInUse()).get("team") ?? [] };
+    return withUsualFirst(schema, { id, name: {}, members: { "x-addresses": "contacts" }, rota: choice(rotas), manager: choice(contacts) });
+  },
+
+  "/api/v1/mail-servers": async (schema) =>
+    withUsualFirst(schema, {
+      host: {},
+      port: {},
+      security: {},
+      sender: {},
+      user: {},
+      password: {},
+      id: { default: "default", "x-folded": MORE_OPTIONS },
+    }),
+};

@@ -1,0 +1,105 @@
+/** The overview: what needs attention now. With `board` in the address, it is a wall display. */
+import { html, useEffect } from "../base/html.js";
+import { usePage } from "../base/loading.js";
+import { useReloadAfterUpgrade } from "../base/reload.js";
+import { change, filterOf, follow, link, route } from "../base/route.js";
+import { useStore } from "../base/store.js";
+import { number, t } from "../base/text.js";
+import { format } from "../maintenance/days.js";
+import { Moment, State, STATES } from "../ui/format.js";
+import { PROBLEMS, screenCount } from "./count.js";
+import { Trend } from "./trend.js";
+
+/** @typedef {Record<string, any>} Item */
+/** @typedef {Record<string, string>} Filter */
+
+const FAST_MS = 5000;
+const SLOW_MS = 30_000;
+const MAX_ROWS = 10;
+
+/** @param {number} seconds */
+const dayAndTime = (seconds) => format({ weekday: "short", hour: "2-digit", minute: "2-digit" }).format(seconds * 1000);
+
+export function Overview() {
+  const state = useStore(route);
+  const filter = filterOf(state);
+  const isFiltered = Object.keys(filter).length > 0;
+  const { page: problems, error } = usePage(PROBLEMS, { ...filter, limit: MAX_ROWS }, FAST_MS);
+  const { page: unnotified } = usePage("/api/v1/alarms", { ...filter, unnotified: true, limit: 0 }, FAST_MS);
+  const { page: trend } = usePage("/api/v1/alarm-trend", filter, SLOW_MS);
+  const { page: duties } = usePage("/api/v1/on-call", { limit: MAX_ROWS }, SLOW_MS);
+  const { page: windows } = usePage("/api/v1/maintenance-windows", { when: "active", limit: MAX_ROWS }, SLOW_MS);
+  const { page: silent } = usePage("/api/v1/silent-sources", {}, FAST_MS);
+  useReloadAfterUpgrade(Boolean(state.board));
+  useEffect(() => screenCount.set(isFiltered ? null : (problems?.total ?? null)), [problems, isFiltered]);
+  useEffect(() => () => screenCount.set(null), []);
+
+  const unhandled = { ...filter, unhandled: "true", sort: "-state,-created" };
+  return html`<main class="overview ${state.board ? "wall" : ""}" tabindex="0">
+    <div class="tools"><h1>${t("Overview")}</h1><span class="count">${Object.values(filter).join(", ")}</span>
+      <button class="quiet" onClick=${() => change({ board: state.board ? "" : "1" })}>${t(state.board ? "Exit the wall board" : "Wall board")}</button></div>
+    ${error && html`<p class="stale" role="alert">${t("These figures are out of date.")} ${error}</p>`}
+    <div class="tiles">
+      ${
+        problems &&
+        html`<${Tile} label=${t("Unhandled problems")} count=${problems.total} tone=${worstOf(problems)} to=${unhandled}
+        note=${t("{count} alarm|{count} alarms", { count: problems.alarms })} />`
+      }
+      ${unnotified && html`<${Tile} label=${t("Nobody notified")} count=${unnotified.total} tone="critical" to=${{ ...filter, unnotified: "true" }} />`}
+      ${
+        silent &&
+        html`<${Tile} label=${t("Silent sources")} count=${silent.total} tone="warning" to=${{ screen: "status" }}
+        note=${silent.data.map((/** @type {Item} */ source) => source.connector_name).join(", ")} />`
+      }
+      ${windows && html`<${Tile} label=${t("Running maintenance")} count=${windows.total} tone="planned" to=${{ screen: "maintenance" }} />`}
+    </div>
+    <div class="cards"><div>
+      ${
+        problems &&
+        html`<${Card} title=${t("Unhandled problems, by cause")} page=${problems} to=${unhandled} empty=${t("Nothing needs attention.")}
+        row=${(/** @type {Item} */ problem) => html`<${ProblemRow} problem=${problem} />`} />`
+      }
+      ${trend && html`<section class="card"><h2>${t("Alarms in the last 24 hours")}</h2><${Trend} hours=${trend.data} /></section>`}
+    </div><div>
+      ${duties && html`<${Card} title=${t("On call now")} page=${duties} to=${{ screen: "on-call" }} empty=${t("There is no rota yet.")} row=${dutyRow} />`}
+      ${windows && html`<${Card} title=${t("Running maintenance")} page=${windows} to=${{ screen: "maintenance" }} empty=${t("No maintenance is running.")} row=${windowRow} />`}
+    </div></div>
+  </main>`;
+}
+
+/** @param {Item} counts of causes by state */
+const worstOf = (counts) => ["critical", "unknown", "warning"].find((state) => counts[state]) ?? "ok";
+
+/** @param {{label: string, count: number, tone: string, to: Filter, note?: string}} props */
+const Tile = ({ label, count, tone, to, note }) =>
+  html`<a class="tile ${count ? tone : "calm"}" href=${link(to)} onClick=${follow}><span>${label}</span><b>${number(count)}</b><small>${note}</small></a>`;
+
+/** @param {{title: string, page: Item, to: Filter, empty: string, row: (item: Item) => any}} props */
+function Card({ title, page, to, empty, row }) {
+  const hidden = page.total - page.data.length;
+  return html`<section class="card" aria-label=${title}><h2>${title}</h2>
+    ${page.data.length ? html`<ul>${page.data.map(row)}</ul>` : html`<p class="empty">${empty}</p>`}
+    ${hidden > 0 && html`<a class="all" href=${link(to)} onClick=${follow}>${t("{count} more", { count: hidden })}</a>`}
+  </section>`;
+}
+
+/** @param {{problem: Item}} props */
+function ProblemRow({ problem }) {
+  const count = problem.unhandled;
+  const size = problem.is_handled ? t("{count} new behind it", { count }) : count > 1 && t("{count} alarm|{count} alarms", { count });
+  return html`<li class="problem ${STATES[problem.state]}"><${State} state=${problem.state} />
+    <div><a href=${link({ item: problem.alarm_id })} onClick=${follow}>${problem.name}</a> ${size && html`<span class="tag">${size}</span>`}
+      <p>${problem.output}</p></div>
+    <small>${problem.team} <${Moment} at=${problem.since} /></small></li>`;
+}
+
+/** @param {Item} duty */
+const dutyRow = ({ rota, description, first, second, until }) =>
+  html`<li><div><b class=${first ? "" : "error"}>${first?.name ?? t("Nobody")}</b><p>${second && t("second: {name}", { name: second.name })}</p></div>
+    <small><a href=${link({ screen: "on-call", item: rota })} onClick=${follow}>${description || rota}</a>
+      ${until && html`<span>${t("until {time}", { time: dayAndTime(until) })}</span>`}</small></li>`;
+
+/** @param {Item} window */
+const windowRow = ({ id, reason, description, hosts = [], next }) =>
+  html`<li><div><a href=${link({ screen: "maintenance", item: id })} onClick=${follow}>${reason || description || id}</a><p>${hosts.join(", ")}</p></div>
+    <small>${next?.stop ? t("until {time}", { time: dayAndTime(next.stop) }) : t("with no end")}</small></li>`;

@@ -1,0 +1,17 @@
+/** The list of notification rules. */
+import { html } from "../base/html.js";
+import { List } from "../lists/list.js";
+import { useDirectory } from "../on_call/directory.js";
+import { Ladder, sentenceOf } from "./escalation.js";
+
+/** The fields that the ladder already shows. */
+const IN_LADDER = ["pattern", "to", "after", "repeat", "escalate"];
+
+/** @param {{item: Record<string, any>}} props */
+const About = ({ item }) => html`<${Ladder} rule=${item} />`;
+
+/** @param {{screen: import("../screens.js").Screen}} props */
+export function NotificationRules({ screen }) {
+  useDirectory();
+  return html`<${List} screen=${screen} cells=${{ rule: sentenceOf }} about=${About} omit=${IN_LADDER} />`;
+}

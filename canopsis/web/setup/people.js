@@ -1,0 +1,51 @@
+/** Adds people and a weekly rota in one form. */
+import { post, Problem } from "../base/api.js";
+import { t } from "../base/text.js";
+import { localTime, ownZone } from "../base/zones.js";
+import { dayOf } from "../maintenance/days.js";
+import { loadDirectory, unusedId } from "../on_call/directory.js";
+import { ask } from "../ui/dialog.js";
+
+/** @typedef {Record<string, any>} Item */
+
+const HANDOVER_HOUR = 9;
+const MAIL_ADDRESS = /^[^\s@]+@[^\s@]+$/;
+
+/** Returns the last Monday at 09:00, so that the first person is on call now. */
+function lastHandover() {
+  const shifted = new Date(Date.now() - HANDOVER_HOUR * 3_600_000);
+  const monday = dayOf(shifted, -((shifted.getDay() + 6) % 7)).date;
+  return localTime(monday.setHours(HANDOVER_HOUR));
+}
+
+/** @param {Item} given */
+async function save({ known = [], people = [] }) {
+  const { contacts, rotas } = await loadDirectory();
+  /** @type {Item[]} */
+  const added = [];
+  for (const [index, { name = "", mail = "" }] of people.entries()) {
+    if (!name && !mail) continue;
+    if (!MAIL_ADDRESS.test(mail.trim()))
+      throw new Problem(0, { field: `people[${index}].mail`, detail: t("Enter a mail address, such as ann@example.org.") });
+    added.push({ kind: "contact", id: unusedId(name || mail, [...contacts, ...added]), name, to: [mail.trim()] });
+  }
+  const members = [...known, ...added.map((contact) => contact.id)];
+  if (!members.length) throw new Problem(0, { field: "people", detail: t("Add at least one person.") });
+  const rota = { kind: "rota", id: unusedId("operations", rotas), members, start: lastHandover(), timezone: ownZone() };
+  // One request stores all of it or nothing.
+  await post("/api/v1/config/apply", { items: [...added, rota] });
+}
+
+/** @param {() => void} changed */
+export async function askForPeople(changed) {
+  const { contacts, users } = await loadDirectory();
+  const person = { properties: { name: { type: "string" }, mail: { type: "string", title: "Mail address" } } };
+  const known = { type: "array", items: { type: "string" }, title: "Users and contacts", "x-addresses": "turns" };
+  const people = { type: "array", items: person, title: "New people", "x-item": { title: "Person {number}", label: "Add a person" } };
+  const schema = {
+    properties: { ...((contacts.length > 0 || users.some((user) => user.mail)) && { known }), people },
+    "x-summary": () =>
+      t("They take turns of one week, from Monday at 09:00. The first is on call now, and the next is the second on call."),
+  };
+  ask(t("People and rota"), schema, (given) => save(given).then(changed), { value: { people: [{}, {}] }, button: t("Save") });
+}

@@ -1,0 +1,106 @@
+/** Connects a monitoring tool: the text to paste into it, with a fresh API key. */
+import { address, post } from "../base/api.js";
+import { html, useState } from "../base/html.js";
+import { useStore } from "../base/store.js";
+import { t } from "../base/text.js";
+import { ManualLink } from "../navigation.js";
+import { Copied } from "../ui/copy.js";
+import { complain } from "../ui/toast.js";
+import { progress } from "./progress.js";
+
+/** @typedef {{id: string, name: string, anchor: string, label: string, text: (api: string, key: string) => string}} Tool `label` says where to paste the text */
+
+const EVENT = { connector: "shell", connector_name: "first", component: "web1", resource: "disk", state: 2, output: "disk is full" };
+
+/** @param {string} url @param {string} key */
+const curl = (url, key) => `/usr/bin/curl -sS -m 10 -H 'X-Canopsis-Authkey: ${key}' --data-binary @- ${url}`;
+
+/** @type {Tool[]} */
+const TOOLS = [
+  {
+    id: "alertmanager",
+    name: "Prometheus",
+    anchor: "prometheus-and-alertmanager",
+    label: "Add this receiver to Alertmanager, and route your alerts to it.",
+    text: (api, key) => `receivers:
+  - name: canopsis
+    webhook_configs:
+      - url: ${api}/sources/alertmanager/am1
+        http_config: {authorization: {credentials: "${key}"}}`,
+  },
+  {
+    id: "grafana",
+    name: "Grafana",
+    anchor: "grafana",
+    label: "Create a contact point of the type Webhook with these values.",
+    text: (api, key) => `URL:          ${api}/sources/grafana/g1\nScheme:       Bearer\nCredentials:  ${key}`,
+  },
+  {
+    id: "nagios",
+    name: "Nagios",
+    anchor: "nagios-and-naemon",
+    label: "Add the first four lines to nagios.cfg, define the two commands, and reload Nagios.",
+    text: (api, key) => String.raw`obsess_over_services=1
+obsess_over_hosts=1
+ocsp_command=canopsis-service
+ochp_command=canopsis-host
+
+define command {
+    command_name  canopsis-service
+    command_line  /usr/bin/printf '%s\t%s\t%s\t%s|%s\n' '$HOSTNAME$' '$SERVICEDESC$' '$SERVICESTATEID$' '$SERVICEOUTPUT$' '$SERVICEPERFDATA$' | ${curl(`${api}/sources/nsca/nagios1`, key)}
+}
+define command {
+    command_name  canopsis-host
+    command_line  /usr/bin/printf '%s\t%s\t%s\n' '$HOSTNAME$' '$HOSTSTATEID$' '$HOSTOUTPUT$' | ${curl(`${api}/sources/nsca/nagios1`, key)}
+}`,
+  },
+  {
+    id: "icinga",
+    name: "Icinga 2",
+    anchor: "icinga-2",
+    label: "Save this as /usr/local/bin/canopsis-event. The manual has the event commands that call it.",
+    text: (api, key) => String.raw`#!/bin/sh
+if [ -n "$SERVICE" ]; then
+    printf '%s\t%s\t%s\t%s|%s\n' "$HOST" "$SERVICE" "$STATE" "$OUTPUT" "$PERFDATA"
+else
+    printf '%s\t%s\t%s|%s\n' "$HOST" "$STATE" "$OUTPUT" "$PERFDATA"
+fi | ${curl(`${api}/sources/nsca/icinga1`, key)}`,
+  },
+  {
+    id: "zabbix",
+    name: "Zabbix",
+    anchor: "zabbix",
+    label: "Give these parameters to a media type Webhook. The manual has its script and its mapper.",
+    text: (api, key) => `url  ${api}/sources/generic/zabbix1\nkey  ${key}`,
+  },
+  {
+    id: "script",
+    name: "curl",
+    anchor: "scripts-and-cron-jobs",
+    label: "Run this on any host.",
+    text: (api, key) =>
+      `curl -sS ${api}/events \\\n  -H 'X-Canopsis-Authkey: ${key}' \\\n  -H 'Content-Type: application/json' \\\n  -d '${JSON.stringify(EVENT)}'`,
+  },
+];
+
+export function ConnectTool() {
+  const [tool, setTool] = useState(/** @type {Tool | null} */ (null));
+  const [key, setKey] = useState("");
+  const done = useStore(progress);
+  const choose = async (/** @type {Tool} */ chosen) => {
+    // One key serves the dialog, so that browsing the tools does not leave unused keys behind.
+    if (!key) setKey((await post("/api/v1/me/keys", { id: `tool-${Date.now()}`, role: "operator" })).data[0].authkey);
+    setTool(chosen);
+  };
+  return html`<div class="connect-tool">
+    <div class="actions" role="group" aria-label=${t("Tool")}>
+      ${TOOLS.map((each) => html`<button aria-pressed=${each === tool} onClick=${() => choose(each).catch(complain)}>${each.name}</button>`)}</div>
+    ${
+      tool &&
+      html`<p>${t(tool.label)}</p><${Copied} key=${tool.id} text=${tool.text(location.origin + address("/api/v1"), key)} />
+      <p><small>${t("The key is new, and is not shown again. It has the rights of an operator, and is listed under My API keys.")}</small></p>
+      <p role="status"><b>${done?.tool ? t("An event has arrived.") : t("Waiting for the first event…")}</b></p>`
+    }
+    <p><${ManualLink} page=${`connect-a-tool.md#${tool?.anchor ?? ""}`}>${t("Details and other tools")}<//></p>
+  </div>`;
+}

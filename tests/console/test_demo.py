@@ -1,0 +1,162 @@
+"""The demo's company in the overview, the hosts and the rules, and its removal. The tests run in order."""
+
+import csv
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+from canopsis.core.entities.entity import id_of
+from canopsis.errors import SiteError
+from canopsis.ops import demo
+from canopsis.ops.demo import company
+from canopsis.store.history import event_log, segments
+from tests.console import screenshots
+from tests.console.browser import PHONE, SCREENS, visiting
+from tests.console.console_site import WITH_SENDER, check, running
+from tests.support.servers import eventually
+from tests.support.web import PASSWORD
+
+REAL_RULE = {"id": "real", "pattern": {"state": 2}, "notifier": "webhook", "settings": {"url": "http://127.0.0.1:9/"}}
+INTERNAL_WORDS = re.compile(
+    r'[{\[]\s*"|\b(components?|resources?|entity|entities|stateinc|rev|counts)\b|alarm:team|contact:|rota:',
+    re.IGNORECASE,
+)
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    """A site with one real alarm, to which the demo is added."""
+    with running(tmp_path_factory.mktemp("demo"), WITH_SENDER) as found:
+        found.send(check("real1", 1))
+        eventually(lambda: found.alarms() == 1)
+        yield found
+
+
+@pytest.fixture(scope="module")
+def visitor(browser, site):
+    with visiting(browser, site) as found:
+        found.log_in()
+        yield found
+
+
+def test_the_demo_refuses_real_data_and_rules_that_would_page_real_people(site):
+    with pytest.raises(SiteError, match="add --mix"):
+        demo.install(site.api, site.db, print)
+    assert site.web.post("/api/v1/notification-rules", REAL_RULE, "admin").status == 201
+    with pytest.raises(SiteError, match="to real people: real;"):
+        demo.install(site.api, site.db, print, mix=True)
+    site.web.call("DELETE", "/api/v1/notification-rules/real")
+    assert site.web.get("/api/v1/hosts").json["total"] == 1
+
+
+def test_the_demo_pages_whoever_is_on_call_for_the_team_through_the_log(site):
+    screenshots.fill(site, mix=True)
+    duties = {each["rota"]: each["first"]["id"] for each in site.web.get("/api/v1/on-call").json["data"]}
+    storm = {"entity_id": id_of(company.STORM_SWITCH), "receiver": f"{duties['network']}-phone", "state": "sent"}
+    eventually(lambda: site.db.notifications.find_one(storm))
+    assert site.db.notifications.distinct("receipt", {"state": "sent"}) == ["written to the log"]
+
+
+def test_the_overview_counts_a_storm_once(visitor, site):
+    page = visitor.page
+    visitor.open("screen=overview")
+    problems = page.get_by_role("region", name="Unhandled problems, by cause").get_by_role("listitem")
+    expect(problems).to_have_count(6)
+    expect(problems.first).to_contain_text(f"sw-lyo-1 {site.alarms('&infos.site=lyon')} alarms")
+    expect(page).to_have_title("(6) Overview · Canopsis")
+    expect(page.get_by_role("region", name="On call now").get_by_role("listitem")).to_have_count(3)
+    expect(page.get_by_role("region", name="Running maintenance")).to_contain_text("Replace the disks")
+    expect(page.locator(".trend .bars > div")).to_have_count(24)
+    assert visitor.barriers() == []
+    page.get_by_role("button", name="Wall board").click()
+    expect(page.get_by_role("navigation")).to_have_count(0)
+    expect(problems).to_have_count(6)
+
+
+def test_a_dead_switch_shows_its_state_its_timeline_and_the_hosts_behind_it(visitor):
+    page = visitor.page
+    visitor.open("screen=hosts")
+    expect(page.get_by_role("row", name="sw-lyo-1").first).to_contain_text("critical")
+    expect(page.get_by_role("row", name="db-par-2")).to_contain_text(
+        re.compile(r"ok.*replication critical.*4 OK", re.DOTALL)
+    )
+    page.get_by_role("button", name="Tree").click()
+    expect(page.get_by_role("button", name="web-lyo-1", exact=True)).to_have_count(0)
+    page.get_by_role("button", name="Hosts behind sw-lyo-1").click()
+    expect(page.get_by_role("button", name="web-lyo-1", exact=True)).to_be_visible()
+
+    page.get_by_role("button", name="sw-lyo-1", exact=True).click()
+    drawer = page.get_by_role("complementary", name="Details")
+    expect(drawer.get_by_role("region", name="Hosts behind it")).to_contain_text("db-lyo-1")
+    expect(drawer.locator(".strip").first.locator("i").last).to_have_class("critical")
+    expect(drawer.get_by_role("table", name="Open alarms")).to_be_visible()
+    assert drawer.evaluate("box => box.scrollWidth <= box.clientWidth")
+    assert visitor.barriers() == []
+
+
+def test_a_rule_is_a_sentence_and_a_ladder(visitor):
+    page = visitor.page
+    visitor.open("screen=notification-rules&item=demo-critical")
+    expect(page.get_by_role("row", name="demo-warnings")).to_contain_text(
+        "Warning in Paris tagged demo → after 10 min operations-chat"
+    )
+    expect(page.locator(".ladder b")).to_have_text(
+        ["On call for its team", "The second on call for its team", "The manager of its team"]
+    )
+    assert visitor.barriers() == []
+    assert not INTERNAL_WORDS.search(page.locator("main").inner_text())
+    page.get_by_role("button", name="Show as JSON").click()
+    expect(page.locator(".drawer pre")).to_contain_text('"alarm:team/manager"')
+
+
+def test_no_list_shows_json_or_an_internal_name_and_each_links_to_the_manual(visitor, site):
+    # The audit trail shows the paths of requests, and the status the names of engines.
+    for name in sorted({*SCREENS} - {"audit", "status"}):
+        visitor.open(f"screen={name}")
+        visitor.await_screen()
+        assert not INTERNAL_WORDS.findall(visitor.page.locator("main").inner_text()), name
+        path, _, anchor = visitor.page.get_by_role("link", name="Help").get_attribute("href").partition("#")
+        manual = visitor.page.request.get(site.url.replace("/console", path))
+        assert (manual.status, f'id="{anchor}' in manual.text()) == (200, True), name
+
+
+def test_resolved_alarms_show_what_failed_and_export_as_csv(visitor, site):
+    page = visitor.page
+    visitor.open("show=resolved&resolved_from=-3d")
+    row = page.locator(".row").first
+    expect(row.locator(".state")).to_have_text(re.compile("warning|critical"))
+    expect(row).to_contain_text(re.compile(r"resolved after \d"))
+    page.get_by_text("Display", exact=True).click()
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Export as CSV").click()
+    rows = list(csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines()))
+    assert len(rows) == site.alarms("&show=resolved&resolved_from=-3d")
+    assert {each["State"] for each in rows} == {"warning", "critical"}
+
+
+def test_a_phone_shows_the_whole_menu_and_the_rota_without_scrolling_sideways(browser, site):
+    with visiting(browser, site, locale="fr-FR", **PHONE) as phone:
+        phone.page.goto(site.url)
+        phone.page.locator("[type=password]").wait_for()
+        phone.page.locator("input").first.fill("some-admin")
+        phone.page.locator("[type=password]").fill(PASSWORD)
+        phone.press("Enter")
+        links = phone.page.get_by_role("navigation").first.get_by_role("link")
+        expect(links).to_have_count(6)
+        for link in links.all():
+            expect(link).to_be_in_viewport(ratio=0.99)
+        links.get_by_text("Astreinte").tap()
+        expect(phone.page.locator(".weeks .duty").first).to_be_visible()
+        assert phone.page.locator(".list").evaluate("box => box.scrollWidth <= box.clientWidth")
+
+
+def test_removing_the_demo_leaves_only_the_real_data(site):
+    assert demo.remove(site.api, site.db)
+    assert not demo.remove(site.api, site.db)
+    own = re.compile(r"-(par|lyo)\b|demo|-phone")
+    for name in {*site.db.list_collection_names()} - {"audit", "leases", "rule_versions", "notification_progress"}:
+        assert not [each for each in site.db[name].find({}, {"z": False, "v": False}) if own.search(str(each))], name
+    logged = {head.entity_id for segment in site.db[event_log.COLLECTION].find() for head in segments.heads(segment)}
+    assert {each for each in logged if "Engine_" not in each} == {"resource:real1/disk"}
+    assert (site.db.rules.count_documents({}), site.alarms("&show=all")) == (0, 1)

@@ -1,0 +1,94 @@
+"""From the first login on an empty site to a mail that escalates, with the set-up checklist alone."""
+
+import re
+
+import pytest
+from aiosmtpd.controller import Controller
+from playwright.sync_api import expect
+
+from tests.console.browser import visiting
+from tests.console.console_site import WITH_SENDER, check, running
+from tests.console.inbox import Inbox
+from tests.support.servers import HOST, eventually, free_port
+from tests.support.web import PASSWORD
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    with running(tmp_path_factory.mktemp("first_page"), WITH_SENDER) as found:
+        yield found
+
+
+@pytest.fixture
+def smtp():
+    server = Controller(Inbox(), hostname=HOST, port=free_port())
+    server.start()
+    yield server
+    server.stop()
+
+
+def test_the_checklist_leads_from_an_empty_site_to_an_escalated_mail(browser, site, smtp):
+    with visiting(browser, site) as visitor:
+        page, dialog = visitor.page, visitor.page.get_by_role("dialog")
+
+        def press(name):
+            page.get_by_role("button", name=name, exact=True).click()
+
+        def save():
+            assert visitor.barriers(["light"]) == []
+            dialog.get_by_role("button", name="Save").click()
+            expect(dialog).to_have_count(0)
+
+        page.goto(site.url)
+        page.get_by_label("Name").fill("some-admin")
+        page.get_by_label("Password").fill(PASSWORD)
+        visitor.press("Enter")
+        expect(page.get_by_role("status").first).to_have_text("0 of 6 steps are done.")
+        visitor.take_picture("setup-empty")
+
+        # People may come before the mail server.
+        press("Add people")
+        for place, (name, mail) in enumerate([("Chloé Petit", "chloe@example.org"), ("Bob", "bob")]):
+            dialog.get_by_label("Name").nth(place).fill(name)
+            dialog.get_by_label("Mail address").nth(place).fill(mail)
+        press("Save")
+        expect(dialog.get_by_role("alert")).to_contain_text("Enter a mail address")
+        dialog.get_by_label("Mail address").last.fill("bob@example.org")
+        visitor.take_picture("setup-people")
+        save()
+        expect(page.get_by_text("but there is no mail server")).to_be_visible()
+
+        press("Add a mail server")
+        for name, value in {"host": HOST, "port": str(smtp.port), "sender": "canopsis@example.org"}.items():
+            dialog.locator(f"[name={name}]").fill(value)
+        dialog.locator("[value=none]").check()
+        visitor.take_picture("setup-mail")
+        save()
+
+        press("Add a rule")
+        expect(dialog.locator(".sentence")).to_have_text(
+            "Critical → on call for operations → after 15 min the second on call for operations"
+        )
+        dialog.get_by_role("group", name="Escalation").get_by_label("After").fill("2s")
+        visitor.take_picture("setup-rule")
+        save()
+
+        press("Start a test")
+        press("Open the test alarm")
+        expect(dialog.locator(".ladder b")).to_have_text(["chloe@example.org: sent", "bob@example.org: sent"])
+        assert [mail["To"] for mail in smtp.handler.mails] == ["chloe@example.org", "bob@example.org"]
+        visitor.take_picture("setup-test")
+        press("End the test")
+        eventually(lambda: site.alarms("&state=2") == 0)
+
+        press("Choose a tool")
+        press("Prometheus")
+        expect(dialog.locator("pre")).to_contain_text(f":{site.web.port}/api/v1/sources/alertmanager/")
+        key = re.search(r'credentials: "(.+)"', dialog.locator("pre").inner_text())[1]
+        sent = site.web.call("POST", "/api/v1/events", None, check("web1", 0), headers={"X-Canopsis-Authkey": key})
+        assert sent.status == 202
+        expect(dialog.get_by_role("status")).to_have_text("An event has arrived.")
+        visitor.take_picture("setup-tool")
+        visitor.press("Escape")
+        press("Skip")
+        expect(page.get_by_role("status").first).to_have_text("The site is set up.")
