@@ -30,6 +30,7 @@ if TYPE_CHECKING:
 
 AT_ONCE = 500
 PATIENCE = 120_000
+SETTLE_MS = 1500
 Rows = Iterator[tuple[str, str, str]]
 """What is measured, the figure, and what is wished."""
 
@@ -113,6 +114,35 @@ def loading(page: Page, site: ConsoleSite, alarms: int) -> Rows:
     yield "nodes in the page", str(page.evaluate("document.querySelectorAll('*').length")), "1,500"
 
 
+def add_hosts(site: ConsoleSite, entities: int) -> None:
+    """Add healthy hosts with nine services each, until the site has this many entities."""
+    from tests.console.console_site import check  # noqa: PLC0415 - only some runs need it
+
+    def count() -> int:
+        return int(site.db["entities"].estimated_document_count())
+
+    hosts = max(0, entities - count() + 9) // 10
+    events = [check(f"healthy{host}", 0, f"service{service}") for host in range(hosts) for service in range(9)]
+    for begin in range(0, len(events), AT_ONCE):
+        site.send(*events[begin : begin + AT_ONCE])
+    assert wait.until(lambda: count() >= entities, 300), "the entities are not created"
+
+
+def other_screens(page: Page, site: ConsoleSite) -> Rows:
+    """Open the alarm list, Overview and Hosts in turns, and compare the times until they show their data."""
+    shown = {"alarms": ".row", "overview": ".problem", "hosts": ".hosts .service"}
+    times: dict[str, list[float]] = {screen: [] for screen in shown}
+    for _ in range(7):
+        for screen, selector in shown.items():
+            page.goto(f"{site.url}?screen={screen}", wait_until="commit")
+            times[screen].append(page.evaluate(_UNTIL % f"document.querySelectorAll('{selector}').length", 1))
+            page.wait_for_timeout(SETTLE_MS)
+    alarm_list = statistics.median(times.pop("alarms"))
+    for screen, found in times.items():
+        median = statistics.median(found)
+        yield f"{screen} ({median:.0f} ms) / alarm list ({alarm_list:.0f} ms)", f"{median / alarm_list:.2f}", "2"
+
+
 def living(page: Page, site: ConsoleSite, arguments: argparse.Namespace, tools: CDPSession) -> Rows:
     """Scroll and look while alarms change."""
     before, shown = heap(tools), page.evaluate(_SHOWN)
@@ -185,7 +215,7 @@ def cuts(page: Page, site: ConsoleSite, seconds: float) -> Rows:
 
 def size() -> Rows:
     """Weigh what the browser loads before a plot is shown."""
-    files = [name for name in console.names() if name.endswith((".js", ".css")) and name != console.NOT_PRELOADED]
+    files = [*console.preloaded("alarms"), *(name for name in console.names() if name.endswith(".css"))]
     total = sum(len(console.read(name).packed) for name in files)
     yield "files, packed", f"{total / 1000:.0f} kB", "150 kB"
 
@@ -203,6 +233,9 @@ def measured(site: ConsoleSite, arguments: argparse.Namespace) -> Rows:
             visitor.log_in()
             page = visitor.page
             page.set_default_timeout(PATIENCE)
+            if arguments.entities:
+                add_hosts(site, arguments.entities)
+                yield from other_screens(page, site)
             yield from loading(page, site, arguments.alarms)
             yield from living(page, site, arguments, page.context.new_cdp_session(page))
             yield from handling(page, arguments.alarms)
@@ -216,6 +249,7 @@ def main() -> None:
     """Measure and print."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--alarms", type=int, default=10_000, help="open alarms (10,000)")
+    parser.add_argument("--entities", type=int, default=0, help="also time Overview and Hosts with this many (0: not)")
     parser.add_argument("--rate", type=int, default=50, help="changes a second meanwhile (50)")
     parser.add_argument("--seconds", type=int, default=20, help="how long to scroll (20)")
     parser.add_argument("--looks", type=int, default=50, help="events that are looked for on the screen (50)")
