@@ -103,10 +103,12 @@ def read(
     if search.NOT_PARAMETER in given and search.NOT_PARAMETER in known:
         texts = values[known[search.NOT_PARAMETER]]
         values[known[search.NOT_PARAMETER]] = [each for text in texts for each in _excluded(kind, text, now)]
-    if issubclass(kind, Query):
+    if issubclass(kind, Query) and kind.PAGED:
         default = "" if kind.LIST.note else kind.LIST.default_sort
         page = values.pop("start", 0), values.pop("limit", 50), values.pop("sort", default)
         values[_PAGING] = Paging(*page, weigh, values.pop("after", ""), within)
+    elif issubclass(kind, Query):
+        values[_PAGING] = Paging(within=within)
     return kind(**values, **from_text)
 
 
