@@ -11,6 +11,7 @@ from pathlib import Path
 from playwright.sync_api import Browser, sync_playwright
 
 from canopsis.ops import demo
+from canopsis.ops.demo import story
 from tests.console.browser import PHONE, SCREENS, Visitor, visiting
 from tests.console.conftest import CHROMIUM, OPTIONS
 from tests.console.console_site import WITH_SENDER, ConsoleSite, running
@@ -20,10 +21,15 @@ from tests.support.servers import eventually
 VARIANTS = {"light": {}, "dark": {"color_scheme": "dark"}, "phone": PHONE}
 
 
-def fill(site: ConsoleSite, *, mix: bool = False):
-    """Add the demo, and wait until its storm is one line and somebody was notified."""
-    demo.install(site.api, site.db, print, mix=mix)
+def fill(site: ConsoleSite):
+    demo.install(site.api, site.db, print)
     demo.play_storm(site.api, print, 0.5)
+    await_storm(site)
+
+
+def await_storm(site: ConsoleSite):
+    """Wait until the demo's storm is one line and somebody was notified."""
+    eventually(lambda: site.alarms("&infos.site=lyon&state=2") == sum(map(len, story.storm())))
     eventually(lambda: site.alarms("&fold=true&infos.site=lyon") == 1)
     eventually(lambda: site.db.notifications.count_documents({"state": "sent"}) >= 2)
 

@@ -6,16 +6,15 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from canopsis.cli.main import main
 from canopsis.core.entities.entity import id_of
-from canopsis.errors import SiteError
-from canopsis.ops import demo
 from canopsis.ops.demo import company
 from canopsis.store.history import event_log, segments
 from tests.console import screenshots
 from tests.console.browser import PHONE, SCREENS, visiting
 from tests.console.console_site import WITH_SENDER, check, running
-from tests.support.servers import eventually
-from tests.support.web import PASSWORD
+from tests.support.servers import HOST, eventually
+from tests.support.web import PASSWORD, key_of
 
 REAL_RULE = {"id": "real", "pattern": {"state": 2}, "notifier": "webhook", "settings": {"url": "http://127.0.0.1:9/"}}
 INTERNAL_WORDS = re.compile(
@@ -40,22 +39,42 @@ def visitor(browser, site):
         yield found
 
 
-def test_the_demo_refuses_real_data_and_rules_that_would_page_real_people(site):
-    with pytest.raises(SiteError, match="add --mix"):
-        demo.install(site.api, site.db, print)
+@pytest.fixture
+def canopsis(site, monkeypatch, capsys):
+    """Run a command of the site. Return its exit code and what it printed."""
+    client_conf = f"[api]\nurl=http://{HOST}:{site.web.port}\nauthkey={key_of('admin')}\n"
+    (site.web.prefix / "etc/client.conf").write_text(client_conf)
+    monkeypatch.setenv("CANOPSIS_PREFIX", str(site.web.prefix))
+    return lambda *words: (main(words), "".join(capsys.readouterr()))
+
+
+def test_the_demo_refuses_real_data_and_rules_that_would_page_real_people(site, canopsis):
+    code, printed = canopsis("demo")
+    assert (code, "add --mix" in printed) == (1, True), printed
     assert site.web.post("/api/v1/notification-rules", REAL_RULE, "admin").status == 201
-    with pytest.raises(SiteError, match="to real people: real;"):
-        demo.install(site.api, site.db, print, mix=True)
+    code, printed = canopsis("demo", "--mix")
+    assert (code, "to real people: real;" in printed) == (1, True), printed
     site.web.call("DELETE", "/api/v1/notification-rules/real")
     assert site.web.get("/api/v1/hosts").json["total"] == 1
 
 
-def test_the_demo_pages_whoever_is_on_call_for_the_team_through_the_log(site):
-    screenshots.fill(site, mix=True)
+def test_the_demo_pages_whoever_is_on_call_for_the_team_through_the_log(site, canopsis):
+    code, printed = canopsis("demo", "--mix")
+    assert code == 0, printed
+    screenshots.await_storm(site)
     duties = {each["rota"]: each["first"]["id"] for each in site.web.get("/api/v1/on-call").json["data"]}
     storm = {"entity_id": id_of(company.STORM_SWITCH), "receiver": f"{duties['network']}-phone", "state": "sent"}
     eventually(lambda: site.db.notifications.find_one(storm))
     assert site.db.notifications.distinct("receipt", {"state": "sent"}) == ["written to the log"]
+
+
+def test_the_commands_show_the_storm_as_one_line_and_the_hosts_behind_it(canopsis):
+    code, overview = canopsis("overview")
+    assert (code, len(re.findall(r"^critical +\S+-lyo", overview, re.MULTILINE))) == (0, 1), overview
+    assert "ON CALL" in overview
+    code, hosts = canopsis("hosts", f"parent:{company.STORM_SWITCH}")
+    assert (code, hosts.split()[:5]) == (0, ["STATE", "HOST", "TEAM", "SERVICES", "critical"]), hosts
+    assert "-par" not in hosts
 
 
 def test_the_overview_counts_a_storm_once(visitor, site):
@@ -151,9 +170,9 @@ def test_a_phone_shows_the_whole_menu_and_the_rota_without_scrolling_sideways(br
         assert phone.page.locator(".list").evaluate("box => box.scrollWidth <= box.clientWidth")
 
 
-def test_removing_the_demo_leaves_only_the_real_data(site):
-    assert demo.remove(site.api, site.db)
-    assert not demo.remove(site.api, site.db)
+def test_removing_the_demo_leaves_only_the_real_data(site, canopsis):
+    assert canopsis("demo", "--remove") == (0, "the demo is removed\n")
+    assert canopsis("demo", "--remove") == (0, "this site has no demo\n")
     own = re.compile(r"-(par|lyo)\b|demo|-phone")
     for name in {*site.db.list_collection_names()} - {"audit", "leases", "rule_versions", "notification_progress"}:
         assert not [each for each in site.db[name].find({}, {"z": False, "v": False}) if own.search(str(each))], name
