@@ -115,7 +115,7 @@ def test_a_host_is_made_changed_commented_disabled_and_deleted(admin, site):
     assert (entity["infos"], entity.get("team")) == ({"rack": 7, "zip": "75001"}, None)
     drawer.get_by_label("New comment").fill("moves in May")
     admin.press("Enter")
-    expect(drawer.get_by_role("listitem")).to_contain_text("moves in May some-admin")
+    expect(drawer.get_by_role("listitem").filter(has_text="moves in May some-admin")).to_be_visible()
     drawer.get_by_role("button", name="Disable").click()
     dialog.get_by_role("button", name="Confirm").click()
     expect(page.get_by_role("row", name="facts-a")).to_contain_text("Disabled")

@@ -57,6 +57,7 @@ EVERY_KIND: list[dict[str, Any]] = [
         "hours": ["Mon-Fri 18:00-09:00"],
         "overrides": [{"contact": "zoe", "start": "2026-03-28T18:00", "stop": "2026-03-29T09:00"}],
     },
+    {"kind": "team", "id": "network", "members": ["zoe"], "rota": "ops", "manager": "zoe"},
     {"kind": "table", "id": "hosts", "rows": {"007": {"country": "NO", "os": "1.10", "load": 1.5, "code": "1e3"}}},
     {
         "kind": "event-filter",
