@@ -316,7 +316,7 @@ copy_checkout() {
     local source=$PREFIX/var/lib/source part parts=()
     if [[ $HERE == "$source" ]]; then return; fi
     for part in build-install.sh packages requirements requirements.yml canopsis roles plugins inventories playbooks \
-        site.yml ansible.cfg setup.cfg pyproject.toml README.md LICENSE; do
+        docs site.yml ansible.cfg setup.cfg pyproject.toml README.md LICENSE; do
         [[ ! -e $HERE/$part ]] || parts+=("$part")
     done
     rm -rf -- "$source.new"

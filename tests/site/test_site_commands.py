@@ -24,9 +24,10 @@ def pids(site: LocalSite, service: str) -> dict[str, int]:
     return {name: program.pid for name, program in site.programs().items() if name in PROGRAMS[service]}
 
 
-def test_the_site_has_every_file_of_the_console(site):
-    [installed] = (site.prefix.path / "opt/canopsis/current").glob("lib/python*/site-packages/canopsis/web")
-    source = ROOT / "canopsis/web"
+@pytest.mark.parametrize("folder", ["web", "manual"])
+def test_the_site_has_every_file_of_the_console(site, folder):
+    [installed] = (site.prefix.path / "opt/canopsis/current").glob(f"lib/python*/site-packages/canopsis/{folder}")
+    source = ROOT / "canopsis" / folder
     assert [path for path in source.rglob("*") if not (installed / path.relative_to(source)).exists()] == []
 
 

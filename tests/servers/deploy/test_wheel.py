@@ -31,14 +31,14 @@ def tracked() -> list[str]:
     """Return the files of the checkout that are, or would be, in a commit."""
     argv = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
     said = subprocess.run(argv, cwd=ROOT, capture_output=True, text=True, check=True).stdout
-    return [name for name in said.splitlines() if (ROOT / name).is_file()]
+    return [name for name in said.splitlines() if (ROOT / name).exists()]
 
 
 def copy(folder: Path) -> Path:
     """Return a copy of the checkout, with secrets that somebody made in it."""
     for name in tracked():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(ROOT / name, folder / name)
+        shutil.copy(ROOT / name, folder / name, follow_symlinks=(ROOT / name).is_file())
     (folder / "inventories/small/group_vars/canopsis/secrets.yml").write_text('mongodb_keyfile: "of another site"\n')
     return folder
 
