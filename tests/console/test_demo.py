@@ -55,7 +55,7 @@ def test_the_demo_refuses_real_data_and_rules_that_would_page_real_people(site, 
     code, printed = canopsis("demo", "--mix")
     assert (code, "to real people: real;" in printed) == (1, True), printed
     site.web.call("DELETE", "/api/v1/notification-rules/real")
-    assert site.web.get("/api/v1/hosts").json["total"] == 1
+    assert site.web.get("/api/v1/hosts?infos.site=paris").json["total"] == 0
 
 
 def test_the_demo_pages_whoever_is_on_call_for_the_team_through_the_log(site, canopsis):
