@@ -13,7 +13,7 @@ STATE_STEPS = frozenset({"stateinc", "statedec", "changestate"})
 def worst_of(alarm: Mapping[str, Any]) -> tuple[int, str]:
     """Return the worst state of a stored alarm, and the output with which it first had that state.
 
-    Older steps are only counted in the alarm. If the worst state is among them, the output is the alarm's first.
+    An alarm keeps only counts of its archived steps. If those had the worst state, the initial output is returned.
     """
     first_output = alarm.get("initial_output", "")
     seen: list[tuple[int, str]] = []
@@ -27,6 +27,6 @@ def worst_of(alarm: Mapping[str, Any]) -> tuple[int, str]:
 
 
 def needs_older_steps(alarm: Mapping[str, Any]) -> bool:
-    """Return whether the older steps have several problem states, so that the worst may not be the first."""
+    """Return whether the archived steps have several non-OK states. The initial output may then be of a milder one."""
     counts = [name for step in alarm.get("steps", ()) for name in step.get("counts", {})]
     return sum(f"state{state}" in counts for state in range(1, len(WEIGHTS))) > 1

@@ -83,11 +83,12 @@ _INDEXED = ("created", "component", "state", "resolved")
 _UNINDEXED = ("last_event", "updated", "status", "connector", "resource", "entity_id")
 """Sort fields without an index. Sorting by one reads every matching alarm, within the query timeout."""
 
+_HIDDEN = ("written_by",)
 _LIST = Listing(
     COLLECTION,
     {name: name for name in (*_INDEXED, *_UNINDEXED)} | {"followers": "followers.alarms"},
     "-created",
-    without=("steps", "written_by"),
+    without=("steps", *_HIDDEN),
     note="Default: newest first, or last resolved first. These are fast at any size: created, component, "
     "state for open ones, resolved for resolved ones.",
     by_key=True,
@@ -201,30 +202,27 @@ def listing(db: Store, query: AlarmQuery) -> Page:
     default = "-resolved" if query.show == "resolved" else _LIST.default_sort
     # The sort indexes begin with ``open``, so the query must constrain that field even to list all alarms.
     always: Condition = {"open": {"$in": [True, False]}} if query.show == "all" else {}
-    listed = replace(_LIST, default_sort=default, always=always)
+    without = _LIST.without if query.show == "open" else _HIDDEN
+    listed = replace(_LIST, default_sort=default, always=always, without=without)
     if not query.fold:
         page = fetch(db, listed, condition(query), query.paging)
-        return replace(page, data=_with_worst_state(db, page.data))
+        return replace(page, data=[_as_listed(db, each) for each in page.data])
     found = causes(db, query, query.paging.within)
     page = fetch(db, listed, condition(query, found), query.paging)
     counts = {"alarms": page.total + _count_followers(db, query, found)}
-    return replace(page, data=_with_worst_state(db, page.data), counts=counts)
+    return replace(page, data=[_as_listed(db, each) for each in page.data], counts=counts)
 
 
-def _with_worst_state(db: Store, documents: list[Document], session: ClientSession | None = None) -> list[Document]:
-    """Add the fields of ``ListedAlarm`` to the resolved alarms. They come from the steps, which a list omits."""
-    resolved = {each["_id"]: each for each in documents if not each["open"]}
-    if resolved:
-        fields = ["state", "initial_output", "steps", "older"]
-        with store_errors("reading alarms"):
-            for each in db[COLLECTION].find({"_id": {"$in": list(resolved)}}, fields, session=session):
-                with_steps = _with_older_steps(db, each) if needs_older_steps(each) else each
-                _add_worst_state(resolved[each["_id"]], with_steps)
-    return documents
+def _as_listed(db: Store, alarm: Document) -> Document:
+    """Return an alarm without its steps. A resolved alarm must have them, because they give its worst state."""
+    if not alarm["open"]:
+        alarm = alarm | _worst_state(_with_older_steps(db, alarm) if needs_older_steps(alarm) else alarm)
+    return {name: value for name, value in alarm.items() if name != "steps"}
 
 
-def _add_worst_state(shown: Document, with_steps: Document) -> None:
-    shown["worst_state"], shown["worst_output"] = worst_of(with_steps)
+def _worst_state(alarm: Document) -> Document:
+    state, output = worst_of(alarm)
+    return {"worst_state": state, "worst_output": output}
 
 
 def causes(db: Store, query: AlarmQuery, within: Scope | None) -> frozenset[str]:
@@ -275,11 +273,16 @@ def get(db: Store, alarm_id: str) -> Document | None:
 
 def listed(db: Store, alarm_ids: Sequence[str], session: ClientSession | None = None) -> dict[str, Document]:
     """Return the alarms with these ids, keyed by id, with the fields of the alarm list. Raises StoreError."""
+
+    def read(ids: Sequence[str], without: Sequence[str]) -> list[Document]:
+        return list(db[COLLECTION].find({"_id": {"$in": list(ids)}}, dict.fromkeys(without, False), session=session))
+
     with store_errors("reading alarms"):
-        found = db[COLLECTION].find(
-            {"_id": {"$in": list(alarm_ids)}}, dict.fromkeys(_LIST.without, False), session=session
-        )
-        return {document["_id"]: document for document in _with_worst_state(db, list(found), session)}
+        found = read(alarm_ids, _LIST.without)
+        # Most alarms are open, and their steps are not needed.
+        resolved = [each["_id"] for each in found if not each["open"]]
+        with_steps = {each["_id"]: each for each in read(resolved, _HIDDEN)} if resolved else {}
+    return {each["_id"]: _as_listed(db, with_steps.get(each["_id"], each)) for each in found}
 
 
 def get_with_steps(db: Store, alarm_id: str) -> Document | None:
@@ -288,9 +291,7 @@ def get_with_steps(db: Store, alarm_id: str) -> Document | None:
     if alarm is None:
         return None
     alarm = _with_older_steps(db, alarm)
-    if not alarm["open"]:
-        _add_worst_state(alarm, alarm)
-    return alarm
+    return alarm if alarm["open"] else alarm | _worst_state(alarm)
 
 
 def _with_older_steps(db: Store, alarm: Document) -> Document:

@@ -440,8 +440,7 @@ def test_a_page_of_alarms_reads_what_it_shows_whatever_came_before(watched, monk
     pages = paged(watched[0], AlarmQuery(show=show, paging=Paging(limit=100, sort=sort)))
     for page in pages[:-1]:
         following = AlarmQuery(show=show, paging=Paging(limit=10, sort=sort, after=str(page.next)))
-        # A resolved alarm is read once more, for its worst state.
-        assert sum(examined(watched, partial(alarms.listing, query=following))) <= (80 if show == "resolved" else 60)
+        assert sum(examined(watched, partial(alarms.listing, query=following))) <= 60
 
 
 def fill_some(store: Store):
