@@ -41,7 +41,7 @@ def pictures_of_the_manual(site: ConsoleSite) -> dict[str, tuple[str, str]]:
         "overview": ("screen=overview", ""),
         "alarms": (f"item={storm['_id']}", ""),
         "hosts": ("screen=hosts&item=component:db-par-2", ""),
-        "on-call": ("screen=on-call&item=web", ""),
+        "on-call": ("screen=on-call&item=demo-web", ""),
         "escalation": ("screen=notification-rules&item=demo-critical", ""),
         "rule": ("screen=notification-rules&item=demo-critical", "Edit"),
         "maintenance": ("screen=maintenance&item=demo-disks", ""),

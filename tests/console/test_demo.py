@@ -63,9 +63,14 @@ def test_the_demo_pages_whoever_is_on_call_for_the_team_through_the_log(site, ca
     assert code == 0, printed
     screenshots.await_storm(site)
     duties = {each["rota"]: each["first"]["id"] for each in site.web.get("/api/v1/on-call").json["data"]}
-    storm = {"entity_id": id_of(company.STORM_SWITCH), "receiver": f"{duties['network']}-phone", "state": "sent"}
+    storm = {"entity_id": id_of(company.STORM_SWITCH), "receiver": f"{duties['demo-network']}-phone", "state": "sent"}
     eventually(lambda: site.db.notifications.find_one(storm))
     assert site.db.notifications.distinct("receipt", {"state": "sent"}) == ["written to the log"]
+
+
+def test_no_real_team_or_owner_matches_the_people_of_the_demo(site):
+    ids = site.db.rules.distinct("id", {"kind": {"$in": ["team", "contact"]}})
+    assert {each.partition("-")[0] for each in ids} == {"demo"}
 
 
 def test_the_commands_show_the_storm_as_one_line_and_the_hosts_behind_it(canopsis):

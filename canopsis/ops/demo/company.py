@@ -40,17 +40,19 @@ BACKUP = Service("backup", ("Last backup 7 hours ago", "Last backup 27 hours ago
 UPLINK = Service("uplink", ("Both links are up", "1 of 2 links is down", "Both links are down"))
 
 _ROLES = (
-    ("web", "web", (8, 6), (HTTP, CERTIFICATE)),
-    ("app", "web", (6, 5), (HTTP, QUEUE)),
-    ("db", "database", (3, 2), (REPLICATION, CONNECTIONS, BACKUP)),
-    ("files", "database", (2, 1), (BACKUP,)),
+    ("web", "demo-web", (8, 6), (HTTP, CERTIFICATE)),
+    ("app", "demo-web", (6, 5), (HTTP, QUEUE)),
+    ("db", "demo-database", (3, 2), (REPLICATION, CONNECTIONS, BACKUP)),
+    ("files", "demo-database", (2, 1), (BACKUP,)),
 )
 """Each row has the role, its team, its number of hosts at each site, and its services besides disk and load."""
 
+# The ids of teams and contacts begin with "demo-". Otherwise a real host of the team "network" would match the demo's
+# team, and its pages would only be logged.
 _TEAMS = {
-    "network": ("Network", ("Amina Diallo", "Lucas Moreau", "Chloé Petit")),
-    "web": ("Web shop", ("Hugo Martin", "Inès Garcia", "Tom Leroy", "Sara Haddad")),
-    "database": ("Databases", ("Marc Fontaine", "Yuki Tanaka")),
+    "demo-network": ("Network", ("Amina Diallo", "Lucas Moreau", "Chloé Petit")),
+    "demo-web": ("Web shop", ("Hugo Martin", "Inès Garcia", "Tom Leroy", "Sara Haddad")),
+    "demo-database": ("Databases", ("Marc Fontaine", "Yuki Tanaka")),
 }
 _MANAGER = "Claire Dubois"
 
@@ -81,9 +83,9 @@ class Host:
 def _hosts() -> Iterator[Host]:
     for place, site in enumerate(SITES):
         code = site[:3]
-        yield Host(f"core-{code}", site, "router", "network", "", (UPLINK,))
+        yield Host(f"core-{code}", site, "router", "demo-network", "", (UPLINK,))
         for number in (1, 2):
-            yield Host(f"sw-{code}-{number}", site, "switch", "network", f"core-{code}", (UPLINK,))
+            yield Host(f"sw-{code}-{number}", site, "switch", "demo-network", f"core-{code}", (UPLINK,))
         for role, team, counts, services in _ROLES:
             for number in range(1, counts[place] + 1):
                 switch = f"sw-{code}-{2 if number % 3 == 0 else 1}"
@@ -104,7 +106,7 @@ def entity_ids() -> list[str]:
 
 
 def contact_id(name: str) -> str:
-    return name.split(maxsplit=1)[0].lower().translate(str.maketrans("éè", "ee"))
+    return "demo-" + name.split(maxsplit=1)[0].lower().translate(str.maketrans("éè", "ee"))
 
 
 def members_of(team: str) -> list[str]:
@@ -124,7 +126,7 @@ def configuration(now: float) -> list[Document]:
         items.append({"kind": "contact", "id": contact_id(name), "name": name, "to": [phone]})
     items.append({"kind": "receiver", "id": "operations-chat", "notifier": "log", "description": "The team chat"})
     for team, (title, _) in _TEAMS.items():
-        members, every = members_of(team), "1d" if team == "web" else "1w"
+        members, every = members_of(team), "1d" if team == "demo-web" else "1w"
         rota = {"members": members, "start": monday.isoformat(), "timezone": ZONE, "every": every}
         items.append({"kind": "rota", "id": team, "description": title} | rota)
         roles = {"members": members, "rota": team, "manager": contact_id(_MANAGER)}

@@ -113,7 +113,7 @@ def ordinary_day(now: float) -> list[Document]:
         state, since = failing.get((host, service), (0, now))
         events.append(host.check(service, state, timestamp=since))
     host, service = HOSTS["db-par-2"], company.REPLICATION
-    return [*events, _acknowledgement(host, service, "yuki", "A long migration is running")]
+    return [*events, _acknowledgement(host, service, company.contact_id("Yuki Tanaka"), "A long migration is running")]
 
 
 def storm() -> list[list[Document]]:
