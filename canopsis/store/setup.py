@@ -33,13 +33,21 @@ class Setup(msgspec.Struct, kw_only=True):
 
 
 def progress(db: Store) -> Setup:
-    """Return the state of each step. Raises StoreError."""
+    """Return the state of each step. What the demo added does not count. Raises StoreError."""
+    record = demo.installed(db)
+    demo_items, demo_entities = (record.items, record.entity_ids) if record else ([], [])
 
     def has(collection: str, wanted: Document) -> bool:
         return db[collection].find_one(wanted, ["_id"]) is not None
 
+    def not_of_demo(kind: str) -> Document:
+        return {"$nin": [name for each, name in demo_items if each == kind]}
+
     def has_item(kind: str, wanted: Document | None = None) -> bool:
-        return has(rules.COLLECTION, {"kind": kind} | (wanted or {}))
+        return has(rules.COLLECTION, {"kind": kind, "id": not_of_demo(kind)} | (wanted or {}))
+
+    def has_entity(wanted: Document) -> bool:
+        return has(entities.COLLECTION, {"$and": [wanted, {"_id": {"$nin": demo_entities}}]})
 
     described: list[Document] = [
         {"origins": {"$exists": True}},
@@ -49,12 +57,12 @@ def progress(db: Store) -> Setup:
     with store_errors("reading the site's set-up"):
         has_mail_server = has_item(mail_server.KIND.name, {"id": mail_server.DEFAULT})
         return Setup(
-            tool=has(entities.COLLECTION, {"type": "connector", "_id": {"$not": _OWN_SOURCE}}),
-            hosts=any(has(entities.COLLECTION, each) for each in described),
+            tool=has_entity({"type": "connector", "_id": {"$not": _OWN_SOURCE}}),
+            hosts=any(map(has_entity, described)),
             channel=has_mail_server or has_item(receiver.KIND.name),
             people=has_item(contact.KIND.name) and has_item(rota.KIND.name),
             rule=has_item(notification_rule.KIND.name, {"rule.enabled": {"$ne": False}}),
-            test=has(notifications.COLLECTION, {"state": "sent"}),
+            test=has(notifications.COLLECTION, {"state": "sent", "receiver": not_of_demo(receiver.KIND.name)}),
             needs_mail_server=not has_mail_server and has_item(contact.KIND.name, {"rule.to": {"$regex": "@"}}),
-            demo=demo.installed(db) is not None,
+            demo=record is not None,
         )

@@ -33,7 +33,7 @@ export function Shell() {
   useLayoutEffect(() => {
     const stop = progress.watch(() => {
       stop();
-      const isNewSite = progress.value && !progress.value.tool && !progress.value.rule;
+      const isNewSite = progress.value && !progress.value.tool && !progress.value.rule && !progress.value.demo;
       if (isNewSite && !location.search && may(operation("POST", "/api/v1/notification-rules"))) show({ screen: "setup" }, { replace: true });
     });
     return stop;

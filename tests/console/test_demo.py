@@ -73,6 +73,11 @@ def test_no_real_team_or_owner_matches_the_people_of_the_demo(site):
     assert {each.partition("-")[0] for each in ids} == {"demo"}
 
 
+def test_the_demo_completes_no_step_of_the_set_up(site):
+    [done] = site.web.get("/api/v1/setup").json["data"]
+    assert [step for step, is_done in done.items() if is_done] == ["tool", "demo"]
+
+
 def test_the_commands_show_the_storm_as_one_line_and_the_hosts_behind_it(canopsis):
     code, overview = canopsis("overview")
     assert (code, len(re.findall(r"^critical +\S+-lyo", overview, re.MULTILINE))) == (0, 1), overview

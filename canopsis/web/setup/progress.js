@@ -29,12 +29,13 @@ export function SetupBanner({ screen }) {
   const banner = (/** @type {string} */ text) =>
     html`<p class="setup-banner"><b>${text}</b> <a href=${link({ screen: "setup" })} onClick=${follow}>${t("Open the set-up checklist")}</a></p>`;
   if (done.needs_mail_server) return banner(t("Some contacts have a mail address, but there is no mail server."));
+  const isOnlyDemo = done.demo && !done.tool;
+  if (isOnlyDemo) return "";
   if (!done.rule) return banner(t("No rule notifies anybody."));
   const left = stepsLeft(done).length;
   return (
     screen === "overview" &&
     left > 0 &&
-    !done.demo &&
     banner(t("{count} set-up step is left.|{count} set-up steps are left.", { count: left }))
   );
 }
