@@ -51,7 +51,7 @@ class Host(msgspec.Struct, kw_only=True):
     """A host and its health.
 
     - ``state``: that of its own alarm, or else 0. It is null if no tool has ever reported on the host.
-    - ``services``: the number of its services in each state.
+    - ``services``: the number of its services in each state. Disabled ones and those without data are not counted.
     - ``failing``: its worst services.
     - ``children``: the number of hosts that have it as a parent.
     - ``maintenance``: whether one of its alarms is in maintenance.
@@ -112,21 +112,23 @@ def _hosts(db: Store, names: Sequence[str], scope: Scope | None) -> list[Host]:
     ids = [id_of(name) for name in names]
     documents = entities.known(db, ids)
     active = _active_alarms(db, names, scope)
-    services = _count(db, {"type": "resource", "component": {"$in": list(names)}}, "component", scope)
+    failing = [alarm["entity_id"] for of_host in active.values() for alarm in of_host]
+    is_ok = {"type": "resource", "connectors.0": {"$exists": True}, "enabled": {"$ne": False}, "_id": {"$nin": failing}}
+    ok = _count(db, {"component": {"$in": list(names)}} | is_ok, "component", scope)
     children = _count(db, {"type": "component", "parents": {"$in": ids}}, "parents", scope)
     return [
-        _host(documents[key], active.get(name, []), services=services[name], children=children[key])
+        _host(documents[key], active.get(name, []), ok=ok[name], children=children[key])
         for key, name in zip(ids, names, strict=True)
         if key in documents
     ]
 
 
-def _host(document: Document, active: Sequence[Document], *, services: int, children: int) -> Host:
+def _host(document: Document, active: Sequence[Document], *, ok: int, children: int) -> Host:
     facts = entities.own_facts(document)
     own = next((each for each in active if not each.get("resource")), {})
     failing = [FailingService(x["entity_id"], x["resource"], x["state"]) for x in active if x.get("resource")]
     counts = Counter(STATES[each.state] for each in failing)
-    counts[STATES[0]] = max(0, services - len(failing))
+    counts[STATES[0]] = ok if facts.enabled else 0
     return Host(
         id=document["_id"],
         name=document["name"],

@@ -83,7 +83,7 @@ def test_hosts_that_are_down_come_first(web):
         ("sw", 2, 1, 2),
         ("web1", 3, 0, 0),
         ("web2", 0, 0, 0),
-        ("imported", None, 1, 0),
+        ("imported", None, 0, 0),
         ("quiet", 0, 1, 0),
     ]
 
