@@ -103,6 +103,14 @@ def test_the_overview_counts_a_storm_once(visitor, site):
     expect(problems).to_have_count(6)
 
 
+def test_the_overview_says_when_any_of_its_figures_cannot_be_read(browser, site):
+    with visiting(browser, site, strict=False) as visitor:
+        visitor.log_in()
+        visitor.page.route(re.compile("unnotified=true"), lambda route: route.abort())
+        visitor.open("screen=overview")
+        expect(visitor.page.locator(".overview").get_by_role("alert")).to_contain_text("out of date")
+
+
 def test_a_dead_switch_shows_its_state_its_timeline_and_the_hosts_behind_it(visitor):
     page = visitor.page
     visitor.open("screen=hosts")

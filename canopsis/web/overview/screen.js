@@ -24,12 +24,16 @@ export function Overview() {
   const state = useStore(route);
   const filter = filterOf(state);
   const isFiltered = Object.keys(filter).length > 0;
-  const { page: problems, error } = usePage(PROBLEMS, { ...filter, limit: MAX_ROWS }, FAST_MS);
-  const { page: unnotified } = usePage("/api/v1/alarms", { ...filter, unnotified: true, limit: 0 }, FAST_MS);
-  const { page: trend } = usePage("/api/v1/alarm-trend", filter, SLOW_MS);
-  const { page: duties } = usePage("/api/v1/on-call", { limit: MAX_ROWS }, SLOW_MS);
-  const { page: windows } = usePage("/api/v1/maintenance-windows", { when: "active", limit: MAX_ROWS }, SLOW_MS);
-  const { page: silent } = usePage("/api/v1/silent-sources", {}, FAST_MS);
+  const requests = [
+    usePage(PROBLEMS, { ...filter, limit: MAX_ROWS }, FAST_MS),
+    usePage("/api/v1/alarms", { ...filter, unnotified: true, limit: 0 }, FAST_MS),
+    usePage("/api/v1/alarm-trend", filter, SLOW_MS),
+    usePage("/api/v1/on-call", { limit: MAX_ROWS }, SLOW_MS),
+    usePage("/api/v1/maintenance-windows", { when: "active", limit: MAX_ROWS }, SLOW_MS),
+    usePage("/api/v1/silent-sources", {}, FAST_MS),
+  ];
+  const [problems, unnotified, trend, duties, windows, silent] = requests.map((each) => each.page);
+  const error = requests.find((each) => each.error)?.error;
   useReloadAfterUpgrade(Boolean(state.board));
   useEffect(() => screenCount.set(isFiltered ? null : (problems?.total ?? null)), [problems, isFiltered]);
   useEffect(() => () => screenCount.set(null), []);

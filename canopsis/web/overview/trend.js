@@ -9,7 +9,7 @@ const HOURS_PER_LABEL = 4;
 
 /** @param {{hours: Hour[]}} props */
 export function Trend({ hours }) {
-  const highest = Math.max(1, ...hours.flatMap((hour) => [hour.opened, hour.resolved]));
+  const highest = Math.max(0, ...hours.flatMap((hour) => [hour.opened, hour.resolved]));
   const sum = (/** @type {"opened" | "resolved"} */ name) => number(hours.reduce((total, hour) => total + hour[name], 0));
   const clock = (/** @type {Hour} */ hour) => format({ hour: "2-digit", minute: "2-digit" }).format(hour.start * 1000);
   const bar = (/** @type {string} */ name, /** @type {number} */ count) =>

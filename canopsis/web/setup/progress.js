@@ -33,9 +33,5 @@ export function SetupBanner({ screen }) {
   if (isOnlyDemo) return "";
   if (!done.rule) return banner(t("No rule notifies anybody."));
   const left = stepsLeft(done).length;
-  return (
-    screen === "overview" &&
-    left > 0 &&
-    banner(t("{count} set-up step is left.|{count} set-up steps are left.", { count: left }))
-  );
+  return screen === "overview" && left > 0 && banner(t("{count} set-up step is left.|{count} set-up steps are left.", { count: left }));
 }

@@ -57,7 +57,7 @@ function Deliveries({ service, close }) {
     html`<li><small>${brief(Date.parse(created) / 1000)} ${happened.includes("escalation") && `· ${t("Escalation")}`}</small>
       <b>${receiver || rule}: ${t(state)}</b>${reason && html`<span class="error">${reason}</span>`}</li>`;
   return html`<div role="status">
-    <p>${alarm ? t("The alarm is open. Unless somebody acknowledges it, it escalates.") : t("Opening the alarm…")}</p>
+    <p>${alarm ? t("The alarm is open. Its messages appear here.") : t("Opening the alarm…")}</p>
     <ol class="ladder">${page && [...page.data].reverse().map(rung)}</ol>
     ${alarm && !page?.total && html`<p><small>${t("No message yet. A rule waits 5 seconds, unless it sets another delay.")}</small></p>`}
     ${error && html`<p class="error">${error}</p>`}

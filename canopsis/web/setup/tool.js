@@ -87,6 +87,8 @@ export function ConnectTool() {
   const [tool, setTool] = useState(/** @type {Tool | null} */ (null));
   const [key, setKey] = useState("");
   const done = useStore(progress);
+  // The checklist only knows whether any tool has sent an event, so it cannot confirm a second tool.
+  const [isFirstTool] = useState(!done?.tool);
   const choose = async (/** @type {Tool} */ chosen) => {
     // One key serves the dialog, so that browsing the tools does not leave unused keys behind.
     if (!key) setKey((await post("/api/v1/me/keys", { id: `tool-${Date.now()}`, role: "operator" })).data[0].authkey);
@@ -99,7 +101,7 @@ export function ConnectTool() {
       tool &&
       html`<p>${t(tool.label)}</p><${Copied} key=${tool.id} text=${tool.text(location.origin + address("/api/v1"), key)} />
       <p><small>${t("The key is new, and is not shown again. It has the rights of an operator, and is listed under My API keys.")}</small></p>
-      <p role="status"><b>${done?.tool ? t("An event has arrived.") : t("Waiting for the first event…")}</b></p>`
+      ${isFirstTool && html`<p role="status"><b>${done?.tool ? t("An event has arrived.") : t("Waiting for the first event…")}</b></p>`}`
     }
     <p><${ManualLink} page=${`connect-a-tool.md#${tool?.anchor ?? ""}`}>${t("Details and other tools")}<//></p>
   </div>`;
