@@ -31,6 +31,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         show_json(hosts)
     else:
         print_line(table(("STATE", "HOST", "TEAM", "SERVICES"), map(_row, hosts)))
+        if len(hosts) == args.limit:
+            print_line(f"these are the first {args.limit}; for more, raise --limit")
     return DONE
 
 

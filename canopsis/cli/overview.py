@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from http import HTTPStatus
 from typing import Any
 
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES
+from canopsis.errors import SiteError
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
@@ -21,7 +23,7 @@ canopsis overview --json
 _MAX_PROBLEMS = 20
 
 _OPTIONAL_PARTS = {"on_call": "on-call", "maintenance": "maintenance-windows?when=active", "setup": "setup"}
-"""The parts that are left out if the key may not read them."""
+"""The parts that are left out if the key may not read them, or the site has turned them off."""
 
 _STEPS = {
     "tool": "connect a tool",
@@ -44,6 +46,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         response = api.call("GET", f"{PREFIX}/{path}")
         if response.good:
             found[name] = response.json()["data"]
+        elif response.status not in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND):
+            raise SiteError(f"GET {PREFIX}/{path}: {response.problem()}")
     if args.json:
         show_json(found)
     else:

@@ -85,6 +85,7 @@ def test_the_commands_show_the_storm_as_one_line_and_the_hosts_behind_it(canopsi
     code, hosts = canopsis("hosts", f"parent:{company.STORM_SWITCH}")
     assert (code, hosts.split()[:5]) == (0, ["STATE", "HOST", "TEAM", "SERVICES", "critical"]), hosts
     assert "-par" not in hosts
+    assert "raise --limit" in canopsis("hosts", "--limit", "2")[1]
 
 
 def test_the_overview_counts_a_storm_once(visitor, site):
