@@ -29,7 +29,7 @@ THROTTLE_LAG = 2.0
 """Seconds of event lag at which bulk posts and housekeeping pause. Message timestamps are in whole seconds."""
 
 THROTTLE_BACKLOG = 1.0
-"""The same for the seconds of work that an engine has received. It shows a storm before any event is late."""
+"""The API also throttles bulk posts if an engine holds this many seconds of unprocessed messages."""
 
 MAX_EVENT_LAG = 30.0
 """Maximum healthy event lag, in seconds. Queue length is a poor measure: one message can hold thousands of events."""

@@ -14,7 +14,7 @@ PARTS = (
     "packages",
     "requirements",
     "canopsis",
-    "canopsis/manual",  # In a checkout this is a link, which the search of its parent does not follow.
+    "canopsis/manual",  # A symlink to docs in a checkout. Listed because rglob does not follow symlinks.
     "setup.cfg",
     "pyproject.toml",
     "README.md",

@@ -43,7 +43,7 @@ class _RegroupRetry:
     pause: float = FIRST_PAUSE / 2
 
     def is_overdue(self, now: float) -> bool:
-        """Return whether the ``regroup`` event was sent, and its time to take effect has passed."""
+        """Return whether the ``regroup`` event was sent at least ``pause`` seconds ago."""
         return -inf < self.at <= now - self.pause
 
 
@@ -98,7 +98,7 @@ class AlarmGrouper:
         return self._events(now), {change_feed.COLLECTION: done} if done else {}
 
     def _without_outdated(self, changed: ChangedAlarms) -> dict[str, Document]:
-        """Return the snapshots, except those with a lower revision than a recent run has already applied.
+        """Return the alarm snapshots from the change feed, without those older than the revision already applied.
 
         An old entry can appear late: it was committed while the feed was being read, or deleting it failed.
         """

@@ -46,7 +46,7 @@ def insert(document: str, segments: Sequence[Segment]) -> Insert:
 def erase(db: Store, alarm_ids: Sequence[str]) -> None:
     """Delete the older steps of these alarms. It scans the collection. Raises StoreError."""
     own: Document = {"$in": list(alarm_ids)}
-    # A segment's id is its place in the document, so an empty one takes the place of each.
+    # A segment's id contains its array index. Blank it instead of removing it, so that the others keep their ids.
     empty = {"alarm_id": "", "older": "", "steps": []}
     with store_errors("deleting steps of alarms"):
         db[COLLECTION].delete_many({"segments": {"$exists": True, "$not": {"$elemMatch": {"alarm_id": {"$not": own}}}}})

@@ -304,7 +304,7 @@ def without_entities(segment: Mapping[str, Any], entity_ids: Collection[str]) ->
         return None
     left = [event for group in kept for event in group.events]
     document = _document(segment["_id"], left, _JSON.encode(kept), kept[-1].received)
-    # Merging drops the values that are stored by the hour, and they must not come back.
+    # An empty ``v`` means that the metric values were moved to the hourly collection. Do not rebuild them here.
     return document if segment["v"] else document | {"v": b""}
 
 

@@ -91,7 +91,7 @@ export const isOwn = (row) => row.connector === OWN;
 
 /** Milliseconds between two countings of a list that keeps changing. */
 const COUNT = 500;
-/** Milliseconds for which rows stand still after the pointer or the cursor moved in the list. */
+/** Milliseconds for which rows are not added or removed after the pointer or the cursor moved in the list. */
 const HOLD = 60_000;
 
 /** @extends {Store<Row[]>} */
@@ -137,9 +137,9 @@ export class AlarmList extends Store {
     this.refused = "";
     /** Whether rows may come, go and move as things happen. */
     this.follows = false;
-    /** Whether the followers of a cause that the list lacks share a line. */
+    /** Whether alarms whose cause is filtered out are still grouped in one line. */
     this.standsIn = false;
-    /** @type {Map<string, number>} the pointer, the cursor or a selection, while it keeps the rows still; with its timer */
+    /** @type {Map<string, number>} what currently freezes the rows (pointer, cursor or selection), each with its expiry timer */
     this.holds = new Map();
     this.drawing = 0;
     /** What all counters count, so that they agree: `current` as it was a moment ago, null until the list is whole. */

@@ -93,7 +93,7 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
 }
 
 /**
- * Returns what the schema's `x-summary` says of the fields that are complete so far.
+ * Returns the summary above a form, which the schema's `x-summary` makes from the fields that are valid so far.
  * @param {Schema} schema @param {import("./draft.js").Drafts} drafts
  */
 function summaryOf(schema, drafts) {

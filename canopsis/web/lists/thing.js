@@ -27,7 +27,7 @@ export function Thing({ path, id, row, about, omit = [], cells = {}, done }) {
   useEffect(() => void read(), [id]);
   const item = found?.item ?? row;
   const schema = operation("GET", one)?.answer;
-  // The default of these says nothing.
+  // Hide these fields while they have their default value.
   const unchanged = ["subject", "timezone"].filter((name) => (item?.[name] ?? schema?.properties?.[name]?.default) === schema?.properties?.[name]?.default);
   const after = (/** @type {string} */ text) => {
     say({ text });

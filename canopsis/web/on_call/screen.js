@@ -17,7 +17,7 @@ import { Rota } from "./rota.js";
 /** @typedef {{rota: string, description: string, first: Person, second: Person, next: Person, until: number | null, gap: import("./rota.js").Shift | null}} Duty */
 
 const PAGE = 100;
-/** The bars of each rota take a request. */
+/** Only this many rotas get shift bars, because each needs its own request. */
 const MOST_BARS = 20;
 /** Milliseconds after which a screen that stays open shows a handover. */
 const FRESH = 60_000;

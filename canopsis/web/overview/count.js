@@ -7,7 +7,7 @@ import { Store, useStore } from "../base/store.js";
 export const PROBLEMS = "/api/v1/problems";
 const INTERVAL_MS = 30_000;
 
-/** @type {Store<number | null>} The count of a screen that knows it anyway, or null. */
+/** @type {Store<number | null>} Set by a screen that has already loaded the count; otherwise null. */
 export const screenCount = new Store(/** @type {number | null} */ (null));
 
 /** Returns the number of causes with unhandled alarms. It polls even in a hidden tab, where the title matters most. */

@@ -37,8 +37,10 @@ export function weightOf(alarm) {
 /**
  * Parts alarms into those that have a line, and those behind each of these.
  * @param {Row[]} rows
- * @param {{isPlain?: boolean, gone?: Set<string>, standsIn?: boolean}} list one that `isPlain` has no filter, and hides what is left of a
- *   past storm; a cause that is `gone` hides only what is gone too; if it `standsIn`, a cause that it lacks has a line too
+ * @param {{isPlain?: boolean, gone?: Set<string>, standsIn?: boolean}} list
+ *   `isPlain`: the list has no filter, so the remaining alarms of a past storm are hidden.
+ *   `gone`: the ids of alarms that have left the list. Such a cause hides only followers that have left too.
+ *   `standsIn`: show a placeholder line for a cause that is filtered out.
  */
 export function gathered(rows, { isPlain = false, gone = new Set(), standsIn = false }) {
   /** @type {Map<string, Row[]>} */
