@@ -62,7 +62,7 @@ def test_the_wall_board_shows_the_banner(admin, set_mark):
 def test_the_mark_fits_on_a_phone_in_french(browser, site, session, set_mark):
     set_mark("unknown")
     with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:
-        visitor.open("search=host0")
+        visitor.open("search=host0&sort=component")
         expect(visitor.page.get_by_role("link", name="été prévenu pour 1 alarme.")).to_be_visible()
         expect(visitor.row("host01").get_by_text("est prévenu")).to_be_in_viewport(ratio=1)
         visitor.take_picture("unnotified-phone")
