@@ -40,9 +40,6 @@ RULES_SECONDS = 10.0
 RETRY_SECONDS = 2.0
 """Seconds before unconfirmed messages are published again."""
 
-TIMER_SECONDS = 1.0
-"""The interval of the periodic task, in seconds, for engines that run timers."""
-
 STARTUP_DELAY = 2.0
 """Seconds before the first periodic run. It is short so that a new site shows its own metrics soon."""
 

@@ -79,7 +79,8 @@ class Manifest:
         beats: Whether it implements ``beat``.
         moves: Whether it can change an event's entity. It then gets its own queues in a partitioned process.
         check: Raises ConfigError for options that pass type validation but cannot work.
-        timers: Whether ``beat`` runs every second, in a thread that long tasks do not block.
+        timers: Whether ``beat`` runs every ``timer_interval``, in a thread that long tasks do not block.
+        timer_interval: In seconds.
     """
 
     name: str
@@ -92,6 +93,7 @@ class Manifest:
     moves: bool = False
     check: Callable[[Any], object] = field(default=lambda _options: None)
     timers: bool = False
+    timer_interval: float = 1.0
 
     def engine(self, given: Mapping[str, object], partitions: int) -> Engine:
         made = self.make(self.read(given), partitions)
@@ -123,7 +125,7 @@ def placed(manifests: Iterable[Manifest]) -> list[tuple[Manifest, tuple[str, ...
             before[later].add(name)
     order = _sorted(before)
     follows = {name: tuple(order[at + 1 : at + 2]) for at, name in enumerate(order)}
-    outside = [name for name in sorted(own) if name not in sequence]
+    outside = sorted(own.keys() - sequence, key=lambda name: (own[name][1].process, name))
     return [(own[name][0], follows.get(name, own[name][1].next or ())) for name in (*outside, *order)]
 
 

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 
 from canopsis import log_format, malloc_tuning
 from canopsis.errors import StoreError, bounded
-from canopsis.runtime.beat import TIMER_SECONDS, BeatPublisher, BeatScheduler, BeatTask
+from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
 from canopsis.runtime.contract import Engine
 from canopsis.runtime.manifest import Input, Registry
 from canopsis.runtime.monitoring.counters import Counters
@@ -138,7 +138,7 @@ class Process:
             for engine, _ in self._engines.values()
         ]
         timed = (engine for engine, _ in self._engines.values() if manifests[engine.name].timers)
-        timers = [BeatTask(engine, TIMER_SECONDS, measured=False) for engine in timed]
+        timers = [BeatTask(engine, manifests[engine.name].timer_interval, measured=False) for engine in timed]
         threads = {f"{self._settings.process} beat": periodic, f"{self._settings.process} timers": timers}
         return [
             BeatScheduler(self._db, BeatPublisher(self._settings.amqp, name), self._instance, self.counters, each)
