@@ -15,6 +15,7 @@ import msgspec
 
 from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.event_types import LOGGED_EVENTS
+from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event, routing_key
 from canopsis.runtime.monitoring.source_counters import CounterName, Counts
 from canopsis.store import rules
@@ -219,10 +220,17 @@ def to_the_chain(events: Sequence[Event]) -> list[Publication]:
     messages: list[Publication] = []
     for is_kept, run in groupby(events, lambda event: type(event) in LOGGED_EVENTS):
         if is_kept:
-            messages += (Publication(EVENTS, routing_key(event), encode(event)) for event in run)
+            messages += (Publication(EVENTS, routing_key(event), _as_from_a_source(event)) for event in run)
         else:
             messages += (Publication(EVENTS, _SEVERAL, body) for body in pack(map(encode, run), _PART_BYTES))
     return messages
+
+
+def _as_from_a_source(event: Event) -> bytes:
+    """Encode an event for the cleaner. It requires the state of a check, which ``encode`` omits if it is OK."""
+    if type(event) is Check and not event.state:
+        return _ENCODER.encode(msgspec.to_builtins(event) | {"state": 0})
+    return encode(event)
 
 
 _SEVERAL = "canopsis.timers._._._"

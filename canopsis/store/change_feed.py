@@ -29,6 +29,14 @@ COLLECTION = "news"
 GROUPING, NOTICES = "grouping", "notices"
 """The feed's topics: alarms that may need regrouping, and alarm changes for the notification dispatcher."""
 
+MEMBER_ALARMS, MEMBER_ENTITIES = "member_alarms", "member_entities"
+"""The topics for business services: changed alarms, and the ids of changed entities. They need a subscription."""
+
+SUBSCRIPTION_SECONDS = 600.0
+"""A subscription ends after this long unless it is renewed, so that the feed does not grow without a consumer."""
+
+_SUBSCRIPTION = "business_services_subscription"
+
 _UNSETTLED = "unsettled"
 """The id and topic of the single document that records since when a computed regrouping has been pending."""
 
@@ -125,6 +133,21 @@ def unread(db: Store, topic: str, kind: type[T], enough: int) -> tuple[list[T], 
             if len(items) >= enough:
                 break
     return items, done
+
+
+def subscribe(now: float) -> Operation:
+    """Return the write that starts or renews the subscription to the topics for business services."""
+    return Upsert(_SUBSCRIPTION, {"$set": {"topic": _SUBSCRIPTION, "at": now}})
+
+
+def unsubscribe() -> Operation:
+    return Delete(_SUBSCRIPTION)
+
+
+def is_subscribed(db: Store, now: float) -> bool:
+    """Return whether the topics for business services have a consumer. Raises StoreError."""
+    with store_errors("reading the change feed"):
+        return db[COLLECTION].find_one({"_id": _SUBSCRIPTION, "at": {"$gt": now - SUBSCRIPTION_SECONDS}}) is not None
 
 
 def pending_since_update(since: float | None) -> Operation:

@@ -19,15 +19,15 @@ from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Action, Event
-from canopsis.core.grouping import rule as grouping_rule
 from canopsis.core.lifecycle import ACTING, UNPUBLISHED_FIELDS, apply, can_skip_lifecycle, outcome_of
 from canopsis.core.lifecycle.alert import alert_body, alert_routing_key
 from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, TimingRules
 from canopsis.core.maintenance import maintenance_window
 from canopsis.engines.alarm import ticket_numbers
-from canopsis.engines.alarm.grouping import AlarmGrouper, fields_needed
+from canopsis.engines.alarm.grouping import AlarmGrouper
 from canopsis.engines.alarm.history import ProcessedEvents
 from canopsis.engines.alarm.timers import AlarmTimers
+from canopsis.engines.alarm.topics import FeedTopics
 from canopsis.engines.alarm.window_sweep import WindowSweep
 from canopsis.engines.alarm.writes import AlarmWrites
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, Publication, to_the_chain
@@ -117,7 +117,7 @@ class AlarmEngine(Engine):
         self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping_rule.KIND)
         self._delays = LiveRules(delay_rule.KIND)
         self._timers, self._sweep = AlarmTimers(self._rules), WindowSweep(self._windows)
-        self._grouping_rules = LiveRules(grouping_rule.KIND)
+        self._topics = FeedTopics()
         self._grouping = AlarmGrouper()
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
@@ -133,7 +133,7 @@ class AlarmEngine(Engine):
             if not can_skip_lifecycle(event, memory[event.entity_id].alarm, self._rules, now)
         }
         rules = self._load_timing_rules(events, may_change, ctx)
-        grouping_fields = fields_needed(self._grouping_rules.current(ctx)) if may_change else ()
+        topics = self._topics.current(ctx) if may_change else []
         history = self._load_history([event for event in events if event.entity_id in may_change], may_change, ctx)
         if history is not None:
             effects.envelope.logged = history.logged
@@ -145,7 +145,7 @@ class AlarmEngine(Engine):
             own = event if history is None else history.identify(event)[0]
             effects.forward[index] = _pass_through(own, memory[own.entity_id], effects, now)
         forwarded = [effects.forward[index] for index in acting]
-        effects.write = work.alarm_writes.writes(events, forwarded, now, grouping_fields)
+        effects.write = work.alarm_writes.writes(events, forwarded, now, topics)
         return effects
 
     def beat(self, now: float, ctx: Context) -> Effects:

@@ -5,7 +5,6 @@ It loads all open alarms at startup and when a grouping rule changes, and otherw
 
 from __future__ import annotations
 
-from collections import ChainMap
 from collections.abc import Iterable
 from dataclasses import dataclass
 from math import inf
@@ -22,14 +21,12 @@ from canopsis.core.rules.rule_set import RuleSet
 from canopsis.engines.alarm.host_checks import HostChecks
 from canopsis.engines.alarm.timers import FIRST_PAUSE, MAX_PAUSE
 from canopsis.engines.alarm.window_sweep import MAX_BEAT_GAP
+from canopsis.engines.alarm_feed import AlarmFeed, current_alarms
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms, change_feed
-from canopsis.store.change_feed import ChangedAlarms
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.mongo.operations import Document, Writes
-
-MAX_CHANGES = 50_000
 
 _SOURCE: Document = {"connector": "canopsis", "connector_name": "grouping"}
 
@@ -62,8 +59,7 @@ class AlarmGrouper:
         self._host_checks = HostChecks()
         self._stored: dict[str, GroupMembership] = {}
         self._retries: dict[str, _RegroupRetry] = {}
-        self._revisions: ChainMap[str, int] = ChainMap()
-        """The revisions of the alarms that the last runs found in the change feed."""
+        self._feed = AlarmFeed(change_feed.GROUPING)
         self._last_run = -inf
         self._stored_pending_since: float | None = None
 
@@ -75,14 +71,15 @@ class AlarmGrouper:
         if reload_all and is_upgrading(ctx):
             return [], {}
         fields = fields_needed(rules)
-        changed = ctx.ask(change_feed.unread_alarms, change_feed.GROUPING, fields, MAX_CHANGES)
-        snapshots = self._without_outdated(changed)
+        changed = self._feed.read(fields, ctx)
         if reload_all:
-            ids, found = set[str](), ctx.ask(alarms.for_grouping, None, fields)
+            ids, found = set[str](), ctx.ask(alarms.open_with_fields, None, fields)
             self._rules, self._causes, self._stored, self._retries = rules, CauseGraph(rules), {}, {}
             self._host_checks = HostChecks()
         else:
-            ids, found = self._current_alarms(changed, snapshots, now, ctx)
+            # An overdue ``regroup`` can mean that the alarm is in the feed, but the database rejected its write.
+            overdue = {name for name, retry in self._retries.items() if retry.is_overdue(now)}
+            ids, found = current_alarms(changed, fields, ctx, doubtful=overdue)
         # If anything below fails, the next run reloads all alarms.
         self._last_run = -inf
         read = self._update_graph(found, ids)
@@ -96,33 +93,6 @@ class AlarmGrouper:
             done = [change_feed.pending_since_update(since), *done]
             self._stored_pending_since = since
         return self._events(now), {change_feed.COLLECTION: done} if done else {}
-
-    def _without_outdated(self, changed: ChangedAlarms) -> dict[str, Document]:
-        """Return the alarm snapshots from the change feed, without those older than the revision already applied.
-
-        An old entry can appear late: it was committed while the feed was being read, or deleting it failed.
-        """
-        seen = self._revisions
-        snapshots = {name: each for name, each in changed.snapshots.items() if each["rev"] >= seen.get(name, 0)}
-        revisions = {name: each["rev"] for name, each in snapshots.items()}
-        if changed.is_complete:
-            self._revisions = ChainMap(revisions, seen.maps[0])
-        else:
-            seen.update(revisions)
-        return snapshots
-
-    def _current_alarms(
-        self, changed: ChangedAlarms, snapshots: dict[str, Document], now: float, ctx: Context
-    ) -> tuple[set[str], list[Document]]:
-        """Return the ids of all changed alarms, and the data of the open ones. Snapshots are used where reliable."""
-        # An overdue ``regroup`` can mean that the alarm is in the feed, but the database rejected its write.
-        doubtful = changed.unknown | {name for name, retry in self._retries.items() if retry.is_overdue(now)}
-        if not changed.is_complete:
-            doubtful |= snapshots.keys()
-        found = [each for name, each in snapshots.items() if each["open"] and name not in doubtful]
-        if doubtful:
-            found += ctx.ask(alarms.for_grouping, doubtful, fields_needed(self._rules))
-        return doubtful | snapshots.keys(), found
 
     def _update_graph(self, found: Iterable[Document], changed_ids: set[str]) -> set[str]:
         read = set()

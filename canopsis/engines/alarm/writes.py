@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 
 import msgspec
@@ -11,7 +11,7 @@ from canopsis.core.alarms.alarm import Alarm, Step, builtins_of
 from canopsis.core.alarms.change import Change
 from canopsis.core.alarms.steps import Segment, archive_old_steps
 from canopsis.core.events.event import Event
-from canopsis.core.grouping.node import BASE_FIELDS
+from canopsis.engines.alarm.topics import FeedTopic
 from canopsis.store import alarms, change_feed
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.mongo.operations import Guarded, Insert, Operation, Writes
@@ -20,10 +20,6 @@ _ALWAYS_WRITTEN = {"last_event", "events_count", "written_by"}
 """Repeated checks update these fields only in memory, so every write of the alarm includes them."""
 
 _STEP_FIELDS = {"steps", "older"}
-
-_GROUPING_FIELDS = BASE_FIELDS | {"open", "cause", "followers", "infos", "team", "owner"}
-"""A change to one of these fields may move this alarm, or others, to another group."""
-
 
 MAX_STEPS_PER_DOCUMENT = 1000
 """The maximum number of archived steps in one document."""
@@ -90,12 +86,11 @@ class AlarmWrites:
         return alarm
 
     def writes(
-        self, events: Sequence[Event], after: Sequence[Event], now: float, grouping_fields: Collection[str]
+        self, events: Sequence[Event], after: Sequence[Event], now: float, topics: Sequence[FeedTopic]
     ) -> Writes:
         """Return the batch's database writes, with archived steps before the alarms that refer to them.
 
         ``events`` are the alarm-related events as received; ``after`` are the same events as forwarded.
-        ``grouping_fields`` are the alarm fields that grouping needs in the change feed.
         """
         works = list(self._pending.values())
         if not works:
@@ -106,10 +101,10 @@ class AlarmWrites:
         segments = self._segments.inserts()
         older: Writes = {alarm_steps.COLLECTION: segments} if segments else {}
         writes = older | {alarms.COLLECTION: [_operation(work) for work in works]}
-        if moved := [work.alarm for work in works if not _GROUPING_FIELDS.isdisjoint(work.fields)]:
-            writes[change_feed.COLLECTION] = [
-                change_feed.insert_alarms(change_feed.GROUPING, moved, grouping_fields, self._new_id(), now)
-            ]
+        for topic in topics:
+            if changed := [work.alarm for work in works if not topic.triggers.isdisjoint(work.fields)]:
+                entry = change_feed.insert_alarms(topic.name, changed, topic.fields, self._new_id(), now)
+                writes.setdefault(change_feed.COLLECTION, []).append(entry)
         return writes
 
     def _record_event_ids(self, events: Sequence[Event], after: Sequence[Event]) -> None:

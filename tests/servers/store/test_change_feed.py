@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.engines.alarm import grouping
+from canopsis.engines import alarm_feed
 from canopsis.store import alarms, change_feed
 from tests.servers.store.clockwork import Clockwork
 
@@ -22,8 +22,10 @@ def feed(store):
 @pytest.fixture
 def reads(site, monkeypatch):  # noqa: ARG001 - the first run of the site reads all alarms
     """The ids of the alarms that grouping has read from the database."""
-    found, read = [], alarms.for_grouping
-    monkeypatch.setattr(alarms, "for_grouping", lambda db, ids, *more: found.extend(ids or ()) or read(db, ids, *more))
+    found, read = [], alarms.open_with_fields
+    monkeypatch.setattr(
+        alarms, "open_with_fields", lambda db, ids, *more: found.extend(ids or ()) or read(db, ids, *more)
+    )
     return found
 
 
@@ -70,7 +72,7 @@ def test_an_entry_that_is_read_out_of_order_does_not_bring_a_cause_back(site, fe
 
 
 def test_a_backlog_does_not_group_under_a_cause_that_has_recovered_since(site, monkeypatch):
-    monkeypatch.setattr(grouping, "MAX_CHANGES", 2)
+    monkeypatch.setattr(alarm_feed, "MAX_CHANGES", 2)
     for state, name in ((2, "web"), (2, "web/disk"), (0, "web")):
         site.now += 0.1
         site.check(state, name)

@@ -46,10 +46,11 @@ ANSWERS: dict[Callable[..., Any], str] = {
     rules.changed: "changed_rules",
     notifications.notified_pairs: "told_alarms",
     change_feed.unread_alarms: "unread_news",
+    change_feed.is_subscribed: "is_subscribed",
     tickets.unannounced: "new_tickets",
     leases.hosts_before: "hosts_before",
     leases.is_behind: "is_behind",
-    alarms.for_grouping: "grouped_alarms",
+    alarms.open_with_fields: "grouped_alarms",
 }
 """What answers for each function of the store that engines ask."""
 
@@ -82,6 +83,9 @@ class FakeContext:
     def ask(self, read: Callable[..., Any], *args: Any) -> Any:
         """Answer for a function of the store."""
         return getattr(self, ANSWERS[read])(*args)
+
+    def is_subscribed(self, _now: float) -> bool:
+        return False
 
     def new_tickets(self) -> list[tickets.TicketAnnouncement]:
         return []

@@ -106,6 +106,9 @@ class Database:
     def changed_rules(self, *_arguments: Any):
         return None
 
+    def is_subscribed(self, _now: float) -> bool:
+        return False
+
     def open_alarms(self, entity_ids: Sequence[str]) -> dict[str, Alarm]:
         found = [each for each in self.alarms.values() if each["open"] and each["entity_id"] in entity_ids]
         return {each["entity_id"]: msgspec.convert(each, Alarm) for each in found}

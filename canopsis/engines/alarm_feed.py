@@ -1,0 +1,52 @@
+"""Follows the alarms in one topic of the change feed, for a periodic task that keeps them in memory."""
+
+from __future__ import annotations
+
+from collections import ChainMap
+from collections.abc import Collection, Set
+from dataclasses import replace
+
+from canopsis.runtime.contract import Context
+from canopsis.store import alarms, change_feed
+from canopsis.store.change_feed import ChangedAlarms
+from canopsis.store.mongo.operations import Document
+
+MAX_CHANGES = 50_000
+
+
+class AlarmFeed:
+    def __init__(self, topic: str) -> None:
+        self._topic = topic
+        self._revisions: ChainMap[str, int] = ChainMap()
+        """The revisions of the alarms that the last reads found."""
+
+    def read(self, fields: Collection[str], ctx: Context) -> ChangedAlarms:
+        """Return the unread changes, without snapshots older than one that was returned before. Raises StoreError.
+
+        An old entry can appear late: it was committed while the feed was being read, or deleting it failed.
+        """
+        changed = ctx.ask(change_feed.unread_alarms, self._topic, fields, MAX_CHANGES)
+        seen = self._revisions
+        snapshots = {name: each for name, each in changed.snapshots.items() if each["rev"] >= seen.get(name, 0)}
+        revisions = {name: each["rev"] for name, each in snapshots.items()}
+        if changed.is_complete:
+            self._revisions = ChainMap(revisions, seen.maps[0])
+        else:
+            seen.update(revisions)
+        return replace(changed, snapshots=snapshots)
+
+
+def current_alarms(
+    changed: ChangedAlarms, fields: Collection[str], ctx: Context, *, doubtful: Set[str] = frozenset()
+) -> tuple[set[str], list[Document]]:
+    """Return the ids of all changed alarms, and the data of the open ones. Raises StoreError.
+
+    Snapshots are used where they are reliable. The other alarms, and the ``doubtful`` ones, are read from the database.
+    """
+    to_read = changed.unknown | doubtful
+    if not changed.is_complete:
+        to_read |= changed.snapshots.keys()
+    found = [each for name, each in changed.snapshots.items() if each["open"] and name not in to_read]
+    if to_read:
+        found += ctx.ask(alarms.open_with_fields, to_read, fields)
+    return to_read | changed.snapshots.keys(), found
