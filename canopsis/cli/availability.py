@@ -5,7 +5,6 @@ from __future__ import annotations
 import argparse
 import time
 from collections.abc import Mapping, Sequence
-from datetime import datetime, timedelta
 from typing import Any
 from zoneinfo import ZoneInfo
 
@@ -13,8 +12,7 @@ from canopsis.cli.alarms import states
 from canopsis.cli.common import DONE, command, parser, print_line, print_progress, show_json, table
 from canopsis.cli.maintenance import times
 from canopsis.core.entities.entity import id_of
-from canopsis.core.schedules.durations import has_unit, read_duration, text_of
-from canopsis.core.schedules.zones import earliest, local
+from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
@@ -26,7 +24,7 @@ canopsis availability web1/http --from 7d --down critical     warning and unknow
 canopsis availability web1/http --from 2026-03-01 --until 2026-04-01
 """
 
-_HEADER = ("WHAT", "AVAILABLE", *(each.upper() for each in STATES), "MAINTENANCE", "MEASURED")
+_HEADER = ("WHAT", "AVAILABLE", *(each.upper() for each in STATES), "MAINTENANCE", "NO DATA", "MEASURED")
 
 
 @command
@@ -34,8 +32,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     args = _parse(argv)
     api, zone, now = Api(client(Prefix.find())), times.zone_named(args.zone), time.time()
     query = {
-        "from": args.start and _moment(args.start, "--from", zone, now),
-        "to": args.until and _moment(args.until, "--until", zone, now),
+        "from": args.start and times.past_moment(args.start, "--from", zone, now),
+        "to": args.until and times.past_moment(args.until, "--until", zone, now),
         "down": args.down and states(args.down),
     }
     ids = [id_of(host, service or None) for host, _, service in (each.partition("/") for each in args.names)]
@@ -62,18 +60,9 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     return parse.parse_args(argv)
 
 
-def _moment(text: str, field: str, zone: ZoneInfo, now: float) -> str:
-    """Parse a past time into a Unix time string. A weekday or time of day means its most recent occurrence."""
-    if has_unit(text):
-        return str(int(now - read_duration(text, field)))
-    wall = local(now, zone)
-    found: datetime = times.read(text, field, wall, wall - timedelta(days=7 if text[:1].isalpha() else 1))
-    return str(int(found.timestamp() if found.tzinfo else earliest(found, zone)))
-
-
 def _cells(found: Mapping[str, Any], zone: ZoneInfo) -> list[str]:
     share = found["availability"]
     # Round down, so that a short outage does not show as 100 %.
     available = "no data" if share is None else f"{int(round(share * 100_000, 6)) / 1000:.3f} %"
-    spent = [text_of(found["seconds"][name]) for name in (*STATES, "maintenance")]
+    spent = [text_of(found["seconds"].get(name, 0)) for name in (*STATES, "maintenance", "no_data")]
     return [available, *spent, times.shown(found["from"], found["to"], zone)]

@@ -2,17 +2,20 @@
 
 ``rules`` holds ``{_id: "<kind>/<id>", kind, id, rule: {…}, rev, author, created, updated}``, and optionally:
     ends: The Unix time when a maintenance window ends for the last time, or infinity.
+    since: When the rule last replaced a version that is now in ``past_rules``.
     origin: What created the rule. It is kept when the rule changes.
     unusable: Why this release cannot use a rule that an earlier release stored.
 ``rule_versions`` holds ``{_id: <kind>, version}``. Each change increments it in the same transaction (an engine does so
 right afterwards). Workers poll it every second, and reload the rules when it differs.
+``past_rules`` holds the replaced and deleted versions of rules that have ``ends``, so that an edit does not change what
+applied in the past. Such a version applied from ``since`` (or else from ``created``) until ``ends``.
 ``rule_counts`` holds the match counters, under the same ids as ``rules``.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from hashlib import blake2b
@@ -34,12 +37,15 @@ from canopsis.store.mongo.query import Listing, Page, Paging, Query, fetch, give
 COLLECTION = "rules"
 VERSIONS = "rule_versions"
 COUNTS = "rule_counts"
+PAST = "past_rules"
 
 INDEXES = (
     IndexModel([("kind", ASCENDING), ("rule.priority", ASCENDING), ("id", ASCENDING)], name="by_kind"),
     IndexModel([("kind", ASCENDING), ("ends", ASCENDING), ("rule.start", ASCENDING)], name="by_end"),
     IndexModel([("unusable", ASCENDING)], name="unusable", sparse=True),
 )
+
+PAST_INDEXES = (IndexModel([("kind", ASCENDING), ("ends", ASCENDING)], name="by_end"),)
 
 _LIST = Listing(COLLECTION, {"priority": "rule.priority", "id": "id", "updated": "updated"}, "priority")
 _SEARCHED = ("id", "rule.description")
@@ -205,6 +211,7 @@ def put(db: Store, change: RuleUpdate, rev: int | None = None) -> Document | Non
         if rev is not None and rev != (old["rev"] if old else 0):
             return None
         document = _stored_document(change, old)
+        _keep_past(db, [old] if old else [], change.at, session)
         db[COLLECTION].replace_one({"_id": key}, document, upsert=True, session=session)
         return document
 
@@ -220,6 +227,7 @@ def put_all(db: Store, kind: str, changes: Sequence[RuleUpdate]) -> list[OldAndN
         done.clear()
         keys = [_key(kind, each.document["id"]) for each in changes]
         there = {each["_id"]: each for each in db[COLLECTION].find({"_id": {"$in": keys}}, session=session)}
+        _keep_past(db, there.values(), changes[0].at, session)
         writes = []
         for key, change in zip(keys, changes, strict=True):
             old, new = there.get(key), _stored_document(change, there.get(key))
@@ -244,8 +252,21 @@ def _stored_document(change: RuleUpdate, old: Document | None) -> Document:
     dates = {"created": old["created"] if old else change.at, "updated": change.at}
     rev = old["rev"] + 1 if old else 1
     facts |= {} if change.ends is None else {"ends": change.ends}
+    facts |= {"since": change.at} if old and "ends" in old else {}
     facts |= {"origin": old["origin"]} if old and "origin" in old else {}
     return facts | {"rule": change.document, "rev": rev, "author": change.author} | dates
+
+
+def _keep_past(db: Store, replaced: Iterable[Document], at: datetime, session: ClientSession) -> None:
+    """Store the versions of maintenance windows that applied until ``at``."""
+    past = [
+        {name: each[name] for name in ("kind", "rule", "created", "since") if name in each}
+        | {"ends": min(each["ends"], at.timestamp())}
+        for each in replaced
+        if "ends" in each and "unusable" not in each and each["rule"].get("start", at) <= at
+    ]
+    if past:
+        db[PAST].insert_many(past, session=session)
 
 
 def delete(db: Store, kind: str, rule_id: str, rev: int | None = None) -> bool:
@@ -257,6 +278,7 @@ def delete(db: Store, kind: str, rule_id: str, rev: int | None = None) -> bool:
         found = db[COLLECTION].find_one_and_delete(condition, session=session)
         if found is not None:
             db[COUNTS].delete_one({"_id": key}, session=session)
+            _keep_past(db, [found], datetime.now(UTC), session)
         return found
 
     return _write_versioned(db, kind, remove) is not None
@@ -266,6 +288,8 @@ def delete_all(db: Store, kind: str, rule_ids: Collection[str]) -> None:
     """Delete rules of one kind and their counters in one transaction. Raises StoreError."""
 
     def remove(session: ClientSession) -> Document | None:
+        expiring = db[COLLECTION].find(_id_filter(kind, rule_ids) | {"ends": {"$exists": True}}, session=session)
+        _keep_past(db, expiring, datetime.now(UTC), session)
         for name in (COLLECTION, COUNTS):
             db[name].delete_many(_id_filter(kind, rule_ids), session=session)
         return {}

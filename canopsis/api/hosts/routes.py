@@ -43,12 +43,14 @@ class TimelineQuery(msgspec.Struct, frozen=True):
 
 
 class StateInterval(msgspec.Struct):
-    """A period in one state. Times are Unix seconds."""
+    """A period in one state. Times are Unix seconds. With ``no_data``, its sources were silent."""
 
     start: float
     stop: float
     state: int
     maintenance: bool
+    excused: bool
+    no_data: bool
 
 
 class TimelineRow(msgspec.Struct, kw_only=True):

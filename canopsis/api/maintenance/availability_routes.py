@@ -12,7 +12,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.api.maintenance.history import history_of, known_since, requested_range
-from canopsis.core.maintenance.availability import measure
+from canopsis.core.maintenance.availability import intervals, measure, totals
 from canopsis.core.parameters import moment, several, text
 from canopsis.core.status import STATES
 from canopsis.errors import InputError, RequestError
@@ -46,8 +46,13 @@ class Availability(msgspec.Struct, kw_only=True):
     entity_id: str
     since: float = msgspec.field(name="from")
     until: float = msgspec.field(name="to")
-    seconds: Annotated[dict[str, float], msgspec.Meta(description="The time in each state, and in maintenance.")]
-    shares: Annotated[dict[str, float], msgspec.Meta(description="Each state's share of non-maintenance time, 0 to 1.")]
+    seconds: Annotated[
+        dict[str, float],
+        msgspec.Meta(description="The time in each state, in excused `maintenance`, and with `no_data`."),
+    ]
+    shares: Annotated[
+        dict[str, float], msgspec.Meta(description="Each state's share of the time in any state, 0 to 1.")
+    ]
     availability: Annotated[
         float | None, msgspec.Meta(description="The share of time not down; null if none was measured.")
     ]
@@ -67,15 +72,17 @@ def availability(call: Call) -> Response:
     query: AvailabilityQuery = call.query
     entity, requested = _entity(call, query.entity_id), requested_range(query.since, query.until, call.now)
     history = history_of(call, entity, requested, TIME_LIMIT)
-    span, times = history.span, measure(*history)
+    span, timeline = history.span, intervals(*history)
+    times, share = measure(timeline), totals(timeline, query.down or (1, 2, 3)).availability
+    apart = {"maintenance": times.maintenance, "no_data": times.no_data}
     return one(
         Availability(
             entity_id=entity["_id"],
             since=span.start,
             until=span.stop,
-            seconds=dict(zip(STATES, times.states, strict=True)) | {"maintenance": times.maintenance},
+            seconds=dict(zip(STATES, times.states, strict=True)) | apart,
             shares=dict(zip(STATES, times.shares(), strict=True)),
-            availability=times.availability(query.down or (1, 2, 3)),
+            availability=None if share is None else float(share),
             exact=span == (known_since(entity, history.alarms, requested), requested.stop),
         )
     )

@@ -1,14 +1,17 @@
-"""Loads the alarms and maintenance periods of an entity, for its availability and its timeline."""
+"""Loads the alarms, maintenance periods and silent sources of an entity, for its availability and its timeline."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from heapq import merge
 from itertools import islice
 from typing import NamedTuple
 
 from canopsis.api.http.call import Call
+from canopsis.core.entities.silence import alarm_entity_of_source
 from canopsis.core.facts import subject_of
 from canopsis.core.maintenance import periods
-from canopsis.core.maintenance.availability import AlarmHistory
+from canopsis.core.maintenance.availability import AlarmHistory, MaintenancePeriod, intervals
 from canopsis.core.matching import pattern
 from canopsis.core.schedules.schedule import Period
 from canopsis.errors import InputError
@@ -22,11 +25,12 @@ _MONTH = 30 * 86_400
 
 
 class EntityHistory(NamedTuple):
-    """The alarms and maintenance periods of an entity within ``span``, the range for which both are known."""
+    """What is known about an entity within ``span``. ``silences`` has the silent periods of each of its sources."""
 
     span: Period
     alarms: list[AlarmHistory]
-    maintenance: list[Period]
+    maintenance: list[MaintenancePeriod]
+    silences: list[list[Period]]
 
 
 def requested_range(since: float | None, until: float | None, now: float) -> Period:
@@ -41,11 +45,16 @@ def requested_range(since: float | None, until: float | None, now: float) -> Per
 def history_of(call: Call, entity: Document, requested: Period, seconds: float) -> EntityHistory:
     """Return as much of an entity's history as can be read in ``seconds``. Raises StoreError."""
     alarms, complete = call.ask(histories.of_entity, entity["_id"], *requested, seconds)
+    silences = []
+    for source_id in entity.get("connectors", ()):
+        silent, complete_for_source = _silent_periods(call, source_id, requested, seconds)
+        silences.append(silent)
+        complete = max(complete, complete_for_source)
     span = Period(min(max(complete, known_since(entity, alarms, requested)), requested.stop), requested.stop)
     maintenance = _maintenance_periods(call, entity, span)
     if len(maintenance) > MAX_PERIODS:
         span = Period(span.start, max(span.start, maintenance[-1].start))
-    return EntityHistory(span, alarms, maintenance)
+    return EntityHistory(span, alarms, maintenance, silences)
 
 
 def known_since(entity: Document, alarms: list[AlarmHistory], requested: Period) -> float:
@@ -54,12 +63,26 @@ def known_since(entity: Document, alarms: list[AlarmHistory], requested: Period)
     return min(max(first, requested.start), requested.stop)
 
 
-def _maintenance_periods(call: Call, entity: Document, span: Period) -> list[Period]:
-    """Return the maintenance periods that cover an entity, matched against the entity's current attributes."""
-    found = call.ask(windows.perhaps_covering, entity["_id"], *span)
+def _silent_periods(call: Call, source_id: str, span: Period, seconds: float) -> tuple[list[Period], float]:
+    """Return the periods in which a source had its "no events" alarm, and the time from which they are complete."""
+    alarms, complete = call.ask(histories.of_entity, alarm_entity_of_source(source_id), *span, seconds)
+    return [Period(each.start, each.stop) for each in intervals(span, alarms, ()) if each.state], complete
+
+
+def _maintenance_periods(call: Call, entity: Document, span: Period) -> list[MaintenancePeriod]:
+    """Return the maintenance periods that covered an entity, matched against the entity's current attributes."""
     facts = entities.facts_of(entity["_id"], call.ask(entities.with_hosts, [entity]))
     subject = subject_of(entity["_id"], facts, entity.get("connectors", ()))
-    covering = [
-        each for each in found if "listed" in each or (each["pattern"] and pattern.compile(each["pattern"])(subject))
-    ]
-    return [period for period, _ in islice(periods.between(covering, *span), MAX_PERIODS + 1)]
+    found = (
+        _periods_in_force(version, span)
+        for version in call.ask(windows.perhaps_covering, entity["_id"], facts.business_services, span)
+        if "listed" in version.window
+        or (version.window["pattern"] and pattern.compile(version.window["pattern"])(subject))
+    )
+    return list(islice(merge(*found), MAX_PERIODS + 1))
+
+
+def _periods_in_force(version: windows.WindowVersion, span: Period) -> Iterator[MaintenancePeriod]:
+    since, until = max(span.start, version.in_force.start), min(span.stop, version.in_force.stop)
+    for period, window in periods.between([version.window], since, until) if since < until else ():
+        yield MaintenancePeriod(max(period.start, since), min(period.stop, until), window.get("excuses_downtime", True))

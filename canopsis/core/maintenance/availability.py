@@ -1,7 +1,7 @@
-"""Computes availability: how long an entity was in each state, excluding maintenance.
+"""Reconstructs the past of a host or a service, and sums the time that it spent in each state.
 
 While an entity has an alarm, its state and maintenance come from the alarm's steps. Without an alarm, it counts as OK,
-and its maintenance comes from the maintenance windows.
+and its maintenance comes from the maintenance windows. While all its sources are silent, there is no data.
 """
 
 from __future__ import annotations
@@ -12,10 +12,13 @@ from math import inf
 from typing import NamedTuple
 
 from canopsis.core.alarms.alarm import Step
-from canopsis.core.alarms.muting import ENTER, LEAVE
+from canopsis.core.alarms.muting import ENTER, LEAVE, UNEXCUSED
 from canopsis.core.alarms.worst_state import STATE_STEPS
+from canopsis.core.availability import CountedTime, Totals, add_up, category_of
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.status import STATES
+
+_COUNTERS = ("windows", "excusing_windows", "silent_sources")
 
 
 class AlarmHistory(NamedTuple):
@@ -26,22 +29,35 @@ class AlarmHistory(NamedTuple):
     steps: Sequence[Step]
 
 
+class MaintenancePeriod(NamedTuple):
+    start: float
+    stop: float
+    excuses_downtime: bool = True
+
+
+class Interval(NamedTuple):
+    """A period in which an entity's state and circumstances did not change."""
+
+    start: float
+    stop: float
+    state: int
+    maintenance: bool
+    excused: bool = False
+    no_data: bool = False
+
+
 @dataclass(frozen=True, slots=True)
 class StateDurations:
-    """The seconds that an entity spent in each state (indexed by state number) and in maintenance."""
+    """The seconds that an entity spent in each state (by state number), in excused maintenance, and without data."""
 
     states: tuple[float, ...]
     maintenance: float
+    no_data: float = 0.0
 
     def shares(self) -> list[float]:
-        """Return each state's share, 0 to 1, of the time outside maintenance; all 0 if there is no such time."""
+        """Return each state's share, 0 to 1, of the measured time; all 0 if there is no such time."""
         total = sum(self.states)
         return [each / total if total else 0.0 for each in self.states]
-
-    def availability(self, down: Collection[int]) -> float | None:
-        """Return the fraction of non-maintenance time spent outside the ``down`` states; None if there was none."""
-        total = sum(self.states)
-        return sum(each for state, each in enumerate(self.states) if state not in down) / total if total else None
 
 
 class _Transition(NamedTuple):
@@ -52,41 +68,67 @@ class _Transition(NamedTuple):
     value: int
 
 
-class Interval(NamedTuple):
-    """A period in which an entity's state and maintenance did not change."""
+def intervals(
+    span: Period,
+    alarms: Iterable[AlarmHistory],
+    windows: Iterable[MaintenancePeriod],
+    silences: Sequence[Iterable[Period]] = (),
+) -> list[Interval]:
+    """Divide ``span`` by an entity's state.
 
-    start: float
-    stop: float
-    state: int
-    maintenance: bool
-
-
-def intervals(span: Period, alarms: Iterable[AlarmHistory], windows: Iterable[Period]) -> list[Interval]:
-    """Divide ``span`` by an entity's state, given its alarms (oldest first) and maintenance periods."""
+    ``alarms`` are sorted oldest first. ``silences`` has one item for each source: the periods in which it was silent.
+    """
     transitions = [transition for alarm in alarms for transition in _alarm_transitions(alarm)]
-    for period in windows:
-        transitions += [_Transition(period.start, "windows", 1), _Transition(period.stop, "windows", -1)]
+    periods = [("silent_sources", period) for of_source in silences for period in of_source]
+    for window in windows:
+        counters = ["windows", "excusing_windows"] if window.excuses_downtime else ["windows"]
+        periods += [(counter, Period(window.start, window.stop)) for counter in counters]
+    for counter, period in periods:
+        transitions += [_Transition(period.start, counter, 1), _Transition(period.stop, counter, -1)]
+
     found: list[Interval] = []
-    current = {"open": 0, "state": 0, "marked": 0, "windows": 0}
+    current = dict.fromkeys(("open", "state", "marked", "excused", *_COUNTERS), 0)
     before = span.start
     for t, variable, value in [*sorted(transitions, key=lambda each: each.t), _Transition(inf, "windows", 0)]:
         until = max(before, min(t, span.stop))
-        state, in_maintenance = current["state"], bool(current["marked"] if current["open"] else current["windows"])
-        if found and (found[-1].state, found[-1].maintenance) == (state, in_maintenance):
+        interval = Interval(
+            start=before,
+            stop=until,
+            state=current["state"],
+            maintenance=bool(current["marked" if current["open"] else "windows"]),
+            excused=bool(current["excused" if current["open"] else "excusing_windows"]),
+            no_data=bool(silences) and current["silent_sources"] == len(silences),
+        )
+        if found and found[-1][2:] == interval[2:]:
             found[-1] = found[-1]._replace(stop=until)
         elif until > before:
-            found.append(Interval(before, until, state, in_maintenance))
-        current[variable] = current[variable] + value if variable == "windows" else value
+            found.append(interval)
+        current[variable] = current[variable] + value if variable in _COUNTERS else value
         before = until
     return found
 
 
-def measure(span: Period, alarms: Iterable[AlarmHistory], windows: Iterable[Period]) -> StateDurations:
-    """Sum an entity's time per state within ``span``."""
-    seconds = [0.0] * (len(STATES) + 1)
-    for each in intervals(span, alarms, windows):
-        seconds[-1 if each.maintenance else each.state] += each.stop - each.start
-    return StateDurations(tuple(seconds[:-1]), seconds[-1])
+def measure(timeline: Iterable[Interval]) -> StateDurations:
+    """Sum an entity's time per state."""
+    seconds = [0.0] * len(STATES)
+    apart = {"excused": 0.0, "no_data": 0.0}
+    for each in timeline:
+        category = category_of(each.state, excused=each.excused, no_data=each.no_data, down=())
+        if category in apart:
+            apart[category] += each.stop - each.start
+        else:
+            seconds[each.state] += each.stop - each.start
+    return StateDurations(tuple(seconds), apart["excused"], apart["no_data"])
+
+
+def totals(timeline: Iterable[Interval], down: Collection[int]) -> Totals:
+    """Sum an entity's time as up or down. ``down`` lists the states that count as down."""
+    return add_up(
+        CountedTime(
+            each.start, each.stop, category_of(each.state, excused=each.excused, no_data=each.no_data, down=down)
+        )
+        for each in timeline
+    )
 
 
 def _alarm_transitions(alarm: AlarmHistory) -> Iterator[_Transition]:
@@ -97,4 +139,5 @@ def _alarm_transitions(alarm: AlarmHistory) -> Iterator[_Transition]:
             yield _Transition(min(step.t, end), "state", step.value)
         elif step.type in (ENTER, LEAVE):
             yield _Transition(min(step.t, end), "marked", step.type == ENTER)
-    yield from (_Transition(end, variable, 0) for variable in ("open", "state", "marked"))
+            yield _Transition(min(step.t, end), "excused", step.type == ENTER and UNEXCUSED not in step.counts)
+    yield from (_Transition(end, variable, 0) for variable in ("open", "state", "marked", "excused"))

@@ -15,7 +15,7 @@ from pymongo.errors import PyMongoError
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.entities.scope import Scope
-from canopsis.core.facts import FACTS, INFOS, host_of, subject_of
+from canopsis.core.facts import BUSINESS_SERVICES, FACTS, INFOS, host_of, subject_of
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.subject import names_in
 from canopsis.store import alarms, entities
@@ -31,8 +31,8 @@ _SHOWN = ("component", "resource", "state", "output")
 _NEEDED = tuple(each.encode_name for each in msgspec.structs.fields(Alarm) if each.required)
 _BATCH = 2000
 
-_OF_ENTITY = {"entity_id": "_id", "component": "component", "source_type": "type"}
-"""Maps the name fields of a pattern to the fields of an entity document."""
+_OF_ENTITY = {"entity_id": "_id", "component": "component", "source_type": "type", BUSINESS_SERVICES: BUSINESS_SERVICES}
+"""Maps the fields of a pattern that are never inherited to those of an entity document."""
 
 
 @dataclass(slots=True)
@@ -62,7 +62,9 @@ def covered(db: Store, pattern: Mapping[str, Any], seconds: float, scope: Scope 
                 if scope is None or scope.holds(alarm.entity_id):
                     found.entities.add(alarm.entity_id)
                     states[alarm.id] = alarm.state, alarm.entity_id
-            found.entities.update(each for each in _entities(db, pattern, until) if scope is None or scope.holds(each))
+            found.entities.update(
+                each for each in matching_entities(db, pattern, until) if scope is None or scope.holds(each)
+            )
         except TimeoutError:
             found.exact = False
         found.states.update(state for state, _ in states.values())
@@ -94,8 +96,11 @@ def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Ala
         yield from filter(matches, msgspec.convert(batch, list[Alarm]))
 
 
-def _entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[str]:
-    """Yield the ids of the entities that match a pattern, taking inherited facts into account."""
+def matching_entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[str]:
+    """Yield the ids of the entities that match a pattern, taking inherited facts into account.
+
+    Raises TimeoutError at the monotonic time ``until``.
+    """
     matches = patterns.compile(pattern)
     fields = {stored for name in _tested_fields(pattern) for stored in _stored(name)}
     fields = {name for name in fields if INFOS not in fields or not name.startswith(f"{INFOS}.")}
@@ -133,7 +138,9 @@ def _stored(name: str) -> list[str]:
     if info := _info_in(name):
         return [f"{INFOS}.{escape(info)}"]
     first = name.partition(".")[0]
-    return [first] if first in FACTS else ["connectors"] if first in ("connector", "connector_name") else []
+    if first in (*FACTS, BUSINESS_SERVICES):
+        return [first]
+    return ["connectors"] if first in ("connector", "connector_name") else []
 
 
 def _tested_fields(pattern: Mapping[str, Any]) -> Iterator[str]:

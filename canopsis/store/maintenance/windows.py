@@ -6,10 +6,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Annotated, NamedTuple, get_args
 
+from canopsis.core.entities.entity import BUSINESS_SERVICES_HOST
 from canopsis.core.entities.scope import Scope
 from canopsis.core.maintenance.maintenance_window import DEFAULT_TYPE, KIND, WindowType
 from canopsis.core.maintenance.periods import TIME_FIELDS, schedule_of
 from canopsis.core.parameters import Parameter, choice, flag, words
+from canopsis.core.schedules.schedule import Period
 from canopsis.core.subject import names_in
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store, store_errors
@@ -35,7 +37,15 @@ _LIST = Listing(
     note="Default: the last to end first, or by start if `when` leaves out the ended ones. Only ends is fast for "
     "any number of ended ones.",
 )
-_SEARCHED = ("id", "rule.description", "rule.reason", "rule.requested_by", "rule.hosts", "rule.entities")
+_SEARCHED = (
+    "id",
+    "rule.description",
+    "rule.reason",
+    "rule.requested_by",
+    "rule.hosts",
+    "rule.entities",
+    "rule.business_services",
+)
 _USABLE_WINDOWS: Condition = {"kind": KIND.name, "unusable": {"$exists": False}}
 
 
@@ -93,17 +103,48 @@ def overlapping(db: Store, since: float, until: float, scope: Scope | None) -> l
     return _read(db, _during(since, until) | _in_scope(scope), (*TIME_FIELDS, "type", "reason", "description"))
 
 
-def perhaps_covering(db: Store, entity_id: str, since: float, until: float) -> list[Document]:
-    """Return the maintenance windows that may cover an entity in a time range. Raises StoreError.
+class WindowVersion(NamedTuple):
+    """A version of a maintenance window, and the time in which it was the stored one."""
 
-    Each has its schedule, and either ``listed`` (it names the entity or its host) or a ``pattern`` to evaluate.
+    window: Document
+    in_force: Period
+
+
+def perhaps_covering(db: Store, entity_id: str, business_services: Sequence[str], span: Period) -> list[WindowVersion]:
+    """Return the past and present versions of the windows that may have covered an entity. Raises StoreError.
+
+    Each has its schedule, and either ``listed`` (it names the entity, its host or one of its ``business_services``) or
+    a ``pattern`` to evaluate.
     """
-    kind, host, _ = names_in(entity_id)
-    names = {"rule.entities": entity_id} | ({} if kind == "connector" else {"rule.hosts": host})
-    listed = [{field: name} for field, name in names.items()]
+    kind, host, service = names_in(entity_id)
+    listed: list[Condition] = [{"rule.entities": entity_id}]
+    listed += [] if kind == "connector" else [{"rule.hosts": host}]
+    listed += [{"rule.business_services": service}] if service and host == BUSINESS_SERVICES_HOST else []
+    listed += [{"rule.business_services": {"$in": list(business_services)}, "rule.with_members": {"$ne": False}}]
     matching = {"$nor": listed, "rule.pattern": {"$exists": True}}
-    found = [each | {"listed": True} for each in _read(db, _during(since, until) | {"$or": listed}, TIME_FIELDS)]
-    return found + _read(db, _during(since, until) | matching, (*TIME_FIELDS, "pattern"))
+    return [
+        *_versions(db, _during(*span) | {"$or": listed}, (), {"listed": True}),
+        *_versions(db, _during(*span) | matching, ("pattern",), {}),
+    ]
+
+
+def _versions(db: Store, condition: Condition, fields: Sequence[str], extra: Document) -> list[WindowVersion]:
+    shown = ["created", "since", "ends", *(f"rule.{name}" for name in (*TIME_FIELDS, "excuses_downtime", *fields))]
+    with store_errors("reading maintenance windows"):
+        found = [
+            x for name in (rules.COLLECTION, rules.PAST) for x in db[name].find(_USABLE_WINDOWS | condition, shown)
+        ]
+    return [
+        WindowVersion(each["rule"] | extra, Period((each.get("since") or each["created"]).timestamp(), each["ends"]))
+        for each in found
+    ]
+
+
+def planned_for(db: Store, service_ids: Sequence[str], since: float, until: float) -> list[Document]:
+    """Return the schedules of planned work on these business services that may overlap a range. Raises StoreError."""
+    is_planned_work = {"rule.type": {"$in": [None, DEFAULT_TYPE]}, "rule.excuses_downtime": {"$ne": False}}
+    wanted = _during(since, until) | is_planned_work | {"rule.business_services": {"$in": list(service_ids)}}
+    return _read(db, wanted, (*TIME_FIELDS, "business_services"))
 
 
 def current(db: Store, now: float, scope: Scope | None, weigh: SizeCheck = allow_any_size) -> list[Document]:
@@ -142,4 +183,5 @@ def _in_scope(scope: Scope | None) -> Condition:
     hosts = {"$map": {"input": {"$ifNull": ["$rule.hosts", []]}, "in": {"$concat": ["component:", name]}}}
     ids = {"$concatArrays": [hosts, {"$ifNull": ["$rule.entities", []]}]}
     inside = {"$map": {"input": ids, "in": scope_expression(scope, "$$this")}}
-    return {"rule.pattern": {"$in": [None, {}]}, "$expr": {"$allElementsTrue": [inside]}}
+    only_lists = {"rule.pattern": {"$in": [None, {}]}, "rule.business_services": {"$in": [None, []]}}
+    return only_lists | {"$expr": {"$allElementsTrue": [inside]}}

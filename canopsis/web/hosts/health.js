@@ -55,10 +55,11 @@ function TimelineRow({ row, since, seconds }) {
   const bar = (/** @type {Item} */ { start, stop, state, maintenance }) =>
     html`<i class=${maintenance ? "maintenance" : STATES[state]} style=${{ left: percent(start - since), width: percent(stop - start) }}
       title=${`${maintenance ? t("Maintenance") : t(STATES[state] ?? "")}: ${inWords({ start, stop })}`}></i>`;
-  const problems = row.intervals.filter((/** @type {Item} */ each) => each.state && !each.maintenance).length;
+  const known = row.intervals.filter((/** @type {Item} */ each) => !each.no_data || each.maintenance);
+  const problems = known.filter((/** @type {Item} */ each) => each.state && !each.maintenance).length;
   return html`<li><span><${StateOrNoData} state=${row.state} short=${true} />
       <a href=${link({ entity_id: row.entity_id, show: "all", item: row.alarm_id ?? "" })} onClick=${follow} title=${name}>${name}</a></span>
-    <div class="strip" role="img" aria-label=${t("{count} period with a problem|{count} periods with a problem", { count: problems })}>${row.intervals.map(bar)}</div>
+    <div class="strip" role="img" aria-label=${t("{count} period with a problem|{count} periods with a problem", { count: problems })}>${known.map(bar)}</div>
     ${row.output && html`<small>${row.output}</small>`}</li>`;
 }
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from datetime import UTC, datetime
 from types import SimpleNamespace
 
 import pytest
@@ -206,18 +207,39 @@ def history(db):
     db.alarms.insert_one(stored_alarm(1, steps=[counter, step(30, "pbhleave", 1)], **facts))
 
 
+def plan_in_advance(db):
+    """Make the stored windows older than the history, because a window counts only from when it was saved."""
+    db.rules.update_many({}, {"$set": {"created": datetime(2026, 1, 1, tzinfo=UTC)}})
+
+
 @pytest.mark.usefixtures("history")
-def test_availability_leaves_out_marked_alarms_and_windows_without_an_alarm(run, site):
+def test_availability_leaves_out_marked_alarms_and_windows_without_an_alarm(run, site, db):
     for name, covers, day in (("a", {"pattern": {"team": "shop"}}, 25), ("b", {"hosts": ["web1"]}, 22)):
         times = {"start": f"2026-03-{day}T01:00:00Z", "stop": f"2026-03-{day}T03:30:00Z"}
         site.data("PUT", f"/maintenance-windows/{name}", covers | times)
     site.data("PUT", "/maintenance-windows/c", {"pattern": {"team": "db"}, "type": "pause", "start": times["start"]})
+    plan_in_advance(db)
     assert " ".join(run("availability", "web1/disk")[1].splitlines()[1].split()) == (
-        "web1/disk 81.250 % 2d17h 10h 5h 0s 20h Sat 2026-03-21 09:00 to Wed 2026-03-25 13:00 CET (4d4h)"
+        "web1/disk 81.250 % 2d17h 10h 5h 0s 20h 0s Sat 2026-03-21 09:00 to Wed 2026-03-25 13:00 CET (4d4h)"
     )
     [found] = json.loads(run("availability", "web1/disk", "--from", "35h", "--down", "critical", "--json")[1])
     assert [found["seconds"][name] / HOUR for name in ("warning", "maintenance")] == [10, 7.5]
     assert (found["availability"], found["exact"]) == (1, True)
+
+
+def test_adding_editing_or_deleting_a_window_leaves_past_availability_as_it_was(site, db):
+    def excused_hours():
+        return site.data("GET", "/availability?entity_id=component:web1")[0]["seconds"]["maintenance"] / HOUR
+
+    window = {"hosts": ["web1"], "start": "2026-03-24T01:00:00Z", "stop": "2026-03-24T03:00:00Z"}
+    site.data("PUT", "/maintenance-windows/w", window)
+    assert excused_hours() == 0
+    plan_in_advance(db)
+    assert excused_hours() == 2
+    site.data("PUT", "/maintenance-windows/w", window | {"stop": "2026-03-24T09:00:00Z"})
+    assert excused_hours() == 2
+    site.data("DELETE", "/maintenance-windows/w")
+    assert excused_hours() == 2
 
 
 def test_an_entity_without_history_is_measured_from_now(site, db):
