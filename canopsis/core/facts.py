@@ -15,6 +15,9 @@ INFOS = "infos"
 FACTS = (INFOS, "tags", "team", "owner", "parents")
 """The entity attributes that are copied to its alarm. Rule patterns and searches use the same names."""
 
+BUSINESS_SERVICES = "business_services"
+"""Patterns can test this attribute too, but nobody sets it: it follows from the business services."""
+
 MAX_INFOS = 200
 MAX_PARENTS = 100
 MAX_INFO = 4096
@@ -33,6 +36,8 @@ class KnownEntity(msgspec.Struct, frozen=True, omit_defaults=True):
         impact: From 1 to 10.
         parents: The names of the hosts that it depends on. A host needs only one of them to be up.
         needs: The parents that a service declares itself. It needs all of them.
+        business_services: The ids of the business services that contain it, at any depth. They are not inherited.
+        business_impact: The sum of their importance.
     """
 
     infos: dict[str, Any] = msgspec.field(default_factory=dict)
@@ -44,6 +49,8 @@ class KnownEntity(msgspec.Struct, frozen=True, omit_defaults=True):
     owner: str = ""
     parents: tuple[str, ...] = ()
     needs: tuple[str, ...] = ()
+    business_services: tuple[str, ...] = ()
+    business_impact: int = 0
 
 
 UNKNOWN = KnownEntity()
@@ -52,8 +59,10 @@ UNKNOWN = KnownEntity()
 
 def inherited(own: KnownEntity, host: KnownEntity) -> KnownEntity:
     """Merge a service's attributes with those of its host. The service's values win, and lists are combined."""
-    if UNKNOWN in (host, own):
-        return host if own == UNKNOWN else own
+    if host == UNKNOWN:
+        return own
+    if own == UNKNOWN and not host.business_services:
+        return host
     return KnownEntity(
         host.infos | own.infos,
         own.enabled and host.enabled,
@@ -64,6 +73,8 @@ def inherited(own: KnownEntity, host: KnownEntity) -> KnownEntity:
         own.owner or host.owner,
         tuple(dict.fromkeys((*own.parents, *host.parents))),
         own.needs,
+        own.business_services,
+        own.business_impact,
     )
 
 
@@ -99,7 +110,7 @@ def subject_of(entity_id: str, known: KnownEntity, connectors: Iterable[str] = (
     found: dict[str, Any] = {"entity_id": entity_id, "source_type": kind}
     found |= {"connector": [each[0] for each in sources], "connector_name": [each[1] for each in sources]}
     names: Mapping[str, object] = {} if kind == "connector" else {"component": first, "resource": second}
-    return found | dict(names) | fields_of(known)
+    return found | dict(names) | fields_of(known) | {BUSINESS_SERVICES: [*known.business_services]}
 
 
 def fields_of(known: KnownEntity) -> dict[str, Any]:

@@ -70,7 +70,7 @@ class Alert(msgspec.Struct, frozen=True, omit_defaults=True):
     labels: tuple[str, ...] = ()
 
 
-class Maintenance(msgspec.Struct, frozen=True):
+class Maintenance(msgspec.Struct, frozen=True, omit_defaults=True):
     """The maintenance window that covers an alarm, and the person to ask about it. ``until`` is null for no end."""
 
     window: str
@@ -78,6 +78,7 @@ class Maintenance(msgspec.Struct, frozen=True):
     reason: str
     author: str
     until: float | None
+    excuses_downtime: bool = True
 
 
 class Silence(msgspec.Struct, frozen=True):
@@ -207,6 +208,8 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         alerts: The firing alerts, if the source distinguishes several. The worst one sets the state.
         alert_labels: The combined labels of those alerts, for matching silences.
         needs: The parents that a service declares itself, as opposed to those of its host.
+        business_services: The ids of the business services that contain its entity, at any depth.
+        impact: The sum of their importance.
         cause, followers: The alarm's place in a group. At most one is set, and a resolved alarm keeps it.
         with_cause: The marks, such as ``ack``, that it received only through an action on its whole group.
         pending_until: The problem notifies nobody before this time.
@@ -255,6 +258,8 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     owner: str | None = None
     parents: list[str] = msgspec.field(default_factory=list)
     needs: list[str] = msgspec.field(default_factory=list)
+    business_services: list[str] | None = None
+    impact: int = 0
     assignee: Assignee | None = None
     cause: Cause | None = None
     followers: Followers | None = None

@@ -18,6 +18,9 @@ from canopsis.core.status import FLAPPING
 OPENED, ACTIVATE, RESUME, FLAPS = "opened", "activate", "resume", "flapping"
 ENTER, LEAVE = "pbhenter", "pbhleave"
 
+UNEXCUSED = "unexcused"
+"""This key in the ``counts`` of an ``ENTER`` step means that the window does not excuse downtime."""
+
 _MOVES = frozenset(TRANSITION_STEP_TYPES.values())
 
 

@@ -22,8 +22,8 @@ DEFAULT_KIND = "event-filter"
 _REFERRING_KINDS = ("receiver", "contact", "rota", "team", "notification-settings")
 """The kinds that are not rules but refer to other items. Each is listed after the kinds that it usually refers to."""
 
-MUTUALLY_REFERRING_KINDS = ("contact", "rota", "team")
-"""These kinds can refer to each other, so no write order always works: a contact may name a rota of contacts."""
+MUTUALLY_REFERRING_KINDS = ("business-service", "contact", "rota", "team")
+"""Items of these kinds can refer to each other, so no write order always works: a contact may name a rota."""
 
 _ITEMS = "objects with an id; in YAML, put an id of digits in quotes"
 
@@ -70,7 +70,8 @@ def item_of(document: object, where: str, default: str = DEFAULT_KIND) -> Item:
         raise InputError(f"{where}: item {document['id']}: kind", kind, ", ".join([*kinds(), VIEW]))
     # A null field counts as omitted.
     given = {name: value for name, value in document.items() if value is not None}
-    return Item(kind, {name: value for name, value in given.items() if name != "kind" and name not in SERVER_FIELDS})
+    ignored = {"kind", *SERVER_FIELDS, *(kinds()[kind].computed if kind != VIEW else ())}
+    return Item(kind, {name: value for name, value in given.items() if name not in ignored})
 
 
 @cache

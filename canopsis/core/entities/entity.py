@@ -8,6 +8,9 @@ from zlib import crc32
 from canopsis.core.events.event import Event
 from canopsis.core.subject import EntityType
 
+BUSINESS_SERVICES_HOST = "business-services"
+"""Each business service has an entity of its own: a service of this host."""
+
 
 @dataclass(frozen=True, slots=True)
 class EntityFacts:
@@ -29,6 +32,11 @@ def id_of(component: str, resource: str | None = None) -> str:
     if resource is None:
         return "component:" + quoted(component)
     return f"resource:{quoted(component)}/{quoted(resource)}"
+
+
+def business_service_entity(service_id: str) -> str:
+    """Return the id of the entity that has the alarm of a business service."""
+    return id_of(BUSINESS_SERVICES_HOST, service_id)
 
 
 def connector_id(connector: str, connector_name: str) -> str:

@@ -8,13 +8,15 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from msgspec import structs
+
 from canopsis.core.alarms import flapping
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, FlapHistory, Maintenance, status_of
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change, Draft, truncate_message
 from canopsis.core.alarms.delay_rule import DelayRule, Delays, delays_of
 from canopsis.core.alarms.flapping import FlapThresholds
 from canopsis.core.alarms.flapping_rule import FlappingRule
-from canopsis.core.alarms.muting import ENTER, LEAVE, mute
+from canopsis.core.alarms.muting import ENTER, LEAVE, UNEXCUSED, mute
 from canopsis.core.events.event import Action, Event
 from canopsis.core.facts import UNKNOWN, KnownEntity, fields_of
 from canopsis.core.maintenance.maintenance_window import Windows, find_covering_window
@@ -67,7 +69,7 @@ def _has_no_context(alarm: Alarm, around: AlarmContext) -> bool:
     rules = around.rules
     if around.known is not UNKNOWN or rules.windows.rules or rules.flapping.rules or rules.delays.rules:
         return False
-    has_facts = alarm.infos or alarm.team or alarm.owner or alarm.parents or alarm.entity_tags
+    has_facts = alarm.infos or alarm.team or alarm.owner or alarm.parents or alarm.entity_tags or alarm.impact
     return not (has_facts or alarm.muted or alarm.unstable or alarm.swings or alarm.resolve_delay is not None)
 
 
@@ -76,6 +78,8 @@ def _copy_entity_facts(draft: Draft, known: KnownEntity) -> None:
     own = [tag for tag in alarm.tags if tag not in alarm.entity_tags] if alarm.entity_tags else alarm.tags
     added = [tag for tag in known.tags if tag not in own]
     draft.set(**fields_of(known) | {"tags": own + added, "entity_tags": added, "needs": [*known.needs]})
+    if known.business_impact or alarm.impact:
+        draft.set(business_services=[*known.business_services] or None, impact=known.business_impact)
 
 
 def _apply_timing_rules(draft: Draft, alarm: Alarm, state_before: int, around: AlarmContext) -> None:
@@ -118,9 +122,11 @@ def _update_unstable_status(draft: Draft, status_before: int) -> None:
 def _apply_maintenance(draft: Draft, mark: Maintenance | None) -> None:
     old = draft.alarm.maintenance
     draft.set(maintenance=mark)
-    if (old and old.window) == (mark and mark.window):
+    if (old and (old.window, old.excuses_downtime)) == (mark and (mark.window, mark.excuses_downtime)):
         return
     for kind, each in ((LEAVE, old), (ENTER, mark)):
         if each is not None:
             message = ": ".join(filter(None, (each.window, each.reason)))
             draft.step(kind, each.author or SYSTEM, draft.alarm.state, truncate_message(message))
+    if mark is not None and not mark.excuses_downtime:
+        draft.steps[-1] = structs.replace(draft.steps[-1], counts={UNEXCUSED: 1})

@@ -22,7 +22,10 @@ from canopsis.core.schedules.schedule import skipped_starts
 from canopsis.core.schedules.zones import latest, local, zone_of
 
 WINDOW_PROPERTY = "X-CANOPSIS-WINDOW"
-WINDOW_PROPERTY_FIELDS = ("hosts", "entities", "pattern", "type", "priority", "requested_by", "timezone")
+WINDOW_PROPERTY_FIELDS = (
+    *("hosts", "entities", "business_services", "with_members", "pattern"),
+    *("type", "excuses_downtime", "priority", "requested_by", "timezone"),
+)
 """The window fields that iCalendar has no property for. They are exported as JSON in X-CANOPSIS-WINDOW."""
 
 _MAX_EXDATES = 5000

@@ -25,7 +25,7 @@ PART_ID_PATTERN = r"^(ics-[0-9a-f]{12})-[0-9]{8}T[0-9]{6}Z$"
 
 _TIME_FIELDS = ("start", "stop", "rrule", "timezone", "exceptions")
 _TEXT_FIELDS = ("reason", "description")
-_COVERAGE_FIELDS = ("hosts", "entities", "pattern")
+_COVERAGE_FIELDS = ("hosts", "entities", "business_services", "pattern")
 
 
 def entries_of(content: str, timezone: str) -> dict[str, CalendarEntry]:

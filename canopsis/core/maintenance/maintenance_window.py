@@ -10,8 +10,10 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.alarms.alarm import Maintenance, Mark
+from canopsis.core.entities.entity import business_service_entity
+from canopsis.core.facts import BUSINESS_SERVICES
 from canopsis.core.matching.pattern import fields_in
-from canopsis.core.rules.rule import Rule, Time
+from canopsis.core.rules.rule import ID, Rule, Time
 from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.text import MAX_NAME, NAMES, is_name
@@ -31,7 +33,7 @@ _TYPE_DESCRIPTION = "maintenance is planned work, pause may have no end, inactiv
 
 
 class MaintenanceWindow(Rule, kw_only=True):
-    """Mutes alarms for a period. It covers the listed hosts and entities, and anything that matches its pattern."""
+    """Mutes alarms for a period. It covers what it lists, and anything that matches its pattern."""
 
     hosts: Annotated[
         list[str], Meta(description="Covers these hosts and their services, one name per line.", max_length=MAX_COVERED)
@@ -39,12 +41,22 @@ class MaintenanceWindow(Rule, kw_only=True):
     entities: Annotated[
         list[str], Meta(description="Covers exactly these hosts and services, one id per line.", max_length=MAX_COVERED)
     ] = msgspec.field(default_factory=list)
+    business_services: Annotated[
+        list[str], Meta(description="Covers these business services, one id per line.", max_length=1000)
+    ] = msgspec.field(default_factory=list)
+    with_members: Annotated[
+        bool,
+        Meta(description="Also covers all their members.", extra_json_schema={"x-with": "business_services"}),
+    ] = True
     pattern: Annotated[
         dict[str, Any], Meta(title="Conditions", description="Also covers whatever meets all these conditions.")
     ] = msgspec.field(default_factory=dict)
     start: Annotated[Time | None, Meta(description="The window begins at this time; empty: now.")] = None
     stop: Annotated[Time | None, Meta(description="The window ends at this time; only a pause may have no end.")] = None
     type: Annotated[WindowType, Meta(description=_TYPE_DESCRIPTION)] = DEFAULT_TYPE
+    excuses_downtime: Annotated[
+        bool, Meta(description="Turn it off to mute a real outage that must still count against availability.")
+    ] = True
     reason: Annotated[str, Meta(description="Shown on every alarm that the window covers.", max_length=MAX_REASON)] = ""
     requested_by: Annotated[str, Meta(description="The person to ask about it; empty: you.", max_length=MAX_NAME)] = ""
     comments: Annotated[list[Mark], Meta(description="Notes about the work.", max_length=MAX_COMMENTS)] = msgspec.field(
@@ -55,16 +67,20 @@ class MaintenanceWindow(Rule, kw_only=True):
     ] = msgspec.field(default_factory=list)
 
     def selector(self) -> dict[str, Any]:
-        """Combine the window's hosts, entities and pattern into one pattern."""
-        lists = [
-            {name: {"$in": each}} for name, each in (("component", self.hosts), ("entity_id", self.entities)) if each
-        ]
+        """Combine the window's hosts, entities, business services and pattern into one pattern."""
+        listed = {
+            "component": self.hosts,
+            "entity_id": [*self.entities, *map(business_service_entity, self.business_services)],
+            BUSINESS_SERVICES: self.business_services if self.with_members else [],
+        }
+        lists = [{name: {"$in": values}} for name, values in listed.items() if values]
         parts = [*lists, self.pattern] if self.pattern else lists
         return {"$or": parts} if len(parts) > 1 else next(iter(parts), {})
 
     def check(self) -> None:
         if not self.selector():
-            raise InputError("hosts", [], "at least one host, entity or condition: the window would cover nothing")
+            allowed = "at least one host, entity, business service or condition: the window would cover nothing"
+            raise InputError("hosts", [], allowed)
         super().check()
         if forbidden := fields_in(self.pattern) & {"maintenance", "muted"}:
             raise InputError("pattern", min(forbidden), "fields that a window does not change itself")
@@ -75,6 +91,9 @@ class MaintenanceWindow(Rule, kw_only=True):
                 raise InputError(f"hosts[{index}]", name, NAMES)
             if "*" in name:
                 raise InputError(f"hosts[{index}]", name, "a whole name; for *, use a condition with $like")
+        for index, name in enumerate(self.business_services):
+            if not ID.fullmatch(name):
+                raise InputError(f"business_services[{index}]", name, "the id of a business service")
         for index, name in enumerate(self.entities):
             if not name.startswith(("component:", "resource:")):
                 raise InputError(
@@ -100,14 +119,17 @@ Windows = RuleSet[MaintenanceWindow, None]
 def find_covering_window(windows: Windows, subject: object, now: float) -> Maintenance | None:
     """Return the maintenance marker for an alarm or an entity, or None if no window covers it at ``now``.
 
-    If several windows do, the highest type wins, then the latest end, then the first in rule order.
+    If several windows do, the highest type wins, then the latest end, then the first in rule order. Downtime is
+    excused if any of them excuses it.
     """
-    found = max(_periods(windows, subject, now), key=lambda each: (_RANKS[each[0].type], each[1].stop), default=None)
-    if found is None:
+    covering = list(_periods(windows, subject, now))
+    if not covering:
         return None
-    window, period = found
+    window, period = max(covering, key=lambda each: (_RANKS[each[0].type], each[1].stop))
     until = period.stop if isfinite(period.stop) else None
-    return Maintenance(window.id, window.type, window.reason or window.description, window.requested_by, until)
+    excuses = any(each.excuses_downtime for each, _ in covering)
+    reason = window.reason or window.description
+    return Maintenance(window.id, window.type, reason, window.requested_by, until, excuses_downtime=excuses)
 
 
 def _periods(windows: Windows, subject: object, now: float) -> Iterator[tuple[MaintenanceWindow, Period]]:

@@ -1,7 +1,7 @@
 """Checks whether a maintenance window stays within the entities that a user may access (the user's scope).
 
-Only host and entity lists can be checked, because what a pattern matches changes over time. ``store/maintenance``
-implements the same check as a database query.
+Only host and entity lists can be checked, because what a pattern or a business service covers changes over time.
+``store/maintenance`` implements the same check as a database query.
 """
 
 from __future__ import annotations
@@ -14,9 +14,10 @@ from canopsis.core.entities.scope import Scope
 
 
 def parts_outside_scope(scope: Scope, window: Mapping[str, Any]) -> Iterator[tuple[str, object]]:
-    """Yield the field and value of each host, entity or pattern of a window that may reach outside ``scope``."""
+    """Yield the field and value of each part of a window that may reach outside ``scope``."""
     if window.get("pattern"):
         yield "pattern", window["pattern"]
+    yield from (("business_services", each) for each in window.get("business_services", ()))
     yield from (("hosts", each) for each in window.get("hosts", ()) if not scope.holds(id_of(each)))
     yield from (("entities", each) for each in window.get("entities", ()) if not scope.holds(each))
 

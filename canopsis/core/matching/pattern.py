@@ -31,9 +31,9 @@ MAX_DEPTH = 20
 ABSENT: object = msgspec.UNSET
 
 
-def compile(pattern: object) -> Matcher:
-    """Compile a pattern into a function that tests an event or a document. Raises InvalidPattern."""
-    return _pattern(pattern, "pattern", 1)
+def compile(pattern: object, field: str = "pattern") -> Matcher:
+    """Compile a pattern into a function that tests an event or a document. Raises InvalidPattern for ``field``."""
+    return _pattern(pattern, field, 1)
 
 
 def fields_in(pattern: Mapping[str, Any]) -> set[str]:

@@ -9,6 +9,9 @@ from typing import Any
 from canopsis.core.rules.rule import ConfigKind
 
 _MODULES = (
+    "business_services.business_service",
+    "computed_metrics.computed_metric",
+    "status_pages.status_page",
     "event_filter.rule",
     "grouping.rule",
     "notifications.mail_server",

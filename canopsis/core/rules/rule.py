@@ -120,6 +120,7 @@ class ConfigKind(Generic[D]):
         columns: The fields that a listing shows in addition to the common ones.
         tried_on: The input of a dry run, such as ``event``.
         filled: The fields that the server fills in if they are omitted.
+        computed: The fields that responses add. They are ignored when they are sent back.
         expires: Whether engines stop loading an object after its last period, because old ones accumulate.
         secrets: The fields that may hold a secret. In a file, they can refer to a variable or another file.
     """
@@ -130,6 +131,7 @@ class ConfigKind(Generic[D]):
     columns: tuple[str, ...] = field(default=(), kw_only=True)
     tried_on: str = field(default="", kw_only=True)
     filled: tuple[str, ...] = field(default=(), kw_only=True)
+    computed: tuple[str, ...] = field(default=(), kw_only=True)
     expires: bool = field(default=False, kw_only=True)
     secrets: tuple[str, ...] = field(default=(), kw_only=True)
 

@@ -26,9 +26,9 @@ def weekly(text: str, timezone: str, field: str) -> Schedule:
     return _schedule(*_parse(text, field), timezone)
 
 
-def weekly_spans(text: str) -> list[tuple[int, int]]:
+def weekly_spans(text: str, field: str = "hours") -> list[tuple[int, int]]:
     """Parse weekly hours into the start and end of each period, in seconds after Monday 00:00. Raises InputError."""
-    days, start, stop = _parse(text, "hours")
+    days, start, stop = _parse(text, field)
     midnights = (_DAYS.index(day) * _SECONDS_PER_DAY for day in days)
     return [(midnight + start, midnight + stop) for midnight in midnights]
 

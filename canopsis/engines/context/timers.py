@@ -25,7 +25,8 @@ from canopsis.engines.context.silence_monitor import SilenceMonitor
 from canopsis.engines.context.writes import EntityWrites
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context, Effects, to_the_chain
-from canopsis.store import entities
+from canopsis.store import change_feed, entities
+from canopsis.store.entities import DUE_NOW
 from canopsis.store.entities import timers as entity_timers
 from canopsis.store.entities.timers import SilenceJobProgress
 from canopsis.store.mongo.operations import Document, Operation
@@ -65,6 +66,12 @@ class EntityTimers:
         if progress.heartbeats != self._monitor.heartbeats_version:
             advance["heartbeats"] = self._monitor.heartbeats_version
             effects.write = {entities.COLLECTION: self._heartbeat_writes(now, ctx)}
+        # Entities that are due only for a silence check have not changed.
+        edited = [*(each["_id"] for each in due if each["wake_at"] == DUE_NOW), *(each["_id"] for each in heirs)]
+        has_consumer = bool(edited) and ctx.ask(change_feed.is_subscribed, now)
+        if has_consumer:
+            entry = change_feed.insert_entry(change_feed.MEMBER_ENTITIES, edited, ctx.new_id(), now)
+            effects.write[change_feed.COLLECTION] = [entry]
         effects.afterwards = ({entities.COLLECTION: operations} if operations else {}) | entity_timers.progress_update(
             advance
         )

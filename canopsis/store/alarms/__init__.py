@@ -80,7 +80,7 @@ RETIRED_INDEXES = ("by_fact", "by_last_event", "by_state")
 prepare(Alarm)
 
 _INDEXED = ("created", "component", "state", "resolved")
-_UNINDEXED = ("last_event", "updated", "status", "connector", "resource", "entity_id")
+_UNINDEXED = ("last_event", "updated", "status", "connector", "resource", "entity_id", "impact")
 """Sort fields without an index. Sorting by one reads every matching alarm, within the query timeout."""
 
 _HIDDEN = ("written_by",)
@@ -92,7 +92,7 @@ _LIST = Listing(
     note="Default: newest first, or last resolved first. These are fast at any size: created, component, "
     "state for open ones, resolved for resolved ones.",
     by_key=True,
-    then={"state": "created", "component": "resource", "followers.alarms": "created"},
+    then={"state": "created", "component": "resource", "followers.alarms": "created", "impact": "created"},
     entity="entity_id",
     host="component",
 )
@@ -154,6 +154,7 @@ class AlarmQuery(SubjectQuery, frozen=True):
     unhandled: Annotated[bool | None, flag("Only alarms that are, or are not, unhandled.")] = None
     maintenance: Annotated[bool | None, flag("Only alarms that are, or are not, in maintenance.")] = None
     window: Annotated[str | None, text("Only alarms that this maintenance window covers.")] = None
+    business_service: Annotated[str | None, text("Only alarms of the members of this business service.", 64)] = None
     pending: Annotated[bool | None, flag("Only alarms that a delay rule holds back, or only the others.")] = None
     unnotified: Annotated[bool | None, flag("Only alarms of which nobody was notified, or only the others.")] = None
     cause: Annotated[str | None, _CAUSE] = None
@@ -384,7 +385,7 @@ def coverable(
 _BATCH_SIZE = 10_000
 
 
-def for_grouping(db: Store, alarm_ids: Collection[str] | None, fields: Collection[str]) -> list[Document]:
+def open_with_fields(db: Store, alarm_ids: Collection[str] | None, fields: Collection[str]) -> list[Document]:
     """Return the open alarms with these ids (None: all), with only the given ``fields``. Raises StoreError."""
     shown = {"open", *(name for name in fields if name in Alarm.__struct_fields__)}
     # Filter by ``_id`` only: with ``open``, the planner may scan an index of all open alarms.
@@ -405,7 +406,8 @@ def stored_field(name: str) -> str | None:
     """Return the alarm document's field for a field of a rule pattern, or None if MongoDB cannot filter on it."""
     first, *rest = name.split(".")
     is_info = first == "infos" and len(rest) == 1 and rest[0][:1] not in "$"
-    return name if is_info or name in (*subject.NAMES, "entity_id", "tags", "team", "owner", "parents") else None
+    plain = (*subject.NAMES, "entity_id", "tags", "team", "owner", "parents", "business_services")
+    return name if is_info or name in plain else None
 
 
 def with_timers(db: Store, limit: int = 1000) -> list[Alarm]:
@@ -521,6 +523,8 @@ def _filter_pattern(query: AlarmQuery) -> Condition:
             found[name] = {"$ne": None} if wanted else None
     if query.acked_by is not None:
         found["ack.author"] = named({"acked_by": query.acked_by}, literal=query.literal)["acked_by"]
+    if query.business_service is not None:
+        found["business_services"] = query.business_service
     if query.cause is not None:
         found["cause.alarm_id"] = query.cause
     if query.window is not None:

@@ -21,7 +21,7 @@ from canopsis.core.entities.edits import KINDS
 from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.scope import Scope
 from canopsis.core.entities.silence import SilenceTimeout
-from canopsis.core.facts import INFOS, UNKNOWN, KnownEntity, host_of, inherited, parent_host_names
+from canopsis.core.facts import BUSINESS_SERVICES, INFOS, UNKNOWN, KnownEntity, host_of, inherited, parent_host_names
 from canopsis.core.health import SilentSource
 from canopsis.core.matching.search import named
 from canopsis.core.parameters import choice, flag, text, words
@@ -91,6 +91,7 @@ class Entity(ShownFacts, kw_only=True):
     - ``inherited``: the additional data that a service inherits from its host.
     - ``pinned``: the fields set by a person or an import, which events and rules do not overwrite.
     - ``origins``: the imports that list it.
+    - ``business_services``: the ids of the business services that contain it, at any depth.
     - ``heard``: the Unix time of its last event, if it is watched for silence.
     """
 
@@ -104,6 +105,7 @@ class Entity(ShownFacts, kw_only=True):
     inherited: ShownFacts | None = None
     pinned: list[str] = msgspec.field(default_factory=list)
     origins: list[str] = msgspec.field(default_factory=list)
+    business_services: list[str] = msgspec.field(default_factory=list)
     heard: float | None = None
     watch: SilenceTimeout | None = None
     silent_since: float | None = None
@@ -234,6 +236,7 @@ def own_facts(document: Document | None) -> KnownEntity:
     }
     parents = parent_host_names(document["_id"], given.get("parents", ()))
     given |= {"infos": infos, "parents": parents, "tags": tuple(given.get("tags", ()))}
+    given[BUSINESS_SERVICES] = tuple(map(intern, given.get(BUSINESS_SERVICES, ())))
     found = KnownEntity(**given | {"needs": parents if host_of(document["_id"]) else ()})
     return UNKNOWN if found == UNKNOWN else found
 

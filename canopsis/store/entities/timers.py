@@ -109,6 +109,11 @@ def wake_watched_services(hosts: Sequence[str]) -> Update:
     return Update(services, {"$set": {"wake_at": DUE_NOW}, "$inc": {"rev": 1}})
 
 
+def deletion(entity_ids: Collection[str]) -> Update:
+    """Return the write that marks entities as deleted. The periodic job resolves their alarms and removes them."""
+    return Update({"_id": {"$in": sorted(entity_ids)}}, {"$set": {"deleted": True} | CHANGED, "$inc": {"rev": 1}})
+
+
 def removed(document: Document) -> Delete:
     """Return the write that removes an entity marked as deleted, unless a new event has restored it."""
     return Delete(document["_id"], {"deleted": True})

@@ -12,9 +12,24 @@ from typing import Any
 from pymongo import IndexModel
 
 from canopsis.errors import SiteError, StoreError
-from canopsis.store import alarms, change_feed, dead_letters, entities, forecasts, metrics, notifications, rules, views
+from canopsis.store import (
+    alarms,
+    change_feed,
+    computed_metrics,
+    dead_letters,
+    entities,
+    forecasts,
+    metrics,
+    notifications,
+    rules,
+    status_pages,
+    views,
+)
 from canopsis.store.access import audit, login_attempts, login_states, sessions, users
 from canopsis.store.alarms import steps as alarm_steps
+from canopsis.store.business_services import history as business_history
+from canopsis.store.business_services import states as business_states
+from canopsis.store.business_services import sums as business_sums
 from canopsis.store.coordination import fences, idempotency_keys, leases, poison_messages, tasks
 from canopsis.store.entities import comments, staging
 from canopsis.store.entities import timers as entity_timers
@@ -56,6 +71,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     rules.COLLECTION: rules.INDEXES,
     rules.VERSIONS: (),
     rules.COUNTS: (),
+    rules.PAST: rules.PAST_INDEXES,
     calendar_versions.COLLECTION: (),
     poison_messages.COLLECTION: poison_messages.INDEXES,
     tasks.COLLECTION: tasks.INDEXES,
@@ -71,6 +87,16 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     metrics.NAMES: (),
     event_log.PROGRESS: (),
     entity_timers.PROGRESS: (),
+    business_states.COLLECTION: (),
+    business_states.PROGRESS: (),
+    business_history.VERSIONS: business_history.INDEXES,
+    business_history.INTERVALS: business_history.INDEXES,
+    business_history.SNAPSHOTS: business_history.SNAPSHOT_INDEXES,
+    business_history.CORRECTIONS: business_history.INDEXES,
+    business_sums.COLLECTION: business_sums.INDEXES,
+    status_pages.UPDATES: status_pages.INDEXES,
+    status_pages.LINKS: (),
+    computed_metrics.COLLECTION: (),
 }
 
 RETIRED_INDEXES: dict[str, Sequence[str]] = {alarms.COLLECTION: alarms.RETIRED_INDEXES}

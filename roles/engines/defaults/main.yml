@@ -3,7 +3,9 @@ engines_prefix: "{{ canopsis_prefix | default('/opt/canopsis') }}"
 engines_partitions: 8
 engines_chain:
   - {name: collectdgw, process: cleaner, next: [cleaner_events]}
+  - {name: computed_metrics, process: cleaner, beat_interval: 5s}
   - {name: dead_letters, process: cleaner}
+  - {name: business_services, process: sender}
   - {name: notification_sender, process: sender, beat_interval: 2s}
   - {name: cleaner_events, process: cleaner, next: [event_filter]}
   - {name: event_filter, next: [context]}

@@ -31,6 +31,9 @@ TELL = {"pattern": {"connector": {"$exists": True}}, "notifier": "webhook", "set
 class Clockwork:
     """``dropped`` has the reason of each drop; ``woken`` counts the events of beats."""
 
+    more_beats: tuple[str, ...] = ()
+    order = ORDER
+
     def __init__(self, db: Store):
         self.db, self.now = db, START
         self.dropped: list[str] = []
@@ -39,17 +42,20 @@ class Clockwork:
 
     def restart(self):
         """Begin with engines that remember nothing."""
-        self._engines = {name: registry()[name].engine({}, 1) for name in ORDER}
-        stages = [Stage(self._engines[name], "events", ORDER[at + 1 : at + 2]) for at, name in enumerate(ORDER)]
+        self._engines = {name: registry()[name].engine({}, 1) for name in self.order}
+        stages = [
+            Stage(self._engines[name], "events", self.order[at + 1 : at + 2]) for at, name in enumerate(self.order)
+        ]
         self._pipeline = Pipeline(stages)
         self.beats = {name: self._engines[name].beat for name in ("context", "alarm")}
+        self.beats |= {name: registry()[name].engine({}, 1).beat for name in self.more_beats}
         self.beats["dispatcher"] = Dispatcher(LiveRules(KIND), LiveDeclared(directory.KINDS)).beat
 
     def forget(self):
         """Clear the engines' caches, as the runner does after a rejected write. The periodic jobs keep theirs."""
         self._pipeline.forget(None)
 
-    def save(self, kind: str, name: str, **fields: Any):
+    def save(self, kind: str, name: str, /, **fields: Any):
         """Store a rule, and wait until it is in force."""
         rules.RuleStore(kind).put(self.db, parse(kinds()[kind].struct, {"id": name} | fields), "ann", None)
         self.wait(1)
@@ -101,7 +107,7 @@ class Clockwork:
         self.woken += len(raws)
         if raws:
             self.send(*raws)
-        return bool(raws or effects.write or effects.afterwards)
+        return bool(raws or effects.write or effects.afterwards or effects.more)
 
     def alarms(self, name: str = "web/disk") -> list[dict[str, Any]]:
         """Return the alarms of an entity with all their steps, the oldest first."""

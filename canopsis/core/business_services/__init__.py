@@ -1,0 +1,1 @@
+"""Business services: their definition, the evaluation of their state, and their SLA."""

@@ -1,0 +1,178 @@
+"""The definition of a business service, such as "Shop": its members, what it needs of them, and its SLA."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from hashlib import blake2b
+from typing import Annotated, Any, Literal
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.core.business_services.needs import Needs, parse_amount
+from canopsis.core.business_services.sla import Sla
+from canopsis.core.entities.entity import BUSINESS_SERVICES_HOST, business_service_entity, id_of
+from canopsis.core.entities.silence_rule import check_team
+from canopsis.core.facts import FACTS
+from canopsis.core.matching import pattern as patterns
+from canopsis.core.rules.rule import ID, ConfigKind, ConfigObject
+from canopsis.core.status import STATES
+from canopsis.core.subject import NAMES as SUBJECT_NAMES
+from canopsis.core.subject import names_in
+from canopsis.core.text import MAX_NAME, is_name
+from canopsis.errors import InputError
+
+SOURCE = {"connector": "canopsis", "connector_name": "business-services", "component": BUSINESS_SERVICES_HOST}
+"""The source and the host in the events of business services. The service name is the id."""
+
+BUDGET_SUFFIX = " error budget"
+"""The alarm about an error budget is raised on a service named after the id plus this suffix."""
+
+MAX_MEMBERS = 10_000
+PATTERN_FIELDS = frozenset({*SUBJECT_NAMES, "entity_id", "source_type", *FACTS})
+
+StateName = Literal["ok", "warning", "critical", "unknown"]
+
+
+def entity_id_of(name: str) -> str:
+    """Convert ``web1``, ``web1/http`` or an entity id to an entity id."""
+    if name.startswith(("component:", "resource:")):
+        return name
+    host, slash, service = name.partition("/")
+    return id_of(host, service if slash else None)
+
+
+def check_entity_name(name: str, field: str) -> None:
+    """Raise InputError unless ``name`` is a host, a service or an entity id."""
+    _, host, service = names_in(entity_id_of(name))
+    if not is_name(host) or not (service is None or is_name(service)):
+        raise InputError(field, name, "a host or a service, such as db1 or db1/postgres")
+    if "*" in name:
+        raise InputError(field, name, "a whole name; for *, use a pattern with $like")
+
+
+def check_entity_pattern(pattern: dict[str, Any], field: str) -> None:
+    """Raise InputError unless ``pattern`` is valid, and tests only names and facts of entities."""
+    patterns.compile(pattern, field)
+    if others := patterns.fields_in(pattern) - PATTERN_FIELDS:
+        raise InputError(field, min(others), f"conditions on {', '.join(sorted(PATTERN_FIELDS))}")
+
+
+class Member(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
+    """One entity, one business service, or all entities that match a pattern."""
+
+    entity: Annotated[str, Meta(description="A host or a service, such as db1 or db1/postgres.")] = ""
+    pattern: Annotated[
+        dict[str, Any], Meta(title="Conditions", description="Every host and service that meets these conditions.")
+    ] = {}
+    business_service: Annotated[str, Meta(description="The id of another business service.")] = ""
+    weight: Annotated[int, Meta(description="It counts as this many members.", ge=1, le=1_000_000)] = 1
+    states: Annotated[
+        dict[StateName, StateName], Meta(description="States that count as another one here, as in critical: warning.")
+    ] = {}
+    when_missing: Annotated[
+        Literal["unknown", "ok"],
+        Meta(description="Its state while nothing has reported on it; ok suits tools that report only problems."),
+    ] = "unknown"
+
+    def check(self, field: str) -> None:
+        if sum(map(bool, (self.entity, self.pattern, self.business_service))) != 1:
+            raise InputError(field, msgspec.to_builtins(self), "exactly one of entity, pattern and business_service")
+        if self.business_service and not ID.fullmatch(self.business_service):
+            raise InputError(f"{field}.business_service", self.business_service, "the id of a business service")
+        if self.pattern:
+            check_entity_pattern(self.pattern, f"{field}.pattern")
+        if self.entity:
+            check_entity_name(self.entity, f"{field}.entity")
+            if names_in(entity_id_of(self.entity))[1] == BUSINESS_SERVICES_HOST:
+                raise InputError(f"{field}.entity", self.entity, "a host or a service; use business_service instead")
+
+
+class BusinessService(ConfigObject, kw_only=True):
+    """Something that the company relies on, such as a shop. Its state follows from those of its members."""
+
+    name: Annotated[str, Meta(description="The name on screens; empty: the id.", max_length=MAX_NAME)] = ""
+    members: Annotated[list[Member], Meta(description="What it is made of.", min_length=1, max_length=MAX_MEMBERS)]
+    needs: Annotated[
+        int | str, Meta(description="How many members must work: all, any, 2, 75%, all but 1, exactly one or none.")
+    ] = "all"
+    warn_below: Annotated[
+        int | str, Meta(description="It is a warning while fewer members work than this: all, 3 or 90%.")
+    ] = ""
+    cap: Annotated[Literal["critical", "warning"], Meta(description="Its worst possible state.")] = "critical"
+    importance: Annotated[
+        int, Meta(description="Added to the impact of each member's alarm, from 1 to 100.", ge=1, le=100)
+    ] = 1
+    team: Annotated[str, Meta(description="The team of its alarm.")] = ""
+    sla: Annotated[Sla | None, Meta(title="SLA", description="The promised availability.")] = None
+
+    @property
+    def entity_id(self) -> str:
+        """The entity that has its alarm."""
+        return business_service_entity(self.id)
+
+    @property
+    def label(self) -> str:
+        return self.name or self.id
+
+    @property
+    def fingerprint(self) -> str:
+        """A digest that changes with the definition."""
+        return blake2b(msgspec.json.encode(self, order="sorted"), digest_size=8).hexdigest()
+
+    def children(self) -> list[str]:
+        """Return the ids of the business services among its members."""
+        return [each.business_service for each in self.members if each.business_service]
+
+    def rule(self) -> Needs:
+        """Compile the rule for its state. Raises InputError."""
+        return Needs(
+            parse_amount(self.needs, "needs"),
+            warn_below=None if self.warn_below == "" else parse_amount(self.warn_below, "warn_below"),
+            cap=STATES.index(self.cap),
+            heaviest=max(each.weight for each in self.members),
+        )
+
+    def check(self) -> None:
+        super().check()
+        check_team(self.team)
+        first_index: dict[tuple[str, str, str], int] = {}
+        for index, member in enumerate(self.members):
+            member.check(f"members[{index}]")
+            key = member.business_service, member.entity and entity_id_of(member.entity), repr(member.pattern)
+            if first_index.setdefault(key, index) != index:
+                allowed = f"each member once: it is also members[{first_index[key]}]; use weight to count it twice"
+                raise InputError(
+                    f"members[{index}]", member.business_service or member.entity or member.pattern, allowed
+                )
+        total = sum(each.weight for each in self.members)
+        if self.rule().amount.of(total) > total and not any(each.pattern for each in self.members):
+            raise InputError("needs", self.needs, f"at most {total}, because that is all that its members add up to")
+        if self.sla is not None:
+            self.sla.check()
+
+
+KIND: ConfigKind[BusinessService] = ConfigKind(
+    "business-service",
+    BusinessService,
+    noun="business service",
+    columns=("name", "needs", "team"),
+    computed=("state", "since", "health"),
+)
+
+
+def find_cycle(start: str, children_of: Callable[[str], Iterable[str]]) -> list[str]:
+    """Return a path of ids that leads from a business service back to itself, or an empty list."""
+    parent_of: dict[str, str] = {}
+    queue = [start]
+    for current in queue:
+        for child in children_of(current):
+            if child == start:
+                path = [start, current]
+                while path[-1] != start:
+                    path.append(parent_of[path[-1]])
+                return path[::-1]
+            if child not in parent_of:
+                parent_of[child] = current
+                queue.append(child)
+    return []

@@ -1,0 +1,143 @@
+"""SLA figures for a calendar period: availability, error budget and whether the target is met."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Annotated
+
+import msgspec
+from dateutil.relativedelta import relativedelta
+from msgspec import Meta
+
+from canopsis.core.availability import Totals, as_percent, error_budget, overlap
+from canopsis.core.business_services.history import Correction, Version
+from canopsis.core.schedules.schedule import YEARS, Period
+from canopsis.core.schedules.zones import earliest, local, zone_of
+from canopsis.errors import InputError
+
+PERIODS = "a month (2026-06), a quarter (2026-Q2), a year (2026), a week (2026-W23) or a day (2026-06-15)"
+PERIOD_PATTERN = r"([0-9]{4})(?:-(?:[Qq]([1-4])|[Ww]([0-9]{2})|([0-9]{2})(?:-([0-9]{2}))?))?"
+
+
+def calendar_period(name: str, timezone: str, now: float) -> Period:
+    """Return the bounds of a named period in a zone. An empty name means the current month. Raises InputError."""
+    zone = zone_of(timezone)
+    found = re.fullmatch(PERIOD_PATTERN, name or f"{local(now, zone):%Y-%m}")
+    if found is None or int(found[1]) not in YEARS:
+        raise InputError("period", name, PERIODS)
+    year, quarter, week, month, day = (each and int(each) for each in found.groups())
+    try:
+        if week is not None:
+            start = datetime.fromisocalendar(int(year), int(week), 1)
+            stop = start + timedelta(weeks=1)
+        elif day is not None:
+            start = datetime(int(year), int(month), int(day))
+            stop = start + timedelta(days=1)
+        else:
+            first, months = (3 * quarter - 2, 3) if quarter else (1, 12) if month is None else (month, 1)
+            start = datetime(int(year), int(first), 1)
+            stop = start + relativedelta(months=months)
+    except ValueError:
+        raise InputError("period", name, PERIODS) from None
+    return Period(int(earliest(start, zone)), int(earliest(stop, zone)))
+
+
+@dataclass(frozen=True, slots=True)
+class ReportFrame:
+    """What a report on one business service covers.
+
+    Attributes:
+        version: The last definition within the period. Its name, target and zone apply.
+        period: The calendar period.
+        measured: The part of the period that has passed, and in which the business service existed.
+    """
+
+    version: Version
+    period: Period
+    measured: Period
+
+    @property
+    def remaining(self) -> Period:
+        """The part of the period that is still to come."""
+        return Period(self.measured.stop, self.measured.stop if self.version.deleted else self.period.stop)
+
+    def revisions(self, corrections: Sequence[Correction]) -> list[list[Correction]]:
+        """Return the corrections that apply in each revision. Each one made after the period's end adds a revision."""
+        own = [each for each in corrections if each.start < self.measured.stop and self.measured.start < each.stop]
+        while_open = sum(each.created < self.period.stop for each in own)
+        return [own[:count] for count in range(while_open, len(own) + 1)]
+
+
+def frame_of(versions: Sequence[Version], name: str, now: float) -> ReportFrame | None:
+    """Return the frame of a report, or None if the business service did not exist in the period. Raises InputError."""
+    for version in reversed(versions):
+        period = calendar_period(name, version.terms.timezone, now)
+        if version.since < period.stop:
+            end = min(period.stop, version.since if version.deleted else int(now))
+            start = max(period.start, versions[0].since)
+            is_running = start == end == int(now)
+            return ReportFrame(version, period, Period(start, end)) if start < end or is_running else None
+    return None
+
+
+class SlaSeconds(msgspec.Struct):
+    """How the measured time divides. The five parts add up to it."""
+
+    up: int
+    down: int
+    excused: int
+    no_data: int
+    outside_hours: int
+
+
+class SlaFigures(msgspec.Struct, kw_only=True):
+    """The availability of a business service in a period. Times are seconds since the epoch."""
+
+    business_service: str
+    name: str
+    timezone: str
+    period_start: int
+    period_stop: int
+    start: Annotated[int, Meta(description="Later than the period's if the business service was created in it.")]
+    stop: Annotated[int, Meta(description="Earlier than the period's if that is running, or it was deleted.")]
+    closed: Annotated[bool, Meta(description="The period has ended. Only a correction can change its figures.")]
+    revision: int
+    seconds: SlaSeconds
+    availability: Annotated[float | None, Meta(description="Up / (up + down) in percent; null without data.")]
+    coverage: Annotated[float | None, Meta(description="The percentage of the service hours that has data.")]
+    target: float | None
+    budget: Annotated[int | None, Meta(description="The seconds of downtime that the target allows in the period.")]
+    budget_left: Annotated[int | None, Meta(description="Negative if the budget is exceeded.")]
+    met: Annotated[bool | None, Meta(description="Whether the downtime is within the budget; null without data.")]
+
+
+def figures_of(service_id: str, frame: ReportFrame, totals: Totals, *, revision: int, now: float) -> SlaFigures:
+    """Compute the figures from the totals of ``frame.measured``. The rest of a running period adds to the budget."""
+    terms, remaining = frame.version.terms, frame.remaining
+    budget = left = None
+    if terms.target is not None:
+        hours = terms.service_hours(remaining) if remaining.start < remaining.stop else None
+        to_come = remaining.stop - remaining.start if hours is None else overlap(hours, *remaining)
+        budget = error_budget(totals.up + totals.down + to_come, terms.target)
+        left = budget - int(totals.down)
+    return SlaFigures(
+        business_service=service_id,
+        name=frame.version.name or service_id,
+        timezone=terms.timezone,
+        period_start=int(frame.period.start),
+        period_stop=int(frame.period.stop),
+        start=int(frame.measured.start),
+        stop=int(frame.measured.stop),
+        closed=frame.period.stop <= now,
+        revision=revision,
+        seconds=SlaSeconds(*map(int, totals.values())),
+        availability=as_percent(totals.availability, terms.target),
+        coverage=as_percent(totals.coverage),
+        target=terms.target,
+        budget=budget,
+        budget_left=left,
+        met=None if left is None or totals.availability is None else left >= 0,
+    )

@@ -1,0 +1,258 @@
+"""Keeps business services up to date as their members change.
+
+Each business service counts its members by status, so a change costs only those that contain the member.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from graphlib import CycleError, TopologicalSorter
+from heapq import heapify, heappop, heappush
+from itertools import pairwise
+from typing import Any, NamedTuple
+
+from canopsis.core.business_services.business_service import BusinessService, Member, entity_id_of
+from canopsis.core.business_services.health import HEALTHY, Status, without_data
+from canopsis.core.business_services.needs import Needs
+from canopsis.core.entities.entity import BUSINESS_SERVICES_HOST, business_service_entity
+from canopsis.core.matching import pattern as patterns
+from canopsis.core.matching.index import Index
+from canopsis.core.status import STATES
+
+MISSING, _EMPTY, _CYCLE = without_data("missing"), without_data("empty"), without_data("cycle")
+
+
+class OwnMarks(NamedTuple):
+    """What applies to a business service itself, whatever its members do: a window, or an acknowledgement."""
+
+    maintenance: bool = False
+    excused: bool = False
+    handled: bool = False
+
+
+@dataclass(slots=True, eq=False)
+class Link:
+    """Connects one entry of ``members`` to its business service. ``matches`` counts the entities of a pattern."""
+
+    node: Node
+    member: Member
+    matches: int = 0
+
+    def counted(self, status: Status) -> Status:
+        """Return the status that a member counts with over this link."""
+        if status.no_data:
+            is_expected = self.member.when_missing == "ok" and status in (MISSING, _EMPTY)
+            return HEALTHY if is_expected else status
+        replacement = self.member.states.get(STATES[status.state])  # type: ignore[call-overload]
+        return status if replacement is None else status._replace(state=STATES.index(replacement))
+
+
+@dataclass(slots=True, eq=False)
+class Node:
+    """A business service with its counters.
+
+    Attributes:
+        counts: The total weight of its members by status.
+        failing: The members that are not OK. The key is an entity id, or the text of a pattern that matches nothing.
+        causes: The statuses of the members that cause its state.
+        parents: The links of the business services that contain it.
+        level: Higher than that of each business service that it contains.
+    """
+
+    definition: BusinessService
+    rule: Needs
+    total: int = 0
+    counts: dict[Status, int] = field(default_factory=dict)
+    failing: dict[str, tuple[Link, Status]] = field(default_factory=dict)
+    own: OwnMarks = OwnMarks()  # noqa: RUF009 - immutable
+    status: Status = MISSING
+    causes: frozenset[Status] = frozenset()
+    parents: list[Link] = field(default_factory=list)
+    level: int = 0
+
+
+class Membership(NamedTuple):
+    """The links of an entity. It counts once in each business service; further matches there are ``shadowed``."""
+
+    links: tuple[Link, ...]
+    shadowed: tuple[Link, ...]
+    status: Status
+
+
+class Graph:
+    """Business services and the statuses of their members. Call ``settle`` after changes, and then read ``nodes``.
+
+    ``outside`` has the statuses of contained business services that are not among ``definitions``.
+    """
+
+    def __init__(self, definitions: Iterable[BusinessService], outside: Mapping[str, Status] | None = None) -> None:
+        self.nodes = {each.id: Node(each, each.rule()) for each in definitions}
+        self.members: dict[str, Membership] = {}
+        self.listed: dict[str, list[Link]] = {}
+        self.child_links: list[Link] = []
+        self._changed = set(self.nodes.values())
+        self._pattern_links: list[Link] = []
+        for node in self.nodes.values():
+            for link in (Link(node, each) for each in node.definition.members):
+                if link.member.entity:
+                    self.listed.setdefault(entity_id_of(link.member.entity), []).append(link)
+                else:
+                    (self._pattern_links if link.member.pattern else self.child_links).append(link)
+        self._matchers = [patterns.compile(each.member.pattern) for each in self._pattern_links]
+        self._index = Index([each.member.pattern for each in self._pattern_links])
+        self._connect_children(outside or {})
+        for link in self._pattern_links:
+            self._add(link, _pattern_key(link), _EMPTY)
+        for entity_id in self.listed:
+            self.put_entity(entity_id, None, MISSING)
+
+    def _connect_children(self, outside: Mapping[str, Status]) -> None:
+        children = {name: set(node.definition.children()) & self.nodes.keys() for name, node in self.nodes.items()}
+        # The API rejects cycles, but two concurrent edits can still store one.
+        cut = _cut_cycles(children)
+        for name in TopologicalSorter(children).static_order():
+            self.nodes[name].level = 1 + max((self.nodes[each].level for each in children[name]), default=0)
+        for link in self.child_links:
+            name = link.member.business_service
+            if (link.node.definition.id, name) in cut:
+                status = _CYCLE
+            elif name in self.nodes:
+                self.nodes[name].parents.append(link)
+                status = self.nodes[name].status
+            else:
+                status = outside.get(name, MISSING)
+            self._add(link, business_service_entity(name), status)
+
+    def put_entity(self, entity_id: str, subject: Mapping[str, Any] | None, status: Status) -> None:
+        """Add an entity, or update its facts. ``subject`` is what patterns see, or None if the entity is gone."""
+        listed = self.listed.get(entity_id, ())
+        by_node = {link.node: link for link in listed}
+        shadowed = []
+        if subject is not None and subject.get("component") not in (None, BUSINESS_SERVICES_HOST):
+            for place in self._index.places(subject):
+                link = self._pattern_links[place]
+                if self._matchers[place](subject) and by_node.setdefault(link.node, link) is not link:
+                    shadowed.append(link)
+        new = Membership(tuple(by_node.values()), tuple(shadowed), status)
+        old = self.members.get(entity_id)
+        if old is not None and (old.links, old.shadowed) == (new.links, new.shadowed):
+            self.set_status(entity_id, status)
+            return
+        if old is not None:
+            del self.members[entity_id]
+            for link in old.links:
+                self._remove(link, entity_id, old.status)
+            self._count_matches((*old.links, *old.shadowed), -1)
+        if new.links:
+            self.members[entity_id] = new
+            for link in new.links:
+                self._add(link, entity_id, status)
+            self._count_matches((*new.links, *new.shadowed), 1)
+
+    def set_status(self, entity_id: str, status: Status) -> None:
+        """Record the status of an entity. It is ignored if the entity is a member of nothing."""
+        old = self.members.get(entity_id)
+        if old is None or old.status == status:
+            return
+        self.members[entity_id] = Membership(old.links, old.shadowed, status)
+        for link in old.links:
+            self._remove(link, entity_id, old.status)
+            self._add(link, entity_id, status)
+
+    def set_own(self, service_id: str, marks: OwnMarks) -> None:
+        node = self.nodes[service_id]
+        if node.own != marks:
+            node.own = marks
+            self._changed.add(node)
+
+    def settle(self) -> set[str]:
+        """Evaluate the business services whose members changed, from the bottom up, and return their ids."""
+        queue = [(node.level, node.definition.id) for node in self._changed]
+        heapify(queue)
+        while queue:
+            node = self.nodes[heappop(queue)[1]]
+            before = node.status
+            status, node.causes = node.rule.evaluate(node.counts)
+            node.status = _with_own_marks(status, node.own)
+            for link in node.parents if node.status != before else ():
+                if link.node not in self._changed:
+                    heappush(queue, (link.node.level, link.node.definition.id))
+                self._remove(link, node.definition.entity_id, before)
+                self._add(link, node.definition.entity_id, node.status)
+        changed, self._changed = self._changed, set()
+        return {node.definition.id for node in changed}
+
+    def containing(self, nodes: Iterable[Node]) -> set[Node]:
+        """Return ``nodes`` and all business services that contain one of them, at any depth."""
+        found = set(nodes)
+        queue = list(found)
+        for node in queue:
+            new = {link.node for link in node.parents} - found
+            found |= new
+            queue += new
+        return found
+
+    def entities_of(self, node: Node) -> Iterator[tuple[str, Link, Status]]:
+        """Yield each entity that is a direct member of ``node``. This reads all members of the graph."""
+        for entity_id, membership in self.members.items():
+            for link in membership.links:
+                if link.node is node:
+                    yield entity_id, link, link.counted(membership.status)
+
+    def _count_matches(self, links: Iterable[Link], change: int) -> None:
+        """Count an entity in its patterns. A pattern without matches counts as one member without data."""
+        for link in links:
+            if link.member.pattern:
+                if not link.matches:
+                    self._remove(link, _pattern_key(link), _EMPTY)
+                link.matches += change
+                if not link.matches:
+                    self._add(link, _pattern_key(link), _EMPTY)
+
+    def _add(self, link: Link, key: str, status: Status) -> None:
+        node, status = link.node, link.counted(status)
+        node.total += 1
+        node.counts[status] = node.counts.get(status, 0) + link.member.weight
+        if status.state:
+            node.failing[key] = link, status
+        self._changed.add(node)
+
+    def _remove(self, link: Link, key: str, status: Status) -> None:
+        node, status = link.node, link.counted(status)
+        node.total -= 1
+        node.counts[status] -= link.member.weight
+        if not node.counts[status]:
+            del node.counts[status]
+        node.failing.pop(key, None)
+        self._changed.add(node)
+
+
+def _pattern_key(link: Link) -> str:
+    return json.dumps(link.member.pattern, ensure_ascii=False, default=str)
+
+
+def _with_own_marks(status: Status, own: OwnMarks) -> Status:
+    if not any(own):
+        return status
+    return status._replace(
+        maintenance=status.maintenance or own.maintenance,
+        excused=status.excused or own.excused,
+        handled=status.handled or (own.handled and bool(status.state)),
+    )
+
+
+def _cut_cycles(children: dict[str, set[str]]) -> set[tuple[str, str]]:
+    """Remove the edges of each cycle from ``children``, and return them as (parent, child)."""
+    cut: set[tuple[str, str]] = set()
+    while True:
+        try:
+            TopologicalSorter({name: sorted(children[name]) for name in sorted(children)}).prepare()
+        except CycleError as error:
+            cycle = error.args[1]
+            for child, parent in pairwise(cycle):
+                children[parent].discard(child)
+                cut.add((parent, child))
+        else:
+            return cut

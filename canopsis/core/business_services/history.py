@@ -1,0 +1,130 @@
+"""The recorded past of a business service, and how it counts under the SLA that applied at the time."""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Annotated, Literal, NamedTuple
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.core.availability import Category, CountedTime, Totals, add_up
+from canopsis.core.business_services.health import NOT_EVALUATED, Status
+from canopsis.core.business_services.sla import DEFAULT_SLA, Sla
+from canopsis.core.schedules.schedule import Period
+
+MAX_EVALUATION_GAP = 60
+"""If business services were not evaluated for more seconds than this, that time has no data."""
+
+
+class Version(msgspec.Struct, frozen=True, kw_only=True):
+    """A definition of a business service, which applied from ``since`` until the next one."""
+
+    since: int
+    author: str = ""
+    name: str = ""
+    sla: Sla | None = None
+    deleted: bool = False
+
+    @property
+    def terms(self) -> Sla:
+        return self.sla or DEFAULT_SLA
+
+
+class Transition(NamedTuple):
+    """The start of an interval. It lasts until the next transition."""
+
+    start: int
+    status: Status
+
+
+def interval_key(status: Status) -> tuple[int, bool, bool, bool]:
+    """Return the part of a status that decides availability. A new interval begins when it changes."""
+    return status.state, status.maintenance, status.excused, bool(status.no_data)
+
+
+CountsAs = Literal[Category, "measured"]
+
+
+class Correction(msgspec.Struct, frozen=True, kw_only=True):
+    """A person's decision that a stretch of the past counts differently. Times are seconds since the epoch."""
+
+    start: int
+    stop: int
+    counts_as: Annotated[CountsAs, Meta(description="`measured` withdraws earlier corrections of this time.")]
+    reason: str
+    author: str
+    created: float
+
+
+class Piece(NamedTuple):
+    """A stretch of time in which neither the status, the SLA nor the correction changed."""
+
+    start: float
+    stop: float
+    category: Category
+    status: Status
+    terms: Sla
+
+
+@dataclass(frozen=True, slots=True)
+class History:
+    """Part of the past of one business service. Each list is sorted, the oldest first."""
+
+    versions: Sequence[Version]
+    transitions: Sequence[Transition]
+    corrections: Sequence[Correction] = ()
+
+    def pieces(self, span: Period) -> Iterator[Piece]:
+        """Divide ``span`` at each change. Where corrections overlap, the newest applies."""
+        if span.start >= span.stop:
+            return
+        first, last = (bisect_right(self.transitions, each, key=lambda one: one.start) for each in span)
+        corrections = [each for each in self.corrections if each.start < span.stop and span.start < each.stop]
+        edges = {span.start, span.stop, *(each.start for each in self.transitions[first:last])}
+        edges.update(each.since for each in self.versions)
+        edges.update(edge for each in corrections for edge in (each.start, each.stop))
+        for start, stop in pairwise(sorted(each for each in edges if span.start <= each <= span.stop)):
+            status, terms = self.transition_at(start).status, version_at(self.versions, start).terms
+            category = terms.category(status)
+            correction = next((each for each in reversed(corrections) if each.start <= start < each.stop), None)
+            if correction is not None and correction.counts_as != "measured":
+                category = correction.counts_as
+            yield Piece(start, stop, category, status, terms)
+
+    def transition_at(self, moment: float) -> Transition:
+        """Return the start of the interval that contains ``moment``."""
+        index = bisect_right(self.transitions, moment, key=lambda each: each.start)
+        return self.transitions[index - 1] if index else Transition(0, NOT_EVALUATED.status)
+
+    def totals(self, span: Period) -> Totals:
+        return totals_of(self.pieces(span), span)
+
+
+def totals_of(pieces: Iterable[Piece], span: Period) -> Totals:
+    """Sum pieces that lie within ``span``, each with the service hours of its own SLA."""
+    by_terms: dict[int, tuple[Sla, list[CountedTime]]] = {}
+    for each in pieces:
+        by_terms.setdefault(id(each.terms), (each.terms, []))[1].append(CountedTime(*each[:3]))
+    return sum((add_up(times, terms.service_hours(span)) for terms, times in by_terms.values()), Totals())
+
+
+def version_at(versions: Sequence[Version], moment: float) -> Version:
+    """Return the definition that applied at ``moment``, or the first one for a time before it."""
+    return versions[max(0, bisect_right(versions, moment, key=lambda each: each.since) - 1)]
+
+
+def outages(pieces: Iterable[Piece]) -> list[list[Piece]]:
+    """Group consecutive pieces that count as down."""
+    found: list[list[Piece]] = []
+    for piece in pieces:
+        if piece.category != "down":
+            continue
+        if found and found[-1][-1].stop == piece.start:
+            found[-1].append(piece)
+        else:
+            found.append([piece])
+    return found

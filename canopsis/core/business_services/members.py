@@ -1,0 +1,36 @@
+"""Derives the status of a member from its entity and its alarm."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Any
+
+from canopsis.core.business_services.graph import MISSING
+from canopsis.core.business_services.health import HEALTHY, Status, without_data
+
+ALARM_FIELDS = frozenset({"entity_id", "state", "ack", "snooze", "cancel", "maintenance", "pending_until"})
+"""The fields of an alarm that ``status_of_alarm`` reads."""
+
+SILENT = without_data("silent")
+
+
+def status_of_alarm(alarm: Mapping[str, Any]) -> Status:
+    """Return the status of an open alarm. A problem that a delay rule holds back does not count yet."""
+    if not alarm["state"] or alarm.get("pending_until") is not None:
+        return HEALTHY
+    window = alarm.get("maintenance")
+    return Status(
+        state=alarm["state"],
+        maintenance=window is not None,
+        excused=window is not None and window.get("excuses_downtime", True),
+        handled=any(alarm.get(name) for name in ("ack", "snooze", "cancel")),
+    )
+
+
+def status_of_entity(alarm: Status | None, sources: Collection[str], silent: Collection[str]) -> Status:
+    """Return the status of an entity, given that of its alarm, the ids of its sources and those of all silent ones."""
+    if not sources:
+        return MISSING
+    if silent and all(each in silent for each in sources):
+        return SILENT
+    return alarm or HEALTHY

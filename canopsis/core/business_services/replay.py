@@ -1,0 +1,38 @@
+"""Computes what the past of a business service would have been under another definition."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import groupby
+
+from canopsis.core.business_services.graph import Graph
+from canopsis.core.business_services.health import Status
+from canopsis.core.business_services.history import Transition, interval_key
+from canopsis.core.business_services.members import SILENT
+from canopsis.core.maintenance.availability import Interval
+
+
+def transitions_of(timeline: Iterable[Interval]) -> list[Transition]:
+    """Convert the past of a host or a service to its statuses as a member."""
+    return [
+        Transition(int(each.start), SILENT if each.no_data else Status(each.state, each.maintenance, each.excused))
+        for each in timeline
+    ]
+
+
+def replay(graph: Graph, timelines: Mapping[str, Sequence[Transition]]) -> Iterator[tuple[str, Transition]]:
+    """Play the timelines of the members of ``graph``, by entity id.
+
+    Yield the id of a business service each time that it begins an interval. The graph is then as it was at that time.
+    """
+    # The sort is stable: of two changes of a member in one second, the later one stays.
+    changes = sorted(((key, each) for key, own in timelines.items() for each in own), key=lambda x: x[1].start)
+    last: dict[str, object] = {}
+    for start, simultaneous in groupby(changes, lambda each: each[1].start):
+        for entity_id, transition in simultaneous:
+            graph.set_status(entity_id, transition.status)
+        for name in sorted(graph.settle() if last else {*graph.settle(), *graph.nodes}):
+            status = graph.nodes[name].status
+            if last.get(name) != interval_key(status):
+                last[name] = interval_key(status)
+                yield name, Transition(start, status)

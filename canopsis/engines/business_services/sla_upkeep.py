@@ -1,0 +1,77 @@
+"""Visits each business service about once a minute, to store its daily sum and to watch its error budget."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from math import inf
+
+from canopsis.core.business_services.budget_alarm import BURN_SECONDS, budget_state
+from canopsis.core.business_services.business_service import BUDGET_SUFFIX, BusinessService
+from canopsis.core.business_services.health import HEALTHY, OK
+from canopsis.core.business_services.history import Version
+from canopsis.core.events.event import Event
+from canopsis.core.schedules.schedule import Period
+from canopsis.engines.business_services.recorder import check_event
+from canopsis.engines.business_services.tracker import MemberTracker
+from canopsis.runtime.contract import Context
+from canopsis.store.business_services import figures, history, sums
+from canopsis.store.mongo.operations import Operation
+
+ROUND_SECONDS = 60.0
+BATCH_SIZE, BATCH_SECONDS = 50, 1.5
+"""How many business services are visited together, and the time between two batches."""
+
+Versions = Mapping[str, Sequence[Version]]
+
+
+class SlaUpkeep:
+    def __init__(self, tracker: MemberTracker) -> None:
+        self._tracker = tracker
+        self._waiting: list[str] = []
+        self._round_began = self._batch_began = -inf
+        self._summed_until: dict[str, int] = {}
+
+    def run(self, recorded_until: int, now: float, ctx: Context) -> tuple[list[Operation], list[Event]]:
+        """Return daily sums to store and events to send. The history is final before ``recorded_until``."""
+        nodes = self._tracker.graph.nodes
+        if not self._waiting and not 0 <= now - self._round_began < ROUND_SECONDS:
+            self._waiting, self._round_began = list(nodes), now
+        if not self._waiting or 0 <= now - self._batch_began < BATCH_SECONDS:
+            return [], []
+        visited, self._waiting, self._batch_began = self._waiting[:BATCH_SIZE], self._waiting[BATCH_SIZE:], now
+        versions = ctx.ask(history.versions, visited)
+        services = [nodes[name].definition for name in versions]
+        return self._daily_sums(versions, recorded_until, now, ctx), self._budget_events(services, versions, now, ctx)
+
+    def _daily_sums(self, versions: Versions, recorded_until: int, now: float, ctx: Context) -> list[Operation]:
+        due = []
+        for name, own in versions.items():
+            midnight = own[-1].terms.midnight(recorded_until)
+            if own[0].since < midnight != self._summed_until.get(name):
+                self._summed_until[name] = midnight
+                due.append((name, midnight))
+        found = ctx.ask(sums.running_totals, due, versions, now) if due else {}
+        return [sums.insert(name, total) for (name, _), total in found.items()]
+
+    def _budget_events(
+        self, services: Sequence[BusinessService], versions: Versions, now: float, ctx: Context
+    ) -> list[Event]:
+        watched = [each.id for each in services if each.sla and each.sla.target and each.sla.burn_alarm]
+        last_day = Period(int(now) - BURN_SECONDS, int(now))
+        spans = [(name, Period(max(last_day.start, versions[name][0].since), last_day.stop)) for name in watched]
+        measured = ctx.ask(sums.measure, spans, versions, now) if spans else []
+        corrections = ctx.ask(history.corrections, watched, last_day) if spans else {}
+        down = {}
+        for (name, span), totals in zip(spans, measured, strict=True):
+            own = corrections.get(name, ())
+            down[name] = ctx.ask(sums.corrected, name, span, totals, corrections=own, now=now).down
+        with_downtime = {name: versions[name] for name in watched if down[name]}
+        months = {x.business_service: x for x in ctx.ask(figures.of_period, with_downtime, "", now)}
+
+        events = []
+        for service in services:
+            state, output = budget_state(service, down.get(service.id, 0), months.get(service.id))
+            alarm = self._tracker.alarm_statuses.get(service.entity_id + BUDGET_SUFFIX, HEALTHY)
+            if state != OK or alarm.state != OK:
+                events.append(check_event(service, state, output, now, suffix=BUDGET_SUFFIX))
+        return events

@@ -1,0 +1,171 @@
+"""Stores the past of business services. Times are whole seconds since the epoch.
+
+Except for corrections, a document has the id ``<business service>/<start>``, so writing it again is harmless.
+
+``business_service_versions``: each definition, as ``{service, start, author, name, sla, deleted, fingerprint}``.
+``business_service_intervals``: ``{service, start, health}`` for each change that matters to availability.
+``business_service_snapshots``: the same for other changes, such as a further failing member. These expire.
+``business_service_corrections``: what people decided afterwards. Nothing changes or deletes them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+from datetime import UTC, datetime
+
+import msgspec
+from pymongo import ASCENDING, DESCENDING, IndexModel
+
+from canopsis.core.business_services.health import NOT_EVALUATED, Health, Status
+from canopsis.core.business_services.history import Correction, History, Transition, Version
+from canopsis.core.schedules.schedule import Period
+from canopsis.store.business_services import states
+from canopsis.store.business_services.states import State
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document, Operation, Upsert
+
+VERSIONS, INTERVALS = "business_service_versions", "business_service_intervals"
+SNAPSHOTS, CORRECTIONS = "business_service_snapshots", "business_service_corrections"
+
+SNAPSHOT_SECONDS = 90 * 86_400
+
+INDEXES = (IndexModel([("service", ASCENDING), ("start", DESCENDING)], name="by_service"),)
+SNAPSHOT_INDEXES = (*INDEXES, IndexModel([("created", ASCENDING)], name="expiry", expireAfterSeconds=SNAPSHOT_SECONDS))
+
+_READING = "reading the history of business services"
+_STATUS_FIELDS = ["service", "start", *(f"health.{name}" for name in Status._fields)]
+_BATCH_SIZE = 10_000
+
+
+def key(service_id: str, start: float) -> str:
+    return f"{service_id}/{int(start)}"
+
+
+def _upsert(service_id: str, start: int, fields: Document) -> Operation:
+    fields = {"service": service_id, "start": start} | fields
+    return Upsert(key(service_id, start), {"$set": fields}, new=fields)
+
+
+def version_write(service_id: str, version: Version, fingerprint: str = "") -> Operation:
+    fields = msgspec.to_builtins(version)
+    return _upsert(service_id, fields.pop("since"), fields | {"fingerprint": fingerprint})
+
+
+def interval_write(service_id: str, start: int, health: Health) -> Operation:
+    return _upsert(service_id, start, {"health": msgspec.to_builtins(health)})
+
+
+def snapshot_write(service_id: str, start: int, health: Health) -> Operation:
+    fields = {"health": msgspec.to_builtins(health), "created": datetime.fromtimestamp(start, UTC)}
+    return _upsert(service_id, start, fields)
+
+
+def _newest_of_each(db: Store, collection: str) -> list[Document]:
+    stages: list[Document] = [
+        {"$sort": {"service": ASCENDING, "start": DESCENDING}},
+        {"$group": {"_id": "$service", "newest": {"$first": "$$ROOT"}}},
+    ]
+    with store_errors(_READING):
+        return [each["newest"] for each in db[collection].aggregate(stages)]
+
+
+def fingerprints(db: Store) -> dict[str, str]:
+    """Return the fingerprint of the last recorded definition of each existing business service. Raises StoreError."""
+    return {each["service"]: each["fingerprint"] for each in _newest_of_each(db, VERSIONS) if not each["deleted"]}
+
+
+def last_transitions(db: Store) -> dict[str, Transition]:
+    """Return the start of the last interval of each business service. Raises StoreError."""
+    return {each["service"]: _transition(each) for each in _newest_of_each(db, INTERVALS)}
+
+
+def _transition(document: Document) -> Transition:
+    return Transition(document["start"], Status(*(document["health"][name] for name in Status._fields)))
+
+
+def _of(service_ids: Collection[str] | None) -> Document:
+    return {} if service_ids is None else {"service": {"$in": list(service_ids)}}
+
+
+def versions(db: Store, service_ids: Collection[str] | None) -> dict[str, list[Version]]:
+    """Return the definitions of these business services (None: all), oldest first. Raises StoreError."""
+    with store_errors(_READING):
+        documents = list(db[VERSIONS].find(_of(service_ids), batch_size=_BATCH_SIZE))
+    found: dict[str, list[Version]] = {}
+    for each in sorted(documents, key=lambda each: (each["service"], each["start"])):
+        found.setdefault(each["service"], []).append(msgspec.convert(each | {"since": each["start"]}, Version))
+    return found
+
+
+def corrections(db: Store, service_ids: Collection[str] | None, span: Period) -> dict[str, list[Correction]]:
+    """Return the corrections that overlap ``span``, in the order in which they were made. Raises StoreError."""
+    wanted = _of(service_ids) | {"start": {"$lt": span.stop}, "stop": {"$gt": span.start}}
+    found: dict[str, list[Correction]] = {}
+    with store_errors(_READING):
+        for each in db[CORRECTIONS].find(wanted, sort=[("created", ASCENDING), ("_id", ASCENDING)]):
+            found.setdefault(each["service"], []).append(msgspec.convert(each, Correction))
+    return found
+
+
+def add_correction(db: Store, service_id: str, correction: Correction, new_id: str) -> None:
+    with store_errors("storing a correction"):
+        db[CORRECTIONS].insert_one({"_id": new_id, "service": service_id} | msgspec.to_builtins(correction))
+
+
+def transitions_within(db: Store, service_ids: Collection[str], span: Period) -> dict[str, list[Transition]]:
+    """Return the transitions of each business service that lie in ``span``, oldest first. Raises StoreError."""
+    wanted = _of(service_ids) | {"start": {"$gte": span.start, "$lt": span.stop}}
+    found: dict[str, list[Transition]] = {name: [] for name in service_ids}
+    with store_errors(_READING):
+        for each in db[INTERVALS].find(wanted, _STATUS_FIELDS, batch_size=_BATCH_SIZE):
+            found[each["service"]].append(_transition(each))
+    return {name: sorted(transitions) for name, transitions in found.items()}
+
+
+def ending_in_gap(transitions: Sequence[Transition], gap_start: int | None) -> list[Transition]:
+    """Add the time without data that began when the engine stopped. The engine stores it when it is back."""
+    if gap_start is None:
+        return list(transitions)
+    start = max(gap_start, transitions[-1].start + 1) if transitions else gap_start
+    return [*transitions, Transition(start, NOT_EVALUATED.status)]
+
+
+def gap_start(db: Store, now: float) -> int | None:
+    done = states.progress(db)
+    return done and done.gap_start(now)
+
+
+def load(db: Store, service_id: str, span: Period, now: float) -> History:
+    """Return all that is needed to measure a business service within ``span``. Raises StoreError."""
+    before = _last_until(db, INTERVALS, service_id, span.start - 1)
+    transitions = [*([_transition(before)] if before else []), *transitions_within(db, [service_id], span)[service_id]]
+    return History(
+        versions(db, [service_id]).get(service_id, []),
+        ending_in_gap(transitions, gap_start(db, now)),
+        corrections(db, [service_id], span).get(service_id, []),
+    )
+
+
+def _last_until(db: Store, collection: str, service_id: str, moment: float) -> Document | None:
+    with store_errors(_READING):
+        return db[collection].find_one({"service": service_id, "start": {"$lte": moment}}, sort=[("start", DESCENDING)])
+
+
+def state_at(db: Store, service_id: str, moment: float) -> State | None:
+    """Return the recorded state at a past moment, or None if there is no record until then. Raises StoreError."""
+    interval = _last_until(db, INTERVALS, service_id, moment)
+    if interval is None:
+        return None
+    stopped = gap_start(db, moment)
+    if stopped is not None:
+        return State(stopped, NOT_EVALUATED)
+    snapshot = _last_until(db, SNAPSHOTS, service_id, moment)
+    newest = snapshot if snapshot is not None and snapshot["start"] > interval["start"] else interval
+    return State(interval["start"], msgspec.convert(newest["health"], Health))
+
+
+def health_at_starts(db: Store, service_id: str, starts: Iterable[int]) -> dict[int, Health]:
+    """Return the health with which each of these intervals began. Raises StoreError."""
+    with store_errors(_READING):
+        found = db[INTERVALS].find({"_id": {"$in": [key(service_id, each) for each in starts]}})
+        return {each["start"]: msgspec.convert(each["health"], Health) for each in found}

@@ -1,0 +1,143 @@
+"""Reads hosts and services as members of business services, and records in each what it is a member of."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from time import monotonic
+from typing import Any, NamedTuple
+
+from canopsis.core.business_services.business_service import BusinessService
+from canopsis.core.business_services.graph import Graph
+from canopsis.core.business_services.members import ALARM_FIELDS, status_of_alarm, status_of_entity
+from canopsis.core.entities.entity import connector_id, id_of
+from canopsis.core.facts import BUSINESS_SERVICES, FACTS, subject_of
+from canopsis.store import alarms, entities
+from canopsis.store.business_services import states
+from canopsis.store.maintenance import coverage
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document, Operation, Update
+
+_FIELDS = [*FACTS, "connectors", "enabled", "deleted", BUSINESS_SERVICES, "business_impact"]
+_BATCH_SIZE = 10_000
+
+
+class Containers(NamedTuple):
+    """The ids of the business services that contain an entity, and the sum of their importance."""
+
+    ids: tuple[str, ...] = ()
+    impact: int = 0
+
+
+class Candidate(NamedTuple):
+    """An entity that may be a member.
+
+    Attributes:
+        subject: What patterns see. None if the entity is deleted or disabled.
+        sources: The ids of the sources that report on it.
+        recorded: What its document says that it is a member of. None if there is no document.
+    """
+
+    entity_id: str
+    subject: dict[str, Any] | None = None
+    sources: tuple[str, ...] = ()
+    recorded: Containers | None = None
+
+
+def page(db: Store, after: str, limit: int) -> list[Candidate]:
+    """Return up to ``limit`` entities with an id greater than ``after``, in id order. Raises StoreError."""
+    with store_errors("reading entities"):
+        found = list(db[entities.COLLECTION].find({"_id": {"$gt": after}}, _FIELDS, sort=[("_id", 1)], limit=limit))
+    return _candidates(db, found)
+
+
+def by_ids(db: Store, entity_ids: Collection[str]) -> list[Candidate]:
+    """Return a candidate for each id, also if there is no such entity. Raises StoreError."""
+    with store_errors("reading entities"):
+        found = list(db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}}, _FIELDS, batch_size=_BATCH_SIZE))
+    return [*_candidates(db, found), *map(Candidate, set(entity_ids) - {each["_id"] for each in found})]
+
+
+def _candidates(db: Store, documents: Sequence[Document]) -> list[Candidate]:
+    with_hosts = entities.with_hosts(db, documents)
+    found = []
+    for each in documents:
+        entity_id, sources = each["_id"], tuple(each.get("connectors", ()))
+        facts = entities.facts_of(entity_id, with_hosts)
+        recorded = Containers(tuple(each.get(BUSINESS_SERVICES, ())), each.get("business_impact", 0))
+        if each.get("deleted"):
+            found.append(Candidate(entity_id))
+        elif facts.enabled:
+            found.append(Candidate(entity_id, subject_of(entity_id, facts, sources), sources, recorded))
+        else:
+            found.append(Candidate(entity_id, recorded=recorded))
+    return found
+
+
+def silent_sources(db: Store) -> frozenset[str]:
+    """Return the entity ids of the silent sources. Raises StoreError."""
+    return frozenset(connector_id(each.connector, each.connector_name) for each in entities.silent_sources(db))
+
+
+def container_updates(changes: Mapping[str, Containers]) -> list[Operation]:
+    """Return the writes that record what entities are members of. The context engine then updates their alarms."""
+    groups: dict[Containers, list[str]] = {}
+    for entity_id, containers in changes.items():
+        groups.setdefault(containers, []).append(entity_id)
+    return [
+        Update(
+            {"_id": {"$in": ids}},
+            {
+                "$set": {BUSINESS_SERVICES: each.ids, "business_impact": each.impact} | entities.CHANGED,
+                "$inc": {"rev": 1},
+            },
+        )
+        for each, ids in groups.items()
+    ]
+
+
+class LiveGraph(NamedTuple):
+    """Business services evaluated from the database, and the open alarm of each member by entity id."""
+
+    graph: Graph
+    alarms: dict[str, Document]
+
+
+def evaluate(db: Store, definitions: Iterable[BusinessService], now: float, seconds: float) -> LiveGraph:
+    """Evaluate business services from scratch. Those that they contain and that are not given keep their stored state.
+
+    Raises TimeoutError if finding the members takes more than ``seconds``; StoreError.
+    """
+    given = {each.id: each for each in definitions}
+    outside = states.current(db, {child for each in given.values() for child in each.children()} - given.keys(), now)
+    graph = Graph(given.values(), {name: state.health.status for name, state in outside.items()})
+    entity_ids, until = set(graph.listed), monotonic() + seconds
+    with store_errors("reading entities"):
+        for pattern in (each.pattern for service in given.values() for each in service.members if each.pattern):
+            entity_ids.update(coverage.matching_entities(db, pattern, until))
+        wanted = {"entity_id": {"$in": list(entity_ids)}, "open": True}
+        found = db[alarms.COLLECTION].find(wanted, [*ALARM_FIELDS, "output"], batch_size=_BATCH_SIZE)
+        open_alarms = {each["entity_id"]: each for each in found}
+    silent = silent_sources(db)
+    for each in by_ids(db, entity_ids):
+        alarm = open_alarms.get(each.entity_id)
+        status = status_of_entity(status_of_alarm(alarm) if alarm else None, each.sources, silent)
+        graph.put_entity(each.entity_id, each.subject, status)
+    graph.settle()
+    return LiveGraph(graph, open_alarms)
+
+
+def failing_with(db: Store, host: str) -> dict[str, list[str]]:
+    """Return the entities that fail with a host, each with the ids of its business services. Raises StoreError.
+
+    These are the host, the hosts that have no other parent, their services, and the services that need one of them.
+    """
+    found = db[entities.COLLECTION]
+    with store_errors("reading entities"):
+        hosts = level = {id_of(host)}
+        while level:
+            behind = found.find({"type": "component", "parents": {"$in": list(level)}} | entities.PRESENT, ["parents"])
+            level = {each["_id"] for each in behind if hosts.issuperset(each["parents"])} - hosts
+            hosts = hosts | level
+        wanted = {"$or": [{"_id": {"$in": list(hosts)}}, {"type": "resource", "parents": {"$in": list(hosts)}}]}
+        failing = found.find(wanted | entities.PRESENT, [BUSINESS_SERVICES], batch_size=_BATCH_SIZE)
+        return {each["_id"]: each.get(BUSINESS_SERVICES, []) for each in failing}

@@ -1,0 +1,65 @@
+"""Stores the present state of each business service, and how far the engine has evaluated them.
+
+``business_service_states`` holds ``{_id: <id>, since, health}``, where ``since`` is the start of the present interval.
+``business_service_progress`` holds one document while any business service exists.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import NamedTuple
+
+import msgspec
+
+from canopsis.core.business_services.health import NOT_EVALUATED, Health
+from canopsis.core.business_services.history import MAX_EVALUATION_GAP
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Delete, Operation, Upsert, Writes
+
+COLLECTION, PROGRESS = "business_service_states", "business_service_progress"
+
+_PROGRESS_ID = "evaluation"
+
+
+class State(msgspec.Struct, frozen=True):
+    since: int
+    health: Health
+
+
+class Progress(NamedTuple):
+    """The engine's last complete run: its time, and a token by which the engine recognises its own run."""
+
+    at: int
+    token: str
+
+    def gap_start(self, now: float) -> int | None:
+        """Return since when there is no data because the engine has stopped, or None if it is running."""
+        return self.at + 1 if now - self.at > MAX_EVALUATION_GAP else None
+
+
+def progress(db: Store) -> Progress | None:
+    with store_errors("reading business services"):
+        found = db[PROGRESS].find_one({"_id": _PROGRESS_ID})
+    return None if found is None else Progress(found["at"], found["token"])
+
+
+def progress_update(done: Progress | None) -> Writes:
+    return {PROGRESS: [Delete(_PROGRESS_ID) if done is None else Upsert(_PROGRESS_ID, {"$set": done._asdict()})]}
+
+
+def stored(db: Store, service_ids: Collection[str] | None = None) -> dict[str, State]:
+    """Return the states as they were last written, by id. Raises StoreError."""
+    wanted = {} if service_ids is None else {"_id": {"$in": list(service_ids)}}
+    with store_errors("reading business services"):
+        return {each["_id"]: msgspec.convert(each, State) for each in db[COLLECTION].find(wanted)}
+
+
+def current(db: Store, service_ids: Collection[str], now: float) -> dict[str, State]:
+    """Return the states by id. If the engine has stopped, they have no data. Raises StoreError."""
+    found, done = stored(db, service_ids), progress(db)
+    gap_start = done and done.gap_start(now)
+    return found if gap_start is None else dict.fromkeys(found, State(gap_start, NOT_EVALUATED))
+
+
+def update(service_id: str, state: State) -> Operation:
+    return Upsert(service_id, {"$set": msgspec.to_builtins(state)})

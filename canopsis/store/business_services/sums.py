@@ -1,0 +1,97 @@
+"""Measures business services over any period at a constant cost, from running totals that are stored once a day.
+
+A document is ``{_id: <business service>/<start>, service, start, seconds, status}``. It has the totals from the
+creation of the business service until ``start``, a local midnight, and the status just before. The totals of a period
+are the difference between those at its two ends. They exclude corrections, which are applied when reading.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from pymongo import DESCENDING
+
+from canopsis.core.availability import Totals
+from canopsis.core.business_services.health import NOT_EVALUATED, Status
+from canopsis.core.business_services.history import Correction, History, Transition, Version, version_at
+from canopsis.core.schedules.schedule import Period
+from canopsis.store.business_services import history
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document, Insert, Operation
+
+COLLECTION = "business_service_sums"
+INDEXES = history.INDEXES
+
+Versions = Mapping[str, Sequence[Version]]
+Moment = tuple[str, float]
+"""The id of a business service, and a time."""
+
+
+class RunningTotal(NamedTuple):
+    at: float
+    totals: Totals
+    status: Status
+
+
+def insert(service_id: str, total: RunningTotal) -> Operation:
+    names = {"_id": history.key(service_id, total.at), "service": service_id, "start": total.at}
+    return Insert(names | {"seconds": total.totals.values(), "status": total.status})
+
+
+def measure(db: Store, spans: Sequence[tuple[str, Period]], versions: Versions, now: float) -> list[Totals]:
+    """Return the totals of each business service in its span, without corrections. Raises StoreError."""
+    found = running_totals(db, {(name, edge) for name, span in spans for edge in span}, versions, now)
+    return [found[name, span.stop].totals - found[name, span.start].totals for name, span in spans]
+
+
+def corrected(
+    db: Store, service_id: str, span: Period, totals: Totals, *, corrections: Sequence[Correction], now: float
+) -> Totals:
+    """Apply corrections to the totals of a span. Only the corrected part of the history is read. Raises StoreError."""
+    overlapping = [each for each in corrections if each.start < span.stop and span.start < each.stop]
+    if not overlapping:
+        return totals
+    start, stop = min(each.start for each in overlapping), max(each.stop for each in overlapping)
+    part = Period(max(start, span.start), min(stop, span.stop))
+    past = history.load(db, service_id, part, now)
+    return totals + replace(past, corrections=overlapping).totals(part) - replace(past, corrections=()).totals(part)
+
+
+def running_totals(db: Store, moments: Iterable[Moment], versions: Versions, now: float) -> dict[Moment, RunningTotal]:
+    """Return the running total at each moment: the last stored one, plus the intervals since. Raises StoreError."""
+    found = _last_stored(db, list(moments), versions)
+    # Most business services share a zone, so one query reads the same hours for all of them.
+    by_span: dict[Period, list[str]] = {}
+    for (name, moment), total in found.items():
+        if total.at < moment:
+            by_span.setdefault(Period(total.at, moment), []).append(name)
+    gap_start = history.gap_start(db, now) if by_span else None
+    for span, names in by_span.items():
+        for name, transitions in history.transitions_within(db, names, span).items():
+            before = found[name, span.stop]
+            known = [Transition(int(span.start) - 1, before.status), *transitions]
+            past = History(versions[name], history.ending_in_gap(known, gap_start))
+            totals = before.totals + past.totals(span)
+            found[name, span.stop] = RunningTotal(span.stop, totals, past.transition_at(span.stop - 1).status)
+    return found
+
+
+def _last_stored(db: Store, moments: Sequence[Moment], versions: Versions) -> dict[Moment, RunningTotal]:
+    midnights = {(name, at): version_at(versions[name], at).terms.midnight(at) for name, at in moments}
+    with store_errors("reading the sums of business services"):
+        wanted = {"_id": {"$in": [history.key(name, midnight) for (name, _), midnight in midnights.items()]}}
+        stored = {each["_id"]: each for each in db[COLLECTION].find(wanted, batch_size=len(moments) + 1)}
+        found: dict[Moment, RunningTotal] = {}
+        for (name, at), midnight in midnights.items():
+            created, document = versions[name][0].since, stored.get(history.key(name, midnight))
+            if document is None and created < midnight:
+                earlier = {"service": name, "start": {"$lte": at}}
+                document = db[COLLECTION].find_one(earlier, sort=[("start", DESCENDING)])
+            found[name, at] = _decode(document) if document else RunningTotal(created, Totals(), NOT_EVALUATED.status)
+    return found
+
+
+def _decode(document: Document) -> RunningTotal:
+    return RunningTotal(document["start"], Totals(*document["seconds"]), Status(*document["status"]))

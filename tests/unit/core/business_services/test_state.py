@@ -1,0 +1,205 @@
+"""The state of a business service follows from its members and from what it needs."""
+
+import re
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from canopsis.core.business_services.business_service import BusinessService, find_cycle
+from canopsis.core.business_services.explain import health_of
+from canopsis.core.business_services.graph import MISSING, Graph
+from canopsis.core.business_services.health import HEALTHY, Status, without_data
+from canopsis.core.business_services.members import SILENT, status_of_alarm
+from canopsis.core.facts import KnownEntity, subject_of
+from canopsis.core.rules.rule import parse
+from canopsis.errors import InvalidRule
+
+OK, WARNING, CRITICAL, UNKNOWN = map(Status, range(4))
+PLANNED = Status(2, maintenance=True, excused=True)
+ACKNOWLEDGED = Status(2, handled=True)
+NO_RESERVE = Status(redundancy_lost=True)
+
+
+def service(service_id="shop", **fields):
+    return parse(BusinessService, {"id": service_id} | fields)
+
+
+def put(graph, host, status, pool="web"):
+    entity_id = f"component:{host}"
+    graph.put_entity(entity_id, subject_of(entity_id, KnownEntity({"pool": pool})), status)
+
+
+def evaluated(statuses, links=None, **fields):
+    members = [{"entity": f"h{index}"} | (links or {}).get(index, {}) for index in range(len(statuses))]
+    graph = Graph([service(members=members, **fields)])
+    for index, status in enumerate(statuses):
+        put(graph, f"h{index}", status)
+    graph.settle()
+    return graph
+
+
+@pytest.mark.parametrize(
+    ("members", "fields", "expected"),
+    [
+        ([OK, CRITICAL], {"needs": "any"}, NO_RESERVE),
+        ([OK, CRITICAL], {"needs": "any", "warn_below": "all"}, WARNING),
+        ([PLANNED, CRITICAL], {"needs": "any"}, CRITICAL),
+        ([PLANNED, OK], {}, PLANNED),
+        ([PLANNED, CRITICAL], {}, CRITICAL),
+        ([PLANNED, PLANNED._replace(excused=False)], {}, PLANNED._replace(excused=False)),
+        ([ACKNOWLEDGED], {}, ACKNOWLEDGED),
+        ([ACKNOWLEDGED, CRITICAL], {}, CRITICAL),
+        ([WARNING, UNKNOWN], {}, UNKNOWN),
+        ([CRITICAL, UNKNOWN], {}, CRITICAL),
+        ([OK, WARNING, CRITICAL], {"needs": 2}, WARNING),
+        ([OK, OK, OK, CRITICAL], {"needs": 2}, OK),
+        ([OK, OK, CRITICAL], {"needs": "all but 1"}, NO_RESERVE),
+        ([OK, OK, CRITICAL], {"needs": "66%"}, NO_RESERVE),
+        ([OK, OK, CRITICAL], {"needs": "67 %"}, CRITICAL),
+        ([CRITICAL], {"cap": "warning"}, WARNING),
+        ([OK, CRITICAL], {"needs": "exactly one"}, OK),
+        ([OK, OK], {"needs": "exactly one"}, CRITICAL),
+        ([CRITICAL], {"needs": "none"}, OK),
+        ([OK, SILENT], {}, without_data("members")),
+        ([CRITICAL, SILENT], {}, CRITICAL),
+        ([CRITICAL, SILENT], {"needs": "any"}, without_data("members")),
+        ([OK, SILENT], {"needs": "any"}, NO_RESERVE),
+    ],
+)
+def test_the_state_follows_from_the_members(members, fields, expected):
+    assert evaluated(members, **fields).nodes["shop"].status == expected
+
+
+def test_a_weight_counts_a_member_several_times():
+    heavy = {0: {"weight": 3}}
+    assert evaluated([CRITICAL, OK, OK], heavy, needs="50%").nodes["shop"].status == CRITICAL
+    assert evaluated([OK, CRITICAL, CRITICAL], heavy, needs="50%").nodes["shop"].status == NO_RESERVE
+
+
+def test_a_link_can_change_the_state_of_its_member():
+    assert evaluated([CRITICAL], {0: {"states": {"critical": "warning"}}}).nodes["shop"].status == WARNING
+
+
+def test_a_pattern_that_matches_nothing_is_unknown_with_the_reason():
+    graph = Graph([service(members=[{"pattern": {"infos.pool": "web"}}], needs="any")])
+    graph.settle()
+    health = health_of(graph, graph.nodes["shop"], {})
+    assert (health.state, [each.no_data for each in health.members]) == (3, ["empty"])
+    assert '{"infos.pool": "web"} has no data (the pattern matches nothing)' in health.output
+
+
+def test_a_member_that_reports_only_problems_may_be_missing_but_not_silent():
+    expected = {0: {"when_missing": "ok"}}
+    assert evaluated([MISSING], expected).nodes["shop"].status == OK
+    assert evaluated([SILENT], expected).nodes["shop"].status == without_data("members")
+
+
+def test_fewer_members_than_needed_is_no_data():
+    graph = Graph([service(members=[{"pattern": {"infos.pool": "web"}}], needs=2)])
+    put(graph, "web1", OK)
+    graph.settle()
+    assert graph.nodes["shop"].status == without_data("too_few")
+
+
+def test_an_entity_that_two_entries_select_counts_once():
+    graph = Graph([service(members=[{"entity": "web1"}, {"pattern": {"infos.pool": "web"}}], needs="all")])
+    put(graph, "web1", OK)
+    graph.settle()
+    assert (graph.nodes["shop"].total, graph.nodes["shop"].status) == (1, OK)
+
+
+def test_a_problem_that_a_delay_rule_holds_back_does_not_count_yet():
+    assert status_of_alarm({"state": 2, "pending_until": 5.0}) == HEALTHY
+
+
+def test_the_message_names_the_checks_behind_a_nested_business_service():
+    web = service("web", name="Web farm", members=[{"pattern": {"infos.pool": "web"}}], needs=2)
+    graph = Graph([service(members=[{"business_service": "web"}, {"entity": "db1"}]), web])
+    for host, status in {"web1": CRITICAL, "web2": CRITICAL, "web3": OK}.items():
+        put(graph, host, status)
+    put(graph, "db1", WARNING, pool="db")
+    graph.settle()
+    assert health_of(graph, graph.nodes["shop"], {}).output == (
+        "shop is critical (0 of 2 members OK, needs all): Web farm is critical because of web1, web2."
+    )
+
+
+def test_a_change_evaluates_only_the_business_services_that_contain_the_member():
+    graph = Graph([service(name, members=[{"entity": name}]) for name in ("a", "b")])
+    graph.settle()
+    graph.set_status("component:a", CRITICAL)
+    assert graph.settle() == {"a"}
+
+
+def test_a_cycle_is_found_with_its_path():
+    children = {"a": ["x", "b"], "b": ["c"], "c": ["a"], "x": []}
+    assert find_cycle("a", children.__getitem__) == ["a", "b", "c", "a"]
+    assert find_cycle("x", children.__getitem__) == []
+
+
+def test_a_stored_cycle_has_no_data_and_spares_the_others():
+    pairs = {"a": "b", "b": "a", "above": "a"}
+    looped = [service(name, members=[{"business_service": child}]) for name, child in pairs.items()]
+    graph = Graph([*looped, service("other", members=[{"entity": "h"}])])
+    put(graph, "h", OK)
+    graph.settle()
+    assert {name: node.status.state for name, node in graph.nodes.items()} == {"a": 3, "b": 3, "above": 3, "other": 0}
+
+
+@pytest.mark.parametrize(
+    ("fields", "message"),
+    [
+        ({"needs": "most"}, "needs: 'most' is refused; allowed: all, any, a number"),
+        ({"needs": 0}, "needs: 0 is refused"),
+        ({"needs": "101%"}, "needs: '101%' is refused"),
+        ({"needs": 2}, "at most 1"),
+        ({"warn_below": "none"}, "warn_below: 'none' is refused"),
+        ({"members": [{}]}, "exactly one of entity, pattern and business_service"),
+        ({"members": [{"entity": "a"}, {"entity": "component:a"}]}, "it is also members[0]"),
+        ({"members": [{"entity": "web*"}]}, "use a pattern with $like"),
+        ({"members": [{"entity": "business-services/web"}]}, "use business_service instead"),
+        ({"members": [{"pattern": {"state": 2}}]}, "members[0].pattern: 'state' is refused"),
+        ({"members": [{"pattern": {"team": {"$near": 1}}}]}, "members[0].pattern.team"),
+        ({"sla": {"target": 999}}, "sla.target: 999"),
+        ({"sla": {"hours": ["weekdays"]}}, "sla.hours[0]: 'weekdays'"),
+        ({"sla": {"holidays": ["25/12/2026"]}}, "sla.holidays[0]: '25/12/2026'"),
+        ({"sla": {"timezone": "Paris"}}, "sla.timezone: 'Paris'"),
+    ],
+)
+def test_a_wrong_definition_names_the_field_and_the_value(fields, message):
+    with pytest.raises(InvalidRule, match=re.escape(message)):
+        service(**{"members": [{"entity": "a"}]} | fields)
+
+
+NESTED = [
+    service("web", members=[{"pattern": {"infos.pool": "web"}}, {"entity": "h0", "weight": 2}], needs="50%"),
+    service("db", members=[{"pattern": {"infos.pool": "db"}}, {"pattern": {"component": "h1"}}], needs="any"),
+    service(
+        "shop", members=[{"business_service": "web"}, {"business_service": "db", "states": {"critical": "warning"}}]
+    ),
+    service("all", members=[{"business_service": "shop"}, {"business_service": "web"}, {"entity": "h2"}], needs=2),
+]
+STATUSES = st.sampled_from([OK, WARNING, CRITICAL, UNKNOWN, PLANNED, ACKNOWLEDGED, SILENT])
+
+
+@given(st.lists(st.lists(st.tuples(st.integers(0, 4), st.sampled_from(["web", "db", None]), STATUSES)), max_size=12))
+def test_incremental_evaluation_equals_evaluation_from_scratch(batches):
+    def apply(graph, number, pool, status):
+        if pool is None:
+            graph.put_entity(f"component:h{number}", None, MISSING)
+        else:
+            put(graph, f"h{number}", status, pool)
+
+    incremental, latest = Graph(NESTED), {}
+    for batch in batches:
+        for change in batch:
+            apply(incremental, *change)
+            latest[change[0]] = change
+        scratch = Graph(NESTED)
+        for change in latest.values():
+            apply(scratch, *change)
+        for graph in (incremental, scratch):
+            graph.settle()
+        for name, node in scratch.nodes.items():
+            assert health_of(incremental, incremental.nodes[name], {}) == health_of(scratch, node, {})
