@@ -20,6 +20,10 @@ fields:
   output: $.event_name
   long_output: $.opdata
   tags: $.event_tags[*].tag
+  # Business services that were imported from Zabbix find their members by this.
+  extra.infos.zabbix_tags:
+    '{% for each in event_tags if each is mapping %}{{ each.tag }}:{{ each.value }}{{
+     ", " if not loop.last else "" }}{% endfor %}'
   extra.severity: $.event_nseverity
   extra.event: $.event_id
 tests:
@@ -29,7 +33,7 @@ tests:
        event_value: '1', event_nseverity: '4', event_id: '88211', event_tags: '[{"tag": "scope", "value": "capacity"}]'}
     events:
       - {component: db1, resource: Disk is full (16201), state: 2, output: 'Disk is full: /var', long_output: 97 %,
-         tags: [scope], extra.severity: '4'}
+         tags: [scope], extra.severity: '4', extra.infos.zabbix_tags: 'scope:capacity'}
   - name: recovery
     payload:
       {host: db1, trigger_id: '16201', trigger_name: Disk is full, event_name: 'Disk is full: /var', opdata: 60 %,

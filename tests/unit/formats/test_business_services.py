@@ -1,0 +1,164 @@
+"""Business processes of Icinga and services of Zabbix become valid business services, with notes on what differs."""
+
+import json
+import re
+
+import pytest
+
+from canopsis.core.business_services.business_service import BusinessService
+from canopsis.core.matching import pattern
+from canopsis.core.rules.rule import parse
+from canopsis.errors import InputError
+from canopsis.formats.business_services import SourceFile, convert
+
+SHOP = r"""### Business Process Config File ###
+# Title : Shop
+# AllowedGroups : sales
+# Statetype : soft
+
+shop = web & db & @network:core
+web = 2 of: w1;http + w2;http + w3;http
+db = db1;Hoststatus | db2;Hoststatus | spare
+spare =
+Entrepôt nord = st1;disk /var\|/tmp % st2;a\;b
+display 1;shop;Web_shop
+info_url shop;https://wiki.example.org/shop?a=1;b
+state_overrides web!w3;http|2-1,3-0
+state_overrides db!db1;Hoststatus|1-0,99-0
+"""
+
+
+def converted(name, content):
+    found = convert([SourceFile(name, content)])
+    items = {each["id"]: {k: v for k, v in each.items() if k != "kind"} for each in found.items}
+    for each in items.values():
+        parse(BusinessService, each)
+    return items, [f"{each.where}: {each.text}" for each in found.notes]
+
+
+@pytest.mark.parametrize("content", [SHOP, "\ufeff" + SHOP.replace("\n", " \r\n")])
+def test_each_node_of_icinga_becomes_a_business_service(content):
+    items, _ = converted("shop.conf", content)
+    assert items == {
+        "shop": {
+            "id": "shop",
+            "name": "Web shop",
+            "description": "https://wiki.example.org/shop?a=1;b",
+            "members": [{"business_service": name} for name in ("shop.web", "shop.db", "network.core")],
+        },
+        "shop.web": {
+            "id": "shop.web",
+            "name": "web",
+            "needs": 2,
+            "members": [
+                {"entity": "w1/http"},
+                {"entity": "w2/http"},
+                {"entity": "w3/http", "states": {"critical": "warning", "unknown": "ok"}},
+            ],
+        },
+        "shop.db": {
+            "id": "shop.db",
+            "name": "db",
+            "needs": "any",
+            "members": [{"entity": "db1", "states": {"critical": "ok"}}, {"entity": "db2"}],
+        },
+        "shop.Entrepot-nord": {
+            "id": "shop.Entrepot-nord",
+            "name": "Entrepôt nord",
+            "cap": "warning",
+            "members": [{"entity": "st1/disk /var|/tmp"}, {"entity": "st2/a;b"}],
+        },
+    }
+
+
+def test_the_notes_list_what_changes_its_meaning():
+    notes = "\n".join(converted("shop.conf", SHOP + "off = !w1;http\n")[1])
+    for words in ("AllowedGroups", "soft states", "shop.web: With too few", "99-0", "shop.spare: It has no", "NOT is"):
+        assert words in notes
+
+
+@pytest.mark.parametrize(
+    ("content", "message"),
+    [
+        ("a = x;1 & y;2 | z;3", "f.conf, line 1: 'x;1 & y;2 | z;3' is refused; allowed: one kind of operator"),
+        ("\na = x;1 + y;2", "f.conf, line 2"),
+        ("a = b", "f.conf, node a: 'b' is refused; allowed: a node that the file defines"),
+        ("a = x;1\na = y;1", "does not define already"),
+        ("a = x;1\ndisplay 1;b;B", "line 2: 'b' is refused"),
+        ("define host {", "NAME = MEMBERS"),
+        ("# only a comment", "at least one node"),
+        ('{"hosts": []}', "the result of Zabbix's service.get"),
+        ('[{"serviceid": "1", "name": "a", "algorithm": "2"}]', "with selectChildren and selectProblemTags"),
+    ],
+)
+def test_a_file_that_cannot_be_read_names_the_place(content, message):
+    with pytest.raises(InputError, match=re.escape(message)):
+        convert([SourceFile("f.conf", content)])
+
+
+def zabbix_service(number, name, children=(), **fields):
+    tags = [] if children else [{"tag": "service", "operator": "0", "value": name}]
+    linked = [{"serviceid": str(each)} for each in children]
+    return {"serviceid": str(number), "name": name, "algorithm": "2", "children": linked, "problem_tags": tags} | fields
+
+
+def from_zabbix(parent, slas=(), **first_child):
+    leaves = [zabbix_service(number, f"web{number}", weight=str(number)) for number in (1, 2, 3, 4)]
+    services = [zabbix_service(9, "Shop", range(1, 5), **parent), leaves[0] | first_child, *leaves[1:]]
+    return converted("zabbix", json.dumps({"services": services, "slas": slas}))
+
+
+def rule(kind, limit, new_status):
+    return {"type": str(kind), "limit_value": str(limit), "limit_status": "2", "new_status": str(new_status)}
+
+
+@pytest.mark.parametrize(
+    ("parent", "expected", "note"),
+    [
+        ({}, {}, "Six severities"),
+        ({"algorithm": "1"}, {"needs": "any"}, "as bad as the best"),
+        ({"algorithm": "0", "status_rules": [rule(0, 2, 5)]}, {"needs": 3}, "count every problem"),
+        (
+            {"algorithm": "0", "status_rules": [rule(1, 51, 4), rule(0, 1, 2)]},
+            {"needs": 2, "warn_below": 4},
+            "count every",
+        ),
+        ({"algorithm": "0", "status_rules": [rule(2, 2, 3)]}, {"needs": 2, "cap": "warning"}, "count every"),
+        ({"algorithm": "0", "status_rules": [rule(7, 60, 5)]}, {"needs": 6}, "count every"),
+        ({"status_rules": [rule(0, 2, 5)]}, {}, "are left out"),
+    ],
+)
+def test_the_algorithm_and_the_rules_of_zabbix_become_needs(parent, expected, note):
+    items, notes = from_zabbix(parent)
+    assert {name: items["Shop"][name] for name in items["Shop"].keys() - {"id", "name", "members"}} == expected
+    assert note in "\n".join(notes)
+
+
+def test_the_propagation_of_a_child_goes_to_its_link():
+    assert from_zabbix({}, propagation_rule="3")[0]["Shop"]["members"][0] == {"business_service": "web2"}
+    lowered = from_zabbix({}, propagation_rule="2", propagation_value="2")[0]["Shop"]["members"][0]
+    assert lowered == {"business_service": "web1", "states": {"critical": "warning"}}
+
+
+def test_problem_tags_match_what_the_zabbix_mapper_stores():
+    tags = [{"tag": "a.b", "operator": "0", "value": "x"}, {"tag": "scope", "operator": "2", "value": "pac"}]
+    [member] = from_zabbix({}, problem_tags=tags)[0]["web1"]["members"]
+    matches = pattern.compile(member["pattern"])
+    stored = ["a.b:x, scope:capacity", "scope:capacity, a.b:x", "a.b:xy, scope:capacity", "aab:x, scope:pac", "a.b:x"]
+    assert [matches({"infos": {"zabbix_tags": each}}) for each in stored] == [True, True, False, False, False]
+
+
+def test_an_sla_of_zabbix_goes_to_the_services_with_its_tags():
+    sla = {
+        "name": "Gold",
+        "slo": "99.9000",
+        "period": "1",
+        "timezone": "Europe/Paris",
+        "service_tags": [{"tag": "sla", "operator": "0", "value": "gold"}],
+        "schedule": [{"period_from": "115200", "period_to": "194400"}],
+    }
+    items, notes = from_zabbix({"tags": [{"tag": "sla", "value": "gold"}]}, [sla])
+    hours = ["Mon 08:00-24:00", "Tue 00:00-06:00"]
+    assert items["Shop"]["sla"] == {"target": 99.9, "timezone": "Europe/Paris", "hours": hours, "down": "warning"}
+    assert "sla" not in items["web1"]
+    assert any("Gold is not monthly" in each for each in notes)
