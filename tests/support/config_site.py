@@ -91,6 +91,27 @@ EVERY_KIND: list[dict[str, Any]] = [
     {"kind": "flapping-rule", "id": "nervous", "pattern": ANY, "changes": 4, "within": 600},
     {"kind": "delay-rule", "id": "patient", "pattern": ANY, "problem_delay": "2m"},
     {"kind": "grouping-rule", "id": "needs-db", "pattern": ANY, "by": "cause", "cause": {"component": "db1"}},
+    {
+        "kind": "business-service",
+        "id": "shop",
+        "members": [{"business_service": "web", "states": {"warning": "ok"}}, {"entity": "db1/postgres"}],
+        "sla": {
+            "target": 99.9,
+            "hours": ["Mon-Fri 08:00-18:00"],
+            "timezone": "Europe/Paris",
+            "holidays": ["2026-12-25"],
+        },
+    },
+    {"kind": "business-service", "id": "web", "members": [{"pattern": ANY}], "needs": 2, "warn_below": "75%"},
+    {"kind": "status-page", "id": "acme", "title": "Acme", "services": [{"business_service": "shop", "name": "Shop"}]},
+    {
+        "kind": "computed-metric",
+        "id": "load",
+        "inputs": [{"name": "load", "metric": "load1", "pattern": ANY}],
+        "formula": "avg(load)",
+        "warning": 4,
+        "critical": "0:8",
+    },
     {"kind": "role", "id": "web-team", "rights": ["*:read", "alarms:act"], "perimeter": ["web*"]},
     {"kind": "view", "id": "critical", "title": "Critical", "screen": "alarms", "query": {"q": "state:critical"}},
 ]

@@ -25,7 +25,7 @@ PLACEHOLDER_LABEL = "maintenance_window"
 _LIST_LABELS = {"hosts": "instance", "entities": "entity_id"}
 """Maps a maintenance window's list fields to the corresponding Alertmanager labels."""
 
-_COVERAGE_FIELDS = (*_LIST_LABELS, "pattern")
+_COVERAGE_FIELDS = (*_LIST_LABELS, "business_services", "pattern")
 _MAX_LISTED_VALUES = 100
 
 

@@ -121,6 +121,7 @@ class Planner:
         counts = Counter(each.id for each in items)
         stored = self._planned_items(section.name, list(counts))
         obstacles = section.obstacles(self._call, [key for key in counts if key not in stored])
+        obstacles |= {key: str(error) for key, error in section.crud.conflicts([x.fields for x in items]).items()}
         obstacles |= {key: f"it is given {count} times: keep one" for key, count in counts.items() if count > 1}
         for item in {each.id: each for each in items}.values():
             try:

@@ -25,6 +25,7 @@ from canopsis.api.http.compression import StaticFile
 from canopsis.api.server import limits
 from canopsis.api.server.limits import Pool
 from canopsis.api.settings import WebSettings
+from canopsis.api.status_pages.content import StatusPageCache
 from canopsis.api.stream.streams import SPARE_THREADS, Streams
 from canopsis.core import budget
 from canopsis.core.entities.scope import Scope
@@ -65,6 +66,7 @@ class Site:
     endpoints: tuple[Endpoint, ...]
     backpressure: Backpressure
     restore: RestoreWatch
+    status_pages: StatusPageCache
     slots: Pool = field(default_factory=limits.slots)
     memory: Pool = field(default_factory=limits.memory)
     rules: LiveKinds = field(default_factory=LiveKinds)
@@ -259,7 +261,16 @@ def create_site(
     backpressure = Backpressure(backend.database)
     restore = RestoreWatch(backend.database)
     return Site(
-        settings, backend, login_methods, roles, readiness, tuple(endpoints), backpressure, restore, streams=streams
+        settings,
+        backend,
+        login_methods,
+        roles,
+        readiness,
+        tuple(endpoints),
+        backpressure,
+        restore,
+        StatusPageCache(backend),
+        streams=streams,
     )
 
 

@@ -13,7 +13,7 @@ from flask import Response, request
 
 from canopsis.api.http.body import JSON, Body, body_of, object_in, read_struct
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import ItemLookup, Resource, Shown, as_stored
+from canopsis.api.http.endpoints import ItemLookup, Resource, Shown, ShownAll, as_stored
 from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, tagged
 from canopsis.api.http.responses import many, one, partial_success
 from canopsis.core.role import BuiltInRole
@@ -73,6 +73,10 @@ def _as_sent(_call: Call, sent: Mapping[str, Any], _found: Document | None) -> M
     return sent
 
 
+def _no_conflicts(_items: Sequence[Mapping[str, Any]]) -> Mapping[str, InputError]:
+    return {}
+
+
 @dataclass(frozen=True, slots=True)
 class Crud(Generic[S, Q]):
     """The declaration from which the CRUD endpoints of a resource are built. Stored items have a ``rev``, from 1 up.
@@ -95,6 +99,8 @@ class Crud(Generic[S, Q]):
         fill: Adds omitted fields, even the id, to a body before it is parsed.
         get_all: Loads documents by id for ``allow`` and ``fill``, ignoring the caller's scope.
         shown: Adds computed fields to a response.
+        shown_all: Does the same for a page of the list at once.
+        conflicts: Finds the items that cannot be stored together with the others of one request. Returns errors by id.
         delete_all: Deletes several items. This and the following fields are for configuration as code.
         masked: Hides the secrets in a document.
         restored: Replaces masks with the stored secrets. Raises InputError.
@@ -120,6 +126,8 @@ class Crud(Generic[S, Q]):
     fill: Callable[[Call, Mapping[str, Any], Document | None], Mapping[str, Any]] = _as_sent
     get_all: Callable[[Store, Collection[str]], Mapping[str, Document]] | None = None
     shown: Shown = as_stored
+    shown_all: ShownAll | None = None
+    conflicts: Callable[[Sequence[Mapping[str, Any]]], Mapping[str, InputError]] = _no_conflicts
     delete_all: Callable[[Store, Collection[str]], None] | None = None
     masked: Callable[[Document], Document] = dict
     restored: Callable[[S, Document], S] = _unchanged
@@ -137,7 +145,9 @@ class Crud(Generic[S, Q]):
         read, write = common | {"role": self.reading}, common | {"role": self.role}
         on_one = write | {"segments": self.thing.segments}
         missing = {404: self.thing.none, 412: _CHANGED}
-        resource.listing(self.path, f"List every {noun}.", self.listing, self.query, self.shown, **read)
+        resource.listing(
+            self.path, f"List every {noun}.", self.listing, self.query, self.shown, shown_all=self.shown_all, **read
+        )
         resource.item(path, f"Show a {noun}.", self.thing, self.shown, **read)
         declared = (
             (resource.post(self.path, f"Create a {noun}.", body=new, answers=_MADE | _TAKEN, **write), self.create),
@@ -184,7 +194,11 @@ class Crud(Generic[S, Q]):
         outcomes: list[Outcome] = []
         keys = [str(sent.get(KEY, "")) for sent in call.body.data]
         existing = {} if self.get_all is None else call.ask(self.get_all, keys)
+        conflicts = self.conflicts(call.body.data)
         for key, sent in zip(keys, call.body.data, strict=True):
+            if key in conflicts:
+                outcomes.append(Outcome(key, "refused", str(conflicts[key])))
+                continue
             try:
                 parsed = self.read(call, sent, existing.get(key))
                 self.allow(call, parsed, existing.get(key))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -24,6 +24,9 @@ PREFIX = "/api/v1"
 
 Shown = Callable[[Call, Document], Document]
 """A function that converts a stored document to its form in a response."""
+
+ShownAll = Callable[[Call, Sequence[Document]], Sequence[Document]]
+"""The same for a page of documents, where converting each would cost a query."""
 
 
 def as_stored(_call: Call, stored: Document) -> Document:
@@ -110,6 +113,8 @@ class Resource:
         function: Callable[..., Page],
         query: type[Query],
         shown: Shown = as_stored,
+        *,
+        shown_all: ShownAll | None = None,
         **facts: Any,  # noqa: ANN401 - Endpoint's
     ) -> None:
         """Register a GET endpoint that passes the parsed query to a store function and returns a page of results."""
@@ -117,7 +122,7 @@ class Resource:
         def listing(call: Call) -> Response:
             extra_args = [call.user] if query.LIST.personal else []
             page = call.ask(function, call.query, *extra_args)
-            return page_of(page, [shown(call, each) for each in page.data])
+            return page_of(page, shown_all(call, page.data) if shown_all else [shown(call, each) for each in page.data])
 
         self.get(path, summary, query=query, **{"bounded": bool(query.LIST.entity)} | facts)(listing)
 

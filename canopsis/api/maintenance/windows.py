@@ -12,8 +12,10 @@ import msgspec
 from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
+from canopsis.api.notifications.references import demand_stored
 from canopsis.api.rules.crud import crud_of
 from canopsis.core.alarms.change import display_name
+from canopsis.core.business_services import business_service
 from canopsis.core.entities.scope import Scope
 from canopsis.core.maintenance.maintenance_window import KIND, MaintenanceWindow
 from canopsis.core.maintenance.periods import Span, end_current_period, schedule_of, span_of
@@ -43,14 +45,20 @@ def _fill(call: Call, sent: Mapping[str, Any], found: Document | None) -> Mappin
 
 
 def _allow(call: Call, sent: MaintenanceWindow | None, found: Document | None) -> None:
-    """Raise RequestError (403) if the new window, or the one it replaces, extends beyond the caller's scope."""
+    """Raise RequestError (403) if the new window, or the one it replaces, extends beyond the caller's scope.
+
+    Raises InputError if the window newly names a business service that does not exist.
+    """
     if call.scope is None:
+        for index, name in enumerate(sent.business_services if sent is not None else ()):
+            if name not in (found or {}).get("business_services", ()):
+                demand_stored(call, (business_service.KIND.name, name), f"business_services[{index}]", name)
         return
     if found is not None and not is_within_scope(call.scope, found):
         detail = f"the id {found['id']} belongs to a window outside your scope: choose another id"
         raise RequestError(403, detail, {"field": "id", "value": found["id"], "allowed": "an unused id"})
     for field, value in parts_outside_scope(call.scope, document_of(sent)) if sent is not None else ():
-        allowed = "hosts and entities in your scope, and no conditions"
+        allowed = "hosts and entities in your scope, and no conditions or business services"
         detail = f"{field}: {shorten(value)} reaches beyond the scope of {call.user}; allowed: {allowed}"
         raise RequestError(403, detail, {"field": field, "value": shorten(value), "allowed": allowed})
 

@@ -121,7 +121,7 @@ def parse_submitted_rule(kind: ConfigKind[D], sent: Mapping[str, Any]) -> D:
     """
     for name, value in sent.items():
         check_storable(value, name)
-    rule = parse(kind.struct, sent)
+    rule = parse(kind.struct, {name: value for name, value in sent.items() if name not in kind.computed})
     kind.demand_good(rule)
     if ambiguity := first_ambiguity(kind, rule):
         raise InvalidRule.of(rule.id, ambiguity)

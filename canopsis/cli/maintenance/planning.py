@@ -35,6 +35,10 @@ def add_coverage(parse: argparse.ArgumentParser) -> None:
 def add_options(parse: argparse.ArgumentParser) -> None:
     """Add the arguments that define a maintenance window: its targets, schedule and reason."""
     add_coverage(parse)
+    parse.add_argument(
+        "--business-service", action="append", metavar="ID", help="also cover this business service and its members"
+    )
+    parse.add_argument("--not-excused", action="store_true", help="mute, but let downtime count against availability")
     parse.add_argument("--from", dest="start", metavar="TIME", help="22:00, sunday 22:00, 2026-05-01 22:00 (now)")
     end = parse.add_mutually_exclusive_group()
     end.add_argument("--until", metavar="TIME", help="the end; 02:00 is the first 02:00 after the start")
@@ -59,12 +63,13 @@ def coverage_of(args: argparse.Namespace) -> dict[str, Any]:
 
 def window_of(args: argparse.Namespace, zone: ZoneInfo, now: float) -> dict[str, Any]:
     """Build the API document of a maintenance window from the arguments. Raises InputError."""
-    covers = coverage_of(args)
+    covers = coverage_of(args) | ({"business_services": args.business_service} if args.business_service else {})
     if not covers:
-        raise InputError("HOST", None, "at least one host or service, or --where")
+        raise InputError("HOST", None, "at least one host or service, --where, or --business-service")
     texts = {"id": args.id, "type": args.type, "reason": args.reason, "requested_by": args.by}
     found = texts | covers | _period(args, zone, now) | {"rrule": _rule(args.repeat), "exceptions": args.exceptions}
-    return {name: value for name, value in found.items() if value} | {"timezone": zone.key}
+    window = {name: value for name, value in found.items() if value} | {"timezone": zone.key}
+    return window | ({"excuses_downtime": False} if args.not_excused else {})
 
 
 def _rule(text: str | None) -> str | None:

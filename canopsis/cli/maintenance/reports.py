@@ -50,6 +50,7 @@ def _when(window: Found, zone: ZoneInfo) -> str:
 
 def _covers(window: Found) -> str:
     names = [*window.get("hosts", ()), *(each.partition(":")[2] for each in window.get("entities", ()))]
+    names += [f"business service {each}" for each in window.get("business_services", ())]
     pattern = [json.dumps(window["pattern"], ensure_ascii=False)] if window.get("pattern") else []
     return ", ".join([*([_abbreviated(names, len(names))] if names else []), *pattern])
 

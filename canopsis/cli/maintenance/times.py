@@ -10,8 +10,8 @@ from pathlib import Path
 from zoneinfo import ZoneInfo
 
 from canopsis.core.schedules.dates import parse_date
-from canopsis.core.schedules.durations import read_duration, text_of
-from canopsis.core.schedules.zones import zone_of
+from canopsis.core.schedules.durations import has_unit, read_duration, text_of
+from canopsis.core.schedules.zones import earliest, local, zone_of
 from canopsis.errors import InputError
 
 LOCALTIME, TIMEZONE = Path("/etc/localtime"), Path("/etc/timezone")
@@ -68,6 +68,15 @@ def start_of(text: str | None, field: str, zone: ZoneInfo, now: float) -> dateti
     present = datetime.fromtimestamp(int(now), zone)
     wall = present.replace(tzinfo=None)
     return present if text is None or text == "now" else read(text, field, wall, wall - _JUST_NOW)
+
+
+def past_moment(text: str, field: str, zone: ZoneInfo, now: float) -> int:
+    """Parse a past time into Unix seconds. A weekday or time of day means its most recent occurrence."""
+    if has_unit(text):
+        return int(now - read_duration(text, field))
+    wall = local(now, zone)
+    found = read(text, field, wall, wall - timedelta(days=7 if text[:1].isalpha() else 1))
+    return int(found.timestamp() if found.tzinfo else earliest(found, zone))
 
 
 def length_of(text: str) -> timedelta:

@@ -184,6 +184,10 @@ def test_no_write_reaches_a_foreign_object(site):
         body = {name: value for name, value in values.items() if name in fields}
         if "hosts" in fields:
             body = {"hosts": ["web1"]} | PERIOD
+        if "members" in fields and "needs" in fields:
+            body = {"members": [{"entity": "web1"}]}
+        if "counts_as" in fields:
+            body = {"reason": "r"} | PERIOD
         for url in urls_of(path, foreign_ids):
             statuses[f"{method} {url}"] = site.ask(Request(method, url, body), "scoped").status_code
     assert len(statuses) > 30

@@ -79,6 +79,7 @@ def test_only_files_of_this_release_are_kept_unasked(api):
 
 FORMS = re.compile(
     r"/api/v1/(event-filters|(notification|silence|flapping|delay|grouping)-rules|heartbeats|mappers|tables"
+    r"|business-services(/{rule_id}(/corrections)?)?|status-pages(/.*)?|computed-metrics"
     r"|contacts|teams|rotas(/.*)?|on-call-calendar"
     r"|maintenance-windows(/.*)?|entities|roles|users|keys|me/.*|alarms/{alarm_id}/.*)"
 )

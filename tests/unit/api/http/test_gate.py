@@ -18,6 +18,8 @@ ENDPOINTS = [endpoint for resource in RESOURCES for endpoint in resource.endpoin
 GUARDED = [endpoint for endpoint in ENDPOINTS if endpoint.role is not None]
 OPEN = {
     "/",
+    "/status-page/<page_id>",
+    "/status-page/<page_id>/feed",
     "/ack/<token>",
     "/ack/<token>/voice/<language>",
     "/api/docs",

@@ -1,0 +1,1 @@
+"""Routes for business services and their SLA."""

@@ -1,0 +1,147 @@
+"""Reads and writes the definitions of business services, and keeps the references between them valid."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from typing import Annotated, Any, cast
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.api.http.call import Call
+from canopsis.api.http.crud import Crud
+from canopsis.api.notifications.references import demand_stored
+from canopsis.api.rules.crud import crud_of, stored_rule, stored_rules
+from canopsis.core.business_services.business_service import KIND, BusinessService, find_cycle
+from canopsis.core.business_services.health import Health
+from canopsis.core.entities.entity import business_service_entity
+from canopsis.core.entities.scope import Scope
+from canopsis.core.rules.rule import parse
+from canopsis.core.status_pages import status_page
+from canopsis.errors import InputError, RequestError, bounded
+from canopsis.store import rules
+from canopsis.store.business_services import definitions, states
+from canopsis.store.business_services.definitions import BusinessServiceQuery
+from canopsis.store.mongo.operations import Document
+
+SERVICE = "business_services"
+
+_STATE_FIELDS = (
+    ("state", Annotated[int | None, Meta(description="0 OK, 1 warning, 2 critical, 3 unknown; null at first.")]),
+    ("since", Annotated[int | None, Meta(description="Since when it has this state, in seconds since the epoch.")]),
+    ("health", Health | None),
+)
+
+
+def _with_states(call: Call, stored: Sequence[Document]) -> list[Document]:
+    found = call.ask(states.current, [each["id"] for each in stored], call.now)
+    shown = []
+    for each in stored:
+        state = found.get(each["id"])
+        now = {"state": state.health.state, "since": state.since, "health": state.health} if state else {}
+        shown.append(each | {"state": None, "since": None, "health": None} | now)
+    return shown
+
+
+def _children(document: Mapping[str, Any] | None) -> list[str]:
+    """Return the business services that a document contains. It need not be valid."""
+    members = document.get("members") if document else None
+    named = (
+        (each.get("business_service") for each in members if isinstance(each, dict))
+        if isinstance(members, list)
+        else ()
+    )
+    return [each for each in named if isinstance(each, str) and each]
+
+
+def _cycle_error(path: Sequence[str]) -> InputError:
+    allowed = f"members that do not contain {path[0]} itself: {bounded(' > '.join(path))} is a cycle"
+    return InputError("members", path[1], allowed)
+
+
+def _cycles(items: Sequence[Mapping[str, Any]]) -> dict[str, InputError]:
+    """Return an error for each business service that is part of a cycle among those that are sent together."""
+    children = {str(each.get("id")): _children(each) for each in items}
+    contained = {child for each in children.values() for child in each}
+    paths = (find_cycle(name, lambda each: children.get(each, ())) for name in children.keys() & contained)
+    return {path[0]: _cycle_error(path) for path in paths if path}
+
+
+def require_no_scope(call: Call) -> None:
+    """Raise RequestError (403) for a caller with a scope, because patterns reach all entities."""
+    if call.scope is not None:
+        detail = f"a business service can contain any entity, but the roles of {call.user} have a scope"
+        raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{call.endpoint.right} without a scope"})
+
+
+def check_references(call: Call, sent: BusinessService) -> None:
+    """Raise InputError if a business service contains itself, or one that does not exist. Raises StoreError."""
+
+    def children_of(name: str) -> list[str]:
+        return sent.children() if name == sent.id else _children(stored_rule(call, KIND.name, name))
+
+    if path := find_cycle(sent.id, children_of):
+        raise _cycle_error(path)
+    for index, member in enumerate(sent.members):
+        if name := member.business_service:
+            demand_stored(call, (KIND.name, name), f"members[{index}].business_service", name)
+
+
+def _require_unused(call: Call, service_id: str) -> None:
+    stored = stored_rules(call, KIND.name, status_page.KIND.name)
+    using = [f"business service {each['id']}" for each in stored[KIND.name] if service_id in _children(each)]
+    for page in stored[status_page.KIND.name]:
+        if any(each["business_service"] == service_id for each in page["services"]):
+            using.append(f"status page {page['id']}")
+    if using:
+        allowed = f"a business service that nothing uses; first change {bounded(', '.join(sorted(using)))}"
+        raise InputError("id", service_id, allowed)
+
+
+def _allow(call: Call, sent: BusinessService | None, found: Document | None) -> None:
+    require_no_scope(call)
+    if sent is not None:
+        check_references(call, sent)
+    elif found is not None:
+        _require_unused(call, found["id"])
+
+
+def _is_in_scope(scope: Scope, stored: Document) -> bool:
+    return scope.holds(business_service_entity(stored["id"]))
+
+
+_BASE_CRUD = cast(Crud[BusinessService, BusinessServiceQuery], crud_of(KIND))
+
+BUSINESS_SERVICES = replace(
+    _BASE_CRUD,
+    thing=replace(_BASE_CRUD.thing, lies_in=_is_in_scope),
+    answer=msgspec.defstruct("BusinessServiceWithState", _STATE_FIELDS, bases=(_BASE_CRUD.answer,), kw_only=True),
+    query=BusinessServiceQuery,
+    listing=definitions.listing,
+    bounded=True,
+    allow=_allow,
+    conflicts=_cycles,
+    shown=lambda call, stored: _with_states(call, [stored])[0],
+    shown_all=_with_states,
+)
+
+
+def parsed(stored: Document) -> BusinessService:
+    """Parse a stored definition. Raises InvalidRule if this release cannot use it."""
+    return parse(BusinessService, rules.without_metadata(stored))
+
+
+def load(call: Call, service_ids: Collection[str]) -> list[BusinessService]:
+    """Return the definitions with these ids, whatever the caller's scope. Raises StoreError."""
+    return [parsed(each) for each in call.ask(rules.get_all, KIND.name, service_ids).values() if "unusable" not in each]
+
+
+def with_descendants(call: Call, services: Iterable[BusinessService]) -> list[BusinessService]:
+    """Return ``services`` and all business services that they contain, at any depth. Raises StoreError."""
+    found: dict[str, BusinessService] = {}
+    level = list(services)
+    while level:
+        found |= {each.id: each for each in level}
+        level = load(call, {child for each in level for child in each.children()} - found.keys())
+    return list(found.values())

@@ -1,0 +1,207 @@
+"""Reports the availability of business services, explains a figure by its outages, and records corrections."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import datetime
+from time import monotonic
+from typing import Annotated, Literal
+
+import msgspec
+from flask import Response
+from msgspec import Meta, structs
+
+from canopsis.api.business_services import definitions
+from canopsis.api.business_services.definitions import BUSINESS_SERVICES
+from canopsis.api.business_services.tree import evaluate
+from canopsis.api.http import body
+from canopsis.api.http.call import Call
+from canopsis.api.http.responses import many, one
+from canopsis.api.maintenance.history import history_of, known_since
+from canopsis.core.business_services.business_service import BusinessService
+from canopsis.core.business_services.figures import PERIOD_PATTERN, PERIODS, SlaFigures, figures_of, frame_of
+from canopsis.core.business_services.graph import MISSING
+from canopsis.core.business_services.health import MemberHealth
+from canopsis.core.business_services.history import (
+    Correction,
+    CountsAs,
+    History,
+    Piece,
+    Transition,
+    Version,
+    outages,
+    totals_of,
+)
+from canopsis.core.business_services.replay import replay, transitions_of
+from canopsis.core.entities.entity import business_service_entity
+from canopsis.core.maintenance.availability import intervals
+from canopsis.core.parameters import choice, integer, text, texts
+from canopsis.core.schedules.schedule import Period
+from canopsis.errors import InputError, RequestError
+from canopsis.store import entities
+from canopsis.store.business_services import figures, history
+
+MAX_OUTAGES = 1000
+REPLAY_SECONDS = 10.0
+"""Time limit for reading the past of all members, in seconds."""
+
+_PERIOD = replace(
+    text(f"{PERIODS[0].upper()}{PERIODS[1:]}, in the zone of each SLA; default: this month.", 10),
+    allowed=PERIODS,
+    schema={"type": "string", "pattern": f"^{PERIOD_PATTERN}$"},
+)
+
+
+class SlaQuery(msgspec.Struct, frozen=True):
+    period: Annotated[str, _PERIOD] = ""
+    business_service: Annotated[Sequence[str], texts("Only this business service; repeat it for several.")] = ()
+
+
+class SlaReportQuery(msgspec.Struct, frozen=True):
+    period: Annotated[str, _PERIOD] = ""
+    revision: Annotated[int | None, integer("An earlier revision; default: the newest.", 1, 100_000)] = None
+    definition: Annotated[
+        Literal["recorded", "current"],
+        choice("`current` computes what today's definition and members would have given.", ("recorded", "current")),
+    ] = "recorded"
+
+
+class Outage(msgspec.Struct):
+    """An uninterrupted time that counts as down, as far as it lies in the period."""
+
+    start: int
+    stop: int
+    seconds: Annotated[int, Meta(description="The part of it within the service hours.")]
+    causes: Annotated[list[MemberHealth], Meta(description="The members that caused it when it began.")]
+
+
+class DefinitionChange(msgspec.Struct):
+    """A change of the definition within the period. Each part of the period is measured by its own."""
+
+    at: int
+    author: str
+
+
+class SlaReport(SlaFigures, kw_only=True):
+    """The availability of a business service in a period, with the outages behind it."""
+
+    revisions: Annotated[int, Meta(description="The number of the newest revision.")]
+    outage_count: int
+    outages: Annotated[list[Outage], Meta(description=f"The longest {MAX_OUTAGES}, in the order of time.")]
+    corrections: Annotated[list[Correction], Meta(description="Those that this revision includes.")]
+    changes: list[DefinitionChange]
+
+
+class NewCorrection(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """Says that a stretch of the past counts differently."""
+
+    start: Annotated[datetime, Meta(tz=True)]
+    stop: Annotated[datetime, Meta(tz=True)]
+    counts_as: Annotated[CountsAs, Meta(description="“Measured” withdraws earlier corrections of this time.")] = (
+        "excused"
+    )
+    reason: Annotated[str, body.text("Why; it is shown with the figures.", 1000)]
+
+
+def list_figures(call: Call) -> Response:
+    query: SlaQuery = call.query
+    versions = call.ask(history.versions, query.business_service or None)
+    visible = {name: own for name, own in versions.items() if call.reaches(business_service_entity(name))}
+    return many(call.ask(figures.of_period, visible, query.period, call.now))
+
+
+def report(call: Call) -> Response:
+    query: SlaReportQuery = call.query
+    service_id = call.path[BUSINESS_SERVICES.thing.segment]
+    service = definitions.parsed(BUSINESS_SERVICES.thing.find(call)) if query.definition == "current" else None
+    versions = (
+        _versions(call, service_id) if service is None else [Version(since=0, name=service.name, sla=service.sla)]
+    )
+    frame = frame_of(versions, query.period, call.now)
+    if frame is None:
+        detail = (
+            f"the business service {service_id} has no figures for {query.period or 'this month'}: it did not exist"
+        )
+        raise RequestError(404, detail, {"field": "period", "value": query.period})
+
+    past = call.ask(history.load, service_id, frame.measured, call.now)
+    revisions = frame.revisions(past.corrections)
+    number = query.revision or len(revisions)
+    if number > len(revisions):
+        raise InputError("revision", number, f"1 to {len(revisions)}")
+    transitions = past.transitions if service is None else _replayed(call, service, frame.measured)
+    past = History(versions, transitions, revisions[number - 1])
+
+    pieces = list(past.pieces(frame.measured))
+    found = [(int(totals_of(each, frame.measured).down), each) for each in outages(pieces)]
+    counted = [(seconds, each) for seconds, each in found if seconds]
+    longest = sorted(counted, key=lambda each: -each[0])[:MAX_OUTAGES]
+    measured = figures_of(service_id, frame, totals_of(pieces, frame.measured), revision=number, now=call.now)
+    start, stop = frame.measured
+    return one(
+        SlaReport(
+            **structs.asdict(measured),
+            revisions=len(revisions),
+            outage_count=len(counted),
+            outages=_described(call, service_id, past, longest, with_causes=service is None),
+            corrections=list(past.corrections),
+            changes=[DefinitionChange(each.since, each.author) for each in versions[1:] if start <= each.since < stop],
+        )
+    )
+
+
+def correct(call: Call) -> Response:
+    sent: NewCorrection = call.body
+    service_id = call.path[BUSINESS_SERVICES.thing.segment]
+    created = _versions(call, service_id)[0].since
+    start, stop = int(sent.start.timestamp()), int(sent.stop.timestamp())
+    if not sent.reason.strip():
+        raise InputError("reason", sent.reason, "a text that says why")
+    if not max(start, created) < stop <= call.now:
+        allowed = "a past time after start, at which the business service existed; for the future, plan maintenance"
+        raise InputError("stop", sent.stop.isoformat(), allowed)
+    correction = Correction(
+        start=start, stop=stop, counts_as=sent.counts_as, reason=sent.reason, author=call.user, created=call.now
+    )
+    call.ask(history.add_correction, service_id, correction, call.backend.new_id())
+    call.changes["after"] = {"id": service_id} | msgspec.to_builtins(correction)
+    return one(correction, 201)
+
+
+def _versions(call: Call, service_id: str) -> list[Version]:
+    """Return the recorded definitions of a business service, also of a deleted one. Raises RequestError (404)."""
+    is_visible = call.reaches(business_service_entity(service_id))
+    found = call.ask(history.versions, [service_id]).get(service_id) if is_visible else None
+    if not found:
+        members = {"field": BUSINESS_SERVICES.thing.segment, "value": service_id}
+        raise RequestError(404, f"there is no record of a business service {service_id}", members)
+    return found
+
+
+def _described(
+    call: Call, service_id: str, past: History, found: Sequence[tuple[int, list[Piece]]], *, with_causes: bool
+) -> list[Outage]:
+    began = {pieces[0].start: past.transition_at(pieces[0].start).start for _, pieces in found}
+    healths = call.ask(history.health_at_starts, service_id, began.values()) if with_causes else {}
+    described = []
+    for seconds, pieces in sorted(found, key=lambda each: each[1][0].start):
+        health = healths.get(began[pieces[0].start])
+        causes = [each for each in health.members if each.is_cause] if health else []
+        described.append(Outage(int(pieces[0].start), int(pieces[-1].stop), seconds, causes))
+    return described
+
+
+def _replayed(call: Call, service: BusinessService, span: Period) -> list[Transition]:
+    """Compute the past of a business service from the alarms of its present members. Raises InputError, StoreError."""
+    graph = evaluate(call, definitions.with_descendants(call, [service])).graph
+    deadline = monotonic() + REPLAY_SECONDS
+    timelines = {}
+    for entity_id, entity in call.ask(entities.known, list(graph.members)).items():
+        known = history_of(call, entity, span, deadline - monotonic())
+        if monotonic() > deadline or known.span != (known_since(entity, known.alarms, span), span.stop):
+            allowed = "recorded, or a shorter period: its members have too much history to replay"
+            raise InputError("definition", "current", allowed)
+        timelines[entity_id] = transitions_of(intervals(*known)) if entity.get("connectors") else []
+        graph.set_status(entity_id, MISSING)
+    return [transition for name, transition in replay(graph, timelines) if name == service.id]

@@ -1,0 +1,174 @@
+"""``canopsis business-services``: show business services and why they fail, change them, and import them."""
+
+from __future__ import annotations
+
+import argparse
+import os
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+import msgspec
+
+from canopsis.cli import rules
+from canopsis.cli.common import (
+    DONE,
+    NOT_DONE,
+    command,
+    parser,
+    print_error,
+    print_line,
+    print_progress,
+    read_text,
+    show_json,
+    table,
+    write_export,
+)
+from canopsis.cli.maintenance import times
+from canopsis.core.business_services.business_service import KIND
+from canopsis.core.business_services.health import NO_DATA_TEXTS
+from canopsis.core.config_as_code.items import item_of
+from canopsis.core.config_as_code.yaml_text import yaml_of
+from canopsis.core.schedules.durations import text_of
+from canopsis.core.status import STATES
+from canopsis.errors import InputError
+from canopsis.formats.config_as_code import Located
+from canopsis.ops.client import config, pagination, zabbix
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis business-services apply shop.yml
+canopsis business-services status                       all of them, with their states
+canopsis business-services tree shop                    down to the failing checks
+canopsis business-services tree shop --at 'monday 03:00'
+canopsis business-services what-if db1                  what happens if this host fails
+canopsis business-services import processes/*.conf --dry-run
+ZABBIX_TOKEN=… canopsis business-services import --zabbix https://zabbix.example.org --dry-run
+"""
+
+_PATH = f"{PREFIX}/{KIND.path}"
+_TOKEN_VARIABLE = "ZABBIX_TOKEN"  # noqa: S105 - its name
+
+Found = Mapping[str, Any]
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    parse = parser("canopsis business-services", "Show, change or import business services.", EXAMPLES)
+    add = rules.add_verbs(parse, KIND.name).add_parser
+    status = add("status", help="list them with their states")
+    status.add_argument("--problems", action="store_true", help="only those that are not OK")
+    tree = add("tree", help="show the members of one, down to the failing checks")
+    tree.add_argument("id", metavar="ID")
+    tree.add_argument(
+        "--at", metavar="TIME", help="a past moment: 03:00, monday 03:00, 2026-06-05 17:30, or 2h ago as 2h"
+    )
+    tree.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
+    what_if = add("what-if", help="show what the failure of a host would do")
+    what_if.add_argument("host", metavar="HOST")
+    importing = add("import", help="import Icinga business processes or Zabbix services")
+    importing.add_argument(
+        "files", nargs="*", metavar="FILE", help="an Icinga .conf file, or Zabbix's services as JSON"
+    )
+    importing.add_argument(
+        "--zabbix", metavar="URL", help=f"read from Zabbix, with the API token in ${_TOKEN_VARIABLE}"
+    )
+    importing.add_argument("--ca-file", default="", metavar="FILE", help="the certificates to trust for Zabbix")
+    importing.add_argument("--dry-run", action="store_true", help="list what would change, and save nothing")
+    importing.add_argument("--yaml", action="store_true", help="print them as a file to edit, and save nothing")
+    for verb, run in ((status, _status), (tree, _tree), (what_if, _what_if), (importing, _import)):
+        verb.set_defaults(run=run)
+        verb.add_argument("--json", action="store_true", help="print JSON")
+    return rules.run_verb(parse.parse_args(argv))
+
+
+def _state(health: Found) -> str:
+    marks = [name.replace("_", " ") for name in ("maintenance", "handled", "redundancy_lost") if health[name]]
+    return ", ".join(["no data" if health["no_data"] else STATES[health["state"]], *marks])
+
+
+def _status(api: Api, args: argparse.Namespace) -> int:
+    found = list(pagination.pages(api, _PATH, {"problems": "true" if args.problems else None}, 1000))
+    if args.json:
+        show_json(found)
+        return DONE
+    rows = [
+        (each["id"], _state(health), text_of(max(0, time.time() - each["since"])), health["output"])
+        if (health := each["health"])
+        else (each["id"], "not evaluated yet", "", "")
+        for each in found
+    ]
+    print_line(table(("ID", "STATE", "FOR", "WHY"), rows))
+    return DONE
+
+
+def _tree(api: Api, args: argparse.Namespace) -> int:
+    at = args.at and str(times.past_moment(args.at, "--at", times.zone_named(args.zone), time.time()))
+
+    def level(service_id: str, path: tuple[str, ...]) -> Found:
+        [found] = api.data("GET", f"{_PATH}/{quote(service_id, safe='')}/tree", query={"at": at})
+        for member in found["members"]:
+            child = member["business_service"]
+            # Without the check, a cycle that two concurrent edits have stored would never end.
+            if child and child not in path and member["state"] and member["no_data"] != "missing":
+                member["tree"] = level(child, (*path, child))
+        return dict(found)
+
+    root = level(args.id, (args.id,))
+    if args.json:
+        show_json(root)
+    else:
+        print_line("\n".join([f"{args.id}: {_state(root)}", *_member_lines(root, "  ")]))
+    return DONE
+
+
+def _member_lines(level: Found, indent: str) -> Iterator[str]:
+    for member in level["members"]:
+        detail = NO_DATA_TEXTS.get(member["no_data"]) or " ".join(member["output"].split())
+        yield f"{indent}{member['name']}: {_state(member)}{f' ({detail})' if detail else ''}"
+        if "tree" in member:
+            yield from _member_lines(member["tree"], f"{indent}  ")
+    if unlisted := level["total"] - len(level["members"]):
+        failing = level["failing"] - sum(bool(each["state"]) for each in level["members"])
+        yield f"{indent}and {unlisted} more, {failing or 'none'} of them failing"
+
+
+def _what_if(api: Api, args: argparse.Namespace) -> int:
+    found = api.data("GET", f"{PREFIX}/what-if", query={"host": args.host})
+    if args.json:
+        show_json(found)
+    elif found:
+        rows = [(each["business_service"], _state(each["before"]), _state(each["after"])) for each in found]
+        print_line(table(("ID", "NOW", f"WITHOUT {args.host}"), rows))
+    else:
+        print_line(f"no business service depends on {args.host}")
+    return DONE
+
+
+def _import(api: Api, args: argparse.Namespace) -> int:
+    files = [{"name": Path(name).name, "content": read_text(name)} for name in args.files]
+    if args.zabbix:
+        if not (token := os.environ.get(_TOKEN_VARIABLE)):
+            raise InputError(_TOKEN_VARIABLE, None, "an API token of Zabbix in this environment variable")
+        files.append({"name": "zabbix", "content": zabbix.fetch_services(args.zabbix, token, args.ca_file)})
+    if not files:
+        raise InputError("FILE", None, "at least one file, or --zabbix URL")
+    [found] = api.data("POST", f"{_PATH}/convert", msgspec.json.encode({"files": files}))
+    for note in () if args.json else found["notes"]:
+        print_progress(f"note: {note['where']}: {note['text']}")
+    if args.yaml:
+        write_export(yaml_of(found["items"]).encode())
+        return DONE
+
+    items = [Located(item_of(each, "import"), "import") for each in found["items"]]
+    plan = config.send(config.connect(Prefix.find()), "plan" if args.dry_run else "apply", items, {})
+    if args.json:
+        show_json(found | {"plan": msgspec.to_builtins(plan)})
+    elif plan.fingerprint:
+        print_line("\n".join([*plan.lines(), plan.summary()]))
+    for line in config.refusals(plan, items):
+        print_error(line)
+    return NOT_DONE if plan.refused else DONE

@@ -1,0 +1,126 @@
+"""``canopsis sla``: report the availability of business services, and correct how the past counts."""
+
+from __future__ import annotations
+
+import argparse
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import UTC, datetime
+from typing import Any, get_args
+from urllib.parse import quote
+
+import msgspec
+
+from canopsis.cli import rules
+from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
+from canopsis.cli.maintenance import times
+from canopsis.core.business_services.figures import PERIODS
+from canopsis.core.business_services.history import CountsAs
+from canopsis.core.schedules.durations import text_of
+from canopsis.core.schedules.zones import zone_of
+from canopsis.ops.client.apiclient import PREFIX, Api
+
+EXAMPLES = """
+canopsis sla list                                    this month, for every business service
+canopsis sla show shop --period 2026-06              with the outages behind the figure
+canopsis sla show shop --period 2026-06 --revision 1
+canopsis sla correct shop --from '2026-06-10 10:00' --until '2026-06-10 12:00' --reason 'planned, CHG-412'
+"""
+
+_HEADER = ("ID", "AVAILABLE", "TARGET", "RESULT", "BUDGET LEFT", "DOWN", "EXCUSED", "NO DATA", "REVISION", "MEASURED")
+
+Found = Mapping[str, Any]
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    parse = parser("canopsis sla", "Report the availability of business services, or correct it.", EXAMPLES)
+    add = parse.add_subparsers(dest="verb", required=True, metavar="VERB").add_parser
+    listing = add("list", help="list the availability and the error budget of each")
+    show = add("show", help="show one with its outages and corrections")
+    show.add_argument("--revision", type=int, help="an earlier revision (the newest)")
+    show.add_argument("--current-definition", action="store_true", help="what today's definition would have given")
+    correct = add("correct", help="say that a stretch of the past counts differently")
+    correct.add_argument("--from", dest="start", required=True, metavar="TIME", help="such as '2026-06-10 10:00'")
+    correct.add_argument("--until", required=True, metavar="TIME")
+    correct.add_argument("--as", dest="counts_as", choices=get_args(CountsAs), default="excused", help="(%(default)s)")
+    correct.add_argument("--reason", required=True, help="shown with the figures")
+    correct.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
+    for verb in (listing, show):
+        verb.add_argument("--period", help=f"{PERIODS}; default: this month")
+    for verb in (show, correct):
+        verb.add_argument("id", metavar="ID")
+    for verb, run in ((listing, _list), (show, _show), (correct, _correct)):
+        verb.set_defaults(run=run)
+        verb.add_argument("--json", action="store_true", help="print JSON")
+    return rules.run_verb(parse.parse_args(argv))
+
+
+def _path(service_id: str) -> str:
+    return f"{PREFIX}/business-services/{quote(service_id, safe='')}"
+
+
+def _list(api: Api, args: argparse.Namespace) -> int:
+    found = api.data("GET", f"{PREFIX}/sla", query={"period": args.period})
+    if args.json:
+        show_json(found)
+    else:
+        print_line(table(_HEADER, map(_row, found)))
+    return DONE
+
+
+def _row(figures: Found) -> list[object]:
+    share, target, left = figures["availability"], figures["target"], figures["budget_left"]
+    results = {True: "met" if figures["closed"] else "on track", False: "missed", None: ""}
+    return [
+        figures["business_service"],
+        "no data" if share is None else f"{share:.3f} %",
+        "" if target is None else f"{target:g} %",
+        results[figures["met"]],
+        "" if left is None else f"{'-' if left < 0 else ''}{text_of(abs(left))}",
+        *(text_of(figures["seconds"][name]) for name in ("down", "excused", "no_data")),
+        figures["revision"],
+        times.shown(figures["start"], figures["stop"], zone_of(figures["timezone"])),
+    ]
+
+
+def _show(api: Api, args: argparse.Namespace) -> int:
+    query = {"period": args.period, "revision": args.revision}
+    query |= {"definition": "current"} if args.current_definition else {}
+    [found] = api.data("GET", f"{_path(args.id)}/sla", query=query)
+    if args.json:
+        show_json(found)
+    else:
+        print_line("\n".join([table(_HEADER, [_row(found)]), *_details(found)]))
+    return DONE
+
+
+def _details(report: Found) -> Iterator[str]:
+    zone = zone_of(report["timezone"])
+    for each in report["outages"]:
+        causes = ", ".join(member["name"] for member in each["causes"])
+        counted = f"{text_of(each['seconds'])} counted"
+        yield f"outage: {times.shown(each['start'], each['stop'], zone)}, {counted}{f': {causes}' if causes else ''}"
+    if unlisted := report["outage_count"] - len(report["outages"]):
+        yield f"and {unlisted} shorter outages"
+    for each in report["corrections"]:
+        period = times.shown(each["start"], each["stop"], zone)
+        yield f"correction: {period} counts as {each['counts_as']}, by {each['author']}: {each['reason']}"
+    for each in report["changes"]:
+        yield f"definition changed: {datetime.fromtimestamp(each['at'], zone):%Y-%m-%d %H:%M} {each['author']}".rstrip()
+
+
+def _correct(api: Api, args: argparse.Namespace) -> int:
+    zone, now = times.zone_named(args.zone), time.time()
+    start, stop = (
+        times.past_moment(args.start, "--from", zone, now),
+        times.past_moment(args.until, "--until", zone, now),
+    )
+    body = {"start": datetime.fromtimestamp(start, UTC), "stop": datetime.fromtimestamp(stop, UTC)}
+    sent = msgspec.json.encode(body | {"counts_as": args.counts_as, "reason": args.reason})
+    [found] = api.data("POST", f"{_path(args.id)}/corrections", sent)
+    if args.json:
+        show_json(found)
+    else:
+        print_line(f"{args.id}: {times.shown(start, stop, zone)} now counts as {args.counts_as}")
+    return DONE

@@ -1,0 +1,79 @@
+"""Business services are saved with valid references, and shown only within a scope."""
+
+import json
+
+from tests.servers.business_services.shop import SHOP, WEB, Shop, iso
+
+
+def contains(*names):
+    return {"members": [{"business_service": each} for each in names]}
+
+
+def apply(web, /, **items):
+    sent = [{"kind": "business-service", "id": name} | fields for name, fields in items.items()]
+    return web.call("POST", "/config/apply", {"items": sent}, "admin")
+
+
+def test_the_state_comes_with_the_definition_and_may_be_sent_back(shop):
+    shop.report(2, "db1/postgres")
+    [shown] = shop.get("/business-services?problems=true")
+    assert (shown["id"], shown["state"], shown["since"]) == ("shop", 2, shop.now)
+    again = {name: shown[name] for name in ("state", "since", "health")} | SHOP
+    assert shop.call("PUT", "/business-services/shop", again).status == 200
+
+
+def test_a_cycle_is_rejected_with_its_path(shop):
+    assert shop.call("PUT", "/business-services/all", contains("shop")).status == 201
+    response = shop.call("PUT", "/business-services/web", contains("all"))
+    assert response.status == 400
+    assert "web > all > shop > web is a cycle" in response.json["detail"]
+
+
+def test_a_cycle_among_new_items_is_rejected_with_its_path(web):
+    assert "a > b > a is a cycle" in json.dumps(apply(web, a=contains("b"), b=contains("a")).json)
+    together = {"data": [{"id": "a"} | contains("b"), {"id": "b"} | contains("a")]}
+    assert "b > a > b is a cycle" in web.call("PUT", "/business-services", together, "admin").json["data"][1]["reason"]
+
+
+def test_a_file_may_list_business_services_in_any_order(web):
+    assert apply(web, all=contains("shop"), shop=SHOP, web=WEB).status == 200
+    assert [(each["id"], each["state"]) for each in web.data("GET", "/business-services")] == [
+        ("all", None),
+        ("shop", None),
+        ("web", None),
+    ]
+
+
+def test_a_reference_must_exist_and_keeps_its_target_from_being_deleted(shop):
+    assert shop.call("PUT", "/business-services/a", contains("wbe")).json["field"] == "members[0].business_service"
+    window = {"business_services": ["wbe"], "stop": iso(shop.now + 60)}
+    assert shop.call("POST", "/maintenance-windows", window).json["field"] == "business_services[0]"
+    assert "first change business service shop" in shop.call("DELETE", "/business-services/web").json["detail"]
+
+
+def test_a_scope_shows_only_its_business_services_and_its_members_and_allows_no_change(web):
+    web.add_role("scoped", ["*:*"], ["business-services/web", "web1"])
+    shop = Shop(web)
+    shop.report(2, "web2/http", output="foreign output")
+
+    assert [each["id"] for each in shop.get("/business-services", "scoped")] == ["web"]
+    assert [each["business_service"] for each in shop.get("/sla", "scoped")] == ["web"]
+    assert [each["business_service"] for each in shop.get("/what-if?host=web1", "scoped")] == ["web"]
+    assert [each["name"] for each in shop.get("/business-services/web/tree", "scoped")[0]["members"]] == ["web1/http"]
+    correction = {"start": iso(shop.now - 2), "stop": iso(shop.now), "reason": "because"}
+    assert shop.call("POST", "/business-services/shop/corrections", correction, "scoped").status == 404
+    for path in (
+        "/business-services/shop",
+        "/business-services/shop/tree",
+        "/business-services/shop/sla",
+        "/what-if?host=db1",
+    ):
+        assert shop.call("GET", path, role="scoped").status == 404
+    window = {"business_services": ["web"], "stop": iso(shop.now + 60)}
+    for method, path, body in (
+        ("PUT", "/business-services/web", WEB),
+        ("DELETE", "/business-services/web", None),
+        ("POST", "/business-services/preview", WEB),
+        ("POST", "/maintenance-windows", window),
+    ):
+        assert shop.call(method, path, body, "scoped").status == 403
