@@ -51,6 +51,11 @@ class LookupCache(Generic[T]):
         except TimeoutError:
             return cached
 
+    def has_value(self, key: str) -> bool:
+        """Return whether ``get`` has a value to fall back on, and so would do any lookup in the background."""
+        loaded_at, cached = self._known.get(key, (float("-inf"), None))
+        return cached is not None and self._clock() - loaded_at < STALE_TTL
+
     def _refresh(self, key: str, now: float, fresh: float, cached: T) -> BackgroundCall[T | None]:
         """Return the background refresh of ``key``, starting a new one if the last is older than ``fresh`` seconds."""
         with self._lock:

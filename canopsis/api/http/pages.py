@@ -1,0 +1,36 @@
+"""Serves HTML pages for people who are not logged in to the console. They have no scripts and no external resources."""
+
+from __future__ import annotations
+
+import hashlib
+from base64 import b64encode
+from collections.abc import Collection
+
+from flask import Response, request
+
+
+def preferred_language(offered: Collection[str]) -> str:
+    """Return the first offered language in the request's ``Accept-Language`` header, or English."""
+    # Not best_match: it ranks an exact `en` above a preferred `fr-FR`.
+    for tag, _quality in request.accept_languages:
+        language = tag.partition("-")[0].lower()
+        if language in offered:
+            return language
+    return "en"
+
+
+def html_response(html: str, style: str, status: int = 200) -> Response:
+    """Return a page whose only resource is the inline ``style``."""
+    response = Response(html, status, content_type="text/html; charset=utf-8")
+    restrict_to_style(response, style)
+    return response
+
+
+def restrict_to_style(response: Response, style: str) -> None:
+    """Forbid a page every resource but the inline ``style``, and keep it out of search engines."""
+    style_hash = b64encode(hashlib.sha256(style.encode()).digest()).decode()
+    response.headers["Content-Security-Policy"] = (
+        f"default-src 'none'; style-src 'sha256-{style_hash}'; img-src data:; "
+        "form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+    )
+    response.headers["X-Robots-Tag"] = "noindex"

@@ -1,0 +1,1 @@
+"""Routes to manage status pages, and the pages themselves."""

@@ -1,0 +1,186 @@
+"""Routes to manage status pages, their secret links and their incident updates."""
+
+from __future__ import annotations
+
+import secrets
+from collections.abc import Collection
+from dataclasses import replace
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response
+
+from canopsis.api.http.body import body_of, text
+from canopsis.api.http.call import Call
+from canopsis.api.http.compression import NOT_MODIFIED
+from canopsis.api.http.crud import Deleted
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import many, one
+from canopsis.api.notifications.references import demand_stored
+from canopsis.api.rules.crud import crud_of
+from canopsis.api.status_pages import public
+from canopsis.core.business_services import business_service
+from canopsis.core.status_pages.status_page import KIND, IncidentUpdate, Phase, StatusPage
+from canopsis.errors import InputError, RequestError
+from canopsis.store import rules, status_pages
+from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.operations import Document
+
+SERVICE = "status_pages"
+
+resource = Resource("status_pages", service=SERVICE)
+pages = Resource("public_status_pages", service=SERVICE, prefix=public.PREFIX)
+
+
+class NewIncidentUpdate(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """An update for the readers of a status page."""
+
+    incident: Annotated[str, text("The incident that it continues; empty: a new one.", 64)] = ""
+    title: Annotated[str, text("Required for a new incident.", 200)] = ""
+    phase: Phase = "investigating"
+    message: Annotated[str, text("Plain text. Everybody who can read the page sees it.")]
+
+
+class StatusPageLink(msgspec.Struct):
+    """The address of a status page, below the address of the site."""
+
+    path: str
+
+
+def _allow(call: Call, sent: StatusPage | None, _found: Document | None) -> None:
+    for index, each in enumerate(sent.services if sent is not None else ()):
+        named = business_service.KIND.name, each.business_service
+        demand_stored(call, named, f"services[{index}].business_service", each.business_service)
+
+
+def _delete(db: Store, page_id: str, rev: int | None) -> bool:
+    is_deleted = rules.delete(db, KIND.name, page_id, rev)
+    if is_deleted:
+        status_pages.forget(db, [page_id])
+    return is_deleted
+
+
+def _delete_all(db: Store, page_ids: Collection[str]) -> None:
+    rules.delete_all(db, KIND.name, page_ids)
+    status_pages.forget(db, page_ids)
+
+
+STATUS_PAGES = replace(crud_of(KIND), allow=_allow, delete=_delete, delete_all=_delete_all)
+STATUS_PAGES.declare(resource)
+
+_ONE = f"{STATUS_PAGES.path}/<{STATUS_PAGES.thing.segment}>"
+_MISSING = {404: STATUS_PAGES.thing.none}
+_LINK: dict[str, Any] = {
+    "role": "admin",
+    "verb": "update",
+    "segments": STATUS_PAGES.thing.segments,
+    "answer": StatusPageLink,
+}
+_UPDATES: dict[str, Any] = {"subject": "incident_updates", "segments": STATUS_PAGES.thing.segments}
+
+
+@resource.get(
+    f"{_ONE}/link",
+    "Show the secret link of a status page; the list is empty until one is made.",
+    answers=_MISSING,
+    **_LINK,
+)
+def show_link(call: Call) -> Response:
+    page_id = STATUS_PAGES.thing.find(call)["id"]
+    key = call.ask(status_pages.link_key, page_id)
+    return many([StatusPageLink(public.path_of(page_id, key))] if key else [])
+
+
+@resource.post(
+    f"{_ONE}/link",
+    "Make a new secret link for a status page. The previous one stops working.",
+    shown_once=True,
+    answers={201: "Created."} | _MISSING,
+    **_LINK,
+)
+def renew_link(call: Call) -> Response:
+    page_id, key = STATUS_PAGES.thing.find(call)["id"], secrets.token_urlsafe(32)
+    call.ask(status_pages.set_link_key, page_id, key)
+    return one(StatusPageLink(public.path_of(page_id, key)), 201)
+
+
+@resource.get(
+    f"{_ONE}/updates",
+    f"List the last {status_pages.MAX_UPDATES} incident updates of a status page, the newest first.",
+    answer=IncidentUpdate,
+    answers=_MISSING,
+    **_UPDATES,
+)
+def list_updates(call: Call) -> Response:
+    return many(call.ask(status_pages.updates, STATUS_PAGES.thing.find(call)["id"]))
+
+
+@resource.post(
+    f"{_ONE}/updates",
+    "Publish an incident update on a status page.",
+    role="operator",
+    body=body_of(NewIncidentUpdate),
+    answer=IncidentUpdate,
+    answers={201: "Published."} | _MISSING,
+    **_UPDATES,
+)
+def publish_update(call: Call) -> Response:
+    sent: NewIncidentUpdate = call.body
+    page_id, update_id, title = STATUS_PAGES.thing.find(call)["id"], call.backend.new_id(), sent.title.strip()
+    if sent.incident:
+        earlier = [each for each in call.ask(status_pages.updates, page_id) if each.incident == sent.incident]
+        if not earlier:
+            raise InputError("incident", sent.incident, "the id of an incident on this page, or none for a new one")
+        title = title or earlier[0].title
+    for field, value in (("title", title), ("message", sent.message.strip())):
+        if not value:
+            raise InputError(field, value, "a text for the readers of the page")
+    update = IncidentUpdate(
+        id=update_id,
+        page=page_id,
+        incident=sent.incident or update_id,
+        title=title,
+        phase=sent.phase,
+        message=sent.message.strip(),
+        author=call.user,
+        created=call.now,
+    )
+    call.ask(status_pages.add_update, update)
+    call.changes["after"] = msgspec.to_builtins(update)
+    return one(update, 201)
+
+
+@resource.delete(
+    f"{_ONE}/updates/<update_id>",
+    "Withdraw an incident update.",
+    role="operator",
+    answer=Deleted,
+    answers={404: "There is no such status page or update."},
+    **_UPDATES | {"segments": {**STATUS_PAGES.thing.segments, "update_id": "Id of the update."}},
+)
+def withdraw_update(call: Call) -> Response:
+    update_id = call.path["update_id"]
+    found = call.ask(status_pages.delete_update, STATUS_PAGES.thing.find(call)["id"], update_id)
+    if found is None:
+        raise RequestError(404, f"there is no update {update_id}", {"field": "update_id", "value": update_id})
+    call.changes["before"] = msgspec.to_builtins(found)
+    return one(Deleted(update_id))
+
+
+_PUBLIC: dict[str, Any] = {
+    "role": None,
+    "light": True,
+    "segments": {"page_id": "Id of the status page. With the access `link`, add `?key=` and its secret."},
+    "own_query": True,
+    "own_errors": True,
+    "answer": str,
+    "answers": NOT_MODIFIED
+    | {
+        401: "The page is private.",
+        403: "The page is private.",
+        404: "The page is off or does not exist, or the key is wrong.",
+        503: "The database is unavailable, or the server is busy.",
+    },
+}
+pages.get("/<page_id>", "Show a status page to its readers.", media="text/html", **_PUBLIC)(public.show_page)
+pages.get("/<page_id>/feed", "Serve the Atom feed of a status page.", media="*/*", **_PUBLIC)(public.show_feed)
