@@ -124,7 +124,7 @@ def window(
 
 def aggregated(points: Iterable[Point], interval: float, aggregate: str) -> list[Point]:
     """Aggregate a stream of points, sorted by time, into one point per bucket of ``interval`` seconds."""
-    reduce = _REDUCE[aggregate]
+    reduce = REDUCERS[aggregate]
     buckets = groupby(points, lambda point: int(point[0] // interval))
     return [(bucket * interval, reduce(value for _, value in of_bucket)) for bucket, of_bucket in buckets]
 
@@ -137,7 +137,7 @@ def _average(values: Iterable[float]) -> float:
     return total / count
 
 
-_REDUCE: Mapping[str, Callable[[Iterable[float]], float]] = {
+REDUCERS: Mapping[str, Callable[[Iterable[float]], float]] = {
     "avg": _average,
     "min": min,
     "max": max,

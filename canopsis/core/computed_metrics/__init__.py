@@ -1,0 +1,1 @@
+"""Computed metrics: a formula over other metrics, with thresholds."""

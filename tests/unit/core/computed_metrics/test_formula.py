@@ -1,0 +1,78 @@
+"""A formula gives a number, or says why there is none."""
+
+import re
+
+import pytest
+
+from canopsis.core.computed_metrics.computed_metric import ComputedMetric
+from canopsis.core.rules.rule import parse
+from canopsis.errors import InvalidRule
+
+VALUES = {"errors": [1.0, 2.0, 6.0], "total": [300.0], "nothing": []}
+
+
+def metric(formula, **fields):
+    inputs = [{"name": name, "metric": name, "entity": "web1"} for name in VALUES]
+    return parse(ComputedMetric, {"id": "m", "inputs": inputs, "formula": formula} | fields)
+
+
+@pytest.mark.parametrize(
+    ("formula", "value"),
+    [
+        ("100 * sum(errors) / total", 3),
+        ("2^3^2", 512),
+        ("-2^2 + 1", -3),
+        ("avg(errors) - median(errors)", 1),
+        ("max(errors, 10) + min(errors)", 11),
+        ("count(errors) + count(nothing)", 3),
+        ("round(sqrt(abs(0 - 17)))", 4),
+        (" total\n / 3", 100),
+    ],
+)
+def test_a_formula_is_evaluated(formula, value):
+    assert metric(formula).evaluate(VALUES, 0).value == value
+
+
+@pytest.mark.parametrize(
+    ("formula", "reason"),
+    [
+        ("sum(nothing)", "sum(nothing) has no recent value"),
+        ("errors + 1", "errors has 3 values: combine them, as in sum(errors)"),
+        ("total / 0", "the formula divides by zero"),
+        ("9^9^9^9", "the result is not a finite number"),
+        ("log(0)", "the result is not a finite number"),
+    ],
+)
+def test_without_a_value_it_is_unknown_only_if_it_has_thresholds(formula, reason):
+    result = metric(formula, critical=5).evaluate(VALUES, 0)
+    assert (result.value, result.state) == (None, 3)
+    assert reason in result.output
+    assert metric(formula).evaluate(VALUES, 0).state == 0
+    assert metric(formula, critical=5, when_missing="ok").evaluate(VALUES, 0).state == 0
+
+
+@pytest.mark.parametrize(
+    ("thresholds", "state"),
+    [({"warning": 300}, 0), ({"warning": 299.5}, 1), ({"warning": 1, "critical": "2"}, 2), ({"critical": "301:"}, 2)],
+)
+def test_thresholds_are_nagios_ranges(thresholds, state):
+    assert metric("total", **thresholds).evaluate(VALUES, 0).state == state
+
+
+@pytest.mark.parametrize(
+    ("formula", "fields", "message"),
+    [
+        ("totl", {}, "formula: 'totl' is refused; allowed: the name of an input: errors, total"),
+        ("total +", {}, "formula: 'total +' is refused"),
+        ("open('x')", {}, "formula: \"open('x')\" is refused"),
+        ("total.real", {}, "formula: 'total.real' is refused"),
+        ("1,5 * total", {}, "is refused; allowed: numbers"),
+        ("9" * 400, {}, "is refused; allowed: numbers"),
+        ("total", {"critical": ">5"}, "critical: '>5' is refused"),
+        ("total", {"every": "1s"}, "every: '1s' is refused"),
+        ("total", {"window": "2d"}, "at most 1d"),
+    ],
+)
+def test_a_wrong_definition_names_the_field(formula, fields, message):
+    with pytest.raises(InvalidRule, match=re.escape(message)):
+        metric(formula, **fields)
