@@ -11,7 +11,7 @@ from canopsis.ops.config_files import files
 from canopsis.store.mongo import client
 
 EXAMPLES = """
-canopsis demo             hosts, teams, rotas, windows and four weeks of history, then a storm
+canopsis demo             hosts, teams, rotas, business services and four weeks of history, then a storm
 canopsis demo --remove    delete all of it
 """
 

@@ -2,20 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import UTC, datetime
 
 import msgspec
 from pymongo import UpdateOne
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.store import alarms, entities, metrics, notifications
+from canopsis.core.business_services import business_service
+from canopsis.core.business_services.business_service import BusinessService
+from canopsis.core.business_services.health import Health
+from canopsis.core.business_services.history import Version
+from canopsis.core.computed_metrics import computed_metric
+from canopsis.core.entities.entity import id_of
+from canopsis.core.schedules.schedule import Period
+from canopsis.store import alarms, entities, metrics, notifications, rules
 from canopsis.store.alarms import steps as alarm_steps
+from canopsis.store.business_services import history, states, sums
 from canopsis.store.history import event_log
 from canopsis.store.history.segments import Value
+from canopsis.store.mongo import write
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.migrations import META
-from canopsis.store.mongo.operations import Upsert
+from canopsis.store.mongo.operations import Document, Upsert
 from canopsis.store.notifications import ack_links, lanes, notices
 
 _ID = "demo"
@@ -33,6 +42,9 @@ class DemoRecord(msgspec.Struct):
     since: float
     items: list[tuple[str, str]]
     entity_ids: list[str]
+
+    def ids_of(self, kind: str) -> list[str]:
+        return [name for each, name in self.items if each == kind]
 
 
 def installed(db: Store) -> DemoRecord | None:
@@ -71,25 +83,54 @@ def add_metrics(db: Store, series: Mapping[tuple[str, str, str], Sequence[Value]
         db[metrics.HOURLY].bulk_write(hours)
 
 
+def add_business_history(
+    db: Store, services: Sequence[BusinessService], span: Period, intervals: Iterable[tuple[str, int, Health]]
+) -> None:
+    """Record that business services have existed throughout ``span``, with these intervals. Raises StoreError."""
+    versions = [
+        history.version_write(x.id, Version(since=int(span.start), name=x.name, sla=x.sla), x.fingerprint)
+        for x in services
+    ]
+    write.apply(
+        db, {history.INTERVALS: [history.interval_write(*each) for each in intervals], history.VERSIONS: versions}
+    )
+
+
+def unused_own_hosts(db: Store) -> list[str]:
+    """Return the hosts of business services and of computed metrics, if they have no services left."""
+    with store_errors("reading the demo"):
+        names = (business_service.SOURCE["component"], computed_metric.SOURCE["component"])
+        return [id_of(each) for each in names if not db[entities.COLLECTION].find_one({"parents": id_of(each)})]
+
+
 def is_deleted(db: Store, record: DemoRecord) -> bool:
     """Return whether the engines have removed the demo's entities and resolved their alarms. Raises StoreError."""
     own = {"$in": record.entity_ids}
     with store_errors("reading the demo"):
         has_entities = db[entities.COLLECTION].find_one({"_id": own}, ["_id"]) is not None
-        return not has_entities and db[alarms.COLLECTION].find_one({"entity_id": own, "open": True}, ["_id"]) is None
+        is_evaluated = db[states.COLLECTION].find_one({"_id": {"$in": record.ids_of("business-service")}}) is not None
+        return (
+            not has_entities
+            and not is_evaluated
+            and db[alarms.COLLECTION].find_one({"entity_id": own, "open": True}, ["_id"]) is None
+        )
 
 
 def purge(db: Store, record: DemoRecord) -> int:
-    """Delete the alarms, messages, events and metrics of the demo. Return how many there were. Raises StoreError."""
+    """Delete all that the engines stored about the demo, and return the number of documents. Raises StoreError."""
     own = {"$in": record.entity_ids}
-    receivers = [name for kind, name in record.items if kind == "receiver"]
+    receivers = record.ids_of("receiver")
     since = datetime.fromtimestamp(record.since, UTC)
     deleted = event_log.remove_entities(db, frozenset(record.entity_ids), record.since)
     with store_errors("removing the demo"):
         alarm_ids = db[alarms.COLLECTION].distinct("_id", {"entity_id": own})
         alarm_steps.erase(db, alarm_ids)
         of_alarms = {"alarm_id": {"$in": alarm_ids}}
-        for collection, wanted in (
+        of_services = {"service": {"$in": record.ids_of("business-service")}}
+        past = (history.VERSIONS, history.INTERVALS, history.SNAPSHOTS, history.CORRECTIONS, sums.COLLECTION)
+        owned: tuple[tuple[str, Document], ...] = (
+            *((name, of_services) for name in past),
+            (rules.PAST, {"rule.id": {"$in": record.ids_of("maintenance-window")}}),
             (notices.COLLECTION, of_alarms),
             (ack_links.COLLECTION, of_alarms),
             (notifications.COLLECTION, of_alarms),
@@ -98,6 +139,7 @@ def purge(db: Store, record: DemoRecord) -> int:
             (metrics.HOURLY, {"_id.e": own}),
             (metrics.NAMES, {"_id.e": own}),
             (alarms.COLLECTION, {"entity_id": own, "open": False}),
-        ):
+        )
+        for collection, wanted in owned:
             deleted += db[collection].delete_many(wanted).deleted_count
     return deleted

@@ -9,19 +9,22 @@ import io
 import json
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from http import HTTPStatus
+from itertools import chain
 from urllib.parse import quote
 
+from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications import rule as notification_rule
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.core.schedules.schedule import Period
 from canopsis.errors import SiteError
 from canopsis.ops import wait
 from canopsis.ops.client import entity_imports
 from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.demo import company, story
+from canopsis.ops.demo import business_services, company, story
 from canopsis.ops.demo.company import Document
 from canopsis.store import demo, entities, rules, setup
 from canopsis.store.demo import DemoRecord
@@ -37,8 +40,9 @@ Report = Callable[[str], None]
 def install(api: Api, db: Store, report: Report, *, mix: bool = False) -> None:
     """Add the company and its history. Raises SiteError if that would touch real data or notify anybody."""
     now = time.time()
-    items = company.configuration(now)
-    record = DemoRecord(now, [(item["kind"], item["id"]) for item in items], company.entity_ids())
+    items, later_items = company.configuration(now), business_services.configuration()
+    names = [(item["kind"], item["id"]) for item in (*items, *later_items)]
+    record = DemoRecord(now, names, [*company.entity_ids(), *business_services.entity_ids()])
     _check_site(db, record, mix=mix)
     # Record it first, so that an interrupted run can be removed.
     demo.remember(db, record)
@@ -56,6 +60,12 @@ def install(api: Api, db: Store, report: Report, *, mix: bool = False) -> None:
     demo.add_history(db, past, checked, now - story.HISTORY_SECONDS)
     demo.add_metrics(db, story.past_metrics(now))
     report(f"added {len(past):,} alarms of the last {story.HISTORY_SECONDS // story.DAY} days")
+
+    # Business services come last: their members must exist, and their past must be there when they are first evaluated.
+    span = Period(int(now) - story.HISTORY_SECONDS, int(now))
+    demo.add_business_history(db, business_services.SERVICES, span, business_services.past_intervals(past, span))
+    api.data("POST", f"{PREFIX}/config/apply", json.dumps({"items": later_items}).encode())
+    report(f"added {len(business_services.SERVICES)} business services with their SLA, and a private status page")
 
 
 def _check_site(db: Store, record: DemoRecord, *, mix: bool) -> None:
@@ -77,11 +87,12 @@ def _check_site(db: Store, record: DemoRecord, *, mix: bool) -> None:
 def _rules_that_would_notify(db: Store, now: float) -> list[str]:
     stored = rules.of_kind(db, notification_rule.KIND.name, now).values()
     enabled = build_rule_set(notification_rule.KIND, [rules.without_metadata(each) for each in stored], {})
-    alarms = (
+    alarms: Iterable[Alarm] = (
         story.alarm_of(host, [host.check(service, state, timestamp=now)])
         for host, service in company.CHECKS
         for state in (1, 2)
     )
+    alarms = chain(alarms, business_services.sample_alarms(now))
     return sorted({each.rule.id for alarm in alarms for each in enabled.matching_ever(snapshot_alert(alarm))})
 
 
@@ -94,6 +105,8 @@ def play_storm(api: Api, report: Report, pause: float) -> None:
         _send(api, wave)
         sent += len(wave)
         report(f"the switch {company.STORM_SWITCH} is down: {sent} failing")
+    incident = json.dumps(business_services.INCIDENT).encode()
+    api.data("POST", f"{PREFIX}/status-pages/{business_services.STATUS_PAGE}/updates", incident)
 
 
 def _send(api: Api, events: list[Document]) -> None:
@@ -114,6 +127,8 @@ def remove(api: Api, db: Store) -> bool:
         raise SiteError("the engines have not resolved the demo's alarms: see canopsis status, then run this again")
     while demo.purge(db, record):
         threading.Event().wait(_QUIET_SECONDS)
+    for host in demo.unused_own_hosts(db):
+        _delete(api, f"entities/{quote(host, safe='')}")
     demo.forget(db)
     return True
 
