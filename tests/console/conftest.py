@@ -6,9 +6,11 @@ import signal
 import pytest
 from playwright.sync_api import sync_playwright
 
+from canopsis.cli.main import main
 from tests.console.browser import PLAIN, visiting
 from tests.console.console_site import USUAL, check, ordinary_day, running
 from tests.support.servers import HOST, eventually
+from tests.support.web import key_of
 
 # A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -52,3 +54,12 @@ def admin(browser, site, session):
     """Somebody who may do everything, before they open a page."""
     with visiting(browser, site, storage_state=session) as visitor:
         yield visitor
+
+
+@pytest.fixture
+def canopsis(site, monkeypatch, capsys):
+    """Run a command of the site. Return its exit code and what it printed."""
+    client_conf = f"[api]\nurl=http://{HOST}:{site.web.port}\nauthkey={key_of('admin')}\n"
+    (site.web.prefix / "etc/client.conf").write_text(client_conf)
+    monkeypatch.setenv("CANOPSIS_PREFIX", str(site.web.prefix))
+    return lambda *words: (main(words), "".join(capsys.readouterr()))

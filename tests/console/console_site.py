@@ -29,6 +29,11 @@ next = perfdata
 [engine:notification_sender]
 process = sender
 beat_interval = 1
+[engine:business_services]
+process = sender
+[engine:computed_metrics]
+process = cleaner
+beat_interval = 1
 """
 )
 

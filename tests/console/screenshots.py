@@ -11,7 +11,7 @@ from pathlib import Path
 from playwright.sync_api import Browser, sync_playwright
 
 from canopsis.ops import demo
-from canopsis.ops.demo import story
+from canopsis.ops.demo import business_services, story
 from tests.console.browser import PHONE, SCREENS, Visitor, visiting
 from tests.console.conftest import CHROMIUM, OPTIONS
 from tests.console.console_site import WITH_SENDER, ConsoleSite, running
@@ -28,9 +28,10 @@ def fill(site: ConsoleSite):
 
 
 def await_storm(site: ConsoleSite):
-    """Wait until the demo's storm is one line and somebody was notified."""
+    """Wait until the demo's storm is one line, has taken the warehouse down, and somebody was notified."""
     eventually(lambda: site.alarms("&infos.site=lyon&state=2") == sum(map(len, story.storm())))
     eventually(lambda: site.alarms("&fold=true&infos.site=lyon") == 1)
+    eventually(lambda: site.alarms("&entity_id=resource:business-services/demo-warehouse&state=2") == 1)
     eventually(lambda: site.db.notifications.count_documents({"state": "sent"}) >= 2)
 
 
@@ -45,6 +46,8 @@ def pictures_of_the_manual(site: ConsoleSite) -> dict[str, tuple[str, str]]:
         "escalation": ("screen=notification-rules&item=demo-critical", ""),
         "rule": ("screen=notification-rules&item=demo-critical", "Edit"),
         "maintenance": ("screen=maintenance&item=demo-disks", ""),
+        "business-services": ("screen=business-services&item=demo-warehouse", ""),
+        "sla": ("screen=sla&item=demo-shop", ""),
     }
 
 
@@ -84,6 +87,8 @@ def main():
             visitor.log_in()
             for name, (query, button) in pictures_of_the_manual(site).items():
                 take(visitor, query, button, ROOT / "docs" / "images" / f"console-{name}.png")
+            visitor.page.goto(site.url.replace("/console", f"/status-page/{business_services.STATUS_PAGE}"))
+            visitor.page.screenshot(path=ROOT / "docs" / "images" / "status-page.png")
         if arguments.all:
             take_all(browser, site, arguments.all)
 

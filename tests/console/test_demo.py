@@ -6,15 +6,14 @@ import re
 import pytest
 from playwright.sync_api import expect
 
-from canopsis.cli.main import main
 from canopsis.core.entities.entity import id_of
 from canopsis.ops.demo import company
 from canopsis.store.history import event_log, segments
 from tests.console import screenshots
 from tests.console.browser import PHONE, SCREENS, visiting
 from tests.console.console_site import WITH_SENDER, check, running
-from tests.support.servers import HOST, eventually
-from tests.support.web import PASSWORD, key_of
+from tests.support.servers import eventually
+from tests.support.web import PASSWORD
 
 REAL_RULE = {"id": "real", "pattern": {"state": 2}, "notifier": "webhook", "settings": {"url": "http://127.0.0.1:9/"}}
 INTERNAL_WORDS = re.compile(
@@ -37,15 +36,6 @@ def visitor(browser, site):
     with visiting(browser, site) as found:
         found.log_in()
         yield found
-
-
-@pytest.fixture
-def canopsis(site, monkeypatch, capsys):
-    """Run a command of the site. Return its exit code and what it printed."""
-    client_conf = f"[api]\nurl=http://{HOST}:{site.web.port}\nauthkey={key_of('admin')}\n"
-    (site.web.prefix / "etc/client.conf").write_text(client_conf)
-    monkeypatch.setenv("CANOPSIS_PREFIX", str(site.web.prefix))
-    return lambda *words: (main(words), "".join(capsys.readouterr()))
 
 
 def test_the_demo_refuses_real_data_and_rules_that_would_page_real_people(site, canopsis):
@@ -92,16 +82,16 @@ def test_the_overview_counts_a_storm_once(visitor, site):
     page = visitor.page
     visitor.open("screen=overview")
     problems = page.get_by_role("region", name="Unhandled problems, by cause").get_by_role("listitem")
-    expect(problems).to_have_count(6)
+    expect(problems).to_have_count(7)
     expect(problems.first).to_contain_text(f"sw-lyo-1 {site.alarms('&infos.site=lyon')} alarms")
-    expect(page).to_have_title("(6) Overview · Canopsis")
+    expect(page).to_have_title("(7) Overview · Canopsis")
     expect(page.get_by_role("region", name="On call now").get_by_role("listitem")).to_have_count(3)
     expect(page.get_by_role("region", name="Running maintenance")).to_contain_text("Replace the disks")
     expect(page.locator(".trend .bars > div")).to_have_count(24)
     assert visitor.barriers() == []
     page.get_by_role("button", name="Wall board").click()
     expect(page.get_by_role("navigation")).to_have_count(0)
-    expect(problems).to_have_count(6)
+    expect(problems).to_have_count(7)
 
 
 def test_the_overview_says_when_any_of_its_figures_cannot_be_read(browser, site):
@@ -181,7 +171,7 @@ def test_a_phone_shows_the_whole_menu_and_the_rota_without_scrolling_sideways(br
         phone.page.locator("[type=password]").fill(PASSWORD)
         phone.press("Enter")
         links = phone.page.get_by_role("navigation").first.get_by_role("link")
-        expect(links).to_have_count(6)
+        expect(links).to_have_count(7)
         for link in links.all():
             expect(link).to_be_in_viewport(ratio=0.99)
         links.get_by_text("Astreinte").tap()

@@ -4,6 +4,7 @@ import { html, useEffect, useState } from "../base/html.js";
 import { mayRead } from "../base/loading.js";
 import { change, follow, link } from "../base/route.js";
 import { brief, exact, t, title } from "../base/text.js";
+import { Affected } from "../business_services/affected.js";
 import { worded } from "../forms/control.js";
 import { shown, State, STATES, statusOf } from "../ui/format.js";
 import { Menu } from "../ui/menu.js";
@@ -65,6 +66,7 @@ function Known({ alarm }) {
       html`<button onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`)}<//>
     <${Explained} alarm=${alarm} />
     ${alarm.open && alarm.ack && alarm.ack_until_ok && html`<p class="explained">${t("Acknowledged until it is OK, even if the state gets worse.")}</p>`}
+    <${Affected} subject=${alarm} />
     <${Metrics} query=${{ entity_id, limit: PLOTS }} />
     <${Why} alarm=${alarm} />
     <${Steps} alarm=${alarm} />

@@ -12,12 +12,13 @@ export const mayRead = (path) => may(operation("GET", path));
  * After a failure, `error` is set and the previous response is kept.
  * @param {string} path @param {import("./api.js").Query} [query]
  * @param {number} [intervalMs] repeat the request this often while the tab is visible
+ * @param {string} [operationPath] the path as the API's reference has it, if `path` contains an id
  * @returns {{page: (import("./api.js").Answer & Record<string, any>) | null, error: string}}
  */
-export function usePage(path, query = {}, intervalMs = 0) {
+export function usePage(path, query = {}, intervalMs = 0, operationPath = path) {
   const [state, setState] = useState({ page: /** @type {any} */ (null), error: "" });
   useEffect(() => {
-    if (!mayRead(path)) return undefined;
+    if (!mayRead(operationPath)) return undefined;
     const request = new AbortController();
     const load = async () => {
       try {

@@ -87,6 +87,7 @@ const TITLES = [
   { name: "oauth_scope", title: "OAuth scope" },
   { name: "oauth_token_url", title: "OAuth token URL" },
   { name: "perimeter", title: "Scope" },
+  { name: "sla", title: "SLA" },
   { name: "site_url", title: "Site URL" },
   { name: "ticket_url", title: "Ticket URL" },
   { name: "timezone", title: "Time zone" },

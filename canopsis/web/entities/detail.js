@@ -5,6 +5,8 @@ import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { span, t, title } from "../base/text.js";
+import { Affected } from "../business_services/affected.js";
+import { askWhatIf, WHAT_IF } from "../business_services/what_if.js";
 import { Health } from "../hosts/health.js";
 import { Related } from "../lists/related.js";
 import { mayPlan } from "../maintenance/form.js";
@@ -30,7 +32,7 @@ export function Detail({ id, done }) {
     <header><h2>${nameOf(id)}<span>${found && title(found.entity.type)}${status && " · "}${status}</span></h2></header>
     ${found && html`<${Buttons} ...${found} after=${() => (read(), done())} done=${done} />
       ${found.entity.type === "component" && html`<${Health} host=${found.entity.name} /><h3>${t("Properties")}</h3>`}
-      <${Facts} entity=${found.entity} /><${Availability} id=${id} /><${Comments} id=${id} /><${Related} entity=${found.entity} />`}
+      <${Facts} entity=${found.entity} /><${Affected} subject=${found.entity} /><${Availability} id=${id} /><${Comments} id=${id} /><${Related} entity=${found.entity} />`}
   </aside>`;
 }
 
@@ -54,6 +56,7 @@ function Buttons({ entity, etag, after, done }) {
     ${may(operation("PATCH", ONE)) && html`<button onClick=${() => edit(entity, etag, after)}>${t("Edit")}</button>
       ${entity.enabled === false ? html`<button onClick=${() => enable(true).catch(complain)}>${t("Enable")}</button>` : html`<button onClick=${disable}>${t("Disable")}</button>`}`}
     ${mayPlan() && html`<button onClick=${() => maintain([{ entity_id: entity._id, component: isHost ? entity.name : entity.component }], isHost).catch(complain)}>${t("Maintenance")}</button>`}
+    ${isHost && may(operation("GET", WHAT_IF)) && html`<button onClick=${() => askWhatIf(entity.name)}>${t("What if it fails?")}</button>`}
     ${may(operation("DELETE", ONE)) && html`<button class="quiet" onClick=${remove}>${t("Delete")}</button>`}
   </div>`;
 }

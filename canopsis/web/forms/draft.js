@@ -104,12 +104,12 @@ function written(schema, found) {
   if (kind === "part") return draftsOf(schema, found);
   if (kind === "ticks" || kind === "days") return found ?? [];
   if (kind === "conditions") return found ? pattern.rowsOf(found, schema["x-fields"]) : [{ field: "", comparison: "$eq", value: "" }];
-  if (kind === "list") return (found ?? []).map((/** @type {any} */ each) => ({ type: each.type, fields: draftsOf(variantOf(schema, each.type), each) }));
+  if (kind === "list") return (found ?? (schema["x-item"] && schema.minItems ? [{}] : [])).map((/** @type {any} */ each) => ({ type: each.type, fields: draftsOf(variantOf(schema, each.type), each) }));
   if (kind === "any" && found === null && schema.default === undefined) return "null";
   if (found === undefined || found === null) return "";
   if (kind === "lines") return found.join("\n");
   if (kind === "moment") return localTime(found);
-  if (kind === "any") return value.write(found);
+  if (kind === "any") return found === "" && schema.default === "" ? "" : value.write(found);
   if (kind === WHOLE) return value.same(found, schema.default) ? "" : source.write(found);
   return found === "" && schema.default !== "" ? value.EMPTY : String(found);
 }

@@ -14,12 +14,14 @@ const PAUSE = 400;
 const OWNER = /^([^:(]*\. \()?rule [^:]*: /;
 
 /**
- * @param {{schema: Schema, act: (given: Values) => Promise<unknown>, done: () => void, value?: Values, button?: string,
+ * @param {{schema: Schema, act: ((given: Values) => Promise<unknown>) | null, done: () => void, value?: Values, button?: string,
  *   check?: (given: Values) => Promise<unknown>, preview?: (given: Values) => Promise<any>, effect?: (given: Values) => Promise<any>}} props
  *   `check` throws Problem for what would be refused, while it is typed; `preview` returns what it would do, to be shown
- *   on request; `effect` does both, and what it returns always stands beside the fields
+ *   on request; `effect` does both, and what it returns always stands beside the fields. Without `act`, the form only shows the effect.
  */
-export function Form({ schema, act, done, value = {}, button = t("Confirm"), check, preview, effect }) {
+export function Form({ schema, act, done, value = {}, button = t("Confirm"), check, preview, effect: ownEffect }) {
+  /** @type {typeof ownEffect} */
+  const effect = ownEffect ?? schema["x-effect"];
   const [drafts, setDrafts] = useState(() => draftsOf(schema, value));
   const [problem, setProblem] = useState(/** @type {Problem | null} */ (null));
   const [busy, setBusy] = useState(false);
@@ -75,6 +77,7 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
   };
   const submit = async (/** @type {Event} */ event) => {
     event.preventDefault();
+    if (!act) return;
     sent.current = drafts;
     setBusy(true);
     const good = await attempted(act);
@@ -86,9 +89,9 @@ export function Form({ schema, act, done, value = {}, button = t("Confirm"), che
   return html`<form ref=${box} onSubmit=${submit} novalidate>
     <div>${summary && html`<div class="form-summary">${summary}</div>`}<${Fields} schema=${schema} drafts=${drafts} change=${change} wrong=${wrong} first=${true} /></div>
     ${effect ? html`<section class="effect" tabindex="0" aria-label=${t("Preview")} aria-live="polite">${seen}</section>` : seen && html`<div ref=${result}>${seen}</div>`}
-    <footer><button type="button" class="quiet" onClick=${done}>${t("Cancel")}</button>
+    <footer><button type="button" class="quiet" onClick=${done}>${act ? t("Cancel") : t("Close")}</button>
       ${preview && html`<button type="button" onClick=${() => attempted(async (given) => setSeen(await preview(given)))}>${t("Try")}</button>`}
-      <button class="main" disabled=${busy}>${button}</button></footer>
+      ${act && html`<button class="main" disabled=${busy}>${button}</button>`}</footer>
   </form>`;
 }
 

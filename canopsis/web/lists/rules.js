@@ -47,6 +47,8 @@ const RARE = ["description", "on", "subject", "body", "priority", "enabled"];
  */
 export async function formOf(path, schema) {
   const known = schema.properties ?? {};
+  if (path === "/api/v1/status-pages") return (await import("../status_pages/form.js")).formOf(schema);
+  if (path === "/api/v1/computed-metrics") return (await import("../computed_metrics/form.js")).formOf(schema);
   if (path in SCHEMAS) return SCHEMAS[path]?.(schema);
   if (known.cron) return { ...schema, properties: { ...known, state: { ...known.state, title: "State of the alarm if a call is missed" }, timezone: { ...known.timezone, enum: zones(), format: "x-zone" } } };
   if (!known.pattern && !known.notifier) return schema;
@@ -65,6 +67,9 @@ export async function formOf(path, schema) {
   const summary = (/** @type {Record<string, any>} */ rule) => html`<${Sentence} rule=${rule} />`;
   return { ...schema, "x-fold": FOLD, "x-summary": summary, properties: Object.fromEntries([...ordered.filter(([name]) => !RARE.includes(name)), ...rare]) };
 }
+
+/** Returns the fields that a condition on hosts and services can name. */
+export const entityFields = async () => fieldsOf("/api/v1/silence-rules", await valuesInUse());
 
 /** @param {string} path @param {Map<string, string[]>} inUse the values that hosts have @returns {Record<string, Schema>} */
 function fieldsOf(path, inUse) {

@@ -18,8 +18,9 @@ import { trying } from "./trial.js";
 
 const ACTIONS = [{ name: "test", label: "Send a test" }, { name: "contact", label: "Make a contact" }];
 
-/** @param {{path: string, id: string, row: Item | undefined, about?: any, omit?: string[], cells?: import("./table.js").Cells, done: () => void}} props `row` is how the list has it */
-export function Thing({ path, id, row, about, omit = [], cells = {}, done }) {
+/** @param {{path: string, id: string, row: Item | undefined, about?: any, omit?: string[], cells?: import("./table.js").Cells, hasOwnActions?: boolean, done: () => void}} props
+ *   `row` is how the list has it; with `hasOwnActions`, `about` offers the actions that only these items have */
+export function Thing({ path, id, row, about, omit = [], cells = {}, hasOwnActions = false, done }) {
   const one = pathOfOne(path);
   const isRead = may(operation("GET", one));
   const [found, setFound] = useState(/** @type {{item: Item, etag: string} | null} */ (null));
@@ -40,13 +41,13 @@ export function Thing({ path, id, row, about, omit = [], cells = {}, done }) {
     ${item?.unusable && html`<p class="error">${t("This release cannot use the rule. Change it or delete it.")}</p>`}
     ${item?.ambiguous && html`<p class="error">${t("The rule is in force, but one of its values is ambiguous. Edit the rule to correct it.")}</p>`}
     ${item && about && html`<${about} item=${item} />`}
-    ${item && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} />
+    ${item && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} hasOwnActions=${hasOwnActions} />
       <${Facts} item=${whole(schema, item)} omit=${[...omit, ...unchanged]} cells=${cells} />`}
   </aside>`;
 }
 
-/** @param {{path: string, one: string, id: string, item: Item, etag: string, after: (text: string) => void, done: () => void}} props */
-function Buttons({ path, one, id, item, etag, after, done }) {
+/** @param {{path: string, one: string, id: string, item: Item, etag: string, after: (text: string) => void, done: () => void, hasOwnActions: boolean}} props */
+function Buttons({ path, one, id, item, etag, after, done, hasOwnActions }) {
   const put = operation("PUT", one);
   const place = placeOf(one, id);
   const save = async (/** @type {Item} */ given) => {
@@ -62,7 +63,7 @@ function Buttons({ path, one, id, item, etag, after, done }) {
     change({ item: "" });
     done();
   });
-  const own = below(one).map((each) => operation("POST", each)).filter((each) => may(each));
+  const own = below(hasOwnActions ? "" : one).map((each) => operation("POST", each)).filter((each) => may(each));
   const [tests, setTests] = useState(/** @type {string[]} */ ([]));
   useEffect(() => setTests([]), [id]);
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>

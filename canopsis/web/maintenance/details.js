@@ -70,8 +70,9 @@ function Facts({ window }) {
   const { type = "maintenance", rrule, timezone = "UTC", pattern = {} } = window;
   const facts = [
     [t("Type"), t(type)],
+    [title("excuses_downtime"), window.excuses_downtime === false && t("no")],
     [t("Repeat"), rrule && `${repeatInWords(rrule)}, ${timezone}`],
-    ...["exceptions", "hosts", "entities"].map((name) => [title(name), someOf((window[name] ?? []).map((/** @type {string} */ each) => (name === "entities" ? entityName(each) : each)))]),
+    ...["exceptions", "hosts", "entities", "business_services"].map((name) => [title(name), someOf((window[name] ?? []).map((/** @type {string} */ each) => (name === "entities" ? entityName(each) : each)))]),
     [t("Conditions"), Object.keys(pattern).length > 0 && conditionsInWords(pattern)],
     ...FACTS.map((name) => [title(name), shown(name, window[name])]),
   ];

@@ -12,9 +12,9 @@ import { previewOf, WINDOWS } from "./preview.js";
 
 /** @typedef {import("./preview.js").Window} Window */
 
-const USUAL = ["hosts", "pattern", "reason", "start", "stop", "timezone", "rrule", "exceptions", "type"];
-const RARE = ["entities", "requested_by", "description", "id", "priority", "enabled"];
-const FOLD = { title: "More options", shownWith: ["entities"] };
+const USUAL = ["hosts", "pattern", "reason", "start", "stop", "timezone", "rrule", "exceptions", "type", "excuses_downtime"];
+const RARE = ["entities", "business_services", "with_members", "requested_by", "description", "id", "priority", "enabled"];
+const FOLD = { title: "More options", shownWith: ["entities", "business_services"] };
 const ID = { label: "A name for scripts and files; empty: the site makes one." };
 const EVENING = "22:00";
 const TWO_HOURS = 7_200_000;
@@ -26,14 +26,14 @@ export const placeOfWindow = (id) => placeOf(pathOfOne(WINDOWS), id);
 
 /**
  * Returns the schema of a form with these fields of a window.
- * @param {string[]} names
+ * @param {string[]} names @param {string[]} [first] these come first, and are not folded
  */
-export async function windowForm(names) {
+export async function windowForm(names, first = []) {
   const body = operation("POST", WINDOWS)?.body ?? {};
   const { formOf } = await import("../lists/rules.js");
   const { pattern } = (await formOf(WINDOWS, body)).properties;
   const known = { ...body.properties, ...scheduleOf(body.properties), pattern, id: { type: "string", default: "", description: ID.label } };
-  return { "x-fold": FOLD, properties: Object.fromEntries(names.map((name) => [name, { ...known[name], "x-folded": RARE.includes(name) }])) };
+  return { "x-fold": FOLD, properties: Object.fromEntries([...first, ...names].map((name) => [name, { ...known[name], "x-folded": RARE.includes(name) && !first.includes(name) }])) };
 }
 
 /**
@@ -49,12 +49,12 @@ export async function create(window, changed = () => {}) {
 
 /**
  * Asks for a new window: two hours from now, or on the evening of another day.
- * @param {import("./days.js").Day} day @param {() => void} changed
+ * @param {import("./days.js").Day} day @param {() => void} changed @param {Window} [covers] what the form begins with
  */
-export async function plan(day, changed) {
+export async function plan(day, changed, covers = {}) {
   const start = day.name === dayNamed().name ? new Date().setSeconds(0, 0) : Date.parse(`${day.name}T${EVENING}`);
-  const value = { start: new Date(start).toISOString(), stop: new Date(start + TWO_HOURS).toISOString() };
-  ask(t("Plan maintenance"), await windowForm([...USUAL, ...RARE]), (given) => create(given, changed), { value, button: t("Save"), effect: previewOf });
+  const value = { ...covers, start: new Date(start).toISOString(), stop: new Date(start + TWO_HOURS).toISOString() };
+  ask(t("Plan maintenance"), await windowForm([...USUAL, ...RARE], Object.keys(covers)), (given) => create(given, changed), { value, button: t("Save"), effect: previewOf });
 }
 
 /** @param {Window} window @param {string} etag @param {() => void} changed */

@@ -24,7 +24,7 @@ export const someOf = (names, total = names.length) =>
  * @param {Window} window
  */
 export async function previewOf(window) {
-  if (!window.hosts && !window.entities && !window.pattern) return html`<p>${t("Name hosts or add a condition to see what the window covers.")}</p>`;
+  if (!window.hosts && !window.entities && !window.business_services && !window.pattern) return html`<p>${t("Name hosts or add a condition to see what the window covers.")}</p>`;
   const { data } = await post(`${WINDOWS}/preview`, window);
   return html`<${Covered} ...${data[0]} /><${Periods} periods=${data[0].periods} zone=${zones().includes(window.timezone) ? window.timezone : ownZone()} />`;
 }

@@ -47,10 +47,10 @@ export async function maintain(targets, isWhole = false) {
     ending: { title: "Ends", enum: [...Object.keys(choices), OTHER.label], default: SPANS[0]?.label },
     stop: { type: "string", format: "date-time", "x-when": { ending: [OTHER.label] } },
     covers: { title: "Covers", enum: [OWN.label, HOSTS.label], default: (isWhole ? HOSTS : OWN).label },
-    ...(await windowForm(["reason"])).properties,
+    ...(await windowForm(["reason", "excuses_downtime"])).properties,
   };
-  const windowOf = (/** @type {Record<string, any>} */ { ending, stop, covers, reason }) =>
-    ({ ...coverOf(targets, covers === HOSTS.label), stop: stop ?? new Date(choices[ending]()).toISOString(), timezone: ownZone(), reason });
+  const windowOf = (/** @type {Record<string, any>} */ { ending, stop, covers, ...rest }) =>
+    ({ ...coverOf(targets, covers === HOSTS.label), stop: stop ?? new Date(choices[ending]()).toISOString(), timezone: ownZone(), ...rest });
   const about = targets.length > 1 ? t("{action}: {count} alarms", { action: t("Maintenance"), count: number(targets.length) }) : t("Maintenance");
   ask(about, { properties, required: ["stop"] }, (given) => create(windowOf(given)), { button: t("Start maintenance"), effect: (given) => previewOf(windowOf(given)) });
 }

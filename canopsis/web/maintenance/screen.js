@@ -40,7 +40,7 @@ const CELLS = {
   period: periodOf,
   repeat: ({ rrule }) => rrule && repeatInWords(rrule),
   type: ({ type }) => t(type),
-  covers: ({ hosts = [], entities = [], pattern = {} }) => someOf([...(Object.keys(pattern).length ? [conditionsInWords(pattern)] : []), ...hosts, ...entities.map(entityName)]),
+  covers: ({ hosts = [], entities = [], business_services: services = [], pattern = {} }) => someOf([...(Object.keys(pattern).length ? [conditionsInWords(pattern)] : []), ...hosts, ...entities.map(entityName), ...services]),
 };
 
 const modeNow = () => MODES.find((each) => each.name === route.value.mode)?.name ?? "month";

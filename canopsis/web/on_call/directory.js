@@ -40,15 +40,15 @@ const teamName = (id) => directory.value.teams.find((team) => team.id === id)?.n
 
 /**
  * Returns an id for a name, such as `chloe-petit`, that none of the given items has.
- * @param {string} name @param {Item[]} items
+ * @param {string} name @param {Item[]} items @param {string} [fallback] for a name without Latin letters
  */
-export function unusedId(name, items) {
+export function unusedId(name, items, fallback = "contact") {
   const letters = name.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
   const base =
     letters
       .replace(/[^a-z0-9]+/g, "-")
       .replace(/^-|-$/g, "")
-      .slice(0, 60) || "contact";
+      .slice(0, 60) || fallback;
   const taken = new Set(items.map((item) => item.id));
   let id = base;
   for (let suffix = 2; taken.has(id); suffix += 1) id = `${base}-${suffix}`;

@@ -16,7 +16,7 @@ const HELP = {
  * Returns a schema with the `usual` fields first, and the others folded.
  * @param {Schema} schema @param {Record<string, Schema>} usual changes to each usual field @returns {Schema}
  */
-function withUsualFirst(schema, usual) {
+export function withUsualFirst(schema, usual) {
   const first = Object.entries(usual).flatMap(([name, changes]) =>
     schema.properties[name] ? [[name, { ...schema.properties[name], ...changes }]] : [],
   );

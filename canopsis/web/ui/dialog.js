@@ -20,7 +20,7 @@ const close = () => asked.set(null);
  * Asks for what a call takes, and does it; what it refuses is told beside the field.
  * @param {string} title
  * @param {import("../base/document.js").Schema} schema
- * @param {(given: Record<string, any>) => Promise<unknown>} act
+ * @param {((given: Record<string, any>) => Promise<unknown>) | null} act
  * @param {{value?: Record<string, any>, button?: string, check?: (given: Record<string, any>) => Promise<unknown>,
  *   preview?: (given: Record<string, any>) => Promise<any>, effect?: (given: Record<string, any>) => Promise<any>}} [options] those of a form
  */

@@ -1,0 +1,170 @@
+/** The form of a business service, with a preview of its members and its state. */
+import { call, post } from "../base/api.js";
+import { operation, resolved } from "../base/document.js";
+import { html } from "../base/html.js";
+import { optionalItems } from "../base/loading.js";
+import { t } from "../base/text.js";
+import { zones } from "../base/zones.js";
+import { entityFields } from "../lists/rules.js";
+import { unusedId } from "../on_call/directory.js";
+import { MORE_OPTIONS } from "../on_call/schemas.js";
+import { ask } from "../ui/dialog.js";
+import { nameOf, STATES } from "../ui/format.js";
+import { BUSINESS_SERVICES, pathOf } from "./health.js";
+import { Members, Summary } from "./tree.js";
+
+/** @typedef {import("../base/document.js").Schema} Schema */
+/** @typedef {Record<string, any>} Values */
+
+/** The form has three choices that the API has not: the kind of each member, of the need, and of the service hours. */
+const KINDS = {
+  entity: { label: "a host or service" },
+  pattern: { label: "all that meet conditions" },
+  business_service: { label: "a business service" },
+};
+const NEEDS = { all: { label: "all of them" }, any: { label: "any one" }, some: { label: "a number or percentage" } };
+const HOURS = { always: { label: "always" }, office: { label: "Monday to Friday, 08:00 to 18:00" }, other: { label: "other hours" } };
+const OFFICE_HOURS = "Mon-Fri 08:00-18:00";
+
+const HELP = {
+  name: { label: "Such as Shop." },
+  id: { label: "A name for scripts and files; empty: made from the name." },
+  needs: { label: "Such as 2, 75% or all but 1." },
+  states: { label: "Lets a state of this member count as another one." },
+};
+const MEMBER_OPTIONS = { title: "Weight and states", shownWith: [] };
+const SLA_OPTIONS = { title: "Holidays, and what counts as down", shownWith: ["holidays"] };
+
+/** @param {Record<string, {label: string}>} options @param {string} title */
+function choice(options, title) {
+  const labels = Object.values(options).map((each) => each.label);
+  return { title, enum: labels, default: labels[0] };
+}
+
+/** @param {Schema} properties @param {string[]} names @param {object} fold */
+const folded = (properties, names, fold) => Object.fromEntries(names.map((name) => [name, { ...properties[name], "x-folded": fold }]));
+
+/** Returns the first hosts and services by name, to suggest in a field. */
+export async function entityNames() {
+  const entities = await optionalItems("/api/v1/entities");
+  return entities.filter((each) => each.type !== "connector" && each.component !== "business-services").map((each) => nameOf(each._id));
+}
+
+/** @param {Values[]} services */
+export function businessServiceChoice(services) {
+  const labels = new Map(services.map(({ id, name }) => [id, name || id]));
+  return { enum: [...labels.keys()], "x-labels": labels, description: "", default: undefined };
+}
+
+/** @param {Schema} member @param {Values[]} others @returns {Promise<Schema>} */
+async function memberSchema({ properties }, others) {
+  const when = (/** @type {keyof typeof KINDS} */ kind) => ({ "x-when": { kind: [KINDS[kind].label] } });
+  const state = { type: "string", enum: STATES, "x-labels": new Map(STATES.map((each) => [each, t(each)])) };
+  const states = { description: HELP.states.label, properties: Object.fromEntries(STATES.map((each) => [each, state])) };
+  return {
+    required: Object.keys(KINDS),
+    properties: {
+      kind: choice(KINDS, t("Kind")),
+      entity: { ...properties.entity, title: "Host or service", suggested: entityNames, ...when("entity") },
+      pattern: { ...properties.pattern, default: undefined, "x-fields": await entityFields(), ...when("pattern") },
+      business_service: { ...businessServiceChoice(others), ...when("business_service") },
+      ...folded({ ...properties, states }, ["weight", "when_missing", "states"], MEMBER_OPTIONS),
+    },
+  };
+}
+
+/** @param {Schema} sla @returns {Schema} */
+function slaSchema({ properties, description }) {
+  return {
+    description,
+    "x-name": "sla",
+    properties: {
+      target: properties.target,
+      schedule: choice(HOURS, t("Service hours")),
+      hours: { ...properties.hours, "x-when": { schedule: [HOURS.other.label] } },
+      timezone: { ...properties.timezone, enum: zones(), format: "x-zone" },
+      ...folded(properties, ["holidays", "down", "unknown", "burn_alarm"], SLA_OPTIONS),
+    },
+  };
+}
+
+/** @param {Values[]} others the business services that it may contain @param {boolean} isNew @returns {Promise<Schema>} */
+async function formSchema(others, isNew) {
+  const known = operation("POST", BUSINESS_SERVICES)?.body?.properties ?? {};
+  const items = await memberSchema(resolved(known.members.items), others);
+  const text = (/** @type {string} */ description) => ({ type: "string", default: "", description });
+  const rare = { ...known, warn_below: text(known.warn_below.description), id: text(HELP.id.label) };
+  return {
+    required: isNew ? ["name", "members", "needs"] : ["members", "needs"],
+    properties: {
+      name: { ...known.name, description: HELP.name.label },
+      members: { ...known.members, description: "", items, "x-item": { title: "Member {number}", label: "Add a member" } },
+      rule: choice(NEEDS, t("How many must work")),
+      needs: { ...text(HELP.needs.label), title: "At least", "x-when": { rule: [NEEDS.some.label] } },
+      sla: slaSchema(resolved(known.sla)),
+      ...folded(rare, ["team", "importance", "warn_below", "cap", "description", ...(isNew ? ["id"] : [])], MORE_OPTIONS),
+    },
+  };
+}
+
+/** @param {Values} service as the API has it @returns {Values} */
+function toForm({ members, needs = "all", warn_below: warnBelow = "", sla, ...rest }) {
+  const kindOf = (/** @type {Values} */ member) => Object.entries(KINDS).find(([name]) => member[name])?.[1].label;
+  const rule =
+    needs === "all" || needs === "any"
+      ? { rule: NEEDS[/** @type {"all"} */ (needs)].label }
+      : { rule: NEEDS.some.label, needs: String(needs) };
+  const { hours = /** @type {string[]} */ ([]), ...terms } = sla ?? {};
+  const usual = hours.length ? hours.join() === OFFICE_HOURS && HOURS.office : HOURS.always;
+  return {
+    ...rest,
+    ...rule,
+    warn_below: String(warnBelow),
+    members: members.map((/** @type {Values} */ each) => ({ ...each, kind: kindOf(each) })),
+    sla: { timezone: "UTC", ...terms, ...(usual ? { schedule: usual.label } : { schedule: HOURS.other.label, hours }) },
+  };
+}
+
+/** @param {string} text */
+const amountOf = (text) => (/^\d+$/.test(text.trim()) ? Number(text) : text);
+
+/** @param {Values} given as the form has it @returns {Values} */
+function fromForm({ members, rule, needs, warn_below: warnBelow = "", sla: { schedule, ...sla }, ...rest }) {
+  return {
+    ...rest,
+    members: members.map((/** @type {Values} */ { kind: _, ...member }) => member),
+    needs: rule === NEEDS.some.label ? amountOf(needs) : rule === NEEDS.any.label ? "any" : "all",
+    warn_below: amountOf(warnBelow),
+    sla: schedule === HOURS.office.label ? { ...sla, hours: [OFFICE_HOURS] } : sla,
+  };
+}
+
+/** @param {Values} service */
+async function previewOf(service) {
+  const [level] = (await post(`${BUSINESS_SERVICES}/preview`, service)).data;
+  return html`<h3>${t("Right now, it would be")}</h3><${Summary} health=${level} /><${Members} level=${level} />`;
+}
+
+/** @param {(id: string) => void} done */
+export async function askForNew(done) {
+  const others = await optionalItems(BUSINESS_SERVICES);
+  const save = async (/** @type {Values} */ given) => {
+    const service = { id: unusedId(given.name, others, "business-service"), ...fromForm(given) };
+    await post(BUSINESS_SERVICES, service);
+    done(service.id);
+  };
+  const effect = (/** @type {Values} */ given) => previewOf(fromForm(given));
+  ask(t("New business service"), await formSchema(others, true), save, { button: t("Save"), effect });
+}
+
+/** @param {Values} service @param {string} etag @param {() => void} done */
+export async function askForChange(service, etag, done) {
+  const others = (await optionalItems(BUSINESS_SERVICES)).filter((each) => each.id !== service.id);
+  const save = async (/** @type {Values} */ given) => {
+    await call("PUT", pathOf(service.id), { body: fromForm(given), headers: { "If-Match": etag } });
+    done();
+  };
+  const effect = (/** @type {Values} */ given) => previewOf({ ...fromForm(given), id: service.id });
+  const options = { value: toForm(service), button: t("Save"), effect };
+  ask(`${t("Edit")}: ${service.name || service.id}`, await formSchema(others, false), save, options);
+}

@@ -1,0 +1,102 @@
+/** The SLA figures of all business services in a period. */
+import { html, useState } from "../base/html.js";
+import { usePage } from "../base/loading.js";
+import { change, route } from "../base/route.js";
+import { useStore } from "../base/store.js";
+import { t } from "../base/text.js";
+import { ExportButton, exported } from "../lists/csv.js";
+import { Table } from "../lists/table.js";
+import { format } from "../maintenance/days.js";
+import { ManualLink } from "../navigation.js";
+import { lasted } from "../ui/format.js";
+import { useKeys } from "../ui/keys.js";
+import { Budget, resultInWords } from "./figures.js";
+import { percent, SLA } from "./health.js";
+import { CATEGORIES, Report } from "./sla_report.js";
+
+/** @typedef {import("./figures.js").Figures} Figures */
+
+const REFRESH_MS = 60_000;
+const MONTHS = 13;
+const QUARTERS = 5;
+
+/** Returns the recent months, quarters and years as [name in the API, label]. This month has an empty name. */
+function periods() {
+  const today = new Date();
+  const monthsAgo = (/** @type {number} */ count) => new Date(today.getFullYear(), today.getMonth() - count, 15);
+  const months = Array.from({ length: MONTHS }, (_, count) => {
+    const day = monthsAgo(count);
+    const name = `${day.getFullYear()}-${String(day.getMonth() + 1).padStart(2, "0")}`;
+    return count ? [name, format({ month: "long", year: "numeric" }).format(day)] : ["", t("This month")];
+  });
+  const quarters = Array.from({ length: QUARTERS }, (_, count) => {
+    const [year, quarter] = [monthsAgo(3 * count).getFullYear(), Math.floor(monthsAgo(3 * count).getMonth() / 3) + 1];
+    return [`${year}-Q${quarter}`, t("Q{quarter} {year}", { quarter, year })];
+  });
+  return [...months, ...quarters, ...[0, 1].map((count) => Array(2).fill(String(today.getFullYear() - count)))];
+}
+
+/** @param {number} seconds */
+const timeOrNothing = (seconds) => (seconds ? lasted(seconds) : "");
+
+/** @returns {import("../lists/table.js").Column[]} */
+const columns = () => [
+  { name: "name", heading: t("Business service"), cell: (row) => row.name },
+  { name: "availability", heading: t("Availability"), cell: (row) => html`<b>${percent(row.availability)}</b>` },
+  { name: "target", heading: t("Target"), cell: (row) => row.target !== null && percent(row.target) },
+  { name: "met", heading: t("Result"), cell: (row) => html`<b class=${row.met ? "met" : "error"}>${resultInWords(row)}</b>` },
+  { name: "budget", heading: t("Error budget"), cell: (row) => html`<${Budget} figures=${row} />` },
+  { name: "down", heading: t("Down"), cell: (row) => timeOrNothing(row.seconds.down) },
+  { name: "excused", heading: t("Excused"), cell: (row) => timeOrNothing(row.seconds.excused) },
+  { name: "no_data", heading: t("No data"), cell: (row) => timeOrNothing(row.seconds.no_data) },
+  { name: "note", heading: t("Note"), cell: noteOf },
+];
+
+/** @param {Figures} row */
+function noteOf({ start, period_start: periodStart, revision, timezone: timeZone }) {
+  const day = format({ day: "numeric", month: "short", timeZone }).format(start * 1000);
+  return [start > periodStart && t("Measured from {day}", { day }), revision > 1 && t("Revision {revision}", { revision })]
+    .filter(Boolean)
+    .join(" · ");
+}
+
+/** @param {Figures[]} rows */
+function spreadsheet(rows) {
+  const inSeconds = (/** @type {string} */ label) => `${label} (s)`;
+  const header = [t("Business service"), t("Start"), t("Stop"), `${t("Availability")} (%)`, `${t("Target")} (%)`, t("Result")];
+  const seconds = [t("Error budget"), t("Budget left"), ...CATEGORIES.map((each) => t(each.label))].map(inSeconds);
+  const cells = (/** @type {Figures} */ row) => [
+    ...[row.name, exported("at", row.start), exported("at", row.stop), row.availability, row.target, resultInWords(row)],
+    ...[row.budget, row.budget_left, ...CATEGORIES.map((each) => row.seconds[each.name]), row.revision],
+  ];
+  return [[...header, ...seconds, t("Revision")], ...rows.map(cells)];
+}
+
+export function Sla() {
+  const { period = "", item = "" } = useStore(route);
+  const [revision, setRevision] = useState(0);
+  useKeys(() => [{ key: "Escape", label: t("Close"), act: () => change({ item: "" }) }]);
+  return html`<${Screen} key=${`${period} ${revision}`} period=${period} item=${item} changed=${() => setRevision(revision + 1)} />`;
+}
+
+/** @param {{period: string, item: string, changed: () => void}} props */
+function Screen({ period, item, changed }) {
+  const { page, error } = usePage(SLA, { period }, REFRESH_MS);
+  /** @type {Figures[]} */
+  const rows = (page?.data ?? []).map((/** @type {Figures} */ each) => ({ ...each, id: each.business_service }));
+  const choices = periods().some(([name]) => name === period) ? periods() : [[period, period], ...periods()];
+  return html`<main class="things sla ${item ? "open" : ""}">
+    <div class="tools"><h1>${t("SLA")}</h1>
+      <select aria-label=${t("Period")} value=${period} onChange=${(/** @type {any} */ event) => change({ period: event.currentTarget.value })}>
+        ${choices.map(([name, label]) => html`<option value=${name}>${label}</option>`)}</select>
+      <span class="count"></span>
+      <${ExportButton} name=${period ? `sla-${period}` : "sla"} table=${async () => spreadsheet(rows)} />
+    </div>
+    <section class="list" tabindex="0" aria-label=${t("SLA")}>
+      ${error && html`<p class="stale" role="alert">${error}</p>`}
+      ${rows.length > 0 && html`<${Table} rows=${rows} columns=${columns()} label=${t("SLA")} chosen=${item} open=${(/** @type {Figures} */ row) => change({ item: row.id })} />`}
+      ${page && !rows.length && html`<p class="empty">${t("No business service existed in this period.")} <${ManualLink} page="sla.md">${t("See the manual")}<//></p>`}
+    </section>
+    ${item && html`<${Report} key=${item} id=${item} period=${period} changed=${changed} />`}
+  </main>`;
+}
