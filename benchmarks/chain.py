@@ -100,12 +100,15 @@ class Run:
         now = time.time()
         return not entity_timers.due(self.db, now, 1) and not entity_timers.progress(self.db, now, renew=False).after
 
+    def new_probes(self) -> Probes:
+        return Probes(self)
+
     def measure(self) -> dict[str, Any]:
         """Warm up, load, wait for the end, and return all figures."""
         warm = self.warm()
         sender = Sender(ConfirmingPublisher(self.connection, window=4000), self.name + "b", self.case.size)
         cpu, began = self._cpu(), time.monotonic()
-        probes = Probes(self) if self.case.rate else None
+        probes = self.new_probes() if self.case.rate else None
         stored = self._load(sender, warm, probes)
         elapsed = time.monotonic() - began
         sender.flush()
@@ -191,7 +194,7 @@ class Run:
             hops = pairwise(_CHAIN)
             return each and all(found[a]["forwarded"] == found[b]["in"] for a, b in hops)
 
-        return bool(wait.until(settled, 20.0))
+        return bool(wait.until(settled, DRAIN_SECONDS))
 
     def _cpu(self) -> dict[str, float]:
         return self.site.cpu(self.db) | {"load": cpu_seconds(["self"])}  # type: ignore[list-item]
@@ -236,20 +239,25 @@ class Probes:
         return self._count
 
     def _send(self) -> None:
+        host = f"{self._run.name}-probe{self._count}"
+        self._publish(host, 2, f"component:{host}")
+
+    def _publish(self, host: str, state: int, awaited: str) -> None:
+        """Send a check of a host, and start the clock for the key ``awaited``."""
         self._count += 1
-        name = f"probe{self._count}"
         event = {
             "connector": self._run.name,
             "connector_name": "probe",
             "event_type": "check",
-            "component": f"{self._run.name}-{name}",
-            "state": 2,
+            "component": host,
+            "state": state,
             "output": "probe",
             "timestamp": time.time(),
         }
-        key = f"{self._run.name}.probe.check.component.{event['component']}"
-        self._waiting[f"component:{event['component']}"] = time.monotonic()
-        self._publisher.send("canopsis.events", key, json.dumps(event).encode(), message_id=f"{self._run.name}{name}")
+        key = f"{self._run.name}.probe.check.component.{host}"
+        message_id = f"{self._run.name}probe{self._count}"
+        self._waiting[awaited] = time.monotonic()
+        self._publisher.send("canopsis.events", key, json.dumps(event).encode(), message_id=message_id)
         self._publisher.push()
 
     def _look(self) -> None:
