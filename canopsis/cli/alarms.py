@@ -48,7 +48,19 @@ canopsis alarms --json | jq '.[].output'
 DEFAULT_COLUMNS = ("state", "status", "age", "ack", "name", "what", "output")
 """The default columns, in the order in which ``row`` returns them."""
 
-FIELDS = ("component", "resource", "connector", "connector_name", "team", "owner", "parents", "tags", "group")
+FIELDS = (
+    "component",
+    "resource",
+    "connector",
+    "connector_name",
+    "team",
+    "owner",
+    "parents",
+    "tags",
+    "group",
+    "business_services",
+    "impact",
+)
 """Optional columns that show an alarm field as it is."""
 
 MARKS = {"maintenance": "window", "assignee": "name", "ticket": "number", "unnotified": "reason"}
