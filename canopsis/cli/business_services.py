@@ -133,7 +133,8 @@ def _member_lines(level: Found, indent: str) -> Iterator[str]:
             yield from _member_lines(member["tree"], f"{indent}  ")
     if unlisted := level["total"] - len(level["members"]):
         failing = level["failing"] - sum(bool(each["state"]) for each in level["members"])
-        yield f"{indent}and {unlisted} more, {failing or 'none'} of them failing"
+        counted = f"and {unlisted} more" if level["members"] else f"{unlisted} members"
+        yield f"{indent}{counted}, {failing or 'none'} of them failing"
 
 
 def _what_if(api: Api, args: argparse.Namespace) -> int:
