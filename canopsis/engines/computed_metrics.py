@@ -14,6 +14,8 @@ from canopsis.core.computed_metrics.computed_metric import (
     entity_of,
 )
 from canopsis.core.event_types.check import Check
+from canopsis.core.event_types.entity_changes import EntityDeleted
+from canopsis.core.events.event import Event
 from canopsis.core.events.perfdata import PerfData
 from canopsis.core.lifecycle.timers import internal_event
 from canopsis.core.schedules.durations import seconds_of
@@ -44,7 +46,9 @@ class ComputedMetrics(Engine):
             self._unused = definitions
         deleted = last.keys() - definitions.keys()
         done: list[Operation] = [Delete(name) for name in deleted]
-        events, deadline = [], monotonic() + RUN_SECONDS
+        # A check that is still queued may yet open the alarm. This event follows it, and resolves that.
+        events: list[Event] = [internal_event(EntityDeleted, SOURCE | {"resource": name}, now) for name in deleted]
+        deadline = monotonic() + RUN_SECONDS
         for name in sorted(definitions, key=lambda each: last[each].at if each in last else -inf):
             metric = definitions[name]
             every = seconds_of(metric.every, "every")

@@ -89,7 +89,8 @@ def test_a_new_user_makes_a_shop_of_two_of_three_web_servers_and_a_database(visi
     assert stored(site, "shop")["sla"] == {"target": 99.9, "hours": ["Mon-Fri 08:00-18:00"], "timezone": "Europe/Paris"}
 
 
-def test_what_if_shows_that_one_web_server_costs_only_the_redundancy(visitor, canopsis):
+def test_what_if_shows_that_one_web_server_costs_only_the_redundancy(visitor, site, canopsis):
+    eventually(lambda: site.db.entities.count_documents({"business_services": "shop", "name": "http"}) == 3)
     press(visitor, "What if a host fails?")
     visitor.page.get_by_role("dialog").get_by_label("Host").fill("web1")
     visitor.press("Enter")

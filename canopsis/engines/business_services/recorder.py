@@ -16,6 +16,7 @@ from canopsis.core.business_services.health import HEALTHY, NOT_EVALUATED, Healt
 from canopsis.core.business_services.history import Transition, Version, interval_key
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.event_types.check import Check
+from canopsis.core.event_types.entity_changes import EntityDeleted
 from canopsis.core.events.event import Event
 from canopsis.core.lifecycle.timers import internal_event
 from canopsis.core.status import WEIGHTS
@@ -100,6 +101,9 @@ class Recorder:
         for name, versions in ctx.ask(history.versions, recorded.keys() - current.keys()).items():
             own = business_service_entity(name)
             self._write(entities.COLLECTION, entity_timers.deletion([own, own + BUDGET_SUFFIX]))
+            # A check that is still queued may yet open the alarm. This event follows it, and resolves that.
+            for each in (name, name + BUDGET_SUFFIX):
+                self._events[each] = internal_event(EntityDeleted, SOURCE | {"resource": each}, ctx.now)
             self._write(history.INTERVALS, history.interval_write(name, second, NOT_EVALUATED))
             self._write(states.COLLECTION, Delete(name))
             last = msgspec.structs.replace(versions[-1], since=second, author="", deleted=True)

@@ -217,6 +217,24 @@ def test_deleting_all_business_services_leaves_only_their_history(shop):
     assert shop.seconds()["down"] == 6
 
 
+@pytest.mark.parametrize(
+    ("kind", "fields"),
+    [
+        ("business-service", {"members": [{"entity": "nowhere"}]}),
+        ("computed-metric", {"inputs": [{"name": "a", "metric": "a", "entity": "a"}], "formula": "a", "critical": 1}),
+    ],
+)
+def test_deleting_one_whose_first_check_is_still_queued_leaves_no_open_alarm(shop, monkeypatch, kind, fields):
+    queued = []
+    with monkeypatch.context() as backlog:
+        backlog.setattr(shop, "send", lambda *events: queued.append(events))
+        shop.save(kind, "brief", **fields)
+        shop.delete(kind, "brief")
+    for events in queued:
+        shop.send(*events)
+    assert [each["open"] for each in shop.alarms(f"{kind}s/brief")] == [False]
+
+
 def test_a_site_without_business_services_writes_no_feed_for_them(store):
     site = Clockwork(store)
     site.beats = {"context": site.beats["context"]}
