@@ -1,0 +1,63 @@
+"""Reduces a stored alarm to what suggestions and replays need."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from canopsis.core.alarms.worst_state import worst_of
+
+_ACTIONS = frozenset({"ack", "snooze", "cancel", "assign", "comment", "changestate", "declareticket", "assocticket"})
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PastAlarm:
+    """An alarm as a stretch of time.
+
+    Attributes:
+        ended: When it last returned to OK, or else when it was resolved. For an open problem, the present time.
+        healed: It returned to OK.
+        touched: A person acted on it.
+        was_quiet: It ended muted or grouped under a cause, so a further rule would have saved nothing.
+        fields: What patterns see. The state and the output are those of its worst moment.
+    """
+
+    id: str
+    entity_id: str
+    host: str
+    service: str | None
+    opened: float
+    ended: float
+    healed: bool
+    touched: bool
+    was_quiet: bool
+    pages: int
+    fields: Mapping[str, Any]
+
+    @property
+    def name(self) -> str:
+        return self.host if self.service is None else f"{self.host}/{self.service}"
+
+    def heals_within(self, seconds: float) -> bool:
+        return self.healed and self.ended - self.opened < seconds
+
+
+def past_alarm(stored: Mapping[str, Any], pages: int, now: float) -> PastAlarm:
+    step_types = {name for step in stored["steps"] for name in (step["type"], *step.get("counts", ()))}
+    state, output = worst_of(stored)
+    healed = not stored["state"]
+    at_opening = {"state": state, "output": output, "updated": stored["created"], "cancel": None, "placed": None}
+    return PastAlarm(
+        id=stored["_id"],
+        entity_id=stored["entity_id"],
+        host=stored["component"],
+        service=stored.get("resource"),
+        opened=stored["created"],
+        ended=stored["updated"] if healed else stored.get("resolved") or now,
+        healed=healed,
+        touched=not _ACTIONS.isdisjoint(step_types),
+        was_quiet=any(stored.get(name) for name in ("muted", "maintenance", "cause")),
+        pages=pages,
+        fields={name: value for name, value in stored.items() if name != "steps"} | at_opening,
+    )

@@ -1,0 +1,226 @@
+"""Turns the history of alarms into suggestions: delays, maintenance windows, grouping rules and parents."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from statistics import median
+from typing import Any
+from urllib.parse import quote
+
+from canopsis.core.alarms import delay_rule
+from canopsis.core.entities.entity import BUSINESS_SERVICES_HOST
+from canopsis.core.grouping import rule as grouping_rule
+from canopsis.core.maintenance import maintenance_window
+from canopsis.core.rules.rule import parse
+from canopsis.core.rules.rule_set import RuleKind
+from canopsis.core.schedules.durations import text_of
+from canopsis.core.schedules.zones import zone_of
+from canopsis.core.suggestions.history import PastAlarm
+from canopsis.core.suggestions.recurrence import find_recurrence
+from canopsis.core.suggestions.replay import replay, replay_parent
+from canopsis.core.suggestions.sequences import AlarmSequence, Onset, find_sequences
+from canopsis.core.suggestions.suggestion import (
+    Evidence,
+    SuggestedRequest,
+    Suggestion,
+    SuggestionKind,
+    suggestion_id,
+)
+
+DELAYS = (60, 120, 180, 300, 600)
+MIN_HEALED, MIN_SHARE_HEALED = 10, 0.75
+"""A delay must silence this many alarms of a check that nobody touched, and this share of all its alarms."""
+
+MIN_SHARE_FOLLOWED = 0.5
+"""An alarm on another host must follow this share of the cause's alarms. So many pairs need stronger evidence."""
+
+_WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
+_MAX_NAMED = 3
+
+_Alarms = Sequence[PastAlarm]
+_Parents = Mapping[str, Collection[str]]
+
+
+def propose(alarms: _Alarms, *, parents: _Parents, timezone: str, now: float) -> list[Suggestion]:
+    """Return all suggestions, those that save the most first. Raises InputError.
+
+    Args:
+        parents: The present parents of each host that exists, by name.
+        timezone: The zone in which times of day are compared.
+    """
+    # A business service always follows its members, and its alarm is meant to stand alone.
+    noisy = [each for each in alarms if not each.was_quiet and each.host != BUSINESS_SERVICES_HOST]
+    by_entity = _index(noisy, lambda each: each.entity_id)
+    found = [
+        *filter(None, (_window(own, timezone, now) or _delay(own) for own in by_entity.values())),
+        *_on_the_same_host(noisy),
+        *_across_hosts(by_entity, parents),
+    ]
+    useful = [each for each in found if each.replay.silenced]
+    return sorted(useful, key=lambda each: (-each.replay.pages_saved, -each.replay.silenced, each.id))
+
+
+def _index(alarms: Iterable[PastAlarm], key: Callable[[PastAlarm], str]) -> dict[str, list[PastAlarm]]:
+    found = defaultdict(list)
+    for each in alarms:
+        found[key(each)].append(each)
+    return found
+
+
+def _rule_suggestion(
+    kind: SuggestionKind, key: str, *, summary: str, evidence: Evidence, fields: Mapping[str, Any], alarms: _Alarms
+) -> Suggestion:
+    rule_kinds: dict[str, RuleKind[Any, Any]] = {
+        "delay": delay_rule.KIND,
+        "window": maintenance_window.KIND,
+        "grouping": grouping_rule.KIND,
+    }
+    rule_kind, rule_id = rule_kinds[kind], suggestion_id(kind, evidence.subject, key)
+    body = {"id": rule_id, "description": summary[:1000], **fields}
+    return Suggestion(
+        id=rule_id,
+        kind=kind,
+        summary=summary,
+        evidence=evidence,
+        replay=replay(parse(rule_kind.struct, body), alarms),
+        requests=[SuggestedRequest("POST", f"/{rule_kind.path}", body)],
+    )
+
+
+def _delay(alarms: _Alarms) -> Suggestion | None:
+    """Suggest the shortest delay that silences most alarms of one check."""
+    check = alarms[0]
+    for seconds in DELAYS:
+        healed = sum(each.heals_within(seconds) and not each.touched for each in alarms)
+        if healed >= max(MIN_HEALED, MIN_SHARE_HEALED * len(alarms)):
+            delay = text_of(seconds)
+            return _rule_suggestion(
+                "delay",
+                check.entity_id,
+                summary=f"{check.name} healed by itself within {delay}, {healed} times out of {len(alarms)}.",
+                evidence=Evidence(subject=check.name, times=healed, out_of=len(alarms), seconds=seconds),
+                fields={"pattern": {"entity_id": check.entity_id}, "problem_delay": delay},
+                alarms=alarms,
+            )
+    return None
+
+
+def _window(alarms: _Alarms, timezone: str, now: float) -> Suggestion | None:
+    check, found = alarms[0], find_recurrence(alarms, zone_of(timezone), now)
+    if found is None:
+        return None
+    names = [_WEEKDAYS[each] for each in found.weekdays]
+    rrule = f"FREQ=WEEKLY;BYDAY={','.join(each[:2].upper() for each in names)}" if names else "FREQ=DAILY"
+    when = f"every {', '.join(names) or 'day'} between {found.start:%H:%M} and {found.stop:%H:%M} ({timezone})"
+    times = {"start": found.start.isoformat(), "stop": found.stop.isoformat(), "timezone": timezone, "rrule": rrule}
+    return _rule_suggestion(
+        "window",
+        check.entity_id,
+        summary=f"{check.name} fails {when}: on {found.times} days out of {found.out_of}.",
+        evidence=Evidence(
+            subject=check.name,
+            times=found.times,
+            out_of=found.out_of,
+            seconds=(found.stop - found.start).total_seconds(),
+            time_of_day=f"{found.start:%H:%M}",
+            weekdays=list(found.weekdays),
+        ),
+        # The failures are real, so they must still count against an SLA.
+        fields={"entities": [check.entity_id], "excuses_downtime": False, **times},
+        alarms=alarms,
+    )
+
+
+def _followed(evidence: Evidence) -> str:
+    names, unnamed = ", ".join(evidence.followers[:_MAX_NAMED]), len(evidence.followers) - _MAX_NAMED
+    followers = f"{names} and {unnamed} more" if unnamed > 0 else names
+    where = " on the same host" if evidence.same_host else ""
+    often = f"{evidence.times} times out of {evidence.out_of}, {text_of(evidence.seconds)} later"
+    return f"{evidence.subject} was followed by {followers}{where}, {often}."
+
+
+def _evidence(cause: str, followers: Iterable[str], found: Sequence[AlarmSequence], *, same_host: bool) -> Evidence:
+    """Sum up sequences with one cause. The count is that of the follower that followed least often."""
+    return Evidence(
+        subject=cause,
+        followers=sorted(followers),
+        times=min(each.times for each in found),
+        out_of=found[0].out_of,
+        seconds=round(median(each.lag for each in found)),
+        same_host=same_host,
+    )
+
+
+def _on_the_same_host(alarms: _Alarms) -> Iterator[Suggestion]:
+    by_service = _index((each for each in alarms if each.service is not None), lambda each: each.service or "")
+    for found in find_sequences(Onset(x.opened, name, x.host) for name, own in by_service.items() for x in own):
+        evidence = _evidence(found.cause, [found.follower], [found], same_host=True)
+        selection = {"cause": {"resource": found.cause}, "pattern": {"resource": found.follower}}
+        yield _rule_suggestion(
+            "grouping",
+            repr((found.cause, found.follower)),
+            summary=_followed(evidence),
+            evidence=evidence,
+            fields={"by": "cause", "same": ["component"], **selection},
+            alarms=[*by_service[found.cause], *by_service[found.follower]],
+        )
+
+
+def _is_explained(cause: PastAlarm, follower: PastAlarm, parents: _Parents) -> bool:
+    """Return whether both are on one host, or the follower is already known to be behind the host that is down."""
+    upstream = [follower.host]
+    for host in upstream if cause.service is None else ():
+        upstream += [each for each in parents.get(host, ()) if each not in upstream]
+    return cause.host in upstream
+
+
+def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterator[Suggestion]:
+    checks = {entity_id: own[0] for entity_id, own in by_entity.items()}
+    by_host = _index((each for own in by_entity.values() for each in own), lambda each: each.host)
+    sequences = [
+        each
+        for each in find_sequences(Onset(x.opened, name, "") for name, own in by_entity.items() for x in own)
+        if each.times >= MIN_SHARE_FOLLOWED * each.out_of
+        and not _is_explained(checks[each.cause], checks[each.follower], parents)
+    ]
+
+    # A second parent would mean a second path, so a host gets only the one that it follows most often.
+    parent_of: dict[str, AlarmSequence] = {}
+    for each in sequences:
+        follower = checks[each.follower]
+        are_hosts = checks[each.cause].service is None and follower.service is None
+        if are_hosts and follower.host in parents and not parents[follower.host]:
+            parent_of.setdefault(follower.host, each)
+    as_parent: dict[str, list[AlarmSequence]] = defaultdict(list)
+    by_rule: dict[str, list[AlarmSequence]] = defaultdict(list)
+    for each in sequences:
+        parent = parent_of.get(checks[each.follower].host)
+        if each is parent:
+            as_parent[each.cause].append(each)
+        elif parent is None or checks[each.cause].service is not None:
+            by_rule[each.cause].append(each)
+
+    for cause, found in as_parent.items():
+        parent_name, hosts = checks[cause].name, {checks[each.follower].host for each in found}
+        evidence = _evidence(parent_name, hosts, found, same_host=False)
+        paths = sorted(f"/entities/{quote(each.follower, safe='')}" for each in found)
+        yield Suggestion(
+            id=suggestion_id("parent", parent_name, cause),
+            kind="parent",
+            summary=_followed(evidence),
+            evidence=evidence,
+            replay=replay_parent(parent_name, hosts, [x for host in (parent_name, *hosts) for x in by_host[host]]),
+            requests=[SuggestedRequest("PATCH", path, {"parents": [parent_name]}) for path in paths],
+        )
+    for cause, found in by_rule.items():
+        followers = sorted(each.follower for each in found)
+        evidence = _evidence(checks[cause].name, (checks[each].name for each in followers), found, same_host=False)
+        yield _rule_suggestion(
+            "grouping",
+            cause,
+            summary=_followed(evidence),
+            evidence=evidence,
+            fields={"by": "cause", "cause": {"entity_id": cause}, "pattern": {"entity_id": {"$in": followers}}},
+            alarms=[each for name in (cause, *followers) for each in by_entity[name]],
+        )

@@ -1,0 +1,219 @@
+"""Shows what a delay rule, a maintenance window or a grouping rule would have done to past alarms."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from datetime import timedelta
+from math import ceil, inf
+from typing import Annotated, Any
+
+import msgspec
+from msgspec import Meta, structs
+
+from canopsis.core.alarms import delay_rule
+from canopsis.core.alarms.delay_rule import DelayRule
+from canopsis.core.grouping import rule as grouping_rule
+from canopsis.core.grouping.causes import CauseGraph
+from canopsis.core.grouping.node import AlarmNode, GroupingKey, Rules, fields_read, node_of
+from canopsis.core.grouping.rule import GroupingRule
+from canopsis.core.maintenance import maintenance_window
+from canopsis.core.maintenance.maintenance_window import MaintenanceWindow
+from canopsis.core.matching import pattern as patterns
+from canopsis.core.rules.rule import Rule, document_of
+from canopsis.core.rules.rule_set import RuleKind, RuleSet, build_rule_set
+from canopsis.core.schedules.zones import zone_of
+from canopsis.core.suggestions.history import PastAlarm
+
+KINDS: dict[str, RuleKind[Any, Any]] = {
+    each.name: each for each in (delay_rule.KIND, grouping_rule.KIND, maintenance_window.KIND)
+}
+
+MAX_EXAMPLES = 5
+
+_RESOLVE_DELAY = 60.0
+_BATCH_SHARE = 0.05
+"""Groups are recomputed when this share of the open alarms has changed, so that a storm is not quadratic."""
+
+_WEEK = timedelta(weeks=1)
+_REPEATS_WEEKLY = re.compile(r"FREQ=(DAILY|WEEKLY)(;BYDAY=[A-Z,]+)?", re.IGNORECASE)
+
+_Outcome = tuple[PastAlarm, bool]
+"""An alarm that a rule holds back, and whether it ended before it would have notified anybody."""
+
+
+class ReplayedAlarm(msgspec.Struct):
+    alarm_id: str
+    entity_id: str
+    name: str
+    opened: float
+    seconds: Annotated[float, Meta(description="How long the problem lasted.")]
+
+
+class Replay(msgspec.Struct, kw_only=True):
+    """What a rule would have done. Alarms that were muted or grouped anyway are left out."""
+
+    silenced: Annotated[int, Meta(description="The alarms that would have notified nobody.")]
+    pages_saved: Annotated[int, Meta(description="The pages that were sent about them; known for 30 days.")]
+    silenced_but_handled: Annotated[int, Meta(description="Those of them that a person acted on.")]
+    delayed: Annotated[int, Meta(description="The alarms that lasted, and would have notified later.")]
+    silenced_examples: Annotated[list[ReplayedAlarm], Meta(description="Handled ones first, then the newest.")]
+    delayed_examples: list[ReplayedAlarm]
+
+
+def fields_needed(rule: Rule) -> set[str]:
+    """Return the fields of alarms that the replay of a rule reads."""
+    if isinstance(rule, GroupingRule):
+        return set(fields_read(_rule_set(grouping_rule.KIND, rule)))
+    return set(patterns.fields_in(rule.selector()))
+
+
+def replay(rule: Rule, alarms: Sequence[PastAlarm]) -> Replay:
+    """Replay a valid rule of one of ``KINDS``, as if it were enabled and the only one of its kind."""
+    noisy = [each for each in alarms if not each.was_quiet]
+    if isinstance(rule, GroupingRule):
+        return _summarise(_grouped_by_rule(_rule_set(grouping_rule.KIND, rule), noisy))
+    if isinstance(rule, MaintenanceWindow):
+        since = min((each.opened for each in noisy), default=None)
+        window = rule if since is None else _begun_by(rule, since)
+        return _summarise(_covered(_rule_set(maintenance_window.KIND, window), noisy))
+    return _summarise(_delayed(_rule_set(delay_rule.KIND, rule), noisy))
+
+
+def replay_parent(parent: str, hosts: Collection[str], alarms: Sequence[PastAlarm]) -> Replay:
+    """Replay the alarms as if ``parent`` had been the parent of ``hosts``."""
+    own = [each for each in alarms if not each.was_quiet and (each.host in hosts or each.name == parent)]
+    with_parent = {each: {**each.fields, "parents": [parent] if each.host in hosts else []} for each in own}
+    return _summarise(_newly_grouped(RuleSet(), with_parent))
+
+
+def _rule_set(kind: RuleKind[Any, Any], rule: Rule) -> RuleSet[Any, Any]:
+    return build_rule_set(kind, [document_of(rule) | {"enabled": True}], {})
+
+
+def _delayed(rules: RuleSet[DelayRule, delay_rule.Delays], alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
+    for alarm in alarms:
+        if delay := delay_rule.delays_of(rules, alarm.fields, alarm.opened).problem:
+            yield alarm, alarm.heals_within(delay)
+
+
+def _begun_by(window: MaintenanceWindow, since: float) -> MaintenanceWindow:
+    """Move the start of a daily or weekly window back by whole weeks. One that begins next week has no past."""
+    if window.start is None or window.stop is None or not _REPEATS_WEEKLY.fullmatch(window.rrule):
+        return window
+    weeks = max(0, ceil((window.start.timestamp() - since) / _WEEK.total_seconds()))
+    zone = zone_of(window.timezone)
+    start, stop = (each.astimezone(zone) - weeks * _WEEK for each in (window.start, window.stop))
+    return structs.replace(window, start=start, stop=stop)
+
+
+def _covered(windows: maintenance_window.Windows, alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
+    for alarm in alarms:
+        if mark := maintenance_window.find_covering_window(windows, alarm.fields, alarm.opened):
+            yield alarm, mark.until is None or alarm.heals_within(mark.until - alarm.opened)
+
+
+def _grouped_by_rule(rules: Rules, alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
+    [rule] = rules.rules
+    is_cause = rule.act.is_cause or (lambda _fields: False)
+    # A rule that declares hosts down affects alarms that it does not match.
+    involved = (each for each in alarms if rule.rule.by == "host" or rule.matches(each.fields) or is_cause(each.fields))
+    return _newly_grouped(rules, {each: each.fields for each in involved})
+
+
+def _newly_grouped(rules: Rules, changed: Mapping[PastAlarm, Mapping[str, Any]]) -> Iterator[_Outcome]:
+    """Yield the alarms that open as followers with these rules and fields, and that did not without."""
+    anyway = _play(RuleSet(), {each: node_of(each.fields, RuleSet()) for each in changed})
+    outcomes = _play(rules, {each: node_of(fields, rules) for each, fields in changed.items()})
+    return (each for each in outcomes.items() if each[0] not in anyway)
+
+
+def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
+    """Return the alarms that overlap in time with a possible cause or follower. Most do not, and cost nothing."""
+    offered = {key for node in nodes.values() for key in (*node.offers, *node.shares)}
+    by_key: dict[GroupingKey, list[PastAlarm]] = defaultdict(list)
+    for alarm in sorted(nodes, key=lambda each: each.opened):
+        node = nodes[alarm]
+        for key in offered.intersection((*node.offers, *node.wants, *node.shares)):
+            by_key[key].append(alarm)
+    found: set[PastAlarm] = set()
+    for key, alarms in by_key.items():
+        for run in _overlapping(alarms):
+            if len(run) > 1 and any(key in nodes[each].offers or key in nodes[each].shares for each in run):
+                found.update(run)
+    return found
+
+
+def _overlapping(alarms: Sequence[PastAlarm]) -> list[list[PastAlarm]]:
+    """Split alarms, in the order of their opening, wherever none is open."""
+    runs: list[list[PastAlarm]] = []
+    until = -inf
+    for alarm in alarms:
+        if alarm.opened > until:
+            runs.append([])
+        runs[-1].append(alarm)
+        until = max(until, alarm.ended + _RESOLVE_DELAY)
+    return runs
+
+
+def _play(rules: Rules, nodes: Mapping[PastAlarm, AlarmNode]) -> dict[PastAlarm, bool]:
+    """Play alarms through the graph of the engine. Return those that opened as followers, and whether they stayed."""
+    graph, by_id = CauseGraph(rules), {each.id: each for each in _able_to_group(nodes)}
+    followers: dict[PastAlarm, bool] = {}
+
+    just_opened: set[PastAlarm] = set()
+    changes = 0
+
+    def has_cause(alarm_id: str) -> bool:
+        return alarm_id in graph.standing and graph.standing[alarm_id].cause is not None
+
+    def settle(now: float) -> None:
+        nonlocal changes
+        for name in graph.settle(now):
+            if by_id[name] in followers and name in graph.nodes and graph.nodes[name].active and not has_cause(name):
+                followers[by_id[name]] = False
+        followers.update((each, True) for each in just_opened if has_cause(each.id))
+        just_opened.clear()
+        changes = 0
+
+    opens, ends, is_resolved = range(3)
+    moments = [
+        (at, change, each.id)
+        for each in by_id.values()
+        for change, at in ((opens, each.opened), (ends, each.ended), (is_resolved, each.ended + _RESOLVE_DELAY))
+    ]
+    for now, change, alarm_id in sorted(moments):
+        alarm = by_id[alarm_id]
+        if change == opens:
+            graph.put(nodes[alarm])
+            just_opened.add(alarm)
+        elif change == is_resolved:
+            graph.remove(alarm_id)
+        else:
+            # By now it may have joined a group, or have outlived its cause and left it.
+            if alarm in just_opened or (alarm in followers and not changes):
+                settle(now)
+            graph.put(node_of({**alarm.fields, "state": 0, "updated": now}, rules))
+        changes += 1
+        if changes >= _BATCH_SHARE * len(graph.nodes):
+            settle(now)
+    return followers
+
+
+def _summarise(outcomes: Iterator[_Outcome]) -> Replay:
+    ordered = sorted(outcomes, key=lambda each: (not each[0].touched, -each[0].opened))
+    silenced = [alarm for alarm, is_silenced in ordered if is_silenced]
+    delayed = [alarm for alarm, is_silenced in ordered if not is_silenced]
+    return Replay(
+        silenced=len(silenced),
+        pages_saved=sum(each.pages for each in silenced),
+        silenced_but_handled=sum(each.touched for each in silenced),
+        delayed=len(delayed),
+        silenced_examples=_examples(silenced),
+        delayed_examples=_examples(delayed),
+    )
+
+
+def _examples(alarms: Sequence[PastAlarm]) -> list[ReplayedAlarm]:
+    return [ReplayedAlarm(x.id, x.entity_id, x.name, x.opened, x.ended - x.opened) for x in alarms[:MAX_EXAMPLES]]

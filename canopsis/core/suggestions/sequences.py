@@ -1,0 +1,122 @@
+"""Finds the kinds of alarm that regularly follow another kind, more often than chance or a shared schedule explains."""
+
+from __future__ import annotations
+
+from bisect import bisect_left, bisect_right
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from statistics import fmean, median
+from typing import NamedTuple
+
+MIN_LAG, MAX_LAG = 1.0, 60.0
+"""A follower begins this many seconds after its cause. Within the same second, the order says nothing."""
+
+MIN_DAYS = 7
+"""A sequence must be seen on this many days, because one bad night proves nothing."""
+
+MIN_LIFT = 5
+"""A sequence must be this many times as frequent as it is by chance."""
+
+MIN_SHARE_FIRST = 0.6
+"""The cause must be the earliest of all candidates this often. Otherwise both probably follow a third alarm."""
+
+_MAX_CAUSES = 8
+"""Only the first alarms of a minute are candidates, so that a storm does not cost the square of its size."""
+
+_DAY = 86_400
+_SHIFTS = ((-3, -2, -1, 1, 2, 3), (-14, -7, 7, 14))
+"""Chance is measured by shifting the followers by these days. Daily and weekly jobs still coincide after that."""
+
+
+class Onset(NamedTuple):
+    """The beginning of an alarm. Only alarms in the same ``place`` are compared."""
+
+    at: float
+    kind: str
+    place: str
+
+
+_Times = Mapping[str, Sequence[float]]
+"""The sorted onsets of one kind, by place."""
+
+_Lags = dict[tuple[str, float], float]
+"""For the place and time of each follower that had the cause before it: how many seconds before."""
+
+
+@dataclass(frozen=True, slots=True)
+class AlarmSequence:
+    """``follower`` began after ``times`` of the ``out_of`` alarms of ``cause``, typically ``lag`` seconds later."""
+
+    cause: str
+    follower: str
+    times: int
+    out_of: int
+    lag: float
+
+
+def find_sequences(onsets: Iterable[Onset]) -> list[AlarmSequence]:
+    """Return the sequences among ``onsets``, the most frequent first."""
+    by_kind: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
+    ordered = sorted(onsets)
+    for each in ordered:
+        by_kind[each.kind][each.place].append(each.at)
+    recurring = {
+        kind for kind, times in by_kind.items() if _days(at for own in times.values() for at in own) >= MIN_DAYS
+    }
+
+    regular: dict[tuple[str, str], _Lags] = {}
+    for cause, follower in _candidates([each for each in ordered if each.kind in recurring]):
+        lags = _lags(by_kind[cause], by_kind[follower])
+        if _is_regular(lags, by_kind[cause], by_kind[follower]):
+            regular[cause, follower] = lags
+
+    longest_lag: dict[tuple[str, str, float], float] = defaultdict(float)
+    for (_, follower), lags in regular.items():
+        for onset, lag in lags.items():
+            longest_lag[follower, *onset] = max(longest_lag[follower, *onset], lag)
+    found = []
+    for (cause, follower), lags in regular.items():
+        times_first = sum(lag == longest_lag[follower, *onset] for onset, lag in lags.items())
+        if times_first >= MIN_SHARE_FIRST * len(lags):
+            times = len({(place, round(at - lag, 3)) for (place, at), lag in lags.items()})
+            out_of = sum(map(len, by_kind[cause].values()))
+            found.append(AlarmSequence(cause, follower, times, out_of, median(lags.values())))
+    return sorted(found, key=lambda each: (-each.times, each.cause, each.follower))
+
+
+def _days(times: Iterable[float]) -> int:
+    return len({at // _DAY for at in times})
+
+
+def _candidates(ordered: Sequence[Onset]) -> Iterator[tuple[str, str]]:
+    """Yield the pairs of kinds that occurred in this order often enough to be examined."""
+    by_place: dict[str, list[Onset]] = defaultdict(list)
+    for each in ordered:
+        by_place[each.place].append(each)
+    counts: Counter[tuple[str, str]] = Counter()
+    for own in by_place.values():
+        times = [each.at for each in own]
+        for each in own:
+            first, last = bisect_left(times, each.at - MAX_LAG), bisect_right(times, each.at - MIN_LAG)
+            earlier = {other.kind for other in own[first : min(last, first + _MAX_CAUSES)]}
+            counts.update((kind, each.kind) for kind in earlier if kind != each.kind)
+    return (pair for pair, count in counts.items() if count >= MIN_DAYS)
+
+
+def _lags(causes: _Times, followers: _Times, shift: float = 0) -> _Lags:
+    found = {}
+    for place in causes.keys() & followers.keys():
+        earlier = causes[place]
+        for at in followers[place]:
+            index = bisect_right(earlier, at + shift - MIN_LAG)
+            if index and (lag := at + shift - earlier[index - 1]) <= MAX_LAG:
+                found[place, at] = lag
+    return found
+
+
+def _is_regular(lags: _Lags, causes: _Times, followers: _Times) -> bool:
+    if _days(at for _, at in lags) < MIN_DAYS or len(lags) <= len(_lags(followers, causes)):
+        return False
+    by_chance = (fmean(len(_lags(causes, followers, days * _DAY)) for days in shifts) for shifts in _SHIFTS)
+    return all(len(lags) >= MIN_LIFT * each for each in by_chance)

@@ -1,0 +1,61 @@
+"""A suggestion, with its evidence and the API requests that accept it."""
+
+from __future__ import annotations
+
+import re
+from hashlib import blake2b
+from typing import Annotated, Any, Literal
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.core.suggestions.replay import Replay
+
+SuggestionKind = Literal["delay", "window", "grouping", "parent"]
+
+
+class SuggestedRequest(msgspec.Struct):
+    """A request to the ordinary API. The path is below `/api/v1`."""
+
+    method: Literal["POST", "PATCH"]
+    path: str
+    body: dict[str, Any]
+
+
+class Evidence(msgspec.Struct, kw_only=True):
+    """What was observed. Fields that do not apply to the kind of suggestion are empty."""
+
+    subject: Annotated[str, Meta(description="The check that is noisy, or the cause.")]
+    times: Annotated[int, Meta(description="How often it healed in time, failed on schedule, or was followed.")]
+    out_of: Annotated[int, Meta(description="Of this many alarms; for a window, days.")]
+    seconds: Annotated[float, Meta(description="The delay, the window's length, or the followers' median lag.")]
+    followers: list[str] = []
+    same_host: Annotated[bool, Meta(description="Subject and followers are services of one host, on any host.")] = False
+    time_of_day: Annotated[str, Meta(description="When the window starts, such as 01:55.")] = ""
+    weekdays: Annotated[list[int], Meta(description="Its days, where Monday is 0; empty: every day.")] = []
+
+
+class SuggestionRejection(msgspec.Struct, kw_only=True):
+    """Says who does not want a suggestion. ``at`` is in seconds since the epoch."""
+
+    author: str
+    at: float
+
+
+class Suggestion(msgspec.Struct, kw_only=True):
+    """A change that would have made the past quieter. Nothing happens until somebody sends its requests."""
+
+    id: Annotated[str, Meta(description="It stays the same over time, and becomes the id of the rule.")]
+    kind: SuggestionKind
+    summary: str
+    evidence: Evidence
+    replay: Replay
+    requests: list[SuggestedRequest]
+    rejected: SuggestionRejection | None = None
+
+
+def suggestion_id(kind: SuggestionKind, subject: str, key: str) -> str:
+    """Return a valid rule id that a person can recognise. ``key`` tells apart the suggestions of one kind."""
+    words = re.sub(r"[^A-Za-z0-9]+", "-", subject)[:40].strip("-")
+    digest = blake2b(key.encode(errors="replace"), digest_size=4).hexdigest()
+    return "-".join(filter(None, (kind, words, digest)))

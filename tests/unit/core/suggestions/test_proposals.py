@@ -1,0 +1,117 @@
+"""What repeats in the history of alarms leads to a suggestion, and what only coincides does not."""
+
+from random import Random
+
+import pytest
+
+from canopsis.core.suggestions.proposals import propose
+from tests.unit.core.suggestions.past import DAY, HOUR, MINUTE, alarm, at
+
+DAYS = 60
+
+
+def suggested(alarms, **parents):
+    known = {each.host: [] for each in alarms} | parents
+    return propose(alarms, parents=known, timezone="Europe/Paris", now=at(DAYS))
+
+
+def random_times(chance, count):
+    return [at(0) + chance.uniform(0, DAYS * DAY) for _ in range(count)]
+
+
+def simulated_site(seed):
+    """Two switches behind a router, three hosts behind each, cron jobs that share a minute, and unrelated noise."""
+    chance = Random(seed)
+    children = {"router": ["sw1", "sw2"], "sw1": ["a1", "a2", "a3"], "sw2": ["b1", "b2", "b3"]}
+
+    def fails(host, start):
+        yield alarm(host, start)
+        for child in children.get(host, ()):
+            yield from fails(child, start + chance.uniform(5, 25))
+
+    for host, outages in (("router", 9), ("sw1", 20), ("sw2", 20), ("a1", 5)):
+        for start in random_times(chance, outages):
+            yield from fails(host, start)
+    for number in range(10):
+        for day in range(DAYS):
+            for name in (f"cron{number}", f"batch/job{number}"):
+                if chance.random() < (0.3 if number % 2 else 0.95):
+                    yield alarm(name, at(day, 2) + 4 * number)
+    for number in range(100):
+        yield from (alarm(f"host{number % 20}/check{number % 7}", start) for start in random_times(chance, 30))
+
+
+@pytest.mark.parametrize("seed", range(5))
+def test_parents_are_suggested_and_cron_jobs_at_the_same_minute_are_not(seed):
+    found = suggested(list(simulated_site(seed)))
+    assert {(x.kind, x.evidence.subject, *x.evidence.followers) for x in found if x.kind != "window"} == {
+        ("parent", "router", "sw1", "sw2"),
+        ("parent", "sw1", "a1", "a2", "a3"),
+        ("parent", "sw2", "b1", "b2", "b3"),
+    }
+
+
+def sequence(cause, follower, times, out_of):
+    starts = [at(number, number * 7 % 24) for number in range(out_of)]
+    return [*(alarm(cause, each) for each in starts), *(alarm(follower, each + 12) for each in starts[:times])]
+
+
+def test_a_host_without_parents_gets_one_and_another_gets_a_rule():
+    alarms = sequence("sw1", "web1", 41, 44)
+    [as_parent], [by_rule] = suggested(alarms), suggested(alarms, web1=["sw2"])
+    assert suggested(alarms, web1=["sw2"], sw2=["sw1"]) == []
+    assert as_parent.summary == by_rule.summary == "sw1 was followed by web1, 41 times out of 44, 12s later."
+    assert [(x.method, x.path, x.body) for x in as_parent.requests] == [
+        ("PATCH", "/entities/component%3Aweb1", {"parents": ["sw1"]})
+    ]
+    assert (by_rule.kind, as_parent.replay.pages_saved, by_rule.replay.pages_saved) == ("grouping", 41, 41)
+
+
+def test_services_of_one_host_give_a_rule_for_every_host():
+    [found] = suggested([*sequence("db1/disk", "db1/postgres", 5, 5), *sequence("db2/disk", "db2/postgres", 9, 9)])
+    assert found.requests[0].body | {"id": "", "description": ""} == {
+        "id": "",
+        "description": "",
+        "by": "cause",
+        "cause": {"resource": "disk"},
+        "pattern": {"resource": "postgres"},
+        "same": ["component"],
+    }
+
+
+@pytest.mark.parametrize(
+    "alarms",
+    [
+        pytest.param(sequence("sw1", "web1", 6, 6), id="too few days"),
+        pytest.param(sequence("sw1", "web1", 10, 44), id="too rare across hosts"),
+        pytest.param(sequence("db1/disk", "business-services/shop", 20, 20), id="a business service"),
+        pytest.param([alarm("a/b", at(0, n * 7), 30, acked=True) for n in range(40)], id="somebody acts on it"),
+        pytest.param([alarm("a/b", at(0, n * 7), 30, muted={"state": None}) for n in range(40)], id="muted already"),
+        pytest.param([alarm("a/b", at(day, 2)) for day in range(20)], id="it has stopped"),
+    ],
+)
+def test_nothing_is_suggested(alarms):
+    assert suggested(alarms) == []
+
+
+def test_the_shortest_delay_that_silences_most_alarms_is_suggested():
+    lengths = [170] * 106 + [HOUR] * 2
+    [found] = suggested([alarm("web1/load", at(0, n * 7), seconds, pages=2) for n, seconds in enumerate(lengths)])
+    assert (found.requests[0].body["problem_delay"], found.replay.pages_saved, found.replay.delayed) == ("3m", 212, 2)
+
+
+@pytest.mark.parametrize(
+    ("days", "hour", "start", "stop", "rrule"),
+    [
+        (range(DAYS), 4, "03-02T03:55", "03-02T04:30", "FREQ=DAILY"),
+        (range(6, DAYS, 7), 4, "03-08T03:55", "03-08T04:30", "FREQ=WEEKLY;BYDAY=SU"),
+        (range(1, DAYS, 7), 0, "03-02T23:55", "03-03T00:30", "FREQ=WEEKLY;BYDAY=MO"),
+        ([n for n in range(DAYS) if n % 7 < 5], 4, "03-02T03:55", "03-02T04:30", "FREQ=WEEKLY;BYDAY=MO,TU,WE,TH,FR"),
+    ],
+)
+def test_a_failure_on_schedule_gives_a_window_that_excuses_nothing(days, hour, start, stop, rrule):
+    regular = [alarm("db1/load", at(day, hour) + day % 3 * MINUTE, 20 * MINUTE) for day in days]
+    [found] = suggested([*regular, alarm("db1/load", at(10, 15))])
+    window = found.requests[0].body
+    assert (window["start"], window["stop"], window["rrule"]) == (f"2026-{start}:00", f"2026-{stop}:00", rrule)
+    assert (window["excuses_downtime"], found.replay.silenced, found.replay.delayed) == (False, len(regular), 0)

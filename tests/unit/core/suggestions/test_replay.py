@@ -1,0 +1,50 @@
+"""A replay counts the alarms that a rule would have silenced, and those that it would only have delayed."""
+
+from canopsis.core.rules.rule import parse
+from canopsis.core.suggestions.replay import KINDS, replay
+from tests.unit.core.suggestions.past import HOUR, MINUTE, alarm, at
+
+
+def outcome(kind, alarms, **fields):
+    found = replay(parse(KINDS[kind].struct, {"id": "r"} | fields), alarms)
+    return sorted(x.name for x in found.silenced_examples), sorted(x.name for x in found.delayed_examples)
+
+
+def test_a_delay_silences_what_heals_in_time_and_says_what_people_had_acted_on():
+    alarms = [
+        alarm("short", at(0), 100),
+        alarm("acked", at(0), 100, acked=True, pages=3),
+        alarm("long", at(0), 400),
+        alarm("cancelled", at(0), 100, state=2),
+        alarm("grouped", at(0), 100, cause={"alarm_id": "a"}),
+        alarm("other/disk", at(0), 100),
+    ]
+    rule = {"id": "r", "pattern": {"resource": None, "state": 2}, "problem_delay": "5m", "enabled": False}
+    found = replay(parse(KINDS["delay-rule"].struct, rule), alarms)
+    assert (found.silenced, found.pages_saved, found.silenced_but_handled, found.delayed) == (2, 4, 1, 2)
+
+
+def test_a_weekly_window_that_begins_in_the_future_is_replayed_by_the_wall_clock():
+    alarms = [alarm("in", at(6, 4.1), MINUTE), alarm("outlasts", at(6, 4.5)), alarm("monday", at(7, 4.1), MINUTE)]
+    times = {"start": "2026-06-07T04:00", "stop": "2026-06-07T05:00", "timezone": "Europe/Paris"}
+    window = {"pattern": {"state": 2}, **times}
+    assert outcome("maintenance-window", alarms, **window, rrule="FREQ=WEEKLY") == (["in"], ["outlasts"])
+    assert outcome("maintenance-window", alarms, **window) == ([], [])
+
+
+def test_a_follower_is_silenced_only_if_it_opens_under_its_cause_and_ends_with_it():
+    alarms = [
+        alarm("db1/postgres", at(0, 1)),
+        alarm("ends-with-it/http", at(0, 1) + 10),
+        alarm("outlives-it/http", at(0, 1) + 10, 2 * HOUR),
+        alarm("came-first/http", at(0, 1) - 100),
+        alarm("another-day/http", at(1)),
+    ]
+    rule = {"by": "cause", "cause": {"resource": "postgres"}, "pattern": {"resource": "http"}}
+    assert outcome("grouping-rule", alarms, **rule) == (["ends-with-it/http"], ["outlives-it/http"])
+
+
+def test_a_rule_by_field_silences_all_but_the_first():
+    alarms = [alarm(f"web{number}/http", at(0) + number, HOUR - number) for number in range(3)]
+    silenced, delayed = outcome("grouping-rule", alarms, pattern={"state": 2}, by="field", same=["resource"])
+    assert (silenced, delayed) == (["web1/http", "web2/http"], [])
