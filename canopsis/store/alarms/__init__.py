@@ -320,6 +320,13 @@ def by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
     return [msgspec.convert(document, Alarm) for document in found]
 
 
+def followers_of(db: Store, cause_id: str) -> list[tuple[str, str]]:
+    """Return the id and the entity id of each follower, open or resolved, the earliest first. Raises StoreError."""
+    with store_errors("reading alarms"):
+        found = list(db[COLLECTION].find({"cause.alarm_id": cause_id}, ["entity_id", "created"]))
+    return [(each["_id"], each["entity_id"]) for each in sorted(found, key=lambda x: (x["created"], x["entity_id"]))]
+
+
 def summaries_by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
     """Return the alarms with these ids, without their steps, output texts and infos. Raises StoreError."""
     with store_errors("reading alarms"):

@@ -4,6 +4,7 @@ import { operation, placeOf } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
 import { brief, number, t } from "../base/text.js";
+import { TimelineButton } from "../reports/timeline.js";
 import { Findings, reasonOf, ruleOf, throughOf, Time, untilOf, wordsOf } from "./findings.js";
 
 /** @typedef {Record<string, any>} Item */
@@ -50,6 +51,7 @@ export function Why({ alarm }) {
   return found && html`<section class="told" aria-label=${t("Who was notified, and why")}><h3>${t("Who was notified, and why")}</h3>
     <${Summary} found=${found} />
     <details class="folded"><summary>${t("Rules and decisions")}</summary><${Evidence} found=${found} /></details>
+    <${TimelineButton} alarm=${alarm} />
   </section>`;
 }
 

@@ -1,0 +1,86 @@
+"""Serves the timeline of an incident."""
+
+from __future__ import annotations
+
+from typing import Annotated, Literal, cast
+
+import msgspec
+from flask import Response
+from msgspec import structs
+
+from canopsis.api.auth import Identity
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.api.http.responses import one
+from canopsis.api.http.visibility import may_see_addresses
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.notifications.address_masking import mask_addresses
+from canopsis.core.notifications.why.explanation import Delivery
+from canopsis.core.parameters import choice, text
+from canopsis.core.reports.incident_texts import LANGUAGES
+from canopsis.core.reports.incident_timeline import Incident, markdown_of
+from canopsis.core.schedules.zones import zone_of
+from canopsis.errors import RequestError
+from canopsis.store import alarms, notifications
+from canopsis.store.notifications import about_alarm
+
+resource = Resource("reports", service="reports")
+
+MAX_FOLLOWERS = 100
+
+_ALARM = ItemLookup("alarm", "alarm_id", alarms.get_with_steps, entity="entity_id")
+
+
+class IncidentQuery(msgspec.Struct, frozen=True):
+    timezone: Annotated[str, text("The zone of its times, such as Europe/Paris.", 64)] = "UTC"
+    language: Annotated[Literal["en", "fr"], choice("The language of its headings.", tuple(LANGUAGES))] = "en"
+
+
+class IncidentTimeline(msgspec.Struct):
+    """The timeline of an incident. `alarm_id` is that of its cause."""
+
+    alarm_id: str
+    markdown: str
+
+
+@resource.get(
+    "/alarms/<alarm_id>/timeline",
+    "Write the timeline of an alarm's incident as Markdown: its cause, followers, notifications and actions.",
+    subject="notifications",
+    bounded=True,
+    segments=_ALARM.segments,
+    query=IncidentQuery,
+    answer=IncidentTimeline,
+    answers={404: _ALARM.none},
+)
+def incident_timeline(call: Call) -> Response:
+    query: IncidentQuery = call.query
+    zone = zone_of(query.timezone)
+    alarm_scope = call.site.roles.scope(cast(Identity, call.identity), "alarms:read")
+
+    def is_visible(entity_id: str) -> bool:
+        return call.reaches(entity_id) and (alarm_scope is None or alarm_scope.holds(entity_id))
+
+    def with_steps(alarm_id: str) -> Alarm | None:
+        found = call.ask(alarms.get_with_steps, alarm_id)
+        return msgspec.convert(found, Alarm) if found and is_visible(found["entity_id"]) else None
+
+    cause = msgspec.convert(_ALARM.find(call), Alarm)
+    if not is_visible(cause.entity_id):
+        raise RequestError(403, f"the alarm {cause.id} is outside the scope in which {call.user} may read alarms")
+    cause = (cause.cause and with_steps(cause.cause.alarm_id)) or cause
+    follower_ids = [name for name, entity_id in call.ask(alarms.followers_of, cause.id) if is_visible(entity_id)]
+    followers = [*filter(None, map(with_steps, follower_ids[:MAX_FOLLOWERS]))]
+
+    deliveries, is_complete = {}, cause.created > call.now - notifications.KEPT
+    is_masked = not may_see_addresses(call)
+    for alarm in (cause, *followers):
+        found, is_cut = call.ask(about_alarm.deliveries, alarm.id)
+        deliveries[alarm.id] = [*map(_masked, found)] if is_masked else found
+        is_complete &= not is_cut and not alarm.older
+    incident = Incident(cause, followers, len(follower_ids), deliveries, is_complete)
+    return one(IncidentTimeline(cause.id, markdown_of(incident, zone, query.language)))
+
+
+def _masked(delivery: Delivery) -> Delivery:
+    return structs.replace(delivery, receiver=mask_addresses(delivery.receiver), answer=mask_addresses(delivery.answer))

@@ -1,0 +1,31 @@
+"""``canopsis timeline``: write the timeline of an incident as Markdown."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from canopsis.cli.common import DONE, command, parser, write_export
+from canopsis.cli.maintenance import times
+from canopsis.cli.why.command import ALARM, alarm_named
+from canopsis.core.reports.incident_texts import LANGUAGES
+from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.ops.config_files.files import client
+from canopsis.ops.prefix import Prefix
+
+EXAMPLES = """
+canopsis timeline sw-par-01 > incident.md       the newest alarm of a host, with its followers
+canopsis timeline K7QX-27AB --language fr
+"""
+
+
+@command
+def main(argv: Sequence[str] | None = None) -> int:
+    parse = parser("canopsis timeline", "Write the timeline of an incident as Markdown, for a post-mortem.", EXAMPLES)
+    parse.add_argument("alarm", metavar="ALARM", help=ALARM)
+    parse.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
+    parse.add_argument("--language", choices=LANGUAGES, default="en", help="(%(default)s)")
+    args = parse.parse_args(argv)
+    api, query = Api(client(Prefix.find())), {"timezone": times.zone_named(args.zone).key, "language": args.language}
+    [found] = api.data("GET", f"{PREFIX}/alarms/{alarm_named(api, args.alarm)}/timeline", query=query)
+    write_export(found["markdown"].encode())
+    return DONE

@@ -1,0 +1,1 @@
+"""Documents about the past, for people to read."""

@@ -1,0 +1,128 @@
+"""Writes the timeline of an incident as Markdown, to begin a post-mortem with."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+from zoneinfo import ZoneInfo
+
+from canopsis.core.alarms.alarm import SYSTEM, Alarm
+from canopsis.core.notifications.why.explanation import Delivery
+from canopsis.core.notifications.wording import one_line
+from canopsis.core.reports.incident_texts import LANGUAGES
+from canopsis.core.schedules.durations import text_of
+from canopsis.core.schedules.zones import local
+
+_MAX_CELL = 1000
+_MARKUP = re.compile(r"[\\`*_\[\]<>|&~#$]")
+_STATE_CHANGES = ("stateinc", "statedec")
+
+
+@dataclass(frozen=True, slots=True)
+class Incident:
+    """A cause with its followers.
+
+    Attributes:
+        followers: The earliest of them, with their steps. ``follower_count`` counts all.
+        deliveries: The notifications about the cause and the listed followers, by alarm id.
+        is_complete: No step or notification of these alarms is missing.
+    """
+
+    cause: Alarm
+    followers: Sequence[Alarm]
+    follower_count: int
+    deliveries: Mapping[str, Sequence[Delivery]]
+    is_complete: bool
+
+
+class _Entry(NamedTuple):
+    at: float
+    what: str
+    who: str
+    details: str
+
+
+def markdown_of(incident: Incident, zone: ZoneInfo, language: str) -> str:
+    texts, cause = LANGUAGES[language], incident.cause
+
+    def time(moment: float | None) -> str:
+        return "" if moment is None else f"{local(moment, zone):%Y-%m-%d %H:%M:%S}"
+
+    ack, recovered = next((each for each in cause.steps if each.type == "ack"), None), _recovered(cause)
+    facts = {
+        "alarm": cause.display_name or cause.id,
+        "began": f"{time(cause.created)}: {cause.initial_output}".removesuffix(": "),
+        "acknowledged": texts["never"]
+        if ack is None
+        else texts["acknowledged_by"].format(duration=text_of(ack.t - cause.created), author=ack.author),
+        "recovered": texts["not_recovered"]
+        if recovered is None
+        else texts["recovered_after"].format(time=time(recovered), duration=text_of(recovered - cause.created)),
+        "followers": str(incident.follower_count),
+        "business_services": ", ".join(
+            sorted({name for each in (cause, *incident.followers) for name in each.business_services or ()})
+        ),
+        "tickets": ", ".join(each.number for each in cause.tickets if each.number),
+    }
+    entries = sorted(_entries(incident, texts), key=lambda each: each.at)
+    parts = [
+        f"# {texts['title'].format(name=_escaped(_name(cause)))}",
+        "\n".join(f"- **{texts[name]}**: {_escaped(value)}" for name, value in facts.items() if value),
+        f"## {texts['timeline']}",
+        _table(texts["timeline_columns"].format(zone=zone.key), ((time(x.at), *x[1:]) for x in entries)),
+    ]
+    if not incident.is_complete:
+        parts.append(texts["incomplete"])
+    if incident.followers:
+        rows = ((_name(x), time(x.created), time(_recovered(x)), x.initial_output) for x in incident.followers)
+        parts += [f"## {texts['followers']}", _table(texts["follower_columns"], rows)]
+    if unlisted := incident.follower_count - len(incident.followers):
+        parts.append(texts["more_followers"].format(count=unlisted))
+    return "\n\n".join(parts) + "\n"
+
+
+def _name(alarm: Alarm) -> str:
+    return "/".join(filter(None, (alarm.component, alarm.resource)))
+
+
+def _recovered(alarm: Alarm) -> float | None:
+    return None if alarm.state else alarm.updated
+
+
+def _entries(incident: Incident, texts: Mapping[str, str]) -> Iterator[_Entry]:
+    cause, followers = incident.cause, incident.followers
+    for step in cause.steps:
+        what = texts[f"state_{step.value}"] if step.type in _STATE_CHANGES else texts.get(f"step_{step.type}")
+        if what is not None:
+            yield _Entry(step.t, what, step.author, step.message)
+
+    # An action on a whole group is a step of each alarm, and is shown once.
+    with_cause = {(step.type, step.author, step.message) for step in cause.steps}
+    for alarm in followers:
+        for step in alarm.steps:
+            is_own_action = step.author != SYSTEM and (step.type, step.author, step.message) not in with_cause
+            if f"step_{step.type}" in texts and is_own_action:
+                yield _Entry(step.t, f"{texts[f'step_{step.type}']}: {_name(alarm)}", step.author, step.message)
+
+    if followers:
+        yield _Entry(followers[0].created, texts["first_follower"], "", _name(followers[0]))
+        if len(followers) == incident.follower_count and not any(each.state for each in followers):
+            last = max(followers, key=lambda each: each.updated)
+            yield _Entry(last.updated, texts["last_follower"], "", _name(last))
+
+    for each in (delivery for own in incident.deliveries.values() for delivery in own):
+        details = each.answer if each.state == "failed" else each.subject
+        yield _Entry(each.t, texts[each.state], each.receiver or each.rule, details)
+
+
+def _escaped(text: str) -> str:
+    """Keep a user's text from becoming markup, or from breaking a table."""
+    return _MARKUP.sub(r"\\\g<0>", one_line(text, _MAX_CELL))
+
+
+def _table(header: str, rows: Iterable[Sequence[str]]) -> str:
+    columns = header.split("|")
+    lines = [[*map(_escaped, columns)], ["---"] * len(columns), *([*map(_escaped, row)] for row in rows)]
+    return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
