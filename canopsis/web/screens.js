@@ -46,6 +46,7 @@ export const SCREENS = [
   { name: "dead-letters", title: "Dead letters", section: "settings", group: "Site", path: "/api/v1/dead-letters", help: "event-format.md", columns: "received engine reason field count replayed discarded" },
   { name: "config", title: "Configuration", section: "settings", group: "Site", path: "/api/v1/config", help: "configuration-as-code.md", load: () => import("./config/screen.js").then((found) => found.Config) },
   { name: "audit", title: "Audit trail", section: "settings", group: "Site", path: "/api/v1/audit", help: "users-and-logins.md#read-the-audit-trail", columns: "at user right path status reason address" },
+  { name: "suggestions", title: "Suggestions", section: "settings", group: "Less noise", path: "/api/v1/suggestions", help: "suggestions.md", load: () => import("./suggestions/screen.js").then((found) => found.Suggestions) },
   { name: "grouping-rules", title: "Grouping", section: "settings", group: "Less noise", path: "/api/v1/grouping-rules", help: "grouping.md", columns: "id pattern by same within enabled description" },
   { name: "delay-rules", title: "Delays", section: "settings", group: "Less noise", path: "/api/v1/delay-rules", help: "silence.md#wait-before-a-problem-counts", columns: "id pattern problem_delay resolve_delay enabled description" },
   { name: "flapping-rules", title: "Flapping", section: "settings", group: "Less noise", path: "/api/v1/flapping-rules", help: "silence.md#mute-flapping-alarms", columns: "id pattern changes within shorter_than enabled description" },

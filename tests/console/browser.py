@@ -78,7 +78,7 @@ class Visitor:
 
     def await_screen(self):
         """Wait until the screen has its first content."""
-        content = "main :is(.row, td, .empty:not([aria-busy]), .trend, .tile, .welcome), .setup li"
+        content = "main :is(.row, td, .empty:not([aria-busy]), .trend, .tile, .suggestion, .welcome), .setup li"
         expect(self.page.locator(content).first).to_be_visible()
 
     def await_live(self):

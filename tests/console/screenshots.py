@@ -47,6 +47,7 @@ def pictures_of_the_manual(site: ConsoleSite) -> dict[str, tuple[str, str]]:
         "rule": ("screen=notification-rules&item=demo-critical", "Edit"),
         "maintenance": ("screen=maintenance&item=demo-disks", ""),
         "business-services": ("screen=business-services&item=demo-warehouse", ""),
+        "suggestions": ("screen=suggestions", ""),
         "sla": ("screen=sla&item=demo-shop", ""),
     }
 

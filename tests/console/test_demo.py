@@ -123,6 +123,18 @@ def test_a_dead_switch_shows_its_state_its_timeline_and_the_hosts_behind_it(visi
     assert visitor.barriers() == []
 
 
+def test_the_timeline_of_the_storm_is_the_same_in_the_console_and_from_the_command(visitor, site, canopsis):
+    [storm] = site.web.get("/api/v1/alarms?fold=true&infos.site=lyon").json["data"]
+    visitor.open(f"item={storm['_id']}")
+    with visitor.page.expect_download() as download:
+        visitor.page.get_by_role("button", name="Save the timeline").click()
+    printed = canopsis("timeline", "web-lyo-1/http", "--zone", "Europe/Paris")[1]
+    # A notification may be delivered in between, so only the parts without them are compared.
+    saved, printed = (re.sub("## Timeline[^#]*", "", each) for each in (download.value.path().read_text(), printed))
+    assert (saved.splitlines()[0], saved.count("| Connection timed out |") > 40) == ("# Incident: sw-lyo-1", True)
+    assert saved == printed
+
+
 def test_a_rule_is_a_sentence_and_a_ladder(visitor):
     page = visitor.page
     visitor.open("screen=notification-rules&item=demo-critical")
@@ -161,6 +173,49 @@ def test_resolved_alarms_show_what_failed_and_export_as_csv(visitor, site):
     rows = list(csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines()))
     assert len(rows) == site.alarms("&show=resolved&resolved_from=-3d")
     assert {each["State"] for each in rows} == {"warning", "critical"}
+
+
+def test_a_suggestion_is_accepted_as_an_ordinary_rule_or_stays_rejected(visitor, site):
+    page, dialog = visitor.page, visitor.page.get_by_role("dialog")
+    visitor.open("screen=suggestions")
+    expect(page.locator(".suggestion h2")).to_have_text(
+        [
+            "Delay the alarms of web-par-2/load by 3m",
+            "Mute db-par-1/load from 01:55 for 25m, every day",
+            "Group app-par-2/queue under db-par-3/replication",
+        ]
+    )
+    page.get_by_text("Examples").first.click()
+    assert visitor.barriers() == []
+    page.get_by_role("article", name="Mute db-par-1").get_by_role("button", name="Reject").click()
+    expect(page.get_by_text("Rejected (1)")).to_be_visible()
+    replayed = page.locator(".replay > ul").first.inner_text()
+    page.get_by_role("button", name="Accept").first.click()
+    dialog.get_by_role("button", name="Confirm").click()
+    expect(page.get_by_role("article")).to_have_text([re.compile("^Group")])
+
+    [rule] = site.web.get("/api/v1/delay-rules").json["data"]
+    visitor.open(f"screen=delay-rules&item={rule['id']}")
+    page.get_by_role("button", name="Edit", exact=True).click()
+    dialog.get_by_role("button", name="Try").click()
+    expect(dialog.locator(".replay > ul")).to_have_text(replayed, use_inner_text=True)
+    assert site.web.call("DELETE", f"/api/v1/delay-rules/{rule['id']}").status == 200
+
+
+def test_the_command_restores_accepts_and_replays_a_suggestion(site, canopsis, tmp_path):
+    zone = ("--zone", company.ZONE)
+    window, summary, effect = canopsis("suggestions", "list", "--rejected", *zone)[1].splitlines()
+    assert "db-par-1/load fails every day between 01:55 and 02:20" in summary
+    assert canopsis("suggestions", "restore", window) == (0, f"restored {window}\n")
+    assert canopsis("suggestions", "accept", window, *zone) == (0, f"accepted {window}\n")
+    assert window not in canopsis("suggestions", "list", *zone)[1]
+
+    (tmp_path / "window.yml").write_text(canopsis("rules", "show", "--kind", "maintenance-window", window)[1])
+    replayed = canopsis("suggestions", "replay", str(tmp_path / "window.yml"))[1]
+    assert replayed.strip() == effect.replace("  A maintenance window", window)
+    # It is the user's own window now, so removing the demo would keep it and its past.
+    assert site.web.call("DELETE", f"/api/v1/maintenance-windows/{window}").status == 200
+    site.db.past_rules.delete_many({"rule.id": window})
 
 
 def test_a_phone_shows_the_whole_menu_and_the_rota_without_scrolling_sideways(browser, site):

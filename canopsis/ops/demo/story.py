@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterator
+from datetime import datetime, timedelta
 from random import Random
+from zoneinfo import ZoneInfo
 
 from msgspec import structs
 
@@ -38,6 +40,32 @@ _TODAY = (
 
 def past_alarms(now: float) -> list[Alarm]:
     """Return the resolved alarms of the last weeks, as the alarm engine would have stored them."""
+    habits = list(_habits(now))
+    with_habit = {each.entity_id for each in habits}
+    return [*habits, *(each for each in _random_alarms(now) if each.entity_id not in with_habit)]
+
+
+def _habits(now: float) -> Iterator[Alarm]:
+    """Yield the alarms that lead to suggestions: a nightly failure, a check that heals, and one that follows."""
+    random = Random(3)  # noqa: S311 - the same story on every site
+
+    def alarm(name: str, service: Service, start: float, seconds: float) -> Alarm:
+        return alarm_of(HOSTS[name], [*_problem(HOSTS[name], service, start, start + seconds, random)])
+
+    today = datetime.fromtimestamp(now, ZoneInfo(company.ZONE)).replace(hour=2, minute=0, second=0, microsecond=0)
+    for days_ago in range(1, HISTORY_SECONDS // DAY):
+        night = (today - timedelta(days=days_ago)).timestamp()
+        yield alarm("db-par-1", company.LOAD, night + random.uniform(0, 4 * MINUTE), random.uniform(5, 9) * MINUTE)
+        for hour in random.sample(range(0, 20, 2), 3):
+            seconds = random.uniform(40, 170) if random.random() < 0.95 else random.uniform(15, 40) * MINUTE
+            yield alarm("web-par-2", company.LOAD, night + (hour + random.random()) * HOUR, seconds)
+        if days_ago % 2:
+            start = night + random.uniform(0, 20) * HOUR
+            yield alarm("db-par-3", company.REPLICATION, start, 25 * MINUTE)
+            yield alarm("app-par-2", company.QUEUE, start + random.uniform(8, 16), 20 * MINUTE)
+
+
+def _random_alarms(now: float) -> list[Alarm]:
     random = Random(1)  # noqa: S311 - the same story on every site
     open_today = {(host, service) for host, service, _, _ in _TODAY}
     checks = [(host, service) for host, service in CHECKS if (host.name, service) not in open_today]

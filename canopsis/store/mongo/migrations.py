@@ -23,6 +23,7 @@ from canopsis.store import (
     notifications,
     rules,
     status_pages,
+    suggestions,
     views,
 )
 from canopsis.store.access import audit, login_attempts, login_states, sessions, users
@@ -97,6 +98,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     status_pages.UPDATES: status_pages.INDEXES,
     status_pages.LINKS: (),
     computed_metrics.COLLECTION: (),
+    suggestions.REJECTIONS: (),
 }
 
 RETIRED_INDEXES: dict[str, Sequence[str]] = {alarms.COLLECTION: alarms.RETIRED_INDEXES}

@@ -4,6 +4,7 @@ import { operation } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
+import { replayOption } from "../suggestions/replay.js";
 import { ask, open } from "../ui/dialog.js";
 import { complain } from "../ui/toast.js";
 import { Outcomes } from "./outcomes.js";
@@ -30,10 +31,10 @@ function trialOf(path) {
  */
 export function trying(path, id) {
   const { trial, subject } = trialOf(path);
-  if (!trial?.body?.properties?.rules) return {};
+  if (!trial?.body?.properties?.rules) return replayOption(path);
   const check = (/** @type {Rule} */ rule) => post(trial.path, { rules: [{ id, ...rule }] });
   const preview = async (/** @type {Rule} */ rule) => html`<${Outcomes} ...${await onLatest(path, [{ id, ...rule }])} only=${id ?? rule.id} />`;
-  return subject ? { check, preview } : { check };
+  return subject ? { check, preview } : { check, ...replayOption(path) };
 }
 
 /**

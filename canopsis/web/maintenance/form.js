@@ -8,6 +8,7 @@ import { ask } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 import { dayNamed } from "./days.js";
 import { nameOf } from "./periods.js";
+import { replayOption } from "../suggestions/replay.js";
 import { previewOf, WINDOWS } from "./preview.js";
 
 /** @typedef {import("./preview.js").Window} Window */
@@ -54,7 +55,7 @@ export async function create(window, changed = () => {}) {
 export async function plan(day, changed, covers = {}) {
   const start = day.name === dayNamed().name ? new Date().setSeconds(0, 0) : Date.parse(`${day.name}T${EVENING}`);
   const value = { ...covers, start: new Date(start).toISOString(), stop: new Date(start + TWO_HOURS).toISOString() };
-  ask(t("Plan maintenance"), await windowForm([...USUAL, ...RARE], Object.keys(covers)), (given) => create(given, changed), { value, button: t("Save"), effect: previewOf });
+  ask(t("Plan maintenance"), await windowForm([...USUAL, ...RARE], Object.keys(covers)), (given) => create(given, changed), { value, button: t("Save"), effect: previewOf, ...replayOption(WINDOWS) });
 }
 
 /** @param {Window} window @param {string} etag @param {() => void} changed */
@@ -64,5 +65,5 @@ export async function edit(window, etag, changed) {
     changed();
   };
   const schema = await windowForm([...USUAL, ...RARE].filter((name) => name !== "id"));
-  ask(`${t("Edit")}: ${nameOf(window)}`, schema, save, { value: window, button: t("Save"), effect: (given) => previewOf({ ...given, id: window.id }) });
+  ask(`${t("Edit")}: ${nameOf(window)}`, schema, save, { value: window, button: t("Save"), effect: (given) => previewOf({ ...given, id: window.id }), ...replayOption(WINDOWS) });
 }

@@ -1,0 +1,1 @@
+"""Routes for suggestions, and for the replay of a rule."""

@@ -1,0 +1,133 @@
+"""Lists suggestions, remembers their rejection, and replays a rule over past alarms."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Annotated, Any, Literal
+
+import msgspec
+from flask import Response
+from msgspec import Meta, structs
+
+from canopsis.api.http.body import body_of
+from canopsis.api.http.call import Call
+from canopsis.api.http.crud import Deleted
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import one
+from canopsis.api.rules.crud import MAX_RULE_BYTES, parse_submitted_rule
+from canopsis.core import budget
+from canopsis.core.parameters import integer, text
+from canopsis.core.rules.rule import ID
+from canopsis.core.schedules.zones import zone_of
+from canopsis.core.suggestions.proposals import propose
+from canopsis.core.suggestions.replay import KINDS, Replay, fields_needed, replay
+from canopsis.core.suggestions.suggestion import Suggestion, SuggestionRejection
+from canopsis.errors import InputError, RequestError
+from canopsis.store import rules, suggestions
+
+resource = Resource("suggestions", service="suggestions")
+
+DEFAULT_DAYS, MAX_DAYS = 30, 400
+MAX_SUGGESTIONS = 200
+
+_DAY = 86_400
+_DAYS = "How many days of history to use."
+_SINCE = f"The start of the history that was used. At most {suggestions.MAX_ALARMS} alarms are read."
+_REJECTION = "/suggestions/<suggestion_id>/rejection"
+_ON_REJECTION: dict[str, Any] = {"role": "operator", "segments": {"suggestion_id": "Id of the suggestion."}}
+
+
+class SuggestionQuery(msgspec.Struct, frozen=True):
+    days: Annotated[int, integer(_DAYS, 1, MAX_DAYS)] = DEFAULT_DAYS
+    timezone: Annotated[str, text("The zone in which times of day are compared, such as Europe/Paris.", 64)] = "UTC"
+
+
+class Suggestions(msgspec.Struct, kw_only=True):
+    """What the history of alarms suggests."""
+
+    since: Annotated[float, Meta(description=_SINCE)]
+    alarms: Annotated[int, Meta(description="The number of alarms in that history.")]
+    suggestions: Annotated[list[Suggestion], Meta(description=f"The {MAX_SUGGESTIONS} that save the most.")]
+    rejected: list[Suggestion]
+
+
+class RuleToReplay(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """A rule as its own call takes it. It needs no id."""
+
+    kind: Literal["delay-rule", "grouping-rule", "maintenance-window"]
+    rule: dict[str, Any]
+    days: Annotated[int, Meta(description=_DAYS, ge=1, le=MAX_DAYS)] = DEFAULT_DAYS
+
+
+class ReplayReport(Replay, kw_only=True):
+    """What a rule would have done since a time."""
+
+    since: Annotated[float, Meta(description=_SINCE)]
+
+
+@resource.get(
+    "/suggestions",
+    "List the rules and parents that would have made the past quieter; nothing is changed.",
+    query=SuggestionQuery,
+    answer=Suggestions,
+)
+def list_suggestions(call: Call) -> Response:
+    query: SuggestionQuery = call.query
+    zone_of(query.timezone)
+    alarms, since = call.ask(suggestions.past, call.now - query.days * _DAY, call.now)
+    parents = call.ask(suggestions.parents_of, {each.host for each in alarms})
+    # The budget is for recurrence rules that a caller wrote. These are our own, and the history has a limit.
+    with budget.unlimited():
+        found = propose(alarms, parents=parents, timezone=query.timezone, now=call.now)
+    accepted = {name for kind in KINDS for name in call.ask(rules.get_all, kind, [each.id for each in found])}
+    rejections = call.ask(suggestions.rejections)
+    found = [structs.replace(each, rejected=rejections.get(each.id)) for each in found if each.id not in accepted]
+    return one(
+        Suggestions(
+            since=since,
+            alarms=len(alarms),
+            suggestions=[each for each in found if each.rejected is None][:MAX_SUGGESTIONS],
+            rejected=[each for each in found if each.rejected is not None],
+        )
+    )
+
+
+@resource.put(
+    _REJECTION, "Reject a suggestion, so that it is not made again.", answer=SuggestionRejection, **_ON_REJECTION
+)
+def reject(call: Call) -> Response:
+    suggestion_id, rejection = call.path["suggestion_id"], SuggestionRejection(author=call.user, at=call.now)
+    if not ID.fullmatch(suggestion_id):
+        raise InputError("suggestion_id", suggestion_id, "the id of a suggestion, as the list shows it")
+    call.ask(suggestions.reject, suggestion_id, rejection)
+    return one(rejection)
+
+
+@resource.delete(
+    _REJECTION,
+    "Take back the rejection of a suggestion.",
+    answer=Deleted,
+    answers={404: "This suggestion is not rejected."},
+    **_ON_REJECTION,
+)
+def restore(call: Call) -> Response:
+    suggestion_id = call.path["suggestion_id"]
+    if not call.ask(suggestions.restore, suggestion_id):
+        members = {"field": "suggestion_id", "value": suggestion_id}
+        raise RequestError(404, f"the suggestion {suggestion_id} is not rejected", members)
+    return one(Deleted(suggestion_id))
+
+
+@resource.post(
+    "/suggestions/replay",
+    "Show what a delay rule, a grouping rule or a maintenance window would have done to past alarms.",
+    verb="read",
+    audited=False,
+    body=replace(body_of(RuleToReplay), limit=MAX_RULE_BYTES),
+    answer=ReplayReport,
+)
+def replay_rule(call: Call) -> Response:
+    sent: RuleToReplay = call.body
+    rule = parse_submitted_rule(KINDS[sent.kind], sent.rule | {"id": sent.rule.get("id") or "replay"})
+    alarms, since = call.ask(suggestions.past, call.now - sent.days * _DAY, call.now, fields_needed(rule))
+    return one(ReplayReport(**structs.asdict(replay(rule, alarms)), since=since))

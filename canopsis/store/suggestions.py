@@ -1,0 +1,83 @@
+"""Reads the history that suggestions rest on, and remembers the suggestions that people have rejected."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import NamedTuple
+
+import msgspec
+from pymongo import DESCENDING
+
+from canopsis.core.alarms.muting import OPENED
+from canopsis.core.entities.entity import id_of
+from canopsis.core.grouping.node import BASE_FIELDS
+from canopsis.core.notifications.happenings import ESCALATED, REPEATED
+from canopsis.core.subject import names_in
+from canopsis.core.suggestions.history import PastAlarm, past_alarm
+from canopsis.core.suggestions.suggestion import SuggestionRejection
+from canopsis.store import alarms, entities, notifications
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.query import date_of
+
+REJECTIONS = "rejected_suggestions"
+
+MAX_ALARMS = 50_000
+
+_FIELDS = BASE_FIELDS | {"entity_id", "created", "resolved", "muted", "cause", "initial_output", "steps"}
+_PAGES = (OPENED, "stateinc", ESCALATED, REPEATED)
+_BATCH_SIZE = 2000
+
+
+class AlarmPast(NamedTuple):
+    """The alarms that opened from ``since`` on. That is later than requested if there are too many."""
+
+    alarms: list[PastAlarm]
+    since: float
+
+
+def past(db: Store, since: float, now: float, fields: Collection[str] = ()) -> AlarmPast:
+    """Return the newest alarms since a time, with their pages and with further ``fields``. Raises StoreError."""
+    wanted = {"open": {"$in": [True, False]}, "created": {"$gte": since}}
+    shown = sorted(_FIELDS.union(each for each in fields if each.isidentifier()))
+    pages = _pages_by_alarm(db, since)
+    with store_errors("reading alarms"):
+        cursor = db[alarms.COLLECTION].find(wanted, shown, batch_size=_BATCH_SIZE)
+        newest = cursor.sort("created", DESCENDING).limit(MAX_ALARMS)
+        found = [past_alarm(each, pages.get(each["_id"], 0), now) for each in newest]
+    return AlarmPast(found, found[-1].opened if len(found) == MAX_ALARMS else since)
+
+
+def _pages_by_alarm(db: Store, since: float) -> dict[str, int]:
+    stages: list[Document] = [
+        {"$match": {"created": {"$gte": date_of(since)}, "state": "sent", "happened": {"$in": _PAGES}}},
+        {"$group": {"_id": "$alarm_id", "pages": {"$sum": 1}}},
+    ]
+    with store_errors("reading notifications"):
+        return {each["_id"]: each["pages"] for each in db[notifications.COLLECTION].aggregate(stages)}
+
+
+def parents_of(db: Store, hosts: Collection[str]) -> dict[str, list[str]]:
+    """Return the names of the parents of each of these hosts that exists. Raises StoreError."""
+    found = entities.known(db, [id_of(each) for each in hosts])
+    return {
+        names_in(entity_id)[1]: [names_in(parent)[1] for parent in each.get("parents", ())]
+        for entity_id, each in found.items()
+        if not each.get("deleted")
+    }
+
+
+def rejections(db: Store) -> dict[str, SuggestionRejection]:
+    with store_errors("reading suggestions"):
+        return {each["_id"]: msgspec.convert(each, SuggestionRejection) for each in db[REJECTIONS].find()}
+
+
+def reject(db: Store, suggestion_id: str, rejection: SuggestionRejection) -> None:
+    with store_errors("rejecting a suggestion"):
+        db[REJECTIONS].replace_one({"_id": suggestion_id}, msgspec.to_builtins(rejection), upsert=True)
+
+
+def restore(db: Store, suggestion_id: str) -> bool:
+    """Forget a rejection. Return False if there was none. Raises StoreError."""
+    with store_errors("restoring a suggestion"):
+        return bool(db[REJECTIONS].delete_one({"_id": suggestion_id}).deleted_count)

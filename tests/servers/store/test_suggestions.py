@@ -1,0 +1,84 @@
+"""Suggestions rest on what the engines stored, and accepting one changes what the engines do."""
+
+from dataclasses import replace
+from datetime import UTC, datetime
+
+import pytest
+
+from canopsis.api.backend.database import MongoDatabase
+from canopsis.store import notifications, suggestions
+from tests.servers.store.clockwork import Clockwork
+from tests.support.clocked import Clocked
+
+HOUR = 3600
+
+
+class Site(Clockwork):
+    def __init__(self, database, db):
+        super().__init__(db)
+        self.web = Clocked(database, db, self.now)
+
+    def fail(self, *names, seconds):
+        """Let each fail 12 s after the one before, recover together, and wait until it is another day."""
+        for name in names:
+            self.check(2, name)
+            self.wait(12)
+        self.wait(seconds)
+        for name in names:
+            self.check(0, name)
+        self.wait(31 * HOUR)
+
+    def found(self):
+        self.web.now = self.now
+        return self.web.data("GET", "/suggestions", role="reader")[0]
+
+    def accept(self, suggestion):
+        for each in suggestion["requests"]:
+            self.web.data(each["method"], each["path"], each["body"], "admin")
+        self.wait(1)
+
+
+@pytest.fixture
+def site(mongodb, store):
+    database = MongoDatabase(replace(mongodb.settings(), database=store.name))
+    yield Site(database, store)
+    database.close()
+
+
+def test_an_accepted_parent_groups_the_next_failure_and_is_not_suggested_again(site):
+    for _ in range(7):
+        site.fail("sw1", "web1", seconds=HOUR)
+    [found] = site.found()["suggestions"]
+    assert (found["kind"], found["replay"]["silenced"]) == ("parent", 7)
+    site.accept(found)
+    site.fail("sw1", "web1", seconds=HOUR)
+    assert site.alarm("web1")["cause"]["name"] == "sw1"
+    assert [each["kind"] for each in site.found()["suggestions"]] == []
+
+
+def test_a_delay_counts_the_pages_that_were_sent_and_a_rejection_is_remembered(site):
+    for _ in range(10):
+        site.fail("web1/load", seconds=60)
+    sent = {"created": datetime.fromtimestamp(site.now, UTC), "alarm_id": site.alarm("web1/load")["_id"]}
+    messages = [("sent", "opened"), ("sent", "escalation"), ("sent", "resolve"), ("failed", "opened")]
+    site.db[notifications.COLLECTION].insert_many(sent | {"state": x, "happened": [y]} for x, y in messages)
+    [found] = site.found()["suggestions"]
+    assert (found["evidence"]["seconds"], found["replay"]["pages_saved"]) == (120, 2)
+
+    site.web.data("PUT", f"/suggestions/{found['id']}/rejection")
+    site.fail("web1/load", seconds=60)
+    assert site.found()["suggestions"] == []
+    assert [each["rejected"]["author"] for each in site.found()["rejected"]] == ["some-operator"]
+
+    site.accept(found)
+    site.fail("web1/load", seconds=60)
+    body = {"kind": "delay-rule", "rule": {"pattern": {"connector": "icinga"}, "problem_delay": "2m"}}
+    assert site.found()["rejected"] == []
+    assert site.web.data("POST", "/suggestions/replay", body)[0]["silenced"] == 11
+
+
+def test_a_long_history_is_cut_and_says_where(site, monkeypatch):
+    monkeypatch.setattr(suggestions, "MAX_ALARMS", 2)
+    for _ in range(3):
+        site.fail("web1/load", seconds=60)
+    assert (site.found()["alarms"], site.found()["since"]) == (2, site.alarms("web1/load")[1]["created"])
