@@ -54,7 +54,13 @@ def install(api: Api, db: Store, report: Report, *, mix: bool = False) -> None:
 
     _send(api, story.ordinary_day(now))
     checked = record.entity_ids[: len(company.CHECKS)]
-    if not wait.until(lambda: len(entities.known(db, checked)) == len(checked), _ENGINE_TIMEOUT):
+
+    def is_processed() -> bool:
+        # Without the mark of its window, the planned work would open the alarm of a business service.
+        in_window = api.data("GET", f"{PREFIX}/alarms", query={"component": company.HOST_IN_MAINTENANCE})
+        return len(entities.known(db, checked)) == len(checked) and any(each["maintenance"] for each in in_window)
+
+    if not wait.until(is_processed, _ENGINE_TIMEOUT):
         raise SiteError("the engines do not process the demo's events: see canopsis status")
     past = story.past_alarms(now)
     demo.add_history(db, past, checked, now - story.HISTORY_SECONDS)
