@@ -112,5 +112,5 @@ def error_budget(seconds: float, target: float) -> int:
 
 
 def _exact(percent: float) -> Fraction:
-    # Through the text, because the float 99.9 is not exactly 99.9.
+    # Convert via a string, because the float 99.9 is not exactly 99.9.
     return Fraction(str(percent))

@@ -16,7 +16,7 @@ FACTS = (INFOS, "tags", "team", "owner", "parents")
 """The entity attributes that are copied to its alarm. Rule patterns and searches use the same names."""
 
 BUSINESS_SERVICES = "business_services"
-"""Patterns can test this attribute too, but nobody sets it: it follows from the business services."""
+"""The attribute with the ids of an entity's business services. The engine sets it, and patterns can test it."""
 
 MAX_INFOS = 200
 MAX_PARENTS = 100

@@ -34,7 +34,7 @@ class ComputedMetrics(Engine):
     def __init__(self) -> None:
         self._definitions = LiveDeclared([KIND])
         self._unused: object = None
-        """The empty set of definitions for which nothing is left to clean up."""
+        """The cached empty definitions, once all clean-up is done. While they are current, a run does nothing."""
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Evaluate what is due, the longest overdue first, and retire what was deleted. Raises StoreError."""

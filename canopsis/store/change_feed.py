@@ -30,7 +30,7 @@ GROUPING, NOTICES = "grouping", "notices"
 """The feed's topics: alarms that may need regrouping, and alarm changes for the notification dispatcher."""
 
 MEMBER_ALARMS, MEMBER_ENTITIES = "member_alarms", "member_entities"
-"""The topics for business services: changed alarms, and the ids of changed entities. They need a subscription."""
+"""The topics with changed alarms and entity ids for business services. They are written only while subscribed."""
 
 SUBSCRIPTION_SECONDS = 600.0
 """A subscription ends after this long unless it is renewed, so that the feed does not grow without a consumer."""

@@ -52,7 +52,7 @@ class LookupCache(Generic[T]):
             return cached
 
     def has_value(self, key: str) -> bool:
-        """Return whether ``get`` has a value to fall back on, and so would do any lookup in the background."""
+        """Return whether a usable value is cached. If so, ``get`` refreshes it in the background."""
         loaded_at, cached = self._known.get(key, (float("-inf"), None))
         return cached is not None and self._clock() - loaded_at < STALE_TTL
 

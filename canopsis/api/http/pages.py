@@ -27,7 +27,7 @@ def html_response(html: str, style: str, status: int = 200) -> Response:
 
 
 def restrict_to_style(response: Response, style: str) -> None:
-    """Forbid a page every resource but the inline ``style``, and keep it out of search engines."""
+    """Set headers that allow only the inline ``style``, and keep the page out of search engines."""
     style_hash = b64encode(hashlib.sha256(style.encode()).digest()).decode()
     response.headers["Content-Security-Policy"] = (
         f"default-src 'none'; style-src 'sha256-{style_hash}'; img-src data:; "

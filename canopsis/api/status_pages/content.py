@@ -25,7 +25,7 @@ from canopsis.store.maintenance import windows
 from canopsis.store.mongo.client import Store
 
 PAGE_SECONDS, DAYS_SECONDS = 5, 60
-"""How long a process keeps a page, and the bars of a business service. Readers cost no query in between."""
+"""Seconds for which a process caches a page, and the daily bars of a business service."""
 
 MAINTENANCE_AHEAD = 14 * 86_400
 MAX_MAINTENANCE = 20

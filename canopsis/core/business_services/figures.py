@@ -115,7 +115,7 @@ class SlaFigures(msgspec.Struct, kw_only=True):
 
 
 def figures_of(service_id: str, frame: ReportFrame, totals: Totals, *, revision: int, now: float) -> SlaFigures:
-    """Compute the figures from the totals of ``frame.measured``. The rest of a running period adds to the budget."""
+    """Compute the SLA figures from the measured totals. The budget includes the service hours still to come."""
     terms, remaining = frame.version.terms, frame.remaining
     budget = left = None
     if terms.target is not None:

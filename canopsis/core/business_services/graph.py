@@ -41,7 +41,7 @@ class Link:
     matches: int = 0
 
     def counted(self, status: Status) -> Status:
-        """Return the status that a member counts with over this link."""
+        """Apply the member's ``states`` and ``when_missing`` to a status."""
         if status.no_data:
             is_expected = self.member.when_missing == "ok" and status in (MISSING, _EMPTY)
             return HEALTHY if is_expected else status
@@ -202,7 +202,7 @@ class Graph:
                     yield entity_id, link, link.counted(membership.status)
 
     def _count_matches(self, links: Iterable[Link], change: int) -> None:
-        """Count an entity in its patterns. A pattern without matches counts as one member without data."""
+        """Add ``change`` to each pattern's match count. A pattern without matches is one member without data."""
         for link in links:
             if link.member.pattern:
                 if not link.matches:

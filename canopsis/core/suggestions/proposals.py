@@ -33,7 +33,7 @@ MIN_HEALED, MIN_SHARE_HEALED = 10, 0.75
 """A delay must silence this many alarms of a check that nobody touched, and this share of all its alarms."""
 
 MIN_SHARE_FOLLOWED = 0.5
-"""An alarm on another host must follow this share of the cause's alarms. So many pairs need stronger evidence."""
+"""A follower on another host must follow this share of the cause's alarms, because such pairs are far more numerous."""
 
 _WEEKDAYS = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
 _MAX_NAMED = 3
@@ -185,7 +185,7 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
         and not _is_explained(checks[each.cause], checks[each.follower], parents)
     ]
 
-    # A second parent would mean a second path, so a host gets only the one that it follows most often.
+    # Two parents would mean that both must be down, so suggest only the one that the host follows most often.
     parent_of: dict[str, AlarmSequence] = {}
     for each in sequences:
         follower = checks[each.follower]

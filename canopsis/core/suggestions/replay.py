@@ -99,7 +99,7 @@ def _delayed(rules: RuleSet[DelayRule, delay_rule.Delays], alarms: Sequence[Past
 
 
 def _begun_by(window: MaintenanceWindow, since: float) -> MaintenanceWindow:
-    """Move the start of a daily or weekly window back by whole weeks. One that begins next week has no past."""
+    """Move a daily or weekly window back by whole weeks, so that it also covers the time from ``since`` on."""
     if window.start is None or window.stop is None or not _REPEATS_WEEKLY.fullmatch(window.rrule):
         return window
     weeks = max(0, ceil((window.start.timestamp() - since) / _WEEK.total_seconds()))
@@ -123,14 +123,14 @@ def _grouped_by_rule(rules: Rules, alarms: Sequence[PastAlarm]) -> Iterator[_Out
 
 
 def _newly_grouped(rules: Rules, changed: Mapping[PastAlarm, Mapping[str, Any]]) -> Iterator[_Outcome]:
-    """Yield the alarms that open as followers with these rules and fields, and that did not without."""
+    """Yield the alarms that become followers only because of ``rules`` or the ``changed`` fields."""
     anyway = _play(RuleSet(), {each: node_of(each.fields, RuleSet()) for each in changed})
     outcomes = _play(rules, {each: node_of(fields, rules) for each, fields in changed.items()})
     return (each for each in outcomes.items() if each[0] not in anyway)
 
 
 def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
-    """Return the alarms that overlap in time with a possible cause or follower. Most do not, and cost nothing."""
+    """Return the alarms that overlap in time with a possible cause or follower. Only these need replaying."""
     offered = {key for node in nodes.values() for key in (*node.offers, *node.shares)}
     by_key: dict[GroupingKey, list[PastAlarm]] = defaultdict(list)
     for alarm in sorted(nodes, key=lambda each: each.opened):
@@ -146,7 +146,7 @@ def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
 
 
 def _overlapping(alarms: Sequence[PastAlarm]) -> list[list[PastAlarm]]:
-    """Split alarms, in the order of their opening, wherever none is open."""
+    """Group alarms whose lifetimes overlap. ``alarms`` must be sorted by their opening time."""
     runs: list[list[PastAlarm]] = []
     until = -inf
     for alarm in alarms:
@@ -158,7 +158,7 @@ def _overlapping(alarms: Sequence[PastAlarm]) -> list[list[PastAlarm]]:
 
 
 def _play(rules: Rules, nodes: Mapping[PastAlarm, AlarmNode]) -> dict[PastAlarm, bool]:
-    """Play alarms through the graph of the engine. Return those that opened as followers, and whether they stayed."""
+    """Replay alarms through the grouping graph. Map each that opened as a follower to whether it stayed one."""
     graph, by_id = CauseGraph(rules), {each.id: each for each in _able_to_group(nodes)}
     followers: dict[PastAlarm, bool] = {}
 
@@ -191,7 +191,7 @@ def _play(rules: Rules, nodes: Mapping[PastAlarm, AlarmNode]) -> dict[PastAlarm,
         elif change == is_resolved:
             graph.remove(alarm_id)
         else:
-            # By now it may have joined a group, or have outlived its cause and left it.
+            # Regroup before the alarm ends: it may be a new follower, or its cause's grace period may be over.
             if alarm in just_opened or (alarm in followers and not changes):
                 settle(now)
             graph.put(node_of({**alarm.fields, "state": 0, "updated": now}, rules))

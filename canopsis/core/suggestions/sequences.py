@@ -19,7 +19,7 @@ MIN_LIFT = 5
 """A sequence must be this many times as frequent as it is by chance."""
 
 MIN_SHARE_FIRST = 0.6
-"""The cause must be the earliest of all candidates this often. Otherwise both probably follow a third alarm."""
+"""The cause must be the earliest candidate in this share of cases. Otherwise both probably follow a third alarm."""
 
 _MAX_CAUSES = 8
 """Only the first alarms of a minute are candidates, so that a storm does not cost the square of its size."""
@@ -41,7 +41,7 @@ _Times = Mapping[str, Sequence[float]]
 """The sorted onsets of one kind, by place."""
 
 _Lags = dict[tuple[str, float], float]
-"""For the place and time of each follower that had the cause before it: how many seconds before."""
+"""Maps the place and time of a follower's onset to the seconds since the cause began."""
 
 
 @dataclass(frozen=True, slots=True)

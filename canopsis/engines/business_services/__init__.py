@@ -22,13 +22,13 @@ from canopsis.store.business_services.states import Progress
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 
 PROGRESS_INTERVAL = 5
-"""The most seconds between two records that the engine is running."""
+"""The engine stores its progress at least this often, in seconds, even while nothing changes."""
 
 _SUBSCRIPTION_INTERVAL = 60.0
 
 
 class _Evaluation:
-    """Evaluates one set of definitions. It is discarded when anything is in doubt."""
+    """Evaluates one set of definitions. It is replaced after an edit, an error or a takeover."""
 
     def __init__(self, definitions: Mapping[str, BusinessService], progress: Progress | None) -> None:
         self._definitions = definitions
@@ -39,7 +39,7 @@ class _Evaluation:
         self._subscribed = -inf
 
     def is_current(self, definitions: Mapping[str, BusinessService], stored: Progress | None, now: float) -> bool:
-        """Return whether the last run was stored, no other instance has run since, and it was not long ago."""
+        """Return whether this evaluation can continue: same definitions, its own last run is stored, and no gap."""
         has_paused = self._recorder is not None and stored is not None and stored.gap_start(now) is not None
         return definitions is self._definitions and stored == self._progress and not has_paused
 
@@ -87,7 +87,7 @@ class BusinessServiceEngine(Engine):
         self._windows = LiveRules(maintenance_window.KIND)
         self._evaluation: _Evaluation | None = None
         self._unused: object = None
-        """The empty set of definitions for which nothing is left to clean up."""
+        """The cached empty definitions, once all clean-up is done. While they are current, a run does nothing."""
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Evaluate what has changed, and return the writes and events that follow. Raises StoreError."""

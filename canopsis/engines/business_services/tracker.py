@@ -62,7 +62,7 @@ class MemberTracker:
 
     @property
     def has_updates(self) -> bool:
-        """Whether some entities do not say yet which business services they are members of."""
+        """Whether the membership of some entities still has to be written to their documents."""
         return bool(self._unrecorded)
 
     def load_more(self, now: float, ctx: Context) -> None:

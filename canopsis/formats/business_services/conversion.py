@@ -34,7 +34,7 @@ class Conversion(msgspec.Struct):
         self.notes.append(ConversionNote(where, text))
 
     def drop_empty(self) -> None:
-        """Leave out the business services without members, which the other tools allow, and the references to them."""
+        """Remove empty business services and the references to them. Icinga and Zabbix allow these, and we do not."""
         while empty := {each["id"] for each in self.items if not each.get("members")}:
             for service_id in sorted(empty):
                 self.note(service_id, "It has no members, and is left out. It counted as OK.")

@@ -103,7 +103,7 @@ class LiveGraph(NamedTuple):
 
 
 def evaluate(db: Store, definitions: Iterable[BusinessService], now: float, seconds: float) -> LiveGraph:
-    """Evaluate business services from scratch. Those that they contain and that are not given keep their stored state.
+    """Evaluate business services from scratch. A nested one that is not in ``definitions`` uses its stored state.
 
     Raises TimeoutError if finding the members takes more than ``seconds``; StoreError.
     """
