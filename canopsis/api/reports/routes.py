@@ -8,9 +8,10 @@ import msgspec
 from flask import Response
 from msgspec import structs
 
+from canopsis.api.alarms.routes import ALARM_WITH_STEPS
 from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
-from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.api.http.visibility import may_see_addresses
 from canopsis.core.alarms.alarm import Alarm
@@ -27,8 +28,6 @@ from canopsis.store.notifications import about_alarm
 resource = Resource("reports", service="reports")
 
 MAX_FOLLOWERS = 100
-
-_ALARM = ItemLookup("alarm", "alarm_id", alarms.get_with_steps, entity="entity_id")
 
 
 class IncidentQuery(msgspec.Struct, frozen=True):
@@ -48,10 +47,10 @@ class IncidentTimeline(msgspec.Struct):
     "Write the timeline of an alarm's incident as Markdown: its cause, followers, notifications and actions.",
     subject="notifications",
     bounded=True,
-    segments=_ALARM.segments,
+    segments=ALARM_WITH_STEPS.segments,
     query=IncidentQuery,
     answer=IncidentTimeline,
-    answers={404: _ALARM.none},
+    answers={404: ALARM_WITH_STEPS.none},
 )
 def incident_timeline(call: Call) -> Response:
     query: IncidentQuery = call.query
@@ -65,7 +64,7 @@ def incident_timeline(call: Call) -> Response:
         found = call.ask(alarms.get_with_steps, alarm_id)
         return msgspec.convert(found, Alarm) if found and is_visible(found["entity_id"]) else None
 
-    cause = msgspec.convert(_ALARM.find(call), Alarm)
+    cause = msgspec.convert(ALARM_WITH_STEPS.find(call), Alarm)
     if not is_visible(cause.entity_id):
         raise RequestError(403, f"the alarm {cause.id} is outside the scope in which {call.user} may read alarms")
     cause = (cause.cause and with_steps(cause.cause.alarm_id)) or cause
