@@ -54,7 +54,7 @@ def markdown_of(incident: Incident, zone: ZoneInfo, language: str) -> str:
     facts = {
         "alarm": cause.display_name or cause.id,
         "began": f"{time(cause.created)}: {cause.initial_output}".removesuffix(": "),
-        "acknowledged": texts["never"]
+        "acknowledged": texts["not_acknowledged"]
         if ack is None
         else texts["acknowledged_by"].format(duration=text_of(ack.t - cause.created), author=ack.author),
         "recovered": texts["not_recovered"]
