@@ -87,13 +87,15 @@ def main() -> int:
         began = time.monotonic()
         found, across_hosts = suggested(rows)
         seconds = time.monotonic() - began
-        by_chance = [suggested(shifted(rows, count, seed))[0] for seed in range(SHUFFLES)]
+        by_chance = [suggested(shifted(rows, count, seed)) for seed in range(SHUFFLES)]
+        worst, worst_across_hosts = max(by_chance, key=lambda each: len(each[0]) + each[1])
         every_pair = {(one, other) for one in range(count) for other in range(count) if one != other}
         print(f"{archive.name}: {len(rows):,} alarms in {seconds:.1f} s; {across_hosts} across hosts are not scored")
+        print(f"after the worst shift: {worst_across_hosts} across hosts")
         results = {
             "suggestions": found,
             "every pair": every_pair,
-            f"shifted, worst of {SHUFFLES}": max(by_chance, key=len),
+            f"shifted, worst of {SHUFFLES}": worst,
         }
         print(table([{"method": name, **scores(pairs, true)} for name, pairs in results.items()]), flush=True)
     return 0
