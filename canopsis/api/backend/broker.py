@@ -10,9 +10,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from typing import TypeVar
 
-from canopsis.api.backend.batcher import CallBatcher, Task
 from canopsis.api.backend.circuit_breaker import CircuitBreaker
 from canopsis.api.backend.interfaces import BrokerSnapshot, Publication, QueueDepth
+from canopsis.call_batcher import CallBatcher, Task
 from canopsis.core.health import Server
 from canopsis.errors import InputError, TransportError
 from canopsis.transport.connection import Connection, connect

@@ -9,7 +9,7 @@ from itertools import chain
 
 import pytest
 
-from canopsis.api.backend.batcher import CallBatcher, Task
+from canopsis.call_batcher import CallBatcher, Task
 from canopsis.errors import InputError, TransportError
 from canopsis.ops import wait
 
