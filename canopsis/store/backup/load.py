@@ -18,13 +18,12 @@ from canopsis.store.backup import oplog
 from canopsis.store.backup.parts import Part
 from canopsis.store.coordination import fences, leases
 from canopsis.store.mongo import expiry, indexes
-from canopsis.store.mongo.client import Store, rejection_reason, store_errors
+from canopsis.store.mongo.client import Store, has_only_duplicates, rejection_reason, store_errors
 from canopsis.store.mongo.migrations import META, RESTORE
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import Retention
 
 _NEXT_META = "meta_restored"
-_DUPLICATE = 11000
 _REHEARSAL = "restore_rehearsal"
 _REHEARSAL_SECONDS = 30.0
 
@@ -147,5 +146,5 @@ def _insert(db: Store, name: str, part: Part) -> None:
         db[name].insert_many(part.documents(), ordered=False, bypass_document_validation=True)
     except BulkWriteError as error:
         # A document that changed before its page was read is in the backup twice.
-        if error.details["writeConcernErrors"] or any(e["code"] != _DUPLICATE for e in error.details["writeErrors"]):
+        if not has_only_duplicates(error):
             raise

@@ -22,7 +22,7 @@ from canopsis.core.subject import names_in
 from canopsis.errors import InputError, StoreError
 from canopsis.store import entities
 from canopsis.store.entities import CHANGED, COLLECTION, comments
-from canopsis.store.mongo.client import Store, rejection_reason, store_errors
+from canopsis.store.mongo.client import Store, has_only_duplicates, rejection_reason, store_errors
 from canopsis.store.mongo.field_names import escape, unescape
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import SizeCheck, allow_any_size
@@ -31,7 +31,6 @@ _ATTEMPTS = 5
 _BATCH_SIZE = 250
 """The size of a bulk write that even a busy database finishes within the web server's timeout."""
 
-_DUPLICATE = 11000
 _EDITABLE_FIELDS = (*EDITABLE_FIELDS, "pinned", "origins", "imported", "deleted")
 _escaped = lru_cache(4096)(escape)
 """Cached, because the rows of an import repeat the same few info names."""
@@ -171,7 +170,7 @@ def _write_batch(db: Store, writes: list[Write]) -> bool:
         try:
             done = db[COLLECTION].bulk_write(writes, ordered=False)
         except BulkWriteError as error:
-            if {each["code"] for each in error.details["writeErrors"]} != {_DUPLICATE}:
+            if not has_only_duplicates(error):
                 raise StoreError(f"writing entities: {rejection_reason(error)}") from error
             return False
     return done.inserted_count + done.matched_count == len(writes)

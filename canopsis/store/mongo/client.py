@@ -64,6 +64,8 @@ _TRANSIENT_LABELS = (
 )
 """Error labels with which MongoDB marks an operation as retryable, whatever its error code."""
 
+DUPLICATE_KEY = 11000
+
 _UNTRUSTED_CERTIFICATE = "CERTIFICATE_VERIFY_FAILED"
 
 
@@ -121,9 +123,26 @@ def store_errors(what: str) -> Iterator[None]:
         hint = "; see ca_file in etc/storage.conf" if _UNTRUSTED_CERTIFICATE in str(error) else ""
         raise StoreError(f"{what}: the database does not answer: {bounded(str(error))}{hint}") from error
     except OperationFailure as error:
-        if is_transient(error.code) or any(error.has_error_label(label) for label in _TRANSIENT_LABELS):
-            raise StoreError(f"{what}: the database is temporarily unavailable: {bounded(str(error))}") from error
+        if _can_be_retried(error):
+            reason = rejection_reason(error) if isinstance(error, BulkWriteError) else bounded(str(error))
+            raise StoreError(f"{what}: the database is temporarily unavailable: {reason}") from error
         raise
+
+
+def _can_be_retried(error: OperationFailure) -> bool:
+    if any(error.has_error_label(label) for label in _TRANSIENT_LABELS):
+        return True
+    if isinstance(error, BulkWriteError):
+        # Its own code is always the same. The codes that matter are those of the single writes.
+        failures = [*error.details.get("writeErrors", ()), *error.details.get("writeConcernErrors", ())]
+        return any(is_transient(failure.get("code")) for failure in failures)
+    return is_transient(error.code)
+
+
+def has_only_duplicates(error: BulkWriteError) -> bool:
+    """Return whether a bulk write failed for no other reason than keys that already exist."""
+    codes = {failure["code"] for failure in error.details["writeErrors"]}
+    return codes == {DUPLICATE_KEY} and not error.details.get("writeConcernErrors")
 
 
 def rejection_reason(error: Exception) -> str:

@@ -16,7 +16,7 @@ from pymongo.errors import BulkWriteError
 from canopsis.errors import Fenced, InputError, StoreError
 from canopsis.store.coordination import fences
 from canopsis.store.coordination.fences import UNFENCED, Claim
-from canopsis.store.mongo.client import Store, is_transient, store_errors
+from canopsis.store.mongo.client import DUPLICATE_KEY, Store, is_transient, store_errors
 from canopsis.store.mongo.operations import (
     Delete,
     Document,
@@ -33,8 +33,6 @@ from canopsis.store.mongo.operations import (
 
 MAX_DOCUMENT = 16 * 1024 * 1024 - 4096
 """The maximum BSON size of a document, slightly below MongoDB's limit of 16 MiB."""
-
-_DUPLICATE = 11000
 
 
 @dataclass(slots=True)
@@ -137,7 +135,7 @@ def _guarded(operation: Guarded) -> UpdateOne:
 def _translate_error(collection: str, error: BulkWriteError) -> Exception:
     """Return the exception to raise for a bulk write that failed in a transaction, based on its first error."""
     failure: Document = next(iter((error.details or {}).get("writeErrors", ())), {})
-    if failure.get("code") == _DUPLICATE:
+    if failure.get("code") == DUPLICATE_KEY:
         return Fenced(f"{collection} already has a document with this key: {failure.get('keyValue')}")
     if is_transient(failure.get("code")):
         return StoreError(f"writing {collection}: {failure.get('errmsg')}")
@@ -214,7 +212,7 @@ def _check_duplicates(collection: str, error: BulkWriteError) -> int:
     details = error.details or {}
     for failure in details.get("writeErrors", ()):
         code = failure.get("code")
-        if code == _DUPLICATE and list(failure.get("keyPattern", ())) == ["_id"]:
+        if code == DUPLICATE_KEY and list(failure.get("keyPattern", ())) == ["_id"]:
             continue
         if is_transient(code):
             raise StoreError(f"writing {collection}: {failure.get('errmsg')}") from error
@@ -231,7 +229,8 @@ def _update(db: Store, collection: str, operations: list[Upsert], done: WriteCou
         details = error.details or {}
         _check_concern(collection, error, details)
         if all(
-            failure.get("code") == _DUPLICATE or is_transient(failure.get("code")) for failure in details["writeErrors"]
+            failure.get("code") == DUPLICATE_KEY or is_transient(failure.get("code"))
+            for failure in details["writeErrors"]
         ):
             # Two concurrent upserts tried to create the same document. A retry will find it.
             raise StoreError(f"writing {collection}: {details['writeErrors'][0].get('errmsg')}") from error

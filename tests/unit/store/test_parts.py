@@ -192,6 +192,14 @@ def test_a_server_that_has_not_its_keys_yet_is_waited_for():
         raise OperationFailure("No keys found for HMAC that is valid for time: { ts: Timestamp(1, 81) }", 211)
 
 
+@pytest.mark.parametrize(
+    "error", [failed({"code": 11602, "errmsg": "gone"}), failed(concerns=[{"code": 91, "errmsg": "gone"}])]
+)
+def test_a_bulk_write_that_a_failover_interrupts_is_a_store_error(error):
+    with pytest.raises(StoreError, match="temporarily unavailable: gone"), store_errors("writing notifications"):
+        raise error
+
+
 def test_a_server_that_says_itself_try_again():
     details = {"code": 999_999, "errorLabels": ["RetryableWriteError"]}
     with pytest.raises(StoreError, match="temporarily unavailable"), store_errors("reading alarms"):
