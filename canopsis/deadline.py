@@ -8,6 +8,8 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
+from canopsis.timers import call_later
+
 _RECHECK_SECONDS = 0.05
 
 
@@ -19,17 +21,17 @@ def socket_deadline(seconds: float, sock_of: Callable[[], socket.socket | None])
     """
     finished, expired = threading.Event(), threading.Event()
 
-    def watch() -> None:
-        wait = seconds
+    def expire() -> None:
+        if finished.is_set():
+            return
+        expired.set()
+        if (sock := sock_of()) is not None:
+            with suppress(OSError):  # It is already closed.
+                sock.shutdown(socket.SHUT_RDWR)
         # At the deadline, the socket may not exist yet, or TLS may be about to replace it. So keep looking.
-        while not finished.wait(wait):
-            expired.set()
-            if (sock := sock_of()) is not None:
-                with suppress(OSError):  # It is already closed.
-                    sock.shutdown(socket.SHUT_RDWR)
-            wait = _RECHECK_SECONDS
+        call_later(_RECHECK_SECONDS, expire)
 
-    threading.Thread(target=watch, name="deadline", daemon=True).start()
+    timer = call_later(seconds, expire)
     try:
         yield expired
     except (OSError, EOFError, http.client.HTTPException):
@@ -38,3 +40,4 @@ def socket_deadline(seconds: float, sock_of: Callable[[], socket.socket | None])
         raise
     finally:
         finished.set()
+        timer.cancel()
