@@ -39,11 +39,11 @@ PATIENCE = 300.0
 
 
 class TimedReceiver(Receiver):
-    """A webhook that records when each message arrived."""
+    """A webhook that records when each message arrived. It keeps connections open, as web servers do."""
 
     def __init__(self) -> None:
         self.times: list[float] = []
-        super().__init__()
+        super().__init__(keeps_alive=True)
         self._server.socket.listen(1024)
 
     def take(self, request: BaseHTTPRequestHandler) -> None:

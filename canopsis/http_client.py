@@ -1,6 +1,7 @@
 """The HTTP client of notifiers, logins, commands and probes, built on urllib3.
 
-It opens one connection per request, verifies certificates, follows no redirect and ignores proxy variables.
+It verifies certificates, follows no redirect and ignores proxy variables. Each request opens its own connection, unless
+the caller asks for ``keep_alive``.
 
 It uses urllib3's connections rather than its pools, for two reasons. Callers must know whether a failed request was
 sent, and the overall deadline needs the socket. urllib3 is imported on first use, because most commands never need it.
@@ -12,8 +13,8 @@ import http.client
 import logging
 import ssl
 import time
-from collections.abc import Iterator, Mapping
-from contextlib import closing, contextmanager, nullcontext
+from collections.abc import Hashable, Iterator, Mapping
+from contextlib import closing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
 from functools import lru_cache
 from http import HTTPStatus
@@ -25,6 +26,7 @@ from canopsis import __version__
 from canopsis.core.retry_after import seconds_to_wait
 from canopsis.deadline import socket_deadline
 from canopsis.errors import HttpError
+from canopsis.idle_connections import IdleConnections
 from canopsis.outbound_proxy import NO_PROXY, ProxySettings
 
 if TYPE_CHECKING:
@@ -32,6 +34,10 @@ if TYPE_CHECKING:
 
 # Its warnings quote the URL, which often holds a token.
 logging.getLogger("urllib3").setLevel(logging.ERROR)
+
+_idle_connections = IdleConnections()
+
+_CLOSED_BY_SERVER = (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError)
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +58,14 @@ class Response:
 
 
 @dataclass(frozen=True, slots=True)
+class _Request:
+    method: str
+    target: str
+    body: bytes | None
+    headers: Mapping[str, str]
+
+
+@dataclass(frozen=True, slots=True)
 class Client:
     """An HTTP client and its settings. Times are in seconds.
 
@@ -64,6 +78,8 @@ class Client:
         connect_timeout: Replaces ``timeout`` for connecting.
         streaming: Whether ``timeout`` limits each read instead of the exchange, so that a long download can finish.
         proxy: The proxy, for the URLs that it applies to.
+        keep_alive: Whether to reuse a connection that has just served a request. If the server closes it instead of
+            responding, the request is repeated on a new one. Use it only for requests that may arrive twice.
     """
 
     timeout: float
@@ -74,6 +90,7 @@ class Client:
     connect_timeout: float | None = None
     streaming: bool = False
     proxy: ProxySettings = NO_PROXY
+    keep_alive: bool = False
 
     def request(
         self, method: str, url: str, body: bytes | None = None, headers: Mapping[str, str] | None = None
@@ -89,13 +106,7 @@ class Client:
             given += self.proxy.login_headers().items()
         unique_headers = dict({name.lower(): (name, value) for name, value in given}.values())
 
-        with closing(self.connect(url)) as connection, self._http_errors(url, self.timeout, sent=True):
-            # The connection drops its reference to the socket when the response says "Connection: close".
-            sock = connection.sock
-            deadline = nullcontext() if self.streaming else socket_deadline(self.timeout, lambda: sock)
-            with deadline, _unwrapped_errors():
-                response = self._exchange(connection, method, target, body=body, headers=unique_headers)
-
+        response = self._send(url, _Request(method, target, body, unique_headers))
         if is_forwarded and response.status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
             raise HttpError(f"407 Proxy Authentication Required{self._route(url)}", sent=False)
         return response
@@ -139,15 +150,43 @@ class Client:
             connection.set_tunnel(*_address_of(url), headers=self.proxy.login_headers())
         return connection
 
-    def _exchange(
-        self, connection: HTTPConnection, method: str, target: str, *, body: bytes | None, headers: Mapping[str, str]
-    ) -> Response:
+    def _send(self, url: str, request: _Request) -> Response:
+        with self._http_errors(url, self.timeout, sent=True):
+            if self.keep_alive and (idle := _idle_connections.take(self._pool_key(url))) is not None:
+                # The server may have closed the connection while the request was on its way.
+                with suppress(*_CLOSED_BY_SERVER):
+                    return self._send_over(idle, url, request)
+            return self._send_over(self.connect(url), url, request)
+
+    def _send_over(self, connection: HTTPConnection, url: str, request: _Request) -> Response:
+        """Exchange a request within the timeout. Then close the connection, or keep it for the next request."""
+        # The connection drops its reference to the socket when the response says "Connection: close".
+        sock = connection.sock
+        deadline = nullcontext() if self.streaming else socket_deadline(self.timeout, lambda: sock)
+        try:
+            with deadline, _unwrapped_errors():
+                response, is_read_to_end = self._exchange(connection, request)
+        except BaseException:
+            connection.close()
+            raise
+        if self.keep_alive and is_read_to_end and not connection.is_closed:
+            _idle_connections.put(self._pool_key(url), connection)
+        else:
+            connection.close()
+        return response
+
+    def _pool_key(self, url: str) -> Hashable:
+        """Return what two requests must have in common to share a connection: the server, the trust and the proxy."""
+        return urlsplit(url).scheme, host_of(url), self.ca_file, self.verify, self.pinned, self.proxy
+
+    def _exchange(self, connection: HTTPConnection, request: _Request) -> tuple[Response, bool]:
+        """Return the response, and whether its body was read to the end."""
         connection.timeout = self.timeout
         connection.request(
-            method,
-            target,
-            body,
-            headers,
+            request.method,
+            request.target,
+            request.body,
+            request.headers,
             preload_content=False,
             decode_content=False,
             # A caller that accepts a cut body also accepts a short one. An error would repeat a delivered message.
@@ -155,8 +194,9 @@ class Client:
         )
         with closing(connection.getresponse()) as response:
             content = response.read(self.max_bytes)
+            is_read_to_end = response.isclosed()
         received = {name.lower(): value for name, value in response.headers.itermerged()}
-        return Response(
+        result = Response(
             status=response.status,
             reason=response.reason or "",
             content=content,
@@ -164,6 +204,7 @@ class Client:
             retry_after=seconds_to_wait(received.get("retry-after", ""), time.time()),
             headers=received,
         )
+        return result, is_read_to_end
 
     @contextmanager
     def _http_errors(self, url: str, timeout: float, *, sent: bool) -> Iterator[None]:

@@ -108,15 +108,19 @@ def request(
     headers: Mapping[str, str] | None = None,
     *,
     max_bytes: int = MOST_READ,
+    keep_alive: bool = False,
 ) -> HttpResponse:
     """Send an HTTP request, and return the response whatever its status. Raises DeliveryError if there is none.
 
     A ``body`` of bytes is sent as it is, any other as JSON. The content type is JSON unless ``headers`` give another.
+    ``keep_alive`` reuses connections. It may repeat the request at once, so it does not suit one that opens a ticket.
     """
     content = body if body is None or isinstance(body, bytes) else msgspec.json.encode(body)
     sent = {**({} if body is None else {"Content-Type": "application/json"}), **(headers or {})}
     proxy = site_proxy() if settings.use_proxy else NO_PROXY
-    client = Client(settings.timeout, settings.ca_file, settings.verify, max_bytes=max_bytes, proxy=proxy)
+    client = Client(
+        settings.timeout, settings.ca_file, settings.verify, max_bytes=max_bytes, proxy=proxy, keep_alive=keep_alive
+    )
     try:
         response = client.request(method, url, content, sent)
     except HttpError as error:

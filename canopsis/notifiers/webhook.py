@@ -47,7 +47,7 @@ def deliver(message: Message, settings: WebhookSettings) -> Receipt:
 def post(settings: WebhookSettings, message_id: str, body: bytes) -> Receipt:
     """Post a body to the webhook, as JSON unless the settings give another content type. Raises DeliveryError."""
     headers = {"Idempotency-Key": message_id, **settings.headers}
-    return taken(request(settings, "POST", settings.url, body, headers)).receipt
+    return taken(request(settings, "POST", settings.url, body, headers, keep_alive=True)).receipt
 
 
 def taken(answer: HttpResponse) -> HttpResponse:

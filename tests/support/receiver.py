@@ -23,11 +23,15 @@ class Receiver:
     refused: list[int] = field(default_factory=list)
     answer: dict[str, str] = field(default_factory=dict)
     said: bytes = b"thank you"
+    keeps_alive: bool = False
 
     def __post_init__(self):
         receiver, self._over = self, threading.Event()
 
         class Handler(BaseHTTPRequestHandler):
+            protocol_version = "HTTP/1.1" if receiver.keeps_alive else "HTTP/1.0"
+            disable_nagle_algorithm = True
+
             def do_POST(self):
                 receiver.take(self)
 
@@ -57,6 +61,8 @@ class Receiver:
         request.send_response(status)
         for name, value in self.answer.items():
             request.send_header(name, value)
+        if self.keeps_alive:
+            request.send_header("Content-Length", str(len(self.said)))
         request.end_headers()
         request.wfile.write(self.said)
 

@@ -31,7 +31,7 @@ class SlackSettings(HttpSettings, frozen=True):
 
 def deliver(message: Message, settings: SlackSettings) -> Receipt:
     response = post_with_fallback(
-        partial(request, settings, "POST", settings.url),
+        partial(request, settings, "POST", settings.url, keep_alive=True),
         with_buttons=_build_post(message, settings, with_buttons=True),
         without_buttons=_build_post(message, settings, with_buttons=False),
     )

@@ -31,7 +31,7 @@ class TeamsSettings(HttpSettings, frozen=True):
 
 def deliver(message: Message, settings: TeamsSettings) -> Receipt:
     response = post_with_fallback(
-        partial(request, settings, "POST", settings.url),
+        partial(request, settings, "POST", settings.url, keep_alive=True),
         with_buttons=_build_post(message, with_buttons=True),
         without_buttons=_build_post(message, with_buttons=False),
     )

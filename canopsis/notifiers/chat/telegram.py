@@ -50,7 +50,7 @@ class TelegramSettings(HttpSettings, frozen=True):
 def deliver(message: Message, settings: TelegramSettings) -> Receipt:
     url = f"{settings.url.rstrip('/')}/bot{settings.token}/sendMessage"
     response = post_with_fallback(
-        lambda body: _with_api_status(request(settings, "POST", url, body)),
+        lambda body: _with_api_status(request(settings, "POST", url, body, keep_alive=True)),
         with_buttons=_build_post(message, settings, with_buttons=True),
         without_buttons=_build_post(message, settings, with_buttons=False),
     )

@@ -47,7 +47,7 @@ def _enqueue(message: Message, settings: PagerDutySettings, action: Action) -> R
     if action == "open":
         links = [{"href": message.link, "text": OPEN}] if message.link else []
         event |= {"payload": _payload(message), "client": "Canopsis", "links": links}
-    response = request(settings, "POST", f"{settings.url.rstrip('/')}/v2/enqueue", event)
+    response = request(settings, "POST", f"{settings.url.rstrip('/')}/v2/enqueue", event, keep_alive=True)
     return response.confirmed(response.at("status") == "success", "PagerDuty").receipt
 
 

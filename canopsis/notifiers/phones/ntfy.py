@@ -46,7 +46,7 @@ class NtfySettings(HttpSettings, frozen=True):
 def deliver(message: Message, settings: NtfySettings) -> Receipt:
     url = f"{settings.url.rstrip('/')}/"
     response = post_with_fallback(
-        lambda body: request(settings, "POST", url, body, _login(settings)),
+        lambda body: request(settings, "POST", url, body, _login(settings), keep_alive=True),
         with_buttons=_build_post(message, settings, with_buttons=True),
         without_buttons=_build_post(message, settings, with_buttons=False),
     )
