@@ -12,9 +12,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Generic, TypeVar
 
-from canopsis.errors import TransportError
+from canopsis.errors import StoreError, TransportError
 
 T = TypeVar("T")
+R = TypeVar("R")
+
+_MAX_CALLS = 100
 
 
 @dataclass(slots=True, eq=False)
@@ -96,3 +99,39 @@ class CallBatcher(Generic[T]):
                 tasks.append(self._waiting.popleft())
                 size += self._size_of(tasks[-1].wanted)
         return tasks
+
+
+@dataclass(slots=True)
+class _Call(Generic[T, R]):
+    argument: T
+    result: R = field(init=False)
+
+
+class BatchedFunction(Generic[T, R]):
+    """Lets each thread call a function of many items with one item. ``function`` returns one result for each item.
+
+    A StoreError goes to every caller of the batch. After any other error, ``function`` is called again with each item
+    alone, so that one bad item does not fail the others.
+    """
+
+    def __init__(self, function: Callable[[Sequence[T]], Sequence[R]]) -> None:
+        self._function = function
+        self._batcher: CallBatcher[_Call[T, R]] = CallBatcher(self._process, lambda _call: 1, _MAX_CALLS)
+
+    def __call__(self, argument: T) -> R:
+        call: _Call[T, R] = _Call(argument)
+        self._batcher.do(call)
+        return call.result
+
+    def _process(self, tasks: Sequence[Task[_Call[T, R]]]) -> None:
+        try:
+            results = self._function([task.wanted.argument for task in tasks])
+        except Exception as error:  # noqa: BLE001 - it is raised in the threads that called
+            for task in tasks:
+                if isinstance(error, StoreError) or len(tasks) == 1:
+                    task.error = error
+                else:
+                    self._process([task])
+        else:
+            for task, result in zip(tasks, results, strict=True):
+                task.wanted.result = result

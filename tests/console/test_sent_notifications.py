@@ -13,6 +13,7 @@ from canopsis.store.access import users
 from canopsis.store.access.users import User
 from canopsis.store.notifications import Lane, digests
 from tests.console.browser import visiting
+from tests.support.outbox import mark_sent
 from tests.support.web import PASSWORD
 
 SUBJECT = "2 messages: 2 critical"
@@ -32,7 +33,7 @@ def room(site):
     digests.unsent(site.db, lane)
     claimed = notifications.claim_one(site.db, name, never)
     assert claimed is not None
-    notifications.sent(site.db, claimed, "200 OK")
+    mark_sent(site.db, claimed, "200 OK")
     rows.update_many({"receiver": name}, {"$currentDate": {"created": True}})
     yield name
     rows.delete_many({"receiver": name})

@@ -9,8 +9,8 @@ from itertools import chain
 
 import pytest
 
-from canopsis.call_batcher import CallBatcher, Task
-from canopsis.errors import InputError, TransportError
+from canopsis.call_batcher import BatchedFunction, CallBatcher, Task
+from canopsis.errors import InputError, StoreError, TransportError
 from canopsis.ops import wait
 
 MOST = 100
@@ -94,3 +94,33 @@ def test_nobody_is_forgotten(threads):
     with ThreadPoolExecutor(threads) as pool:
         list(pool.map(server.sharing.do, range(20, 3020)))
     assert sorted(chain(*server.turns)) == list(range(20, 3020))
+
+
+@pytest.mark.parametrize(
+    ("numbers", "outcomes", "batches"),
+    [
+        ((2, 4), [6, 3], 1),
+        ((2, 0, 4), [6, ZeroDivisionError, 3], 4),
+        ((2, -1, 4), [StoreError] * 3, 1),
+    ],
+    ids=["each gets its result", "a bad item fails alone", "a failing database is not asked again"],
+)
+def test_a_batched_function_gives_each_caller_its_own_outcome(numbers, outcomes, batches):
+    calls, all_waiting = [], threading.Event()
+
+    def divide(items):
+        calls.append(items)
+        assert all_waiting.wait(10)
+        if -1 in items:
+            raise StoreError("unavailable")
+        return [12 // item for item in items]
+
+    batched = BatchedFunction(divide)
+    with ThreadPoolExecutor(len(numbers) + 1) as pool:
+        pool.submit(batched, 1)
+        assert wait.until(lambda: calls, 10)
+        futures = [pool.submit(batched, number) for number in numbers]
+        assert wait.until(lambda: batched._batcher.waiting == len(numbers), 10)
+        all_waiting.set()
+    assert [type(each.exception()) if each.exception() else each.result() for each in futures] == outcomes
+    assert len(calls) - 1 == batches

@@ -14,6 +14,7 @@ from canopsis.engines.notification_sender.delivery import SenderSnapshot
 from canopsis.engines.notification_sender.dispatcher import Dispatcher
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.engines.notification_sender.outbox import BatchedOutbox
 from canopsis.engines.notification_sender.threads import DeliveryPool
 from canopsis.runtime.contract import Context, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
@@ -28,7 +29,7 @@ class NotificationSender(Engine):
 
     def __init__(self, options: SenderOptions) -> None:
         self._options = options
-        self._threads = DeliveryPool(options.threads)
+        self._threads = DeliveryPool(options.threads, options.mail_threads)
         self._rules = LiveRules(KIND)
         self._directory = LiveDeclared(directory.KINDS)
         self._dispatcher = Dispatcher(self._rules, self._directory)
@@ -56,7 +57,16 @@ class NotificationSender(Engine):
         links = LinkBuilder(self._options, settings or notification_settings.NO_SETTINGS, ctx)
         # Account for the queries above. With a stale time, attempts would leave the rate limit window too early.
         now += time.monotonic() - before
-        self._threads.offer(due, SenderSnapshot(ctx, now, self._options, rules, declared[receiver.KIND.name], links))
+        snapshot = SenderSnapshot(
+            ctx=ctx,
+            began=now,
+            options=self._options,
+            rules=rules,
+            receivers=declared[receiver.KIND.name],
+            links=links,
+            outbox=BatchedOutbox(ctx),
+        )
+        self._threads.offer(due, snapshot)
 
 
 MANIFEST = Manifest(

@@ -18,16 +18,15 @@ from canopsis.engines.notification_sender import reports, tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.engines.notification_sender.outbox import CLAIM_SECONDS, BatchedOutbox, TurnProgress, TurnRequest
 from canopsis.errors import CanopsisError, DeliveryError, InputError, RuleFailure, StoreError, bounded
 from canopsis.notifiers.notifier import Notifier, Settings, notifier_of
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.operations import Document
-from canopsis.store.notifications import ClaimedNotification, Lane, lanes
+from canopsis.store.notifications import ClaimedNotification, Delivery, Lane, lanes
 from canopsis.store.notifications.lanes import LaneLock
-
-CLAIM_SECONDS = 15.0
-"""Seconds until a sender's lock on a receiver's queue expires. The messages that it had claimed are then due again."""
+from canopsis.timers import call_later
 
 RENEW_SECONDS = 3.0
 
@@ -53,6 +52,7 @@ class SenderSnapshot:
     rules: Mapping[str, CompiledRule]
     receivers: Mapping[str, Receiver]
     links: LinkBuilder
+    outbox: BatchedOutbox
     _made: float = field(default_factory=time.monotonic)
 
     @property
@@ -91,8 +91,8 @@ class DeliveryTurn:
         self._claimed: ClaimedNotification | None = None
         self._blocked: set[str] = set()
         """The ids of alarms whose messages must wait for an earlier notification."""
-        self._only_pending: Document | None = None
-        """The outbox entry, if exactly one message is pending. Digests and further queries are then skipped."""
+        self._last_delivery: Delivery | None = None
+        """A delivery that ends the turn. It is recorded in one call with the release of the lock."""
         self._has_recovered = False
         """Whether the receiver has just accepted a message after an outage."""
 
@@ -103,23 +103,31 @@ class DeliveryTurn:
 
     def run(self) -> None:
         """Lock the receiver's queue and deliver due messages. Raises StoreError, and a notifier's unexpected errors."""
+        began = self._snapshot.now
         end = self._snapshot.age + TURN_SECONDS
-        self._held = held = self._ask(
-            lanes.take, self.lane, self._snapshot.ctx.new_id(), self._snapshot.now, CLAIM_SECONDS
-        )
-        if held is None:
+        channel: _Channel | DeliveryError
+        try:
+            channel = self._resolve_channel()
+        except DeliveryError as error:
+            channel = error
+        per_minute = channel.per_minute if isinstance(channel, _Channel) else None
+        start = self._snapshot.outbox.start(TurnRequest(self.lane, per_minute, began))
+        if start is None:
             return
+        self._held = held = start.lock
+
         with self._keep_locked(held):
-            channel: _Channel | DeliveryError
+            if start.only_message is None:
+                while self._snapshot.age < end and self._step(held, channel):
+                    self._claimed = None
+                return
+            claimed = ClaimedNotification.of(start.only_message)
+            # If the database was slow, the lock may have expired. Counting the attempt again also checks that.
+            is_lock_fresh = self._snapshot.now - began < RENEW_SECONDS
             try:
-                channel = self._resolve_channel()
+                self._last_delivery = self._attempt(claimed, held, channel, is_counted=is_lock_fresh)
             except DeliveryError as error:
-                channel = error
-            self._only_pending = self._ask(notifications.only_pending, self.lane)
-            while self._snapshot.age < end and self._step(held, channel):
-                self._claimed = None
-                if self._only_pending:
-                    return
+                self._record_failure(claimed, error)
 
     def handle_error(self, error: BaseException) -> None:
         """Log an exception that ``run`` raised, back off, and record the failed attempt."""
@@ -140,16 +148,19 @@ class DeliveryTurn:
         finished = threading.Event()
 
         def renew() -> None:
-            while not finished.wait(RENEW_SECONDS):
+            while not finished.is_set():
                 with suppress(StoreError):  # The next renewal may succeed. At worst, a message is repeated.
                     self._ask(lanes.keep, held, self._snapshot.now + CLAIM_SECONDS)
+                finished.wait(RENEW_SECONDS)
 
-        threading.Thread(target=renew, name="renew", daemon=True).start()
+        # Most turns end before the first renewal, and need no thread.
+        timer = call_later(RENEW_SECONDS, lambda: threading.Thread(target=renew, name="renew", daemon=True).start())
         try:
             yield
         finally:
             finished.set()
-            self._ask(lanes.release, held)
+            timer.cancel()
+            self._record(TurnProgress(self._last_delivery, release=held))
 
     def _resolve_channel(self) -> _Channel:
         """Resolve the receiver's notifier and settings. Raises DeliveryError if they are missing or invalid."""
@@ -195,16 +206,27 @@ class DeliveryTurn:
                 return False
             # Probe an unavailable receiver with single messages. The rest become one digest once it recovers.
             allowance = None if channel.notifier.tracks or held.failures else allowance
-        self._claimed = claimed = self._claim(allowance)
+        claimed = self._claim(allowance)
         if claimed is None:
             return False
         try:
-            return self._attempt(claimed, held, channel)
+            delivery = self._attempt(claimed, held, channel, is_counted=False)
         except DeliveryError as error:
-            self._retry_or_give_up(self._claimed or claimed, error)
-            if error.again:
-                self._back_off(error.after)
+            self._record_failure(claimed, error)
             return not error.again
+        if delivery is not None:
+            self._record(TurnProgress(delivery))
+        return delivery is not None
+
+    def _record(self, progress: TurnProgress) -> None:
+        if not self._snapshot.outbox.record(progress) and progress.delivery:
+            _LOG.warning("the notification %s took so long that another attempt was made", progress.delivery.claimed.id)
+
+    def _record_failure(self, claimed: ClaimedNotification, error: DeliveryError) -> None:
+        # Once the message is rendered, ``_claimed`` also has its subject.
+        self._retry_or_give_up(self._claimed or claimed, error)
+        if error.again:
+            self._back_off(error.after)
 
     def _back_off(self, retry_after: float = 0.0) -> None:
         """Back off exponentially with each failure, or for the time that the receiver requested, up to the maximum."""
@@ -213,8 +235,6 @@ class DeliveryTurn:
     def _claim(self, allowance: int | None) -> ClaimedNotification | None:
         """Claim the next message or digest. If more than ``allowance`` messages are pending, create a digest first."""
         now = self._snapshot.now
-        if self._only_pending:
-            return self._ask(notifications.claim_if_due, self._only_pending, now, CLAIM_SECONDS)
         digest = self._digests.claim(inf if self._has_recovered else now, now + CLAIM_SECONDS)
         if digest is None and allowance is not None and self._digests.fold(allowance, now):
             digest = self._digests.claim(now, self._snapshot.now + CLAIM_SECONDS)
@@ -224,8 +244,14 @@ class DeliveryTurn:
         self._blocked |= self._digests.held_back()
         return self._ask(notifications.claim, self.lane, now, CLAIM_SECONDS, self._blocked)
 
-    def _attempt(self, claimed: ClaimedNotification, held: LaneLock, channel: _Channel | DeliveryError) -> bool:
-        """Deliver one claimed message. Returns False if another sender has taken the lock. Raises DeliveryError."""
+    def _attempt(
+        self, claimed: ClaimedNotification, held: LaneLock, channel: _Channel | DeliveryError, *, is_counted: bool
+    ) -> Delivery | None:
+        """Deliver one claimed message. Returns None if another sender has taken the lock. Raises DeliveryError.
+
+        ``is_counted`` says that the lock already records this attempt for the rate limit.
+        """
+        self._claimed = claimed
         if claimed.attempts > self._snapshot.options.attempts:
             raise DeliveryError("the sending process stopped without reporting a result", again=False)
         if isinstance(channel, DeliveryError):
@@ -235,11 +261,10 @@ class DeliveryTurn:
             raise DeliveryError(f"the receiver has the notifier {channel.notifier.kind} now: no digests", again=False)
         message = self._message(claimed)
         self._claimed = claimed = replace(claimed, subject=message.subject)
-        if channel.per_minute is not None and not self._ask(lanes.spend, held, self._snapshot.now + CLAIM_SECONDS):
-            return False
-        if not self._ask(notifications.sent, claimed, bounded(self._deliver(message, held, channel))):
-            _LOG.warning("the notification %s took so long that another attempt was made", claimed.id)
-        return True
+        must_count = channel.per_minute is not None and not is_counted
+        if must_count and not self._ask(lanes.spend, held, self._snapshot.now + CLAIM_SECONDS):
+            return None
+        return Delivery(claimed, bounded(self._deliver(message, held, channel)))
 
     def _deliver(self, message: Message, held: LaneLock, channel: _Channel) -> str:
         is_unavailable = True

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from collections.abc import Sequence
+from dataclasses import replace
 from urllib.parse import urlencode
 
+from canopsis.call_batcher import BatchedFunction
 from canopsis.core import status
 from canopsis.core.notifications import rule
 from canopsis.core.notifications.ack_links import LIFETIME, PATH, AckLink, derive_link_id, sign_link
@@ -17,13 +19,14 @@ from canopsis.store import rules
 from canopsis.store.notifications import ack_links
 
 
-@dataclass(frozen=True, slots=True)
 class LinkBuilder:
     """Builds the console and acknowledgement links of outgoing messages. Delivery threads share one instance."""
 
-    options: SenderOptions
-    settings: NotificationSettings
-    ctx: Context
+    def __init__(self, options: SenderOptions, settings: NotificationSettings, ctx: Context) -> None:
+        self.options = options
+        self.settings = settings
+        self.ctx = ctx
+        self._save_and_sign = BatchedFunction(self._save_and_sign_all)
 
     @property
     def _site_url(self) -> str:
@@ -68,9 +71,13 @@ class LinkBuilder:
             contact=message.context.contact,
             expires=now + LIFETIME,
         )
-        self.ctx.ask(ack_links.save, link)
+        return self._save_and_sign(link)
+
+    def _save_and_sign_all(self, links: Sequence[AckLink]) -> list[str]:
+        self.ctx.ask(ack_links.save, links)
         # The key is not cached, so that links which are sent right after a revocation work.
-        return sign_link(link, self.ctx.ask(ack_links.ensure_key))
+        key = self.ctx.ask(ack_links.ensure_key)
+        return [sign_link(link, key) for link in links]
 
 
 def _awaits_acknowledgement(message: Message) -> bool:

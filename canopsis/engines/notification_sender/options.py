@@ -12,7 +12,10 @@ from canopsis.runtime.manifest import Options, about, count, seconds
 class SenderOptions(Options, frozen=True):
     """Options of the notification sender: concurrency, retry limits, and the console URL for links."""
 
-    threads: Annotated[int, count(1, 100, "Receivers that get notifications at the same time.")] = 8
+    threads: Annotated[int, count(1, 100, "Receivers that get notifications at the same time.")] = 64
+    mail_threads: Annotated[
+        int, count(1, 100, "How many of these may be mail receivers. Mail servers limit the connections of a client.")
+    ] = 8
     # Attempts are up to 10 minutes apart, so a day takes about 150. With the defaults, `give_up` ends the retries.
     attempts: Annotated[int, count(1, 1000, "Attempts before a notification is given up.")] = 200
     give_up: Annotated[

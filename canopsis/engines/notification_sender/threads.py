@@ -8,7 +8,9 @@ from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 
+from canopsis.engines.notification_sender import reports
 from canopsis.engines.notification_sender.delivery import MAX_BACKOFF, TURN_SECONDS, DeliveryTurn, SenderSnapshot
+from canopsis.notifiers import mail
 from canopsis.store.notifications import Lane
 
 _FAILING = "(failing)"
@@ -18,16 +20,20 @@ class DeliveryPool:
     """Schedules the outbox lanes (one queue per receiver) on a thread pool, round robin.
 
     Lanes are classed by notifier, and all failing lanes form one more class. A free thread goes to the class that has
-    the fewest threads. So a thousand mailboxes on a dead server delay a pager by at most one attempt.
+    the fewest threads. So a thousand mailboxes on a dead server delay a pager by at most one attempt. At most
+    ``mail_size`` threads send mail.
     """
 
-    def __init__(self, size: int) -> None:
+    def __init__(self, size: int, mail_size: int) -> None:
         self._size = size
+        self._mail_size = mail_size
         self._pool = ThreadPoolExecutor(size, "notify")
         self._lock = threading.Condition()
         self._queued: dict[str, deque[Lane]] = {}
         """The lanes that wait for a thread, by notifier or ``_FAILING``. The key served last moves to the end."""
         self._running: dict[Lane, str] = {}
+        self._mailing: set[Lane] = set()
+        """The running lanes that send mail."""
         self._resume_times: dict[Lane, float] = {}
         self._failing: set[Lane] = set()
         self._snapshot: SenderSnapshot | None = None
@@ -59,9 +65,14 @@ class DeliveryPool:
 
     def _start(self) -> None:
         """Start deliveries on free threads. Does nothing with a stale snapshot: another instance may be sending."""
-        while self._queued and len(self._running) < self._size and self._snapshot and self._snapshot.age < TURN_SECONDS:
+        while len(self._running) < self._size and self._snapshot and self._snapshot.age < TURN_SECONDS:
+            is_mail = {key: _sends_mail(lanes[0], self._snapshot) for key, lanes in self._queued.items()}
+            has_room_for_mail = len(self._mailing) < self._mail_size
+            candidates = [key for key in self._queued if has_room_for_mail or not is_mail[key]]
+            if not candidates:
+                return
             threads_by_class = Counter(self._running.values())
-            lane_class = min(self._queued, key=threads_by_class.__getitem__)
+            lane_class = min(candidates, key=threads_by_class.__getitem__)
             turn = DeliveryTurn(self._queued[lane_class][0], self._snapshot)
             try:
                 future = self._pool.submit(turn.run)
@@ -70,6 +81,8 @@ class DeliveryPool:
                 return
             waiting = self._queued.pop(lane_class)
             self._running[waiting.popleft()] = lane_class
+            if is_mail[lane_class]:
+                self._mailing.add(turn.lane)
             if waiting:
                 self._queued[lane_class] = waiting
             future.add_done_callback(partial(self._end, turn))
@@ -81,6 +94,7 @@ class DeliveryPool:
         finally:
             with self._lock:
                 del self._running[turn.lane]
+                self._mailing.discard(turn.lane)
                 self._lock.notify_all()
                 self._resume_times[turn.lane] = turn.resume_at
                 if turn.failures:
@@ -88,6 +102,11 @@ class DeliveryPool:
                 else:
                     self._failing.discard(turn.lane)
                 self._start()
+
+
+def _sends_mail(lane: Lane, snapshot: SenderSnapshot) -> bool:
+    is_report = lane.field == "rule" and reports.is_report(lane.name)
+    return is_report or _notifier(lane, snapshot) == mail.NOTIFIER.kind
 
 
 def _notifier(lane: Lane, snapshot: SenderSnapshot) -> str:

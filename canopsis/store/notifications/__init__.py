@@ -9,13 +9,14 @@ moving ``wake_at`` past the attempt's timeout; only the latest claim may record 
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Annotated, Any, Literal, NamedTuple, get_args
 
 import msgspec
-from pymongo import ASCENDING, DESCENDING, IndexModel
+from pymongo import ASCENDING, DESCENDING, IndexModel, UpdateOne
 
 from canopsis.core.notifications.message import Attachment, DigestItem
 from canopsis.core.notifications.outgoing import notification_id
@@ -143,6 +144,11 @@ class Lane(NamedTuple):
     field: Literal["receiver", "rule"]
     name: str
 
+    @classmethod
+    def of(cls, row: Mapping[str, Any]) -> Lane:
+        """Return the queue of an outbox entry."""
+        return cls("receiver", row["receiver"]) if row.get("receiver") else cls("rule", row["rule"])
+
     @property
     def waiting(self) -> Document:
         """The MongoDB filter for the pending notifications in this queue."""
@@ -174,6 +180,28 @@ class ClaimedNotification:
     subject: str = ""
     folded: tuple[DigestItem, ...] = ()
     attachments: tuple[Attachment, ...] = ()
+
+    @classmethod
+    def of(cls, row: Document) -> ClaimedNotification:
+        """Decode an outbox entry that ``claim_rows`` returned."""
+        return cls(
+            id=row["_id"],
+            rule=row["rule"],
+            alert=msgspec.json.decode(row["alert"]),
+            attempts=row["attempts"],
+            queued=row["queued"],
+            reached=frozenset(row.get("reached", ())),
+            subject=row.get("subject", ""),
+            folded=msgspec.convert(row.get("lines", ()), tuple[DigestItem, ...]),
+            attachments=msgspec.convert(row.get("attachments", ()), tuple[Attachment, ...]),
+        )
+
+
+class Delivery(NamedTuple):
+    """A notification that its receiver has accepted, and the receiver's response."""
+
+    claimed: ClaimedNotification
+    receipt: str
 
 
 def key_of(rule: str, alarm_id: str, event_id: str) -> str:
@@ -242,8 +270,7 @@ def due_lanes(db: Store, now: float) -> list[Lane]:
     ]
     with store_errors("reading notifications"):
         found = [each["_id"] for each in db[COLLECTION].aggregate(stages, hint="by_wake_at")]
-    lanes = (Lane("receiver", x["receiver"]) if x.get("receiver") else Lane("rule", x["rule"]) for x in found)
-    return list(dict.fromkeys(lanes))
+    return list(dict.fromkeys(map(Lane.of, found)))
 
 
 def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) -> ClaimedNotification | None:
@@ -269,20 +296,39 @@ def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float
     of_alarm = lane.waiting | {"alarm_id": alarm_id}
     with store_errors("taking a notification"):
         first = db[COLLECTION].find_one(of_alarm, sort=[("order", ASCENDING)], hint=lane.by_alarm)
-    return None if first is None else claim_if_due(db, first, now, seconds)
+    return None if first is None or first["wake_at"] > now else _claim(db, first, now + seconds)
 
 
-def only_pending(db: Store, lane: Lane) -> Document | None:
-    """Return the lane's only pending notification; None for zero, several or a digest. Raises StoreError."""
-    with store_errors("reading notifications"):
-        found = list(db[COLLECTION].find(lane.waiting, limit=2, hint=f"by_{lane.field}"))
-    return found[0] if len(found) == 1 and found[0]["alarm_id"] else None
+def only_pending(db: Store, lanes: Collection[Lane]) -> list[Document]:
+    """Return the notifications, except digests, that are the only pending ones of their lane. Raises StoreError.
+
+    It reads a bounded number of them. A lane may therefore be left out when another one is crowded.
+    """
+    alone = []
+    for field in {lane.field for lane in lanes}:
+        names = [lane.name for lane in lanes if lane.field == field]
+        condition = {"receiver": None, field: {"$in": names}, **_DUE}
+        limit = 4 * len(names)
+        with store_errors("reading notifications"):
+            rows = list(db[COLLECTION].find(condition, sort=[(field, ASCENDING)], limit=limit, hint=f"by_{field}"))
+        counts = Counter(row[field] for row in rows)
+        # At the limit, the last lane may have more than was read.
+        complete = rows[:-1] if len(rows) == limit else rows
+        alone += [row for row in complete if counts[row[field]] == 1 and row["alarm_id"]]
+    return alone
 
 
-def claim_if_due(db: Store, row: Document, now: float, seconds: float) -> ClaimedNotification | None:
-    """Claim a notification that was just read, if it is due and has not changed. Raises StoreError."""
+def claim_rows(db: Store, rows: Sequence[Document], until: float) -> list[Document]:
+    """Claim the notifications that have not changed since they were read, and return them. Raises StoreError."""
+    updates, outcomes = [], []
+    for row in rows:
+        unchanged = {name: row[name] for name in ("_id", "wake_at", "attempts", "state")}
+        claim = {"wake_at": until, "attempts": row["attempts"] + 1}
+        updates.append(UpdateOne(unchanged, {"$set": claim}, hint=_BY_ID))
+        outcomes.append({"_id": row["_id"]} | claim)
     with store_errors("taking a notification"):
-        return None if row["wake_at"] > now else _claim(db, row, now + seconds)
+        claimed_ids = _update_each(db, updates, outcomes)
+    return [row | outcome for row, outcome in zip(rows, outcomes, strict=True) if row["_id"] in claimed_ids]
 
 
 def claim_one(db: Store, notification_id: str, until: float) -> ClaimedNotification | None:
@@ -293,27 +339,19 @@ def claim_one(db: Store, notification_id: str, until: float) -> ClaimedNotificat
 
 
 def _claim(db: Store, row: Document, until: float) -> ClaimedNotification | None:
-    seen = {name: row[name] for name in ("_id", "wake_at", "attempts", "state")}
-    change = {"$set": {"wake_at": until}, "$inc": {"attempts": 1}}
-    if not db[COLLECTION].update_one(seen, change, hint=_BY_ID).matched_count:
-        return None
-    return ClaimedNotification(
-        id=row["_id"],
-        rule=row["rule"],
-        alert=msgspec.json.decode(row["alert"]),
-        attempts=row["attempts"] + 1,
-        queued=row["queued"],
-        reached=frozenset(row.get("reached", ())),
-        subject=row.get("subject", ""),
-        folded=msgspec.convert(row.get("lines", ()), tuple[DigestItem, ...]),
-        attachments=msgspec.convert(row.get("attachments", ()), tuple[Attachment, ...]),
-    )
+    claimed = claim_rows(db, [row], until)
+    return ClaimedNotification.of(claimed[0]) if claimed else None
 
 
-def sent(db: Store, claimed: ClaimedNotification, receipt: str) -> bool:
-    """Record a successful delivery. Return False if another sender has claimed it since. Raises StoreError."""
-    change: Document = {"$set": {"state": "sent", "receipt": receipt}, "$currentDate": {"sent": True}}
-    return _record_result(db, claimed, change | {"$unset": {"wake_at": True, "reason": True}})
+def mark_sent(db: Store, deliveries: Sequence[Delivery]) -> set[str]:
+    """Record deliveries. Return their ids, without those that another sender has claimed since. Raises StoreError."""
+    common = {"$currentDate": {"sent": True}, "$unset": {"wake_at": True, "reason": True}}
+    updates, outcomes = [], []
+    for claimed, receipt in deliveries:
+        updates.append(_result_update(claimed, common | {"$set": {"state": "sent", "receipt": receipt}}))
+        outcomes.append({"_id": claimed.id, "state": "sent", "attempts": claimed.attempts})
+    with store_errors("writing notifications"):
+        return _update_each(db, updates, outcomes)
 
 
 def schedule_retry(
@@ -331,10 +369,24 @@ def failed(db: Store, claimed: ClaimedNotification, reason: str) -> bool:
 
 
 def _record_result(db: Store, claimed: ClaimedNotification, change: Document) -> bool:
-    mine = {"_id": claimed.id, "state": "waiting", "attempts": claimed.attempts}
-    change["$set"]["subject"] = claimed.subject
     with store_errors("writing notifications"):
-        return db[COLLECTION].update_one(mine, change, hint=_BY_ID).matched_count == 1
+        return db[COLLECTION].bulk_write([_result_update(claimed, change)]).matched_count == 1
+
+
+def _result_update(claimed: ClaimedNotification, change: Document) -> UpdateOne:
+    still_claimed = {"_id": claimed.id, "state": "waiting", "attempts": claimed.attempts}
+    return UpdateOne(still_claimed, change | {"$set": change["$set"] | {"subject": claimed.subject}}, hint=_BY_ID)
+
+
+def _update_each(db: Store, updates: list[UpdateOne], outcomes: list[Document]) -> set[str]:
+    """Run conditional updates in one command, and return the ids of the notifications that they changed.
+
+    MongoDB reports only how many matched. If some did not, ``outcomes`` finds the others: it has a filter for each
+    update, with the ``_id``, that matches only after that update.
+    """
+    if not updates or db[COLLECTION].bulk_write(updates, ordered=False).matched_count == len(updates):
+        return {outcome["_id"] for outcome in outcomes}
+    return {row["_id"] for row in db[COLLECTION].find({"$or": outcomes}, ["_id"])}
 
 
 def retry(db: Store, notification_id: str, user: str, now: float) -> bool:

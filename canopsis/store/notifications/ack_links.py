@@ -6,10 +6,11 @@ The key is in the database because the sender and the web servers may run on dif
 from __future__ import annotations
 
 import secrets
+from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
 
 import msgspec
-from pymongo import ASCENDING, IndexModel, ReturnDocument
+from pymongo import ASCENDING, IndexModel, ReturnDocument, UpdateOne
 
 from canopsis.core.notifications.ack_links import AckLink, LinkUse
 from canopsis.store.mongo.client import Store, store_errors
@@ -26,12 +27,15 @@ _CURRENT_KEY = {"_id": "current"}
 _KEY_BYTES = 32
 
 
-def save(db: Store, link: AckLink) -> None:
-    """Store a link, or extend it if an earlier delivery attempt stored it. A used link stays used."""
-    claims = {"alarm_id": link.alarm_id, "destination": link.destination, "contact": link.contact}
-    times = {"expires": link.expires, "purge_at": datetime.fromtimestamp(link.expires, UTC) + _KEPT_AFTER_EXPIRY}
+def save(db: Store, links: Sequence[AckLink]) -> None:
+    """Store links, or extend those that an earlier delivery attempt stored. A used link stays used."""
+    updates = []
+    for link in links:
+        claims = {"alarm_id": link.alarm_id, "destination": link.destination, "contact": link.contact}
+        times = {"expires": link.expires, "purge_at": datetime.fromtimestamp(link.expires, UTC) + _KEPT_AFTER_EXPIRY}
+        updates.append(UpdateOne({"_id": link.id}, {"$setOnInsert": claims, "$set": times}, upsert=True))
     with store_errors("saving an acknowledgement link"):
-        db[COLLECTION].update_one({"_id": link.id}, {"$setOnInsert": claims, "$set": times}, upsert=True)
+        db[COLLECTION].bulk_write(updates, ordered=False)
 
 
 def get(db: Store, link_id: str) -> AckLink | None:

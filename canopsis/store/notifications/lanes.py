@@ -8,14 +8,16 @@ which they ended. ``trying`` marks an attempt in progress, which counts as endin
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from math import ceil
 
-from pymongo import ASCENDING, IndexModel, WriteConcern
+from pymongo import ASCENDING, IndexModel, UpdateOne, WriteConcern
 from pymongo.collection import Collection
-from pymongo.errors import DuplicateKeyError
+from pymongo.errors import BulkWriteError
+from pymongo.read_concern import ReadConcern
 
-from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.client import Store, has_only_duplicates, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import Lane
 
@@ -50,51 +52,70 @@ class LaneLock:
         return min(self.ended) + MINUTE
 
 
-def take(db: Store, lane: Lane, holder: str, now: float, seconds: float) -> LaneLock | None:
-    """Lock a receiver's queue for ``seconds``. Return None if another sender holds it. Raises StoreError."""
-    held = LaneLock(f"{lane.field}/{lane.name}", holder)
-    change: Document = {"$set": {"holder": holder, "until": now + seconds}, "$currentDate": {"used": True}}
+def take(db: Store, lanes: Sequence[Lane], holder: str, now: float, seconds: float) -> dict[Lane, LaneLock]:
+    """Lock queues for ``seconds``, except those that another sender holds. Raises StoreError.
+
+    This also records the start of a first delivery attempt, as ``spend`` does.
+    """
+    by_key = {f"{lane.field}/{lane.name}": lane for lane in lanes}
+    interrupted_attempt = {"$cond": ["$trying", [[{"$toLong": {"$ceil": "$until"}}, 1]], []]}
+    change = {
+        "holder": {"$literal": holder},
+        "until": now + seconds,
+        "trying": True,
+        "ended": {"$concatArrays": [{"$ifNull": ["$ended", []]}, interrupted_attempt]},
+        "used": "$$NOW",
+    }
+    updates = [UpdateOne({"_id": key, "until": {"$lte": now}}, [{"$set": change}], upsert=True) for key in by_key]
     with store_errors("taking a lane"):
         try:
-            before = _unconfirmed(db).find_one_and_update(
-                {"_id": held.key, "until": {"$lte": now}}, change, upsert=True
-            )
-        except DuplicateKeyError:
-            return None
-    if before is not None:
-        held.failures = before.get("failures", 0)
-        for at, number in before.get("ended", ()):
+            _unconfirmed(db).bulk_write(updates, ordered=False)
+        except BulkWriteError as error:
+            # The upsert of a lane that is locked fails as a duplicate.
+            if not has_only_duplicates(error):
+                raise
+        rows = list(_unconfirmed(db).find({"_id": {"$in": list(by_key)}, "holder": holder}))
+
+    locks = {}
+    for row in rows:
+        held = LaneLock(row["_id"], holder, failures=row.get("failures", 0))
+        for at, number in row["ended"]:
             # If the clock was set back, attempts that seem to be in the future must not block the lane.
             held.ended[min(at, ceil(now))] += number
-        if before.get("trying"):
-            held.count(before["until"])
-    return held
+        locks[by_key[row["_id"]]] = held
+    return locks
 
 
 def keep(db: Store, held: LaneLock, until: float) -> bool:
     """Extend the lock on a receiver's queue. Return False if another sender has taken it. Raises StoreError."""
-    return _update_if_held(db[COLLECTION], held, {"until": until})
+    return _update_if_held(db, held, {"until": until})
 
 
 def spend(db: Store, held: LaneLock, until: float) -> bool:
     """Record the start of a delivery attempt and extend the lock. Return False if another sender has taken it."""
-    return _update_if_held(db[COLLECTION], held, {"until": until, "trying": True, "ended": sorted(held.ended.items())})
+    return _update_if_held(db, held, {"until": until, "trying": True, "ended": sorted(held.ended.items())})
 
 
-def release(db: Store, held: LaneLock) -> None:
-    """Unlock a receiver's queue, and save its attempt and failure counts. Raises StoreError."""
-    free = {"holder": "", "until": 0, "trying": False}
-    _update_if_held(_unconfirmed(db), held, free | {"ended": sorted(held.ended.items()), "failures": held.failures})
+def release(db: Store, locks: Sequence[LaneLock]) -> None:
+    """Unlock queues, and save their attempt and failure counts. Raises StoreError."""
+    updates = []
+    for held in locks:
+        counts = {"ended": sorted(held.ended.items()), "failures": held.failures}
+        free = {"holder": "", "until": 0, "trying": False}
+        updates.append(UpdateOne({"_id": held.key, "holder": held.holder}, {"$set": free | counts}))
+    if updates:
+        with store_errors("releasing a lane"):
+            _unconfirmed(db).bulk_write(updates, ordered=False)
 
 
 def _unconfirmed(db: Store) -> Collection[Document]:
-    """Return the collection for writes that wait for neither the disk nor other members.
+    """Return the collection for writes that wait for neither the disk nor other members, and for reading them back.
 
     This is safe: the next write claims a message, and makes the lock durable too. An unreleased lock expires.
     """
-    return db[COLLECTION].with_options(write_concern=WriteConcern(w=1, j=False))
+    return db[COLLECTION].with_options(write_concern=WriteConcern(w=1, j=False), read_concern=ReadConcern("local"))
 
 
-def _update_if_held(lanes: Collection[Document], held: LaneLock, fields: Document) -> bool:
+def _update_if_held(db: Store, held: LaneLock, fields: Document) -> bool:
     with store_errors("keeping a lane"):
-        return lanes.update_one({"_id": held.key, "holder": held.holder}, {"$set": fields}).matched_count == 1
+        return db[COLLECTION].update_one({"_id": held.key, "holder": held.holder}, {"$set": fields}).matched_count == 1

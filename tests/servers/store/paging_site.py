@@ -8,6 +8,7 @@ import msgspec
 
 from canopsis.store import notifications
 from tests.servers.store.clockwork import START, Clockwork
+from tests.support.outbox import mark_sent
 
 MINUTE = 60
 CRITICAL = {"connector": "icinga", "state": 2}
@@ -57,7 +58,7 @@ class PagingSite(Clockwork):
             if row.get("receiver", row["rule"]) in self.rejecting:
                 notifications.failed(self.db, claimed, "HTTP 404")
                 continue
-            notifications.sent(self.db, claimed, "HTTP 200")
+            mark_sent(self.db, claimed, "HTTP 200")
             alert = msgspec.json.decode(row["alert"])
             name = "/".join(filter(None, (alert["component"], alert["resource"])))
             self._delivered.append(f"{row.get('receiver', row['rule'])} {name} {' '.join(row['happened'])}")

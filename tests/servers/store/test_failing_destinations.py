@@ -4,6 +4,7 @@ import time
 
 from canopsis.ops.support import deliveries
 from canopsis.store import notifications
+from tests.support.outbox import mark_sent
 
 
 def attempt(db, alarm, *, receiver="", age=0.0):
@@ -36,5 +37,5 @@ def test_a_later_delivery_ends_the_warning_of_its_destination_only(store):
         notifications.schedule_retry(
             store, attempt(store, "a", receiver=receiver, age=5), "timed out", time.time() + 60
         )
-    notifications.sent(store, attempt(store, "b", receiver="chat"), "200")
+    mark_sent(store, attempt(store, "b", receiver="chat"), "200")
     assert list(warnings(store)) == ["notification rule night"]

@@ -9,6 +9,7 @@ from canopsis.core.reports.incident_texts import ENGLISH, FRENCH
 from canopsis.store import notifications
 from tests.servers.store.clockwork import Clockwork
 from tests.support.clocked import Clocked
+from tests.support.outbox import mark_sent
 
 
 @pytest.fixture
@@ -23,7 +24,7 @@ def site(mongodb, store):
         site.check(2, host, parents=["sw1"], output="unreachable")
     site.wait(50)
     for row in store[notifications.COLLECTION].find():
-        notifications.sent(store, notifications.claim_one(store, row["_id"], site.now), "250 OK")
+        mark_sent(store, notifications.claim_one(store, row["_id"], site.now), "250 OK")
     site.act("ack", "sw1", output="on my way")
     site.act("comment", "web2", output="no console either")
     site.wait(240)

@@ -10,6 +10,7 @@ from canopsis.store import notifications
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import Paging
 from canopsis.store.notifications import ClaimedNotification, Lane, NotificationQuery
+from tests.support.outbox import mark_sent
 
 NOW = 1_800_000_000.0
 
@@ -45,8 +46,8 @@ def test_one_is_claimed_once_until_its_time_is_over(db):
     assert notifications.claim(db, Lane("rule", "r"), NOW + 2, 60.0, set()) is None
     second = claim(db, NOW + 62)
     assert (second.id, second.attempts) == (key, 2)
-    assert not notifications.sent(db, first, "late")
-    assert notifications.sent(db, second, "200 OK")
+    assert not mark_sent(db, first, "late")
+    assert mark_sent(db, second, "200 OK")
     assert stored(db, key)["receipt"] == "200 OK"
     assert notifications.claim(db, Lane("rule", "r"), NOW + 1000, 60.0, set()) is None
 
@@ -56,13 +57,13 @@ def test_what_happened_to_an_alarm_later_is_told_later(db):
     assert notifications.schedule_retry(db, claim(db), "503", NOW + 30)
     free = claim(db)
     assert free.id == other
-    assert notifications.sent(db, free, "ok")
+    assert mark_sent(db, free, "ok")
     assert notifications.claim(db, Lane("rule", "r"), NOW + 2, 60.0, set()) is None
     assert notifications.claim(db, Lane("rule", "r"), NOW + 29, 60.0, set()) is None
     again = claim(db, NOW + 31)
     assert again.id == first
     assert notifications.claim(db, Lane("rule", "r"), NOW + 31, 60.0, set()) is None
-    assert notifications.sent(db, again, "ok")
+    assert mark_sent(db, again, "ok")
     assert claim(db, NOW + 32).id == second
 
 
@@ -78,7 +79,7 @@ def test_lanes_that_have_something_due(db):
 def test_what_is_looked_for_reads_no_more_than_what_is_found(db):
     for number in range(50):
         put(db, f"e{number}", at=NOW + number * 1e-6)
-        assert notifications.sent(db, claim(db), "ok")
+        assert mark_sent(db, claim(db), "ok")
     put(db, "last", at=NOW + 1)
 
     def examined(condition: dict[str, Any]) -> tuple[int, int]:

@@ -20,6 +20,7 @@ from canopsis.store import alarms, notifications
 from canopsis.store.mongo.query import Page
 from tests.servers.store.clockwork import Clockwork
 from tests.support.clocked import Clocked
+from tests.support.outbox import mark_sent
 from tests.support.web import DOCUMENT, key_of
 
 FOREIGN_HOST = "vault9"
@@ -82,7 +83,7 @@ class Site(Clockwork):
                     self.db, claimed, "+15555550100: HTTP 503", self.now + 60, ["+15555550100"]
                 )
             else:
-                notifications.sent(self.db, claimed, "250 queued for <ann@pager.example>")
+                mark_sent(self.db, claimed, "250 queued for <ann@pager.example>")
 
     def ids(self) -> dict[str, list[str]]:
         """Return ids from inside and outside the scope, by the name that they have in paths and queries."""

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from canopsis.core.rules.notification import BY_HAND, Filed, Message
-from canopsis.engines.notification_sender import MANIFEST, NotificationSender, SenderOptions, delivery, threads
+from canopsis.engines.notification_sender import MANIFEST, NotificationSender, SenderOptions, delivery, outbox, threads
 from canopsis.errors import ConfigError, DeliveryError, TransportError
 from canopsis.notifiers.mail import MailSettings
 from canopsis.notifiers.notifier import Notifier
@@ -280,6 +280,58 @@ def test_one_beat_serves_many_more_receivers_than_there_are_threads(out):
     assert len(out.after()) == 50
 
 
+def test_only_a_few_threads_send_mail_and_the_others_stay_free(out):
+    out.restart(mail_threads=2)
+    out.save("mail-server", "default", host="mx.test", sender="c@example.org")
+    out.receiver()
+    connected, server_responds = [], threading.Event()
+    out.before = lambda settings: isinstance(settings, MailSettings) and (connected.append(1), server_responds.wait(60))
+    for number in range(10):
+        out.put("mail", to=f"p{number}@example.org")
+    out.put("chat")
+    out.beat()
+    try:
+        eventually(lambda: out.got and len(connected) >= 2)
+        assert out.db.notifications.count_documents({"alarm_id": "mail", "attempts": 1}) == 2
+    finally:
+        server_responds.set()
+    out.settle()
+    assert len(out.got) == 11
+
+
+def test_one_batch_claims_only_the_messages_that_wait_alone_in_a_free_lane(out):
+    for name in ("alone", "busy", "busy", "locked", "later", "spent"):
+        out.put("a", to=name)
+    out.put("a", to="")
+    out.db.notifications.update_one({"receiver": "later"}, {"$set": {"wake_at": NOW + 5}})
+    lanes.take(out.db, [Lane("receiver", "locked")], "other", NOW, 15)
+    lanes.take(out.db, [Lane("receiver", "spent")], "dead", NOW - 15, 15)
+    wanted = [*(Lane("receiver", name) for name in ("alone", "busy", "locked", "later", "spent")), Lane("rule", "r")]
+
+    starts = outbox._start_turns(StoreContext(out.db, NOW), [outbox.TurnRequest(lane, 1, NOW) for lane in wanted])
+
+    outcomes = [start and start.only_message is not None for start in starts]
+    assert outcomes == [True, False, None, False, False, True]
+    assert out.db.notifications.count_documents({"attempts": 1}) == 2
+
+
+def test_a_lane_that_was_read_in_part_is_not_taken_for_one_with_a_single_message(out):
+    for name in "a" * 7 + "bb":
+        out.put("web", to=name)
+    assert notifications.only_pending(out.db, [Lane("receiver", "a"), Lane("receiver", "b")]) == []
+
+
+def test_a_batch_leaves_out_the_messages_that_another_sender_has_claimed(out):
+    keys = [out.put("a", to=name) for name in "xyz"]
+    rows = notifications.only_pending(out.db, [Lane("receiver", name) for name in "xyz"])
+    notifications.claim_one(out.db, keys[0], NOW + 14)
+    claimed = [notifications.ClaimedNotification.of(row) for row in notifications.claim_rows(out.db, rows, NOW + 15)]
+    assert [each.id for each in claimed] == keys[1:]
+    notifications.claim_one(out.db, keys[1], NOW + 30)
+    assert notifications.mark_sent(out.db, [notifications.Delivery(each, "ok") for each in claimed]) == {keys[2]}
+    assert [out.row(key)["state"] for key in keys] == ["waiting", "waiting", "sent"]
+
+
 def test_mailboxes_behind_a_dead_server_leave_the_next_free_thread_to_a_pager(out):
     out.restart(threads=2)
     out.save("mail-server", "default", host="mx.test", sender="c@example.org")
@@ -345,10 +397,8 @@ def test_an_attempt_counts_from_its_end(out):
 def test_what_a_dead_sender_had_in_hand_counts_and_is_sent_again_when_its_claim_is_over(out):
     out.receiver(per_minute=2)
     out.put("a")
-    held = lanes.take(out.db, ROOM, "dead", NOW, delivery.CLAIM_SECONDS)
-    assert held is not None
+    held = lanes.take(out.db, [ROOM], "dead", NOW, delivery.CLAIM_SECONDS)[ROOM]
     assert notifications.claim(out.db, ROOM, NOW, delivery.CLAIM_SECONDS, set())
-    assert lanes.spend(out.db, held, NOW + delivery.CLAIM_SECONDS)
     assert out.after(14) == []
     assert out.after(1) == opened("a")
     assert not lanes.spend(out.db, held, out.now)
@@ -521,7 +571,7 @@ def test_no_read_grows_with_what_was_sent(out, watched):
     out.put("a", to=""), out.put("b", to="other")
 
     def read(db: Store):
-        notifications.due_lanes(db, NOW), notifications.only_pending(db, ROOM)
+        notifications.due_lanes(db, NOW), notifications.only_pending(db, [ROOM])
         digests.is_crowded(db, ROOM, 10), digests.foldable(db, ROOM, ()), digests.unsent(db, ROOM)
         for lane in (ROOM, Lane("rule", "r")):
             assert notifications.claim(db, lane, NOW, 15.0, set())

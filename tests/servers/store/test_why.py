@@ -20,6 +20,7 @@ from canopsis.store import notifications
 from canopsis.store.notifications import Lane, about_alarm, digests
 from tests.servers.store.clockwork import START, TELL, Clockwork
 from tests.support.clocked import Clocked
+from tests.support.outbox import mark_sent
 from tests.support.web import key_of
 
 PROBLEMS = {"connector": "icinga", "state": {"$gt": 0}}
@@ -122,7 +123,7 @@ def test_why_tells_who_was_told_who_is_next_and_which_rules_met_the_alarm(site, 
     site.save("notification-rule", "dba", pattern={"team": "dba", "state": 2}, to=["chat"])
     site.check(2, event_id="e1")
     site.run(6)
-    site.deliver("ann@example.org", notifications.sent, "250 queued")
+    site.deliver("ann@example.org", mark_sent, "250 queued")
     site.deliver("", notifications.failed, "HTTP 404: \x1b[2Jno\nsuch hook")
     name = site.alarm()["display_name"]
     code, text = run("why", "web/disk")
@@ -173,7 +174,7 @@ def test_a_follower_shows_who_was_told_through_its_cause_within_the_scope(site, 
     lane = Lane("receiver", "chat")
     digests.add(site.db, lane, Message("digest", "", (), "many", None, first.alert, folded=lines), site.now)
     digests.unsent(site.db, lane)
-    site.deliver("chat", notifications.sent, "HTTP 200")
+    site.deliver("chat", mark_sent, "HTTP 200")
 
     text = run("why", "web")[1]
     assert "about its cause sw: opened to chat [rule ops]  delivered in a digest: HTTP 200" in text
