@@ -1,4 +1,7 @@
-"""Writes acknowledgements and downtimes to the API of Icinga 2."""
+"""Writes acknowledgements and downtimes to the API of Icinga 2.
+
+It selects objects by name. A filter would need the permission ``filter-expression``, which Icinga enforces from 2.17.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +19,8 @@ from canopsis.notifiers.write_back.tool import Problem
 
 _NAMES_PER_REQUEST = 1000
 _ACKNOWLEDGEMENT_COMMENT = 4
+_MAX_RESPONSE_BYTES = 128 << 20
+"""Enough for a list of about 300,000 downtimes."""
 
 
 class IcingaSettings(HttpSettings, frozen=True):
@@ -35,16 +40,16 @@ class Icinga:
     settings: IcingaSettings
 
     def check_access(self) -> Receipt:
-        self._query("hosts", ["name"], "false")
+        self._list("host", ["name"])
         return "Icinga accepts the login; nothing was written"
 
     def acknowledge(self, problem: Problem) -> Receipt:
         kind, name = _object_of(problem)
         attributes = ["state", "acknowledgement", "last_state_ok" if problem.service else "last_state_up"]
-        found = self._query(f"{kind}s", attributes, f"{kind}.__name == wanted", wanted=name)
-        if not found:
+        response = self._query(kind, {"attrs": attributes, kind: name})
+        if response.status == HTTPStatus.NOT_FOUND:
             raise DeliveryError(f"Icinga has no {kind} {name}, or the user may not see it", again=False)
-        state, acknowledgement, last_ok = (found[0][each] for each in attributes)
+        state, acknowledgement, last_ok = (_attributes_in(response)[0][each] for each in attributes)
         if not state or last_ok > problem.acknowledged_at:
             return tool.PROBLEM_ENDED
         if acknowledgement:
@@ -55,10 +60,11 @@ class Icinga:
 
     def remove_acknowledgement(self, problem: Problem) -> Receipt:
         kind, name = _object_of(problem)
-        condition = "comment.host_name == on_host && comment.service_name == on_service"
-        comments = self._query(
-            "comments", ["text", "entry_type"], condition, on_host=problem.host, on_service=problem.service
-        )
+        comments = [
+            each
+            for each in self._list("comment", ["host_name", "service_name", "text", "entry_type"])
+            if (each["host_name"], each["service_name"]) == (problem.host, problem.service)
+        ]
         if not any(x["entry_type"] == _ACKNOWLEDGEMENT_COMMENT and problem.marker in x["text"] for x in comments):
             return tool.NOTHING_TO_REMOVE
         return _status_of(self._post("actions/remove-acknowledgement", {"type": kind.title(), kind: name}))
@@ -67,8 +73,10 @@ class Icinga:
         marker, comment = tool.downtime_marker(downtime), tool.downtime_comment(downtime)
         wanted = {"!".join(filter(None, names_in(each)[1:])) for each in downtime.entities}
         present, outdated = set(), []
-        attributes = ["__name", "host_name", "service_name", "end_time"]
-        for each in self._query("downtimes", attributes, "downtime.comment.contains(marker)", marker=marker):
+        attributes = ["__name", "host_name", "service_name", "end_time", "comment"]
+        for each in self._list("downtime", attributes):
+            if marker not in each["comment"]:
+                continue
             name = "!".join(filter(None, (each["host_name"], each["service_name"])))
             if name in wanted and each["end_time"] == downtime.stop:
                 present.add(name)
@@ -87,31 +95,42 @@ class Icinga:
     def _act_on(self, action: str, kind: str, names: list[str], details: dict[str, Any]) -> int:
         """Run an action on those of the objects that exist, and return their number."""
         count = 0
-        for start in range(0, len(names), _NAMES_PER_REQUEST):
-            variables = {"wanted": names[start : start + _NAMES_PER_REQUEST]}
-            body = {"type": kind.title(), "filter": f"{kind}.__name in wanted", "filter_vars": variables} | details
+        pending = names
+        while pending:
+            # The list must not be empty: without names, Icinga acts on all objects of the type.
+            body = {"type": kind.title(), f"{kind}s": pending[:_NAMES_PER_REQUEST]} | details
             response = self._post(f"actions/{action}", body)
-            if response.status == HTTPStatus.NOT_FOUND or response.at("results") == []:
-                # Icinga responds in the same way if the objects do not exist and if a permission is missing.
-                if self._query(f"{kind}s", ["name"], body["filter"], **variables):
-                    raise DeliveryError(f"{response.receipt} (the user needs actions/{action})", again=False)
+            if response.status != HTTPStatus.NOT_FOUND:
+                count += len(response.read(list[dict[str, Any]], "Icinga", "results"))
+                pending = pending[_NAMES_PER_REQUEST:]
                 continue
-            count += len(response.read(list[dict[str, Any]], "Icinga", "results"))
+            # Icinga has done nothing. It responds in this way if one name is unknown, and if a permission is missing.
+            existing = {each["__name"] for each in self._list(kind, ["__name"])}
+            if existing.issuperset(pending[:_NAMES_PER_REQUEST]):
+                raise DeliveryError(f"{response.receipt} (the user needs actions/{action})", again=False)
+            pending = [name for name in pending if name in existing]
         return count
 
-    def _query(self, objects: str, attributes: list[str], condition: str, **variables: object) -> list[dict[str, Any]]:
-        body = {"attrs": attributes, "filter": condition, "filter_vars": variables}
-        response = self._post(f"objects/{objects}", body, {"X-HTTP-Method-Override": "GET"})
-        return [each["attrs"] for each in response.read(list[dict[str, Any]], "Icinga", "results")]
+    def _list(self, kind: str, attributes: list[str]) -> list[dict[str, Any]]:
+        return _attributes_in(self._query(kind, {"attrs": attributes}))
+
+    def _query(self, kind: str, body: dict[str, Any]) -> HttpResponse:
+        return self._post(f"objects/{kind}s", body, {"X-HTTP-Method-Override": "GET"})
 
     def _post(self, path: str, body: dict[str, Any], headers: dict[str, str] | None = None) -> HttpResponse:
         settings = self.settings
         sent = {"Accept": "application/json"} | basic(settings.user, settings.password) | (headers or {})
-        return request(settings, "POST", f"{settings.url.rstrip('/')}/v1/{path}", body, sent, max_bytes=32 << 20)
+        return request(
+            settings, "POST", f"{settings.url.rstrip('/')}/v1/{path}", body, sent, max_bytes=_MAX_RESPONSE_BYTES
+        )
 
 
 def _object_of(problem: Problem) -> tuple[str, str]:
     return ("service", f"{problem.host}!{problem.service}") if problem.service else ("host", problem.host)
+
+
+def _attributes_in(response: HttpResponse) -> list[dict[str, Any]]:
+    return [each["attrs"] for each in response.read(list[dict[str, Any]], "Icinga", "results")]
 
 
 def _status_of(response: HttpResponse) -> Receipt:

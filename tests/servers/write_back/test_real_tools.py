@@ -12,6 +12,7 @@ import pytest
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.core.decoding.normalise import decode
 from canopsis.errors import DeliveryError
+from canopsis.notifiers.write_back import icinga as icinga_notifier
 from canopsis.notifiers.write_back.tool import ALREADY_ACKNOWLEDGED, NOTHING_TO_REMOVE, PROBLEM_ENDED
 from tests.servers.api.test_alertmanager import Alertmanager
 from tests.support.clocked import Clocked
@@ -215,6 +216,31 @@ def test_a_wrong_login_fails_at_once(site, tool):
     with pytest.raises(DeliveryError) as caught:
         site.deliver(**tool.wrong)
     assert not caught.value.again
+
+
+def test_icinga_gets_no_filter_expression_and_unknown_names_are_left_out(site, tmp_path, monkeypatch):
+    bodies, send = [], icinga_notifier.request
+
+    def record(settings, method, url, body, *more, **options):
+        bodies.append(body)
+        return send(settings, method, url, body, *more, **options)
+
+    monkeypatch.setattr(icinga_notifier, "request", record)
+    monkeypatch.setattr(icinga_notifier, "_NAMES_PER_REQUEST", 1)
+    with real_icinga(tmp_path) as icinga:
+        tool = IcingaTool(icinga)
+        site.write_back_to("icinga", **tool.settings)
+        tool.result(2)
+        site.check(2, SERVICE)
+        for action in ("ack", "ackremove"):
+            site.act(action, SERVICE)
+            assert delivered(site).startswith("Successfully")
+        pause = {"type": "pause", "start": datetime.now(UTC).isoformat()}
+        site.save("maintenance-window", "work", hosts=["absent", "db1", "unknown"], **pause)
+        assert delivered(site) == "downtimes: 2 scheduled, 0 removed"
+        site.save("maintenance-window", "elsewhere", hosts=["unknown"], **pause)
+        assert delivered(site) == "downtimes: 0 scheduled, 0 removed"
+    assert [body for body in bodies if "filter" in body] == []
 
 
 def test_a_wrong_time_zone_of_nagios_is_named(site, tmp_path):
