@@ -6,6 +6,7 @@ It queues each relevant change for ``notification_sender/dispatcher.py``, in the
 from __future__ import annotations
 
 from collections.abc import Sequence
+from math import inf
 
 from canopsis.core.decoding.envelope import Decision
 from canopsis.core.events.event import Event
@@ -17,7 +18,8 @@ from canopsis.core.notifications.rule import KIND, Mode, Rules
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store import change_feed, notifications
-from canopsis.store.live_rules import LiveDeclared, LiveRules
+from canopsis.store.live_rules import POLL_SECONDS, LiveDeclared, LiveRules
+from canopsis.store.notifications import notices
 from canopsis.store.rules import RuleCount
 
 _ENGINE = "notification"
@@ -31,6 +33,8 @@ class NotificationEngine(Engine):
     def __init__(self) -> None:
         self._rules = LiveRules(KIND)
         self._receivers = LiveDeclared([receiver.KIND])
+        self._has_open_notices = False
+        self._notices_checked_at = -inf
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward every event, and queue relevant alarm changes for the notification sender. Raises StoreError."""
@@ -39,8 +43,7 @@ class NotificationEngine(Engine):
         if not alerts:
             return effects
         rules = self._rules.current(ctx)
-        # An operator can send an alarm to a receiver without any rule, and its updates must follow.
-        if not rules.rules and not self._receivers.current(ctx)[receiver.KIND.name]:
+        if not rules.rules and not self._has_recipients_without_rules(ctx):
             return effects
 
         changed = [(event, alerts[event.event_id]) for event in batch.events if event.event_id in alerts]
@@ -61,6 +64,15 @@ class NotificationEngine(Engine):
                 change_feed.insert_entry(change_feed.NOTICES, changes, ctx.new_id(), ctx.now)
             ]
         return effects
+
+    def _has_recipients_without_rules(self, ctx: Context) -> bool:
+        # An operator can send an alarm to a receiver without any rule, and its updates must follow.
+        if self._receivers.current(ctx)[receiver.KIND.name]:
+            return True
+        # Those whom a deleted rule has notified still get the resolution.
+        if not 0 <= ctx.now - self._notices_checked_at < POLL_SECONDS:
+            self._has_open_notices, self._notices_checked_at = ctx.ask(notices.any_open), ctx.now
+        return self._has_open_notices
 
 
 def _earlier_senders(rules: Rules, alerts: Sequence[Alert], ctx: Context) -> dict[str, set[str]]:

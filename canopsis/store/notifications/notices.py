@@ -50,6 +50,12 @@ def of_alarms(db: Store, alarm_ids: Collection[str]) -> list[Notice]:
     return notices
 
 
+def any_open(db: Store) -> bool:
+    """Return whether any alarm still has recipients who wait for its updates. Raises StoreError."""
+    with store_errors("reading notices"):
+        return db[COLLECTION].find_one({"phase": {"$in": _OPEN_PHASES}}, ["_id"]) is not None
+
+
 def due(db: Store, now: float, limit: int) -> list[str]:
     """Return the alarm id of each notice whose timer is due, the earliest first. Raises StoreError."""
     condition = {"wake_at": {"$gte": 0, "$lte": now}}

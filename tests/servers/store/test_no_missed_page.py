@@ -213,6 +213,16 @@ def test_a_chain_of_causes_is_one_page(site):
     assert delivered + site.run(10) == ["first core opened"]
 
 
+def test_the_resolution_is_sent_after_the_last_rule_of_a_site_without_receivers_was_deleted(store):
+    site = PagingSite(store)
+    site.rule(to=["ann@example.org"])
+    site.check(2)
+    assert site.run(10) == ["ann@example.org web/disk opened"]
+    site.delete("notification-rule", "page")
+    site.check(0)
+    assert site.run(10 * MINUTE, step=MINUTE) == ["ann@example.org web/disk resolve"]
+
+
 def test_a_rule_that_replaces_another_takes_up_the_open_alarms(site):
     site.rule("old", to=["third"], pattern={"component": "typo"})
     site.check(2)

@@ -22,12 +22,13 @@ from canopsis.store.coordination import leases
 from canopsis.store.history import event_log, legacy_log
 from canopsis.store.history.event_log import Progress
 from canopsis.store.mongo.operations import Document
-from canopsis.store.notifications import tickets
+from canopsis.store.notifications import notices, tickets
 
 NOW = 1_700_000_000.0
 
 ANSWERS: dict[Callable[..., Any], str] = {
     alarms.open_alarms: "open_alarms",
+    notices.any_open: "has_open_notices",
     alarms.latest: "latest_alarms",
     alarms.by_ids: "alarms_of_ids",
     alarms.due: "due_alarms",
@@ -85,6 +86,9 @@ class FakeContext:
         return getattr(self, ANSWERS[read])(*args)
 
     def is_subscribed(self, _now: float) -> bool:
+        return False
+
+    def has_open_notices(self) -> bool:
         return False
 
     def new_tickets(self) -> list[tickets.TicketAnnouncement]:
