@@ -1,7 +1,7 @@
 """The site's outbound HTTP proxy, as set in ``etc/proxy.conf``.
 
-The engines and the web server call ``set_site_proxy`` once, at start-up. Notifiers and login methods then pass
-``site_proxy()`` to their HTTP client. Commands and probes talk only to the site itself, and use no proxy.
+A process that reaches other services calls ``set_site_proxy`` once, at start-up, and passes ``site_proxy()`` to its
+HTTP clients. Requests to the site itself use no proxy.
 """
 
 from __future__ import annotations

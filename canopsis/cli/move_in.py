@@ -10,10 +10,12 @@ from collections import Counter
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
-from canopsis.cli.common import DONE, command, parser, print_progress, write_export
+from canopsis.cli.common import DONE, command, own_prefix, parser, print_progress, write_export
 from canopsis.errors import ConfigError
 from canopsis.formats.move_in.configuration import file_text
+from canopsis.ops import prefix, settings
 from canopsis.ops.move_in.services import SERVICES, import_account
+from canopsis.outbound_proxy import set_site_proxy
 
 TOKEN_VARIABLE = "CANOPSIS_MOVE_IN_TOKEN"  # noqa: S105 - the name of a variable
 
@@ -43,6 +45,9 @@ def main(argv: Sequence[str] | None = None) -> int:
             "--url must be the address of the API, without a login or a query, such as https://oncall.example.org"
         )
     token = _read_token()
+    # The command also runs without a site, from the wheel.
+    if os.environ.get(prefix.VARIABLE):
+        set_site_proxy(settings.proxy(own_prefix()))
 
     print_progress(f"reading {url}")
     now = datetime.now(UTC).replace(second=0, microsecond=0)

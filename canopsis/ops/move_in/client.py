@@ -12,10 +12,11 @@ from urllib.parse import urlencode
 from canopsis.errors import HttpError, SiteError
 from canopsis.formats.move_in.account import Document
 from canopsis.http_client import Client, Response
+from canopsis.outbound_proxy import site_proxy
 
 MAX_ATTEMPTS = 7
 _MAX_DELAY = 120
-_CLIENT = Client(timeout=60)
+_TIMEOUT = 60
 
 
 class AccessDeniedError(SiteError):
@@ -52,7 +53,7 @@ class ServiceClient:
         attempt = 1
         while True:
             try:
-                response = _CLIENT.request("GET", url, headers=self.headers)
+                response = Client(_TIMEOUT, proxy=site_proxy()).request("GET", url, headers=self.headers)
             except HttpError as error:
                 raise SiteError(f"{self.url} is unreachable: {error}. Check --url and the network.") from None
             is_rate_limited = response.status == HTTPStatus.TOO_MANY_REQUESTS
