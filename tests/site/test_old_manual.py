@@ -14,8 +14,16 @@ from tests.support.checkout import ROOT, files
 
 pytestmark = pytest.mark.long
 
-WIDENED = {"environment_packages", "environment_web_urls", "mongodb_binary"}
-"""Computed defaults that also follow a newer choice or variable; test_update.py builds sites with them."""
+WIDENED = {
+    *("environment_packages", "environment_web_urls", "mongodb_binary"),
+    # The secret that the site uses, which differs from the variable only during a rotation.
+    *("collectd_amqp_password", "environment_web_authkey", "smoke_authkey", "webserver_commands_authkey"),
+    # They also cover an installed collection, and a local site that root creates.
+    *("environment_source", "environment_manage_user"),
+    # docs/upgrade.md has a step for each.
+    *("engines_chain", "mongodb_listen"),
+}
+"""Defaults that also follow a newer choice or variable; test_update.py builds sites with them."""
 
 
 def parsed(start):
