@@ -1,4 +1,4 @@
-"""An index of many patterns: finds the few that an event may match, by hash or by combined regular expressions."""
+"""An index of many patterns: finds the few that an event may match, by hash or by a set of regular expressions."""
 
 from __future__ import annotations
 
@@ -9,15 +9,10 @@ from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching import preconditions
 from canopsis.core.matching.pattern import Matcher, Reader
 from canopsis.core.matching.preconditions import Clause, Key, Pattern
-from canopsis.core.matching.regex import Regex, combine_regexes
+from canopsis.core.matching.regex import Regex, RegexSet
 
 Positions = tuple[int, ...]
 Values = dict[tuple[bool, object], Positions]
-
-_LEAF_SIZE = 16
-"""The maximum number of regular expressions in a leaf of the search tree."""
-
-_BRANCHING_FACTOR = 8
 
 
 class Index:
@@ -39,7 +34,10 @@ class Index:
             elif keys is None:
                 unindexed.append(position)
         self._field_tables = _field_tables(keyed)
-        self._searches = [(patterns.reader(field), _RegexTree(found)) for field, found in by_regex.items()]
+        self._searches = [
+            (patterns.reader(field), RegexSet([regex for regex, _ in found]), [position for _, position in found])
+            for field, found in by_regex.items()
+        ]
         self._shared, self._always = _shared(known, unindexed)
 
     def places(self, subject: object) -> list[int]:
@@ -51,8 +49,11 @@ class Index:
                 found.update(texts.get(value, ()))
             else:
                 _look_up(value, values, found)
-        for read, search in self._searches:
-            _search(read(subject), search, found)
+        for read, regexes, positions in self._searches:
+            value = read(subject)
+            for item in value if isinstance(value, list) else (value,):
+                if type(item) is str and (matching := regexes.matching(item)):
+                    found.update(positions[each] for each in matching)
         for matches, places in self._shared:
             if matches(subject):
                 found.update(places)
@@ -78,35 +79,6 @@ def _look_up(value: object, values: Values, found: set[int]) -> None:
     for item in value if isinstance(value, list) else (value,):
         if isinstance(item, (str, int, float)):
             found.update(values.get((type(item) is bool, item), ()))
-
-
-def _search(value: object, search: _RegexTree, found: set[int]) -> None:
-    for item in value if isinstance(value, list) else (value,):
-        if type(item) is str:
-            search.collect(item, found)
-
-
-class _RegexTree:
-    """A tree of combined regular expressions. A node's children are searched only if the node's union matches."""
-
-    __slots__ = ("_children", "_positions", "_union")
-
-    def __init__(self, items: Sequence[tuple[Regex, int]]) -> None:
-        self._union = combine_regexes([regex for regex, _ in items])
-        self._positions: Positions = ()
-        self._children: list[_RegexTree] = []
-        if len(items) <= _LEAF_SIZE:
-            self._positions = tuple(position for _, position in items)
-        else:
-            size = -(-len(items) // _BRANCHING_FACTOR)
-            self._children = [_RegexTree(items[start : start + size]) for start in range(0, len(items), size)]
-
-    def collect(self, text: str, found: set[int]) -> None:
-        """Add the positions of the expressions that may match ``text`` to ``found``."""
-        if self._union is None or self._union.found_in(text):
-            found.update(self._positions)
-            for part in self._children:
-                part.collect(text, found)
 
 
 def _shared(known: Sequence[Pattern], unindexed: Sequence[int]) -> tuple[list[tuple[Matcher, Positions]], Positions]:

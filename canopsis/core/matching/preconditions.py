@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.matching import wildcards
-from canopsis.core.matching.regex import Regex, can_be_combined, compile_generated
+from canopsis.core.matching.regex import Regex, compile_generated
 from canopsis.core.matching.regex import compile as compile_regex
 
 Key = tuple[str, bool, object]
@@ -92,8 +92,7 @@ def regex_of(pattern: Pattern) -> tuple[str, Regex] | None:
     """Return a field and a regular expression that it must match for the pattern to match, or None."""
     for field, value in _fields(pattern):
         for regex in _regexes(field, value) if type(value) is dict else ():
-            if can_be_combined(regex):
-                return field, regex
+            return field, regex
     return None
 
 

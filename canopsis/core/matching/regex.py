@@ -14,8 +14,6 @@ MAX_REGEX = 1000
 FLAGS = "ims"
 
 _ALLOWED = f"a regular expression (RE2) of at most {MAX_REGEX} characters"
-_QUOTE = "\\Q"
-"""Starts literal text in RE2. If left open, it would swallow any expression that is appended."""
 
 
 _Compiled: TypeAlias = Any
@@ -73,15 +71,38 @@ def compile_generated(text: str) -> Regex:
     return Regex(text, re2.compile(text, _OPTIONS))
 
 
-def can_be_combined(regex: Regex) -> bool:
-    """Return whether the expression can safely be joined to others with ``|``."""
-    return _QUOTE not in regex.text
+class RegexSet:
+    """Finds which of many expressions match a text, in one pass over it."""
 
+    __slots__ = ("_sets", "_single")
 
-def combine_regexes(regexes: Sequence[Regex]) -> Regex | None:
-    """Combine expressions into one that matches if any of them does. Return None if it is too large for RE2."""
-    text = "|".join(f"(?:{regex.text})" for regex in regexes)
-    try:
-        return Regex(text, re2.compile(text, _OPTIONS))
-    except re2.error:
-        return None
+    def __init__(self, regexes: Sequence[Regex]) -> None:
+        self._sets: list[tuple[int, _Compiled]] = []
+        """RE2's sets, each with the position of its first expression."""
+        self._single: list[tuple[int, Regex]] = []
+        self._add(regexes, 0)
+
+    def matching(self, text: str) -> list[int]:
+        """Return the positions of the expressions that match anywhere in ``text``, in any order."""
+        found = [position for position, regex in self._single if regex.found_in(text)] if self._single else []
+        for first, compiled in self._sets:
+            if matches := compiled.Match(text):
+                found += [first + each for each in matches]
+        return found
+
+    def _add(self, regexes: Sequence[Regex], first: int) -> None:
+        compiled = re2.Set.SearchSet(_OPTIONS)
+        try:
+            for regex in regexes:
+                compiled.Add(regex.text)
+            # This fails if the set needs too much memory. A set that compiles cannot fail while it matches.
+            compiled.Compile()
+        except re2.error:
+            if len(regexes) == 1:
+                self._single.append((first, regexes[0]))
+                return
+            half = len(regexes) // 2
+            self._add(regexes[:half], first)
+            self._add(regexes[half:], first + half)
+        else:
+            self._sets.append((first, compiled))

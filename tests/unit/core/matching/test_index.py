@@ -9,8 +9,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from canopsis.core.decoding.normalise import normalise
-from canopsis.core.matching import index, regex
 from canopsis.core.matching import pattern as patterns
+from canopsis.core.matching import regex
 from canopsis.core.matching.index import Index
 
 NOW = 1_700_000_000.0
@@ -98,9 +98,7 @@ def test_of_a_thousand_rules_those_of_one_entity_are_looked_at(make, other):
 def test_a_thousand_regular_expressions_are_looked_for_together():
     known = [{"output": {"$regex": f"error {number} of (disk|fan)"}} for number in range(1000)]
     assert Index(known).places(event(output="all is well")) == []
-    places = Index(known).places(event(output="error 500 of fan"))
-    assert 500 in places
-    assert len(places) <= index._LEAF_SIZE
+    assert Index(known).places(event(output="error 500 of fan")) == [500]
 
 
 def test_conditions_that_rules_share_are_tested_once():
@@ -116,14 +114,38 @@ def test_a_pattern_that_cannot_be_true_is_never_looked_at():
 
 def test_expressions_too_large_together_are_looked_for_apart():
     known = [{"output": {"$regex": f"x{number}|[^a-z]{{900}}[0-9]{{900}}"}} for number in range(100)]
-    assert regex.combine_regexes([regex.compile(pattern["output"]["$regex"], "x") for pattern in known]) is None
-    assert found(known, event(output="x55")) == naive(known, event(output="x55"))
+    made = Index(known)
+    assert len(made._searches[0][1]._sets) > 1
+    assert made.places(event(output="x55")) == [5, 55]
 
 
-def test_an_expression_that_cannot_stand_beside_others_is_left_for_one_that_can():
-    known = [{"output": {"$regex": "\\Qa.b"}, "component": {"$regex": "^w"}}, {"output": {"$regex": "\\Qa.b"}}]
-    assert Index(known).places(event(output="a.b")) == [0, 1]
-    assert Index(known).places(event(component="db", output="a.b")) == [1]
+@pytest.mark.parametrize("text", ["", "a", "a.b", "A\nb", "b a", "é", "ab\n", "\0"])
+def test_a_set_of_expressions_finds_what_each_finds_alone(text):
+    sources = [
+        "",
+        "^$",
+        "^a",
+        "b$",
+        "(?m)^b",
+        "(?s)a.b",
+        "(?i)É|^a$",
+        r"\ba\b",
+        r"\Qa.b",
+        "(?P<x>a)",
+        "(?P<x>b)",
+        "^.$",
+    ]
+    regexes = [regex.compile(source, "x") for source in sources]
+    expected = [position for position, each in enumerate(regexes) if each.found_in(text)]
+    assert sorted(regex.RegexSet(regexes).matching(text)) == expected
+
+
+def test_an_expression_that_fits_no_set_is_looked_for_alone(monkeypatch):
+    def too_large(_set):
+        raise regex.re2.error
+
+    monkeypatch.setattr(regex.re2.Set, "Compile", too_large)
+    assert Index([{"a": {"$regex": each}} for each in "xyz"]).places(event(a="zx")) == [0, 2]
 
 
 def test_expressions_are_looked_for_in_texts_alone():
