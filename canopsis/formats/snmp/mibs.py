@@ -82,6 +82,10 @@ class _Definition:
     numbers: list[int]
 
 
+_DefinitionIndex = dict[str, dict[str, _Definition]]
+"""The first definition of each name in each module: by name, then by the module's name."""
+
+
 class _UnresolvedError(Exception):
     """The OID of a definition is unknown. The message says why."""
 
@@ -90,9 +94,9 @@ def convert_mibs(files: Mapping[str, str]) -> Conversion:
     """Convert MIBs, given as text by file name, to the table of names. There is no table if no name was found."""
     problems: list[str] = []
     definitions = [each for file, text in files.items() for each in _scan(file, text, problems)]
-    by_name: dict[str, list[_Definition]] = defaultdict(list)
+    by_name: _DefinitionIndex = defaultdict(dict)
     for each in definitions:
-        by_name[each.name].append(each)
+        by_name[each.name].setdefault(each.module.name, each)
 
     names: dict[str, str] = {}
     branches: set[str] = set()
@@ -178,7 +182,7 @@ def _read_place(value: str) -> tuple[str, list[int]] | None:
     return parent, [int(word) for word in words]
 
 
-def _resolve(definition: _Definition, by_name: Mapping[str, list[_Definition]]) -> str:
+def _resolve(definition: _Definition, by_name: _DefinitionIndex) -> str:
     """Return the OID of a definition. Raises _UnresolvedError."""
     numbers: list[int] = []
     current = definition
@@ -197,7 +201,7 @@ def _resolve(definition: _Definition, by_name: Mapping[str, list[_Definition]]) 
     raise _UnresolvedError("an OID is too long or is defined by itself; correct the MIB")
 
 
-def _find_parent(child: _Definition, by_name: Mapping[str, list[_Definition]]) -> _Definition | str:
+def _find_parent(child: _Definition, by_name: _DefinitionIndex) -> _Definition | str:
     """Return the parent's definition, or its OID if it is a well-known root. Raises _UnresolvedError."""
     name, module = child.parent, child.module
     source = module.imports.get(name)
@@ -205,11 +209,13 @@ def _find_parent(child: _Definition, by_name: Mapping[str, list[_Definition]]) -
     if name in module.definitions and not is_generic_trap:
         return module.definitions[name]
     # Vendors reuse names such as "products", so only the module that an import names may define it.
-    candidates = [each for each in by_name.get(name, ()) if source in (None, each.module.name)]
+    candidates = by_name.get(name, {})
+    if source is not None:
+        candidates = {source: candidates[source]} if source in candidates else {}
     if name in _ROOTS and (is_generic_trap or not (source and candidates)):
         return _ROOTS[name]
     if not candidates:
         raise _UnresolvedError(f"{name} is not defined; add the file of {source or 'the MIB that defines it'}")
-    if len({each.module.name for each in candidates}) > 1:
+    if len(candidates) > 1:
         raise _UnresolvedError(f"several MIBs define {name}; add it to the IMPORTS of {module.name}")
-    return candidates[0]
+    return next(iter(candidates.values()))
