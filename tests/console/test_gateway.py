@@ -18,6 +18,7 @@ from tests.console.console_site import running
 from tests.support.gateway import ADDRESS, LINK_DOWN, LINK_UP, V2C, Gateway, interface
 from tests.support.servers import HOST, eventually, free_port
 from tests.support.web import key_of
+from tests.unit.formats.test_snmp import ACME, MIB, SMI
 
 
 @pytest.fixture(scope="module")
@@ -76,6 +77,30 @@ def test_one_click_turns_an_unmatched_line_into_a_mapper(browser, site, gateway,
         return states(site, "syslog") == {"smartd": 1}
 
     eventually(opens_an_alarm)
+
+
+def test_mibs_are_imported_after_their_problems_and_plan_were_shown(browser, site):
+    def choose(**texts):
+        files = [
+            {"name": name, "mimeType": "text/plain", "buffer": text.encode("utf-16")} for name, text in texts.items()
+        ]
+        dialog.get_by_label("Files").set_input_files(files)
+
+    with visiting(browser, site) as visitor:
+        visitor.log_in()
+        visitor.open("screen=unmatched-messages")
+        visitor.page.get_by_role("button", name="Import MIBs").click()
+        dialog = visitor.page.get_by_role("dialog")
+        choose(acme=MIB)
+        expect(dialog).to_contain_text("add the file of ACME-SMI")
+        expect(dialog.get_by_role("button", name="Import", exact=True)).to_be_disabled()
+        choose(acme=MIB, smi=SMI, readme="<b>Read me</b>")
+        expect(dialog).to_contain_text("Create table snmp-names")
+        assert visitor.barriers() == []
+        visitor.take_picture("import-mibs")
+        dialog.get_by_role("button", name="Import", exact=True).click()
+        expect(visitor.said("Saved.")).to_be_visible()
+    assert site.web.get("/api/v1/tables/snmp-names").json["data"][0]["rows"][f"{ACME}.0.1"] == {"name": "fanFailed"}
 
 
 ANY_MAIL = {

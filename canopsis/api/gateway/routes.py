@@ -1,4 +1,4 @@
-"""Receives the messages of a gateway, and lists those that became no event."""
+"""Receives the messages of a gateway, lists those that became no event, and converts SNMP files."""
 
 from __future__ import annotations
 
@@ -12,7 +12,8 @@ from msgspec import Meta
 
 from canopsis.api.events import intake
 from canopsis.api.events.sources_routes import rule_counts
-from canopsis.api.http.body import JSON, MAX_BODY, Body
+from canopsis.api.gateway import snmp_files
+from canopsis.api.http.body import JSON, MAX_BODY, Body, body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import one
@@ -175,3 +176,14 @@ resource.item(
     answer=UnmatchedExample,
     **_READING,
 )
+
+resource.post(
+    "/snmp-files/convert",
+    "Convert MIBs to the table of names, or SNMPTT files to mappers; nothing is changed.",
+    role="admin",
+    subject="mappers",
+    verb="create",
+    audited=False,
+    body=body_of(snmp_files.SnmpFiles, limit=MAX_BODY),
+    answer=snmp_files.SnmpConversion,
+)(snmp_files.convert)

@@ -5,13 +5,15 @@ import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { askForNew, List } from "../lists/list.js";
 import { complain, say } from "../ui/toast.js";
+import { SnmpImport } from "./snmp_import.js";
 
 /** @typedef {Record<string, any>} Item */
 
 const MAPPERS = "/api/v1/mappers";
 
 /** @param {{screen: import("../screens.js").Screen}} props */
-export const UnmatchedMessages = ({ screen }) => html`<${List} screen=${screen} about=${Example} omit=${["example", "draft"]} />`;
+export const UnmatchedMessages = ({ screen }) =>
+  html`<${List} screen=${screen} tools=${() => html`<${SnmpImport} />`} about=${Example} omit=${["example", "draft"]} />`;
 
 /** @param {{item: Item}} props */
 function Example({ item: { example, draft } }) {

@@ -6,9 +6,9 @@ from itertools import count
 import pytest
 
 from canopsis.api.backend.database import MongoDatabase
-from canopsis.formats.snmp.mibs import convert_mibs
+from canopsis.api.gateway.snmp_files import MAX_SNMPTT_EVENTS
 from tests.servers.store.test_inbound_formats import Site
-from tests.unit.formats.test_snmp import ACME, MIB, SMI, SNMPTT, convert
+from tests.unit.formats.test_snmp import ACME, MIB, SMI, SNMPTT
 
 _IDS = count(1)
 
@@ -18,6 +18,11 @@ def site(mongodb, store):
     database = MongoDatabase(replace(mongodb.settings(), database=store.name))
     yield Site(database, store)
     database.close()
+
+
+def converted(site, file_format, *contents):
+    files = [{"name": f"file{number}", "content": content} for number, content in enumerate(contents)]
+    return site.web.call("POST", "/snmp-files/convert", {"format": file_format, "files": files}, "admin")
 
 
 def save(site, documents):
@@ -34,7 +39,7 @@ def send(site, oid, values):
 
 def test_imported_names_apply_to_the_next_trap(site):
     send(site, f"{ACME}.0.1", {})
-    save(site, convert_mibs({"f": SMI + MIB}).documents)
+    save(site, converted(site, "mib", SMI, MIB).json["data"][0]["items"])
     send(site, f"{ACME}.0.1", {f"{ACME}.1.1.2.7": "rear"})
     patterns = {each["message"]: each["_id"] for each in site.web.data("GET", "/unmatched-messages")}
     assert patterns.keys() == {f"{ACME}.0.1", "fanFailed"}
@@ -51,9 +56,21 @@ def test_imported_names_do_not_change_the_standard_alarms(site):
 
 
 def test_imported_mappers_open_and_clear_alarms(site):
-    save(site, convert(SNMPTT).documents)
+    save(site, converted(site, "snmptt", SNMPTT).json["data"][0]["items"])
     for number, fan in ((1, "A"), (1, "B"), (2, "A"), (3, "ignored"), (4, "logged")):
         send(site, f"{ACME}.0.{number}", {f"{ACME}.9": fan})
     send(site, f"{ACME}.0.5", {f"{ACME}.8": 90, f"{ACME}.9": "cpu0"})
     assert site.states() == {"10.0.4.1/fan A": 0, "10.0.4.1/fan B": 2, "10.0.4.1/hot": 2}
     assert site.web.data("GET", "/unmatched-messages") == []
+
+
+@pytest.mark.parametrize("line", ["EVENT a .1.3 x Normal\n", " event\r"])
+def test_too_many_definitions_are_left_to_the_command(site, line):
+    response = converted(site, "snmptt", line * MAX_SNMPTT_EVENTS, line)
+    assert (response.status, "canopsis gateway import-snmptt" in response.json["detail"]) == (400, True)
+
+
+def test_two_files_of_one_name_are_rejected(site):
+    body = {"format": "mib", "files": [{"name": "a.mib", "content": text} for text in (SMI, MIB)]}
+    response = site.web.call("POST", "/snmp-files/convert", body, "admin")
+    assert (response.status, "a.mib" in response.json["detail"]) == (400, True)
