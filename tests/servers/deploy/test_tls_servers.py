@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import socket
 import ssl
 from dataclasses import dataclass, replace
@@ -29,7 +28,6 @@ from tests.support.servers import HOST, MongoDB, RabbitMQ
 
 pytestmark = pytest.mark.long
 
-os.environ.setdefault("ANSIBLE_FILTER_PLUGINS", str(ROOT / "plugins" / "filter"))
 init_plugin_loader()
 
 
