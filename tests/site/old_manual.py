@@ -147,7 +147,7 @@ class Reader:
         done = run([*self.site.as_user, "bash", "-ec", script], shell, COMMAND_SECONDS, PASSWORD)
         shape = {f"exit {done.code}", *re.findall(r"HTTP \d+ \S+", done.err)} | ({"output"} if done.out else set())
         # Two equal refusals would prove nothing.
-        assert done.code == 0 and not re.search(r"HTTP [45]", done.err), f"{line}\n{done.text[-2000:]}"
+        assert done.code == 0 and not re.search(r"HTTP [45]", done.err), f"{line}\n{done.text}"
         self.last |= re.findall(r'"(\w+_id)": ?"(\w+)"', done.out)
         with suppress(ValueError):
             answer = json.loads(done.out)
