@@ -323,9 +323,8 @@ def claim_rows(db: Store, rows: Sequence[Document], until: float) -> list[Docume
     updates, outcomes = [], []
     for row in rows:
         unchanged = {name: row[name] for name in ("_id", "wake_at", "attempts", "state")}
-        claim = {"wake_at": until, "attempts": row["attempts"] + 1}
-        updates.append(UpdateOne(unchanged, {"$set": claim}, hint=_BY_ID))
-        outcomes.append({"_id": row["_id"]} | claim)
+        updates.append(UpdateOne(unchanged, {"$set": {"wake_at": until}, "$inc": {"attempts": 1}}, hint=_BY_ID))
+        outcomes.append({"_id": row["_id"], "wake_at": until, "attempts": row["attempts"] + 1})
     with store_errors("taking a notification"):
         claimed_ids = _update_each(db, updates, outcomes)
     return [row | outcome for row, outcome in zip(rows, outcomes, strict=True) if row["_id"] in claimed_ids]
