@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import threading
 from base64 import b64encode
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -26,6 +27,9 @@ MOST_READ = 1 << 20
 
 _RETRYABLE_STATUSES = frozenset({408, 425, 429})
 """The 4xx status codes that are temporary, and so worth a retry."""
+
+_CONVERSION_LOCK = threading.Lock()
+"""msgspec can crash if two threads use a struct for the first time at once. See ``core.structs.prepare``."""
 
 _MAX_RETRY_AFTER = 3600.0
 _NAME = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]{1,100}")
@@ -92,7 +96,9 @@ class HttpResponse:
     def read(self, kind: type[T], service: str, *path: str | int) -> T:
         """Convert the JSON value at ``path`` to the type ``kind``. Raises DeliveryError on an error or a mismatch."""
         try:
-            return msgspec.convert(self.accepted().at(*path), kind, strict=False)
+            value = self.accepted().at(*path)
+            with _CONVERSION_LOCK:
+                return msgspec.convert(value, kind, strict=False)
         except msgspec.ValidationError:
             raise self._unconfirmed(service) from None
 

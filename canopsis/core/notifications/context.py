@@ -11,6 +11,8 @@ from typing import Any, Literal
 
 import msgspec
 
+from canopsis.core.structs import prepare
+
 CONTEXT_KEY = "context"
 
 FROM_MESSAGE = "from_message"
@@ -56,6 +58,9 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     next_to: tuple[str, ...] = ()
     new_followers: int = 0
     former_cause: str = ""
+
+
+prepare(MessageContext)
 
 
 NO_CONTEXT = MessageContext()

@@ -11,6 +11,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.events.event import Event
+from canopsis.core.structs import prepare
 
 NOTIFIER_PREFIX = "write-back-"
 
@@ -42,6 +43,9 @@ class RemoteDowntime(msgspec.Struct, frozen=True, kw_only=True):
     reason: str = ""
     entities: list[str] = []
     hosts: list[str] = []
+
+
+prepare(RemoteDowntime)
 
 
 def wants_acknowledgement(alert: Mapping[str, Any]) -> bool:

@@ -21,6 +21,7 @@ from pymongo import ASCENDING, DESCENDING, IndexModel, UpdateOne
 from canopsis.core.notifications.message import Attachment, DigestItem
 from canopsis.core.notifications.outgoing import notification_id
 from canopsis.core.parameters import choice, moment, text
+from canopsis.core.structs import prepare
 from canopsis.store.entities import members
 from canopsis.store.filters import TaggedQuery
 from canopsis.store.mongo.client import Store, store_errors
@@ -85,6 +86,8 @@ _HIDDEN = ("order", "queued", "lines", "alarms", "watched", "handover", "attachm
 _LIST = Listing(COLLECTION, {"created": "created"}, "-created", without=("alert", *_HIDDEN), entity="entity_id")
 
 _ENCODER = msgspec.json.Encoder(enc_hook=repr)
+
+prepare(DigestItem, Attachment)
 
 
 class Notification(msgspec.Struct, kw_only=True):

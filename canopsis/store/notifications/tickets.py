@@ -12,6 +12,7 @@ import msgspec
 from pymongo import ASCENDING, IndexModel
 
 from canopsis.core.notifications.message import FiledTicket
+from canopsis.core.structs import prepare
 from canopsis.store import notifications
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Update
@@ -51,6 +52,9 @@ class TicketState(msgspec.Struct, frozen=True):
     ticket: FiledTicket | None = None
     told: str = ""
     ended: datetime | None = None
+
+
+prepare(TicketState)
 
 
 def get(db: Store, mark: str) -> TicketState:
