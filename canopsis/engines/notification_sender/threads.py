@@ -7,20 +7,28 @@ from collections import Counter, deque
 from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
+from typing import NamedTuple
 
 from canopsis.engines.notification_sender import reports
 from canopsis.engines.notification_sender.delivery import MAX_BACKOFF, TURN_SECONDS, DeliveryTurn, SenderSnapshot
 from canopsis.notifiers import mail
 from canopsis.store.notifications import Lane
 
-_FAILING = "(failing)"
+
+class _LaneClass(NamedTuple):
+    notifier: str
+    is_failing: bool
+
+    @property
+    def is_mail(self) -> bool:
+        return self.notifier == mail.NOTIFIER.kind
 
 
 class DeliveryPool:
     """Schedules the outbox lanes (one queue per receiver) on a thread pool, round robin.
 
-    Lanes are classed by notifier, and all failing lanes form one more class. A free thread goes to the class that has
-    the fewest threads. So a thousand mailboxes on a dead server delay a pager by at most one attempt. At most
+    Lanes are classed by their notifier, and by whether their last attempt failed. A free thread goes to the class that
+    has the fewest threads. So a thousand mailboxes on a dead server delay a pager by at most one attempt. At most
     ``mail_size`` threads send mail.
     """
 
@@ -29,11 +37,9 @@ class DeliveryPool:
         self._mail_size = mail_size
         self._pool = ThreadPoolExecutor(size, "notify")
         self._lock = threading.Condition()
-        self._queued: dict[str, deque[Lane]] = {}
-        """The lanes that wait for a thread, by notifier or ``_FAILING``. The key served last moves to the end."""
-        self._running: dict[Lane, str] = {}
-        self._mailing: set[Lane] = set()
-        """The running lanes that send mail."""
+        self._queued: dict[_LaneClass, deque[Lane]] = {}
+        """The lanes that wait for a thread, by class. The class served last moves to the end."""
+        self._running: dict[Lane, _LaneClass] = {}
         self._resume_times: dict[Lane, float] = {}
         self._failing: set[Lane] = set()
         self._snapshot: SenderSnapshot | None = None
@@ -52,7 +58,7 @@ class DeliveryPool:
             busy = set(self._running).union(self._resume_times, *self._queued.values())
             for lane in due:
                 if lane not in busy:
-                    lane_class = _FAILING if lane in self._failing else _notifier(lane, snapshot)
+                    lane_class = _LaneClass(_notifier(lane, snapshot), is_failing=lane in self._failing)
                     self._queued.setdefault(lane_class, deque()).append(lane)
             self._snapshot = snapshot
             self._start()
@@ -66,12 +72,11 @@ class DeliveryPool:
     def _start(self) -> None:
         """Start deliveries on free threads. Does nothing with a stale snapshot: another instance may be sending."""
         while len(self._running) < self._size and self._snapshot and self._snapshot.age < TURN_SECONDS:
-            is_mail = {key: _sends_mail(lanes[0], self._snapshot) for key, lanes in self._queued.items()}
-            has_room_for_mail = len(self._mailing) < self._mail_size
-            candidates = [key for key in self._queued if has_room_for_mail or not is_mail[key]]
+            threads_by_class = Counter(self._running.values())
+            mail_threads = sum(count for each, count in threads_by_class.items() if each.is_mail)
+            candidates = [each for each in self._queued if mail_threads < self._mail_size or not each.is_mail]
             if not candidates:
                 return
-            threads_by_class = Counter(self._running.values())
             lane_class = min(candidates, key=threads_by_class.__getitem__)
             turn = DeliveryTurn(self._queued[lane_class][0], self._snapshot)
             try:
@@ -81,8 +86,6 @@ class DeliveryPool:
                 return
             waiting = self._queued.pop(lane_class)
             self._running[waiting.popleft()] = lane_class
-            if is_mail[lane_class]:
-                self._mailing.add(turn.lane)
             if waiting:
                 self._queued[lane_class] = waiting
             future.add_done_callback(partial(self._end, turn))
@@ -94,7 +97,6 @@ class DeliveryPool:
         finally:
             with self._lock:
                 del self._running[turn.lane]
-                self._mailing.discard(turn.lane)
                 self._lock.notify_all()
                 self._resume_times[turn.lane] = turn.resume_at
                 if turn.failures:
@@ -104,14 +106,11 @@ class DeliveryPool:
                 self._start()
 
 
-def _sends_mail(lane: Lane, snapshot: SenderSnapshot) -> bool:
-    is_report = lane.field == "rule" and reports.is_report(lane.name)
-    return is_report or _notifier(lane, snapshot) == mail.NOTIFIER.kind
-
-
 def _notifier(lane: Lane, snapshot: SenderSnapshot) -> str:
     """Return the notifier name for an outbox lane, or an empty string if its receiver or rule was deleted."""
     if lane.field == "rule":
+        if reports.is_report(lane.name):
+            return mail.NOTIFIER.kind
         return snapshot.rules[lane.name].rule.notifier if lane.name in snapshot.rules else ""
     found = snapshot.receiver(lane.name)
     return "" if found is None else found.notifier

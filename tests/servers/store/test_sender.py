@@ -299,6 +299,29 @@ def test_only_a_few_threads_send_mail_and_the_others_stay_free(out):
     assert len(out.got) == 11
 
 
+def test_the_retry_of_a_pager_does_not_wait_for_failing_mailboxes(out):
+    out.restart(mail_threads=1)
+    out.save("mail-server", "default", host="mx.test", sender="c@example.org")
+    out.receiver(notifier="pager")
+    for number in range(3):
+        out.put("mail", to=f"p{number}@example.org")
+    out.error = AWAY
+    out.after()
+    out.now += 1
+    out.put("page")
+    out.after()
+
+    server_responds = threading.Event()
+    out.error, out.before = None, lambda settings: isinstance(settings, MailSettings) and server_responds.wait(60)
+    out.now += 30
+    out.beat()
+    try:
+        eventually(lambda: out.got)
+        assert out.last.subject == opened("page")[0]
+    finally:
+        server_responds.set()
+
+
 def test_one_batch_claims_only_the_messages_that_wait_alone_in_a_free_lane(out):
     for name in ("alone", "busy", "busy", "locked", "later", "spent"):
         out.put("a", to=name)
