@@ -7,6 +7,7 @@ import logging
 import threading
 import time
 from collections.abc import Callable, Sequence
+from concurrent.futures import CancelledError
 from dataclasses import dataclass, field
 from http.client import HTTPException
 from imaplib import IMAP4
@@ -69,6 +70,9 @@ class ReaderSession:
             try:
                 self._require_room()
                 read(self)
+            except CancelledError:
+                # The gateway stopped during a write to the spool. Unsaved changes are read again at the next start.
+                return
             except _READ_ERRORS as error:
                 if not self.stop.is_set():
                     self._record_failure(error)
