@@ -17,7 +17,7 @@ IDLE_SECONDS = 1.0
 
 
 class IdleConnections:
-    """A thread-safe pool of connections between two requests. Only a request with the same ``key`` gets one."""
+    """A thread-safe pool of idle connections. A connection is reused only under the ``key`` that it was put with."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()

@@ -69,7 +69,7 @@ class NotificationEngine(Engine):
         # An operator can send an alarm to a receiver without any rule, and its updates must follow.
         if self._receivers.current(ctx)[receiver.KIND.name]:
             return True
-        # Those whom a deleted rule has notified still get the resolution.
+        # If the last rule was deleted, the people it has notified must still get the resolution.
         if not 0 <= ctx.now - self._notices_checked_at < POLL_SECONDS:
             self._has_open_notices, self._notices_checked_at = ctx.ask(notices.any_open), ctx.now
         return self._has_open_notices

@@ -17,7 +17,7 @@ from canopsis.formats.snmp.snmptt import convert_snmptt
 from canopsis.sources.gateway import standard_traps
 
 MAX_SNMPTT_EVENTS = 10_000
-"""Each takes about a millisecond to convert and to test."""
+"""Limits a request to about ten seconds: converting and testing one EVENT definition takes about a millisecond."""
 
 _EVENT_LINE = re.compile(r"(?:^|[\r\n])[^\w\r\n#]*+EVENT\b", re.IGNORECASE)
 

@@ -122,7 +122,8 @@ class DeliveryTurn:
                     self._claimed = None
                 return
             claimed = ClaimedNotification.of(start.only_message)
-            # If the database was slow, the lock may have expired. Counting the attempt again also checks that.
+            # Taking the lock has counted this attempt. After a delay, it is counted again, which fails if the lock has
+            # expired and another sender has taken it.
             is_lock_fresh = self._snapshot.now - began < RENEW_SECONDS
             try:
                 self._last_delivery = self._attempt(claimed, held, channel, is_counted=is_lock_fresh)
@@ -223,7 +224,7 @@ class DeliveryTurn:
             _LOG.warning("the notification %s took so long that another attempt was made", progress.delivery.claimed.id)
 
     def _record_failure(self, claimed: ClaimedNotification, error: DeliveryError) -> None:
-        # Once the message is rendered, ``_claimed`` also has its subject.
+        # Prefer ``_claimed``: it has the rendered subject, which is stored with the failure.
         self._retry_or_give_up(self._claimed or claimed, error)
         if error.again:
             self._back_off(error.after)

@@ -20,7 +20,7 @@ from canopsis.notifiers.write_back.tool import Problem
 _NAMES_PER_REQUEST = 1000
 _ACKNOWLEDGEMENT_COMMENT = 4
 _MAX_RESPONSE_BYTES = 128 << 20
-"""Enough for a list of about 300,000 downtimes."""
+"""Without a filter, Icinga lists all downtimes or comments of the site in one response."""
 
 
 class IcingaSettings(HttpSettings, frozen=True):

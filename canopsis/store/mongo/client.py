@@ -133,7 +133,7 @@ def _can_be_retried(error: OperationFailure) -> bool:
     if any(error.has_error_label(label) for label in _TRANSIENT_LABELS):
         return True
     if isinstance(error, BulkWriteError):
-        # Its own code is always the same. The codes that matter are those of the single writes.
+        # A BulkWriteError has one generic code, so look at the codes of the individual writes.
         failures = [*error.details.get("writeErrors", ()), *error.details.get("writeConcernErrors", ())]
         return any(is_transient(failure.get("code")) for failure in failures)
     return is_transient(error.code)

@@ -186,7 +186,7 @@ class ClaimedNotification:
 
     @classmethod
     def of(cls, row: Document) -> ClaimedNotification:
-        """Decode an outbox entry that ``claim_rows`` returned."""
+        """Build it from the stored document of a notification that has just been claimed."""
         return cls(
             id=row["_id"],
             rule=row["rule"],
@@ -315,7 +315,7 @@ def only_pending(db: Store, lanes: Collection[Lane]) -> list[Document]:
         with store_errors("reading notifications"):
             rows = list(db[COLLECTION].find(condition, sort=[(field, ASCENDING)], limit=limit, hint=f"by_{field}"))
         counts = Counter(row[field] for row in rows)
-        # At the limit, the last lane may have more than was read.
+        # The limit may have cut off further notifications of the last lane, so its last row proves nothing.
         complete = rows[:-1] if len(rows) == limit else rows
         alone += [row for row in complete if counts[row[field]] == 1 and row["alarm_id"]]
     return alone
