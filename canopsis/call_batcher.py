@@ -110,8 +110,8 @@ class _Call(Generic[T, R]):
 class BatchedFunction(Generic[T, R]):
     """Lets each thread call a function of many items with one item. ``function`` returns one result for each item.
 
-    A StoreError goes to every caller of the batch. After any other error, ``function`` is called again with each item
-    alone, so that one bad item does not fail the others.
+    A StoreError goes to every caller of the batch. If a value is bad, such as one that cannot be encoded, ``function``
+    is called again with each item alone, so that it does not fail the others.
     """
 
     def __init__(self, function: Callable[[Sequence[T]], Sequence[R]]) -> None:
@@ -126,12 +126,15 @@ class BatchedFunction(Generic[T, R]):
     def _process(self, tasks: Sequence[Task[_Call[T, R]]]) -> None:
         try:
             results = self._function([task.wanted.argument for task in tasks])
-        except Exception as error:  # noqa: BLE001 - it is raised in the threads that called
+        except StoreError as error:
             for task in tasks:
-                if isinstance(error, StoreError) or len(tasks) == 1:
-                    task.error = error
-                else:
-                    self._process([task])
+                task.error = error
+        except (ValueError, ArithmeticError) as error:
+            if len(tasks) == 1:
+                tasks[0].error = error
+                return
+            for task in tasks:
+                self._process([task])
         else:
             for task, result in zip(tasks, results, strict=True):
                 task.wanted.result = result

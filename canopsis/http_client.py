@@ -163,16 +163,16 @@ class Client:
         # The connection drops its reference to the socket when the response says "Connection: close".
         sock = connection.sock
         deadline = nullcontext() if self.streaming else socket_deadline(self.timeout, lambda: sock)
+        is_reusable = False
         try:
             with deadline, _unwrapped_errors():
                 response, is_read_to_end = self._exchange(connection, request)
-        except BaseException:
-            connection.close()
-            raise
-        if self.keep_alive and is_read_to_end and not connection.is_closed:
-            _idle_connections.put(self._pool_key(url), connection)
-        else:
-            connection.close()
+            is_reusable = self.keep_alive and is_read_to_end and not connection.is_closed
+        finally:
+            if is_reusable:
+                _idle_connections.put(self._pool_key(url), connection)
+            else:
+                connection.close()
         return response
 
     def _pool_key(self, url: str) -> Hashable:

@@ -6,15 +6,12 @@ does, costs a busy process more than the request itself.
 
 from __future__ import annotations
 
-import logging
 import os
 import threading
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
 from math import inf
-
-_LOG = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -51,7 +48,7 @@ class _Scheduler:
     def add(self, timer: Timer) -> None:
         with self._changed:
             if not self._is_started:
-                threading.Thread(target=self._run, name="timers", daemon=True).start()
+                self._start_thread()
                 self._is_started = True
             self._pending.add(timer)
             if timer.due < self._wakes_at:
@@ -62,23 +59,27 @@ class _Scheduler:
         with self._changed:
             self._pending.discard(timer)
 
-    def _run(self) -> None:
-        while True:
-            for timer in self._wait_for_due():
-                try:
-                    timer.callback()
-                except Exception:  # noqa: BLE001 - the other timers must still run
-                    _LOG.exception("a timer's callback failed")
+    def _start_thread(self) -> None:
+        threading.Thread(target=self._run, name="timers", daemon=True).start()
 
-    def _wait_for_due(self) -> list[Timer]:
+    def _run(self) -> None:
+        try:
+            while True:
+                self._wait_for_next().callback()
+        finally:
+            # A callback has raised. Python reports the exception as this thread ends, and a new thread carries on.
+            self._start_thread()
+
+    def _wait_for_next(self) -> Timer:
         with self._changed:
             while True:
                 now = time.monotonic()
-                if due := [timer for timer in self._pending if timer.due <= now]:
-                    self._pending.difference_update(due)
-                    return sorted(due, key=lambda timer: timer.due)
-                self._wakes_at = min((timer.due for timer in self._pending), default=inf)
-                self._changed.wait(self._wakes_at - now if self._pending else None)
+                first = min(self._pending, key=lambda timer: timer.due, default=None)
+                if first is not None and first.due <= now:
+                    self._pending.remove(first)
+                    return first
+                self._wakes_at = inf if first is None else first.due
+                self._changed.wait(None if first is None else first.due - now)
 
 
 _scheduler = _Scheduler()

@@ -31,12 +31,13 @@ def test_a_cancelled_timer_does_not_run():
     assert calls.get(timeout=30) == "kept"
 
 
-def test_a_failing_callback_is_logged_and_stops_no_other_timer(caplog):
-    called = threading.Event()
+def test_a_failing_callback_is_reported_and_stops_no_other_timer(monkeypatch):
+    called, reported = threading.Event(), SimpleQueue()
+    monkeypatch.setattr(threading, "excepthook", reported.put)
     call_later(0, lambda: 1 / 0)
-    call_later(0.01, called.set)
+    call_later(0, called.set)
     assert called.wait(30)
-    assert "ZeroDivisionError" in caplog.text
+    assert reported.get(timeout=30).exc_type is ZeroDivisionError
 
 
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
