@@ -9,6 +9,7 @@ from typing import NamedTuple
 from zoneinfo import ZoneInfo
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm
+from canopsis.core.alarms.worst_state import STATE_STEPS
 from canopsis.core.notifications.why.explanation import Delivery
 from canopsis.core.notifications.wording import one_line
 from canopsis.core.reports.incident_texts import LANGUAGES
@@ -88,7 +89,12 @@ def _name(alarm: Alarm) -> str:
 
 
 def _recovered(alarm: Alarm) -> float | None:
-    return None if alarm.state else alarm.updated
+    return None if alarm.state else _last_state_change(alarm)
+
+
+def _last_state_change(alarm: Alarm) -> float:
+    # ``updated`` also moves with the status, as when an alarm stops flapping.
+    return next((step.t for step in reversed(alarm.steps) if step.type in STATE_STEPS), alarm.updated)
 
 
 def _entries(incident: Incident, texts: Mapping[str, str]) -> Iterator[_Entry]:
@@ -109,8 +115,8 @@ def _entries(incident: Incident, texts: Mapping[str, str]) -> Iterator[_Entry]:
     if followers:
         yield _Entry(followers[0].created, texts["first_follower"], "", _name(followers[0]))
         if len(followers) == incident.follower_count and not any(each.state for each in followers):
-            last = max(followers, key=lambda each: each.updated)
-            yield _Entry(last.updated, texts["last_follower"], "", _name(last))
+            last = max(followers, key=_last_state_change)
+            yield _Entry(_last_state_change(last), texts["last_follower"], "", _name(last))
 
     for each in (delivery for own in incident.deliveries.values() for delivery in own):
         details = each.answer if each.state == "failed" else each.subject
