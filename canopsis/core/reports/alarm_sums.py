@@ -64,7 +64,7 @@ def is_incident(alarm: StoredAlarm) -> bool:
 
 
 def _add_incident(subjects: Iterable[Sums], alarm: StoredAlarm, *, day: date, followers: int) -> None:
-    ack, recovered = _first_acknowledgement(alarm), _recovery_time(alarm)
+    ack, recovered = _first_acknowledgement(alarm), recovery_time(alarm)
     ended = alarm.get("resolved") if recovered is None else recovered
     outage = None
     if _was_critical(alarm):
@@ -109,7 +109,8 @@ def _recovery_step(alarm: StoredAlarm) -> Mapping[str, Any] | None:
     return next((x for x in reversed(alarm["steps"]) if x["type"] in STATE_STEPS and not x["value"]), None)
 
 
-def _recovery_time(alarm: StoredAlarm) -> float | None:
+def recovery_time(alarm: StoredAlarm) -> float | None:
+    """Return when an alarm last returned to OK, or None if it is not OK."""
     if alarm["state"]:
         return None
     step = _recovery_step(alarm)

@@ -8,6 +8,7 @@ from typing import Any
 
 from canopsis.core.alarms.steps import count_steps, was_touched
 from canopsis.core.alarms.worst_state import worst_of
+from canopsis.core.reports.alarm_sums import recovery_time
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -44,7 +45,7 @@ class PastAlarm:
 
 def past_alarm(stored: Mapping[str, Any], pages: int, now: float) -> PastAlarm:
     state, output = worst_of(stored)
-    healed = not stored["state"]
+    recovered = recovery_time(stored)
     at_opening = {"state": state, "output": output, "updated": stored["created"], "cancel": None, "placed": None}
     return PastAlarm(
         id=stored["_id"],
@@ -52,8 +53,8 @@ def past_alarm(stored: Mapping[str, Any], pages: int, now: float) -> PastAlarm:
         host=stored["component"],
         service=stored.get("resource"),
         opened=stored["created"],
-        ended=stored["updated"] if healed else stored.get("resolved") or now,
-        healed=healed,
+        ended=recovered if recovered is not None else stored.get("resolved") or now,
+        healed=recovered is not None,
         touched=was_touched(count_steps(stored["steps"])),
         was_quiet=any(stored.get(name) for name in ("muted", "maintenance", "cause")),
         pages=pages,
