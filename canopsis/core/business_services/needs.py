@@ -20,7 +20,7 @@ AMOUNTS = "all, any, a number such as 2, a percentage such as 75%, or all but 1"
 _AMOUNT = re.compile(
     r"(?P<count>[0-9]{1,9})|(?P<percent>[0-9]{1,3}(?:[.,][0-9]{1,4})?) ?%|all but (?P<spare>[0-9]{1,9})"
 )
-_BEST_FIRST = (OK, WARNING, UNKNOWN, CRITICAL)
+_NONCRITICAL_BEST_FIRST = (OK, WARNING, UNKNOWN)
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,7 +118,7 @@ class Needs:
             wanted = 1 if self.amount.kind == "exactly one" else 0
             return OK if by_state[OK] == wanted else CRITICAL
         reached = 0
-        for state in _BEST_FIRST:
+        for state in _NONCRITICAL_BEST_FIRST:
             reached += by_state[state]
             if reached >= needed:
                 return state

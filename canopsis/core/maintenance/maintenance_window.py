@@ -134,5 +134,6 @@ def find_covering_window(windows: Windows, subject: object, now: float) -> Maint
 
 def _periods(windows: Windows, subject: object, now: float) -> Iterator[tuple[MaintenanceWindow, Period]]:
     for each in windows.matching(subject, now):
-        if (period := each.schedule.at(now)) is not None:
-            yield each.rule, period
+        period = each.schedule.at(now)
+        assert period is not None  # noqa: S101 - matching() yields only active windows
+        yield each.rule, period
