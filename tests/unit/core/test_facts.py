@@ -4,7 +4,14 @@ import pytest
 
 from canopsis.core import facts
 from canopsis.core.entities.learning import extract_fact_update
-from canopsis.core.entities.silence import SendingPattern, SilenceTimeout, names_of_alarm, silence_output
+from canopsis.core.entities.silence import (
+    SendingPattern,
+    SilenceTimeout,
+    alarm_entity_of_source,
+    names_of_alarm,
+    silence_output,
+    source_of_alarm,
+)
 from canopsis.core.facts import UNKNOWN, KnownEntity, inherited, subject_of
 
 OWN = KnownEntity({"site": "paris", "apps": ["a", "b"]}, team="net", parents=("sw",))
@@ -96,3 +103,9 @@ def test_the_alarm_of_a_silent_entity():
         == "db/dump has sent nothing for more than 1h30m (expected by r)"
     )
     assert SilenceTimeout(300).deadline(1000) == 1330
+
+
+def test_the_alarm_of_a_silent_source_is_on_a_service_that_leads_back_to_it():
+    assert alarm_entity_of_source("connector:icinga/p1") == "resource:p1/icinga events"
+    assert source_of_alarm("resource:p1/icinga events") == "connector:icinga/p1"
+    assert source_of_alarm("component:icinga events") is None

@@ -77,6 +77,11 @@ class TestServers:
         found = one(servers=(replace(DATABASE, error="timed out"),))
         assert found == ("down", "mongodb (h1:27017)", "does not answer the web server: timed out")
 
+    def test_a_rejected_login_names_the_file_to_correct(self):
+        (problem,) = health.problems(replace(GOOD, servers=(replace(DATABASE, error="Authentication failed"),)))
+        assert problem.severity == "down"
+        assert "[webserver] in etc/storage.conf" in problem.text()
+
     def test_blocked(self):
         found = one(servers=(replace(BROKER, blocked="low on memory"),))
         assert found == ("down", "rabbitmq-server (h1:5672, h2:5672)", "takes no messages: low on memory")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.core.alarms.worst_state import worst_of
+from canopsis.core.alarms.worst_state import needs_older_steps, worst_of
 
 
 def step(kind, value, message="", **counts):
@@ -20,3 +20,8 @@ def step(kind, value, message="", **counts):
 )
 def test_the_worst_state_comes_with_its_first_output(steps, worst):
     assert worst_of({"state": 0, "initial_output": "first", "steps": steps}) == worst
+
+
+def test_archived_steps_are_needed_only_if_they_have_several_problem_states():
+    assert needs_older_steps({"steps": [step("statecounter", 9, state1=1, state2=1)]})
+    assert not needs_older_steps({"steps": [step("statecounter", 9, state0=4, state2=5)]})

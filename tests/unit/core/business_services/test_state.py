@@ -8,10 +8,12 @@ from hypothesis import strategies as st
 
 from canopsis.core.business_services.business_service import BusinessService, find_cycle
 from canopsis.core.business_services.explain import health_of
-from canopsis.core.business_services.graph import MISSING, Graph
+from canopsis.core.business_services.graph import MISSING, Graph, OwnMarks
 from canopsis.core.business_services.health import HEALTHY, Status, without_data
-from canopsis.core.business_services.members import SILENT, status_of_alarm
+from canopsis.core.business_services.members import SILENT, status_of_alarm, status_of_entity
+from canopsis.core.business_services.replay import replay, transitions_of
 from canopsis.core.facts import KnownEntity, subject_of
+from canopsis.core.maintenance.availability import Interval
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InvalidRule
 
@@ -100,6 +102,7 @@ def test_fewer_members_than_needed_is_no_data():
     put(graph, "web1", OK)
     graph.settle()
     assert graph.nodes["shop"].status == without_data("too_few")
+    assert "it needs 2, and has too few members" in health_of(graph, graph.nodes["shop"], {}).output
 
 
 def test_an_entity_that_two_entries_select_counts_once():
@@ -133,7 +136,7 @@ def test_a_change_evaluates_only_the_business_services_that_contain_the_member()
 
 
 def test_a_cycle_is_found_with_its_path():
-    children = {"a": ["x", "b"], "b": ["c"], "c": ["a"], "x": []}
+    children = {"a": ["x", "b"], "b": ["x", "c"], "c": ["a"], "x": []}
     assert find_cycle("a", children.__getitem__) == ["a", "b", "c", "a"]
     assert find_cycle("x", children.__getitem__) == []
 
@@ -161,9 +164,13 @@ def test_a_stored_cycle_has_no_data_and_spares_the_others():
         ({"members": [{"entity": "business-services/web"}]}, "use business_service instead"),
         ({"members": [{"pattern": {"state": 2}}]}, "members[0].pattern: 'state' is refused"),
         ({"members": [{"pattern": {"team": {"$near": 1}}}]}, "members[0].pattern.team"),
+        ({"members": [{"entity": "db1/"}]}, "members[0].entity: 'db1/'"),
+        ({"members": [{"business_service": "a b"}]}, "members[0].business_service: 'a b'"),
+        ({"team": "a\nb"}, "team: "),
         ({"sla": {"target": 999}}, "sla.target: 999"),
         ({"sla": {"hours": ["weekdays"]}}, "sla.hours[0]: 'weekdays'"),
         ({"sla": {"holidays": ["25/12/2026"]}}, "sla.holidays[0]: '25/12/2026'"),
+        ({"sla": {"holidays": ["2027-01-02/2026-12-24"]}}, "the earlier day first"),
         ({"sla": {"timezone": "Paris"}}, "sla.timezone: 'Paris'"),
     ],
 )
@@ -203,3 +210,46 @@ def test_incremental_evaluation_equals_evaluation_from_scratch(batches):
             graph.settle()
         for name, node in scratch.nodes.items():
             assert health_of(incremental, incremental.nodes[name], {}) == health_of(scratch, node, {})
+
+
+def test_a_member_takes_maintenance_and_handling_from_its_alarm():
+    assert status_of_alarm({"state": 2, "maintenance": {"window": "w"}}) == PLANNED
+    assert status_of_alarm({"state": 2, "ack": {"author": "ann"}}) == ACKNOWLEDGED
+
+
+@pytest.mark.parametrize(("sources", "expected"), [([], MISSING), (["a"], SILENT), (["a", "b"], CRITICAL)])
+def test_a_member_has_data_while_one_of_its_sources_sends(sources, expected):
+    assert status_of_entity(CRITICAL, sources, silent={"a"}) == expected
+
+
+def test_a_window_on_the_business_service_itself_excuses_it_and_is_evaluated_once():
+    graph = evaluated([CRITICAL])
+    for changed in ({"shop"}, set()):
+        graph.set_own("shop", OwnMarks(maintenance=True, excused=True))
+        assert (graph.settle(), graph.nodes["shop"].status) == (changed, PLANNED)
+
+
+def test_a_member_outside_the_graph_counts_with_its_given_status():
+    graph = Graph([service(members=[{"business_service": "web"}])], outside={"web": WARNING})
+    graph.settle()
+    assert graph.nodes["shop"].status == WARNING
+
+
+def test_containers_are_found_at_any_depth_but_entities_only_as_direct_members():
+    graph = Graph(NESTED)
+    assert {node.definition.id for node in graph.containing([graph.nodes["db"]])} == {"db", "shop", "all"}
+    assert [entity_id for entity_id, _, _ in graph.entities_of(graph.nodes["all"])] == ["component:h2"]
+
+
+def test_the_fingerprint_changes_only_with_the_definition():
+    first, same, other = (service(members=[{"entity": "a"}], sla={"target": each}) for each in (99, 99, 98))
+    assert first.fingerprint == same.fingerprint != other.fingerprint
+
+
+def test_a_replay_shows_no_outage_for_a_failover_within_one_second():
+    timelines = {
+        entity_id: transitions_of(Interval(t, t + 1, state, False) for t, state in enumerate(states))
+        for entity_id, states in {"component:h0": [0, 2, 2], "component:h1": [2, 0, 2]}.items()
+    }
+    found = replay(evaluated([OK, OK], needs="any"), timelines)
+    assert list(found) == [("shop", (0, NO_RESERVE)), ("shop", (2, CRITICAL))]

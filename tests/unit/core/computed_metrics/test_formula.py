@@ -9,6 +9,7 @@ from canopsis.core.rules.rule import parse
 from canopsis.errors import InvalidRule
 
 VALUES = {"errors": [1.0, 2.0, 6.0], "total": [300.0], "nothing": []}
+INPUT = {"name": "x", "metric": "load", "entity": "web1"}
 
 
 def metric(formula, **fields):
@@ -37,6 +38,7 @@ def test_a_formula_is_evaluated(formula, value):
     ("formula", "reason"),
     [
         ("sum(nothing)", "sum(nothing) has no recent value"),
+        ("nothing + 1", "nothing has no recent value"),
         ("errors + 1", "errors has 3 values: combine them, as in sum(errors)"),
         ("total / 0", "the formula divides by zero"),
         ("9^9^9^9", "the result is not a finite number"),
@@ -69,6 +71,11 @@ def test_thresholds_are_nagios_ranges(thresholds, state):
         ("1,5 * total", {}, "is refused; allowed: numbers"),
         ("9" * 400, {}, "is refused; allowed: numbers"),
         ("total", {"critical": ">5"}, "critical: '>5' is refused"),
+        ("total", {"unit": "per s"}, "unit: 'per s'"),
+        ("1", {"inputs": [INPUT | {"name": "sum"}]}, "inputs[0].name: 'sum'"),
+        ("x", {"inputs": [INPUT, INPUT]}, "inputs[1].name: 'x'"),
+        ("x", {"inputs": [INPUT | {"entity": ""}]}, "either an entity or a pattern"),
+        ("x", {"inputs": [INPUT | {"entity": "", "pattern": {"state": 2}}]}, "inputs[0].pattern: 'state'"),
         ("total", {"every": "1s"}, "every: '1s' is refused"),
         ("total", {"window": "2d"}, "at most 1d"),
     ],
@@ -76,3 +83,7 @@ def test_thresholds_are_nagios_ranges(thresholds, state):
 def test_a_wrong_definition_names_the_field(formula, fields, message):
     with pytest.raises(InvalidRule, match=re.escape(message)):
         metric(formula, **fields)
+
+
+def test_the_result_belongs_to_a_service_of_the_host_computed_metrics():
+    assert metric("total").entity_id == "resource:computed-metrics/m"

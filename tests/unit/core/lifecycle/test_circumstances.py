@@ -10,6 +10,7 @@ import pytest
 
 from canopsis.core import lifecycle
 from canopsis.core.alarms import delay_rule, flapping_rule
+from canopsis.core.alarms.muting import UNEXCUSED
 from canopsis.core.entities import silence_rule
 from canopsis.core.entities.heartbeat import Heartbeat
 from canopsis.core.event_types.ack import Ack
@@ -238,3 +239,16 @@ def test_rules_that_cannot_work_are_refused():
     assert [each.field for each in refused] == ["after", "pattern"]
     with pytest.raises(InputError, match="component"):
         Heartbeat(id="b", every="1d", component="").check()
+
+
+def test_an_alarm_gains_and_loses_the_business_services_of_its_entity():
+    life = Life()
+    life.known = KnownEntity(business_services=("shop",), business_impact=5)
+    assert (life.checks(1).alarm.business_services, life.alarm.impact) == (["shop"], 5)
+    life.known = UNKNOWN
+    assert (life.checks(2).alarm.business_services, life.alarm.impact) == (None, 0)
+
+
+def test_the_history_records_that_a_window_does_not_excuse_downtime():
+    alarm = Life([window(0, 60, excuses_downtime=False)]).checks(2).alarm
+    assert [step.type for step in alarm.steps if UNEXCUSED in step.counts] == ["pbhenter"]

@@ -93,3 +93,16 @@ def test_a_rule_with_an_unusable_wildcard_is_refused(operator, operand):
     with pytest.raises(InputError) as refused:
         pattern.compile({"component": {operator: operand}})
     assert refused.value.field == f"pattern.component.{operator}"
+
+
+def test_terms_that_may_be_tags_are_split_off_unless_they_are_negated():
+    found = search.split_tag_terms("team:a disk team:b -owner:ann host:db infos.os:bsd")
+    assert found == ("disk -owner:ann host:db", {"team": ["team:a", "team:b"], "infos.os": ["infos.os:bsd"]})
+
+
+@pytest.mark.parametrize(("literal", "expected"), [(True, ["db*"]), (False, ["db*", "db1"])])
+def test_a_star_is_a_wildcard_unless_the_search_is_literal(literal, expected):
+    by_name = search.named({"component": "db*", "resource": None}, literal=literal)
+    by_word = search.all_words("DB*", ["component"], literal=literal)
+    for matches in map(pattern.compile, (by_name, by_word)):
+        assert [name for name in ("db*", "db1", "web") if matches({"component": name})] == expected

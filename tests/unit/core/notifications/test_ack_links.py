@@ -8,7 +8,7 @@ from urllib.parse import quote
 import pytest
 
 from canopsis.api.server.access_log import AccessLogEntry
-from canopsis.core.notifications.ack_links import AckLink, derive_link_id, sign_link
+from canopsis.core.notifications.ack_links import AckLink, derive_link_id, parse_link_id, sign_link, verify_token
 from canopsis.notifiers.notifier import Settings, without_secrets
 from canopsis.ops.support.masking import Mask
 
@@ -27,3 +27,13 @@ OUTPUTS = {
 @pytest.mark.parametrize("text", [PATH, f"{PATH}/voice/en", PATH[:-5], PATH.replace("/", r"\/"), quote(PATH, safe="")])
 def test_a_token_is_masked(output, text):
     assert TOKEN[:-5] not in OUTPUTS[output](text)
+
+
+def test_only_a_complete_token_gives_the_id_of_its_link():
+    assert (parse_link_id(TOKEN), parse_link_id(TOKEN[:-1])) == (LINK.id, None)
+
+
+def test_a_token_is_valid_only_for_its_key_and_its_alarm():
+    assert verify_token(TOKEN, LINK, b"key")
+    assert not verify_token(TOKEN, LINK, b"other key")
+    assert not verify_token(TOKEN, AckLink(id=LINK.id, alarm_id="a2", destination="room", expires=0), b"key")

@@ -874,6 +874,24 @@ def test_a_short_recovery_of_a_late_follower_sends_no_new_page_while_nobody_has_
     assert desk.happen("statedec", state=0) + desk.wait(MINUTE) + desk.happen("stateinc", state=2) == []
 
 
+def test_acknowledging_a_late_follower_ends_its_escalation_while_nobody_has_been_reached():
+    desk = Desk(rule(after=0, pattern={"component": {"$ne": "sw"}, "state": 2}))
+    desk.fail("pager", result=DeliveryResult.PENDING)
+    assert desk.open("sw") + desk.ack("sw") + desk.open("early", **following()) == ["sw opened > pager"]
+    desk.wait(MINUTE)
+    assert desk.open(**following(since=desk.now)) == ["sw reminder > pager"]
+    assert desk.ack() == []
+    assert [run.escalates for run in desk.notices["sw/r"].runs] == [False]
+
+
+def test_an_address_that_a_contact_gains_after_the_page_gets_no_resolution():
+    desk = Desk(rule(after=0, to=["contact:web", "rota:ops"]))
+    desk.open()
+    desk.ack()
+    desk.directory = replace(DIRECTORY, contacts=DIRECTORY.contacts | {"web": Contact(id="web", to=["room"])})
+    assert desk.end() == ["a resolve > web@example.org ann@example.org"]
+
+
 def test_a_flapping_cause_is_paged_when_its_group_grows_by_followers_that_are_not_due_yet():
     desk = Desk(rule(after="10m"))
     desk.open("sw", unstable=UnstableMark(FLAPPING, "f", MONDAY + HOUR))

@@ -36,6 +36,11 @@ def test_an_interruption_that_began_in_the_previous_span_is_not_counted_again():
     assert summed(("01:59:50", "sms"), ("02:00:30", "sms"), since="02:00").people["ann"].counts == {"pages": 1}
 
 
+def test_an_interruption_by_day_disturbs_no_night():
+    ann = summed(("10:00", "sms")).people["ann"]
+    assert (ann.counts, ann.nights) == ({"pages": 1, "business_hours": 1}, set())
+
+
 def test_a_receiver_that_two_contacts_share_belongs_to_neither():
     sums = summed(("02:00", "sms"), contacts=(ANN, Contact(id="bob", to=["sms"])))
     assert (sums.counts, sums.people) == ({"pages": 1}, {})

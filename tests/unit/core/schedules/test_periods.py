@@ -22,7 +22,15 @@ def test_the_previous_period_is_of_the_same_kind(name, previous):
 
 
 @pytest.mark.parametrize(
-    "name", ["2026-03-10/2026-03-01", "2020-01-01/2026-01-01", "2026-02-30/2026-03-01", "2026-01-01/9999-12-31", "9999"]
+    "name",
+    [
+        "2026-03-10/2026-03-01",
+        "2020-01-01/2026-01-01",
+        "2026-02-30/2026-03-01",
+        "2026-01-01/9999-12-31",
+        "9999",
+        "June",
+    ],
 )
 def test_an_impossible_or_too_long_period_is_rejected(name):
     with pytest.raises(InputError, match="a first and a last day"):

@@ -1,7 +1,7 @@
 """A replay counts the alarms that a rule would have silenced, and those that it would only have delayed."""
 
 from canopsis.core.rules.rule import parse
-from canopsis.core.suggestions.replay import KINDS, replay
+from canopsis.core.suggestions.replay import KINDS, fields_needed, replay
 from tests.unit.core.suggestions.past import HOUR, MINUTE, alarm, at
 
 
@@ -48,3 +48,18 @@ def test_a_rule_by_field_silences_all_but_the_first():
     alarms = [alarm(f"web{number}/http", at(0) + number, HOUR - number) for number in range(3)]
     silenced, delayed = outcome("grouping-rule", alarms, pattern={"state": 2}, by="field", same=["resource"])
     assert (silenced, delayed) == (["web1/http", "web2/http"], [])
+
+
+def test_the_estimate_for_a_storm_misses_at_most_one_batch_of_five_percent():
+    alarms = [alarm(f"web{number}/http", at(0) + number, HOUR - number) for number in range(50)]
+    rule = parse(
+        KINDS["grouping-rule"].struct, {"id": "r", "pattern": {"state": 2}, "by": "field", "same": ["resource"]}
+    )
+    assert 0.95 * 49 <= replay(rule, alarms).silenced <= 49
+
+
+def test_a_replay_reads_the_fields_that_its_rule_uses():
+    rule = {"id": "r", "pattern": {"team": "net"}}
+    assert fields_needed(parse(KINDS["delay-rule"].struct, rule | {"problem_delay": "5m"})) == {"team"}
+    grouping = parse(KINDS["grouping-rule"].struct, rule | {"by": "field", "same": ["owner"]})
+    assert fields_needed(grouping) >= {"team", "owner"}

@@ -1,0 +1,32 @@
+"""What a status page shows for the present and for each day."""
+
+from datetime import date, datetime
+
+import pytest
+
+from canopsis.core.business_services.health import Status
+from canopsis.core.business_services.history import History, Transition, Version
+from canopsis.core.business_services.sla import Sla
+from canopsis.core.schedules.schedule import Period
+from canopsis.core.status_pages.days import condition_of, day_spans, summarise
+
+
+@pytest.mark.parametrize(
+    ("status", "condition"),
+    [
+        (Status(0), "operational"),
+        (Status(1), "degraded"),
+        (Status(2), "outage"),
+        (Status(3), "no_data"),
+        (Status(2, maintenance=True, excused=True), "maintenance"),
+    ],
+)
+def test_a_day_shows_its_worst_state_even_outside_the_service_hours(status, condition):
+    history = History([Version(since=0, sla=Sla(holidays=["01-01"]))], [Transition(0, status), Transition(6, Status())])
+    assert summarise(history, date(1970, 1, 1), Period(0, 10)).condition == condition_of(status) == condition
+
+
+def test_the_bars_are_90_local_days_up_to_now():
+    noon_after_clock_change = datetime.fromisoformat("2026-03-30T12:00+02:00").timestamp()
+    spans = day_spans("Europe/Paris", noon_after_clock_change).values()
+    assert [(stop - start) / 3600 for start, stop in spans] == [24] * 88 + [23, 12]
