@@ -98,7 +98,7 @@ class ZabbixReaderSettings:
         field(default="", repr=False)
     )
     ca_file: Annotated[str, setting("The certificates to trust for it; empty: the system's.")] = ""
-    interval: Annotated[float, setting("The time between two polls.", "duration", 1, 60)] = 10.0
+    interval: Annotated[float, setting("The shortest pause between two polls.", "duration", 1, 60)] = 1.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -201,7 +201,7 @@ def test_the_gateway_reads_zabbix_without_an_echo(site, mongodb, tmp_path):
         site.write_back_to("zabbix", connector="zabbix", **tool.settings)
         web = Clocked(database, site.db, site.now, SimpleNamespace(publish=publish))
         zabbix.result(2)
-        with Gateway(tmp_path / "gateway", **{"zabbix:z1": tool.settings | {"interval": 1}}) as gateway:
+        with Gateway(tmp_path / "gateway", **{"zabbix:z1": tool.settings}) as gateway:
             alarm = forward(1)
             assert (alarm["state"], alarm["connector_name"]) == (2, "z1")
             assert forwarded[0]["event"]["groups"] == ["Linux servers"]
