@@ -68,7 +68,10 @@ class Icinga:
     def start(self):
         process = self._server.enter_context(running(icinga_command(self._folder), self._folder / "icinga.log"))
         eventually(lambda: process.poll() is not None or self._responds())
-        assert process.poll() is None, (self._folder / "icinga.log").read_text()
+        assert process.poll() is None, self.log()
+
+    def log(self):
+        return (self._folder / "icinga.log").read_text()
 
     def stop(self):
         self._server.close()

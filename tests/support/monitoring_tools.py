@@ -25,6 +25,10 @@ class IcingaTool:
     def acknowledgement(self):
         return self._all("services")[0]["acknowledgement"] and self._all("comments")[-1]["text"]
 
+    def count_acknowledgements(self):
+        """Count the requests, because Icinga rejects a second acknowledgement and keeps no other trace of it."""
+        return self.icinga.log().count("Request: POST /v1/actions/acknowledge-problem")
+
     def add_downtime(self, start, stop):
         self.icinga.act("schedule-downtime", "db1", "", author="bob", comment="mine", start_time=start, end_time=stop)
 
@@ -41,12 +45,15 @@ class NagiosTool:
         self.settings |= {"date_format": "iso8601", "timezone": ZONE}
 
     def acknowledge(self):
-        self.nagios.command("ACKNOWLEDGE_SVC_PROBLEM;db1;Disk usage;2;0;0;bob;mine")
+        self.nagios.command("ACKNOWLEDGE_SVC_PROBLEM;db1;Disk usage;2;1;0;bob;mine")
 
     def acknowledgement(self):
         comments = self.nagios.status("commentlist&details=true")["commentlist"].values()
         is_acknowledged = self.nagios.service()["problem_has_been_acknowledged"]
         return is_acknowledged and "".join(x["comment_data"] for x in comments if x["entry_type"] == "acknowledgement")
+
+    def count_acknowledgements(self):
+        return (self.nagios.folder / "nagios.log").read_text().count("EXTERNAL COMMAND: ACKNOWLEDGE_SVC_PROBLEM")
 
     def add_downtime(self, start, stop):
         self.nagios.command(f"SCHEDULE_HOST_DOWNTIME;db1;{start};{stop};1;0;0;bob;mine")
@@ -70,6 +77,10 @@ class ZabbixTool:
     def acknowledgement(self):
         [problem] = self.zabbix.problems()
         return problem["acknowledged"] == "1" and problem["acknowledges"][0]["message"]
+
+    def count_acknowledgements(self):
+        events = self.zabbix.call("event.get", {"select_acknowledges": "extend"})
+        return sum(len(each["acknowledges"]) for each in events)
 
     def add_downtime(self, start, stop):
         hosts, periods = self.zabbix.call("host.get", {"output": ["hostid"]}), [{"start_date": start, "period": 600}]

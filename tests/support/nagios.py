@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import threading
 import time
@@ -9,6 +10,7 @@ from base64 import b64encode
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+from tests.support.checkout import ROOT
 from tests.support.debian_tools import GROUP, USER, installed, running
 from tests.support.servers import HOST, eventually
 
@@ -102,8 +104,19 @@ class Nagios:
         eventually(lambda: self.service()["plugin_output"] == f"State {state}")
 
 
+def _configuration(folder, site_url, key):
+    main = _MAIN.format(folder, USER, GROUP)
+    if not site_url:
+        return main, _OBJECTS
+    page = (ROOT / "docs/connect/nagios.md").read_text().replace("http://web1:8082", site_url).replace("KEY", key)
+    options, commands, contact = re.findall(r"```\n(.*?)```", page, re.DOTALL)
+    monitored = _OBJECTS.replace("max_check_attempts 1", "max_check_attempts 1\ncontacts canopsis-acks")
+    return main + options, commands + contact + monitored
+
+
 @contextmanager
-def real_nagios(folder):
+def real_nagios(folder, site_url="", key=""):
+    """With ``site_url``, Nagios sends its results and acknowledgements there, as the manual describes."""
     nagios = Nagios(folder)
     login = f"Basic {b64encode(f'{nagios.user}:{nagios.password}'.encode()).decode()}"
 
@@ -120,10 +133,14 @@ def real_nagios(folder):
         def do_POST(self):
             self.do_GET()
 
+        def log_message(self, *_arguments):
+            """Keep the requests out of a benchmark's output."""
+
     (folder / "results").mkdir()
-    (folder / "nagios.cfg").write_text(_MAIN.format(folder, USER, GROUP))
+    main, objects = _configuration(folder, site_url, key)
+    (folder / "nagios.cfg").write_text(main)
     (folder / "cgi.cfg").write_text(_CGI.format(folder))
-    (folder / "objects.cfg").write_text(_OBJECTS)
+    (folder / "objects.cfg").write_text(objects)
     with (
         running(installed("nagios4", folder / "nagios.cfg"), folder / "output.log"),
         ThreadingHTTPServer((HOST, 0), Handler) as server,
