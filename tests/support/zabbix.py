@@ -89,6 +89,8 @@ def real_zabbix(folder):
         (folder / "etc/zabbix.conf.php").write_text(_FRONTEND.format(host=HOST, port=port))
         php = [f"/usr/bin/{next(unpacked().glob('usr/bin/php[0-9]*')).name}", "-n"]
         php += [f"-dextension={name}" for name in _EXTENSIONS]
+        # Debian enables this cache too. Without it, PHP compiles the frontend for each request.
+        php += ["-dzend_extension=opcache"]
         php += ["-S", zabbix.url.removeprefix("http://"), "-t", "/usr/share/zabbix"]
         stack.enter_context(running(installed(*php, folders={"/etc/zabbix": folder / "etc"}), log))
         eventually(zabbix.log_in)
