@@ -64,7 +64,7 @@ def _share(part: float, total: float) -> Fraction | None:
 
 
 def category_of(state: int, *, excused: bool, no_data: bool, down: Collection[int]) -> Category:
-    """Return how time in a state counts. ``down`` lists the states that count as down."""
+    """Classify time spent in a state as up, down, excused or no data. ``down`` lists the states that count as down."""
     if excused:
         return "excused"
     if no_data:
@@ -73,7 +73,10 @@ def category_of(state: int, *, excused: bool, no_data: bool, down: Collection[in
 
 
 def add_up(times: Iterable[CountedTime], hours: Sequence[Period] | None = None) -> Totals:
-    """Sum the seconds of each category. ``hours`` are the sorted periods that count; None means all the time."""
+    """Sum the seconds in each availability category, such as up or down.
+
+    ``hours`` are the service hours as sorted periods; None means all the time.
+    """
     seconds: dict[str, float] = dict.fromkeys(Totals.__slots__, 0)
     for start, stop, category in times:
         inside = stop - start if hours is None else overlap(hours, start, stop)

@@ -1,4 +1,4 @@
-"""Data structures of an alarm and its history. The logic that changes an alarm is in ``lifecycle.py``."""
+"""Data structures of an alarm and its history. The logic that changes an alarm is in ``core/lifecycle``."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 """Late checks: a check that is older than the newest check of its entity does not change the alarm.
 
-``lifecycle.py`` returns no change for it. The alarm engine forwards it with ``late`` set, for the event log.
+``core/lifecycle`` returns no change for it. The alarm engine forwards it with ``late`` set, for the event log.
 """
 
 from __future__ import annotations

@@ -25,7 +25,10 @@ _MOVES = frozenset(TRANSITION_STEP_TYPES.values())
 
 
 def mute(draft: Draft, alarm: Alarm, before: Alarm | None) -> None:
-    """Flag the draft's steps that must not notify, and add catch-up steps. ``alarm`` is the draft's current alarm."""
+    """Flag an alarm's new history steps that must not notify. On unmuting, add steps that report what was missed.
+
+    ``alarm`` already includes the changes in ``draft``.
+    """
     previous_mute = None if before is None else before.muted
     last_notified = previous_mute or MuteState(None if before is None else before.state)
     was_notified = last_notified.state is not None

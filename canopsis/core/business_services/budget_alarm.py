@@ -11,7 +11,7 @@ BURN_SECONDS = 86_400
 
 
 def budget_state(service: BusinessService, down: float, month: SlaFigures | None) -> tuple[int, str]:
-    """Return the state and the output of the budget alarm. ``down`` is the downtime of the last day, in seconds."""
+    """Return the state and output of the alarm on error budget burn. ``down`` is the seconds down in the last 24 h."""
     healthy = OK, f"{service.label} is not using up its error budget."
     if service.sla is None or month is None or month.budget is None or month.budget_left is None:
         return healthy

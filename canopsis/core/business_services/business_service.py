@@ -1,4 +1,4 @@
-"""The definition of a business service, such as "Shop": its members, what it needs of them, and its SLA."""
+"""The definition of a business service, such as "Shop": its members, how many of them must be OK, and its SLA."""
 
 from __future__ import annotations
 
@@ -108,7 +108,7 @@ class BusinessService(ConfigObject, kw_only=True):
 
     @property
     def entity_id(self) -> str:
-        """The entity that has its alarm."""
+        """The id of the entity on which this business service's alarm is raised."""
         return business_service_entity(self.id)
 
     @property
@@ -117,15 +117,15 @@ class BusinessService(ConfigObject, kw_only=True):
 
     @property
     def fingerprint(self) -> str:
-        """A digest that changes with the definition."""
+        """A hash of the business service's definition, to detect edits."""
         return blake2b(msgspec.json.encode(self, order="sorted"), digest_size=8).hexdigest()
 
     def children(self) -> list[str]:
-        """Return the ids of the business services among its members."""
+        """Return the ids of the business services that are direct members of this one."""
         return [each.business_service for each in self.members if each.business_service]
 
     def rule(self) -> Needs:
-        """Compile the rule for its state. Raises InputError."""
+        """Compile the rule that derives this business service's state from its members' states. Raises InputError."""
         return Needs(
             parse_amount(self.needs, "needs"),
             warn_below=None if self.warn_below == "" else parse_amount(self.warn_below, "warn_below"),

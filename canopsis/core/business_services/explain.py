@@ -29,7 +29,7 @@ def health_of(graph: Graph, node: Node, alarm_ids: Mapping[str, str], limit: int
 
 
 def member_health(graph: Graph, key: str, link: Link, status: Status, *, alarm_id: str = "") -> MemberHealth:
-    """Describe one member. ``key`` is its entity id, or the text of a pattern that matches nothing."""
+    """Return the health of a business service's member. ``key`` is an entity id, or a pattern that matches nothing."""
     return MemberHealth(
         **status._asdict(),
         name=_name(graph, key, link, status),

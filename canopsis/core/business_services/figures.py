@@ -35,14 +35,20 @@ class ReportFrame:
         return Period(self.measured.stop, self.measured.stop if self.version.deleted else self.period.stop)
 
     def revisions(self, corrections: Sequence[Correction]) -> list[list[Correction]]:
-        """Return the corrections that apply in each revision. Each one made after the period's end adds a revision."""
+        """Return the manual SLA corrections that apply in each revision of the report.
+
+        Each correction made after the end of the period adds a revision.
+        """
         own = [each for each in corrections if each.start < self.measured.stop and self.measured.start < each.stop]
         while_open = sum(each.created < self.period.stop for each in own)
         return [own[:count] for count in range(while_open, len(own) + 1)]
 
 
 def frame_of(versions: Sequence[Version], name: str, now: float) -> ReportFrame | None:
-    """Return the frame of a report, or None if the business service did not exist in the period. Raises InputError."""
+    """Return the definition and the time range for a business service's SLA report on the period ``name``.
+
+    Return None if the business service did not exist in that period. Raises InputError.
+    """
     for version in reversed(versions):
         period = calendar_period(name, version.terms.timezone, now)
         if version.since < period.stop:

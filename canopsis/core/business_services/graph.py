@@ -1,6 +1,6 @@
 """Keeps business services up to date as their members change.
 
-Each business service counts its members by status, so a change costs only those that contain the member.
+Each business service counts its members by status, so a change updates only those that contain the member.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ MISSING, _EMPTY, _CYCLE = without_data("missing"), without_data("empty"), withou
 
 
 class OwnMarks(NamedTuple):
-    """What applies to a business service itself, whatever its members do: a window, or an acknowledgement."""
+    """The maintenance and acknowledgement flags set on a business service itself, not derived from its members."""
 
     maintenance: bool = False
     excused: bool = False
@@ -34,14 +34,14 @@ class OwnMarks(NamedTuple):
 
 @dataclass(slots=True, eq=False)
 class Link:
-    """Connects one entry of ``members`` to its business service. ``matches`` counts the entities of a pattern."""
+    """Links a member definition to its business service. For a pattern, ``matches`` counts the matching entities."""
 
     node: Node
     member: Member
     matches: int = 0
 
     def counted(self, status: Status) -> Status:
-        """Apply the member's ``states`` and ``when_missing`` to a status."""
+        """Return a member's effective status, after the overrides in its ``states`` and ``when_missing`` settings."""
         if status.no_data:
             is_expected = self.member.when_missing == "ok" and status in (MISSING, _EMPTY)
             return HEALTHY if is_expected else status
@@ -74,7 +74,10 @@ class Node:
 
 
 class Membership(NamedTuple):
-    """The links of an entity. It counts once in each business service; further matches there are ``shadowed``."""
+    """An entity's status, and its links to the business services that contain it.
+
+    An entity counts once in each business service. Further patterns that match it there are listed in ``shadowed``.
+    """
 
     links: tuple[Link, ...]
     shadowed: tuple[Link, ...]
@@ -126,7 +129,7 @@ class Graph:
             self._add(link, business_service_entity(name), status)
 
     def put_entity(self, entity_id: str, subject: Mapping[str, Any] | None, status: Status) -> None:
-        """Add an entity, or update its facts. ``subject`` is what patterns see, or None if the entity is gone."""
+        """Add or update an entity in the graph. ``subject`` has its fields for matching, or is None if it is gone."""
         listed = self.listed.get(entity_id, ())
         by_node = {link.node: link for link in listed}
         shadowed = []

@@ -24,7 +24,7 @@ NO_DATA_TEXTS: dict[NoData, str] = {
 
 
 class Status(NamedTuple):
-    """A state with its circumstances. ``Health`` describes the fields."""
+    """The state of a business service or a member, with flags such as maintenance. ``Health`` describes the fields."""
 
     state: int = OK
     maintenance: bool = False

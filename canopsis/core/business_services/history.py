@@ -35,14 +35,14 @@ class Version(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Transition(NamedTuple):
-    """The start of an interval. It lasts until the next transition."""
+    """A status change of a business service or a member. The status applies from ``start`` until the next change."""
 
     start: int
     status: Status
 
 
 def interval_key(status: Status) -> tuple[int, bool, bool, bool]:
-    """Return the part of a status that decides availability. A new interval begins when it changes."""
+    """Return the status fields that affect availability. A change in any of them starts a new history interval."""
     return status.state, status.maintenance, status.excused, bool(status.no_data)
 
 
@@ -61,7 +61,7 @@ class Correction(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Piece(NamedTuple):
-    """A stretch of time in which neither the status, the SLA nor the correction changed."""
+    """A period in which a business service's status, SLA and manual correction all stayed the same."""
 
     start: float
     stop: float
@@ -79,7 +79,7 @@ class History:
     corrections: Sequence[Correction] = ()
 
     def pieces(self, span: Period) -> Iterator[Piece]:
-        """Divide ``span`` at each change. Where corrections overlap, the newest applies."""
+        """Split ``span`` wherever the status, SLA or manual correction changes. The newest correction wins overlaps."""
         if span.start >= span.stop:
             return
         first, last = (bisect_right(self.transitions, each, key=lambda one: one.start) for each in span)
@@ -96,7 +96,7 @@ class History:
             yield Piece(start, stop, category, status, terms)
 
     def transition_at(self, moment: float) -> Transition:
-        """Return the start of the interval that contains ``moment``."""
+        """Return the business service's last status change at or before ``moment``."""
         index = bisect_right(self.transitions, moment, key=lambda each: each.start)
         return self.transitions[index - 1] if index else Transition(0, NOT_EVALUATED.status)
 
@@ -105,7 +105,7 @@ class History:
 
 
 def totals_of(pieces: Iterable[Piece], span: Period) -> Totals:
-    """Sum pieces that lie within ``span``, each with the service hours of its own SLA."""
+    """Sum the seconds up, down and so on of the periods within ``span``. Each uses the service hours of its own SLA."""
     by_terms: dict[int, tuple[Sla, list[CountedTime]]] = {}
     for each in pieces:
         by_terms.setdefault(id(each.terms), (each.terms, []))[1].append(CountedTime(*each[:3]))
@@ -113,12 +113,12 @@ def totals_of(pieces: Iterable[Piece], span: Period) -> Totals:
 
 
 def version_at(versions: Sequence[Version], moment: float) -> Version:
-    """Return the definition that applied at ``moment``, or the first one for a time before it."""
+    """Return the business service's definition at ``moment``, or its first definition if it did not exist yet."""
     return versions[max(0, bisect_right(versions, moment, key=lambda each: each.since) - 1)]
 
 
 def outages(pieces: Iterable[Piece]) -> list[list[Piece]]:
-    """Group consecutive pieces that count as down."""
+    """Group adjacent periods of downtime into outages."""
     found: list[list[Piece]] = []
     for piece in pieces:
         if piece.category != "down":

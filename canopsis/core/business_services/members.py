@@ -1,4 +1,4 @@
-"""Derives the status of a member from its entity and its alarm."""
+"""Derives the status of a business service's member from its entity and its alarm."""
 
 from __future__ import annotations
 
@@ -28,7 +28,10 @@ def status_of_alarm(alarm: Mapping[str, Any]) -> Status:
 
 
 def status_of_entity(alarm: Status | None, sources: Collection[str], silent: Collection[str]) -> Status:
-    """Return the status of an entity, given that of its alarm, the ids of its sources and those of all silent ones."""
+    """Return an entity's status: that of its alarm, or "no data" if it has no source that is still sending.
+
+    ``sources`` has the ids of the entity's sources, and ``silent`` the ids of all sources that have stopped sending.
+    """
     if not sources:
         return MISSING
     if silent and all(each in silent for each in sources):

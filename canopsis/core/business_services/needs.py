@@ -25,20 +25,20 @@ _NONCRITICAL_BEST_FIRST = (OK, WARNING, UNKNOWN)
 
 @dataclass(frozen=True, slots=True)
 class Amount:
-    """How much of the members' weight is needed: a fixed amount, a percentage, or all but some."""
+    """How many members of a business service must be OK, by weight: a fixed number, a percentage, or all but some."""
 
     kind: Literal["count", "percent", "all but", "exactly one", "none"]
     value: Fraction = Fraction(0)
 
     def of(self, total: int) -> int:
-        """Return the weight that this amount means for members whose weights add up to ``total``."""
+        """Return the weight of members that must be OK, if the weights of all members add up to ``total``."""
         if self.kind == "percent":
             return ceil(total * self.value / 100)
         return max(1, total - int(self.value)) if self.kind == "all but" else int(self.value)
 
 
 def parse_amount(given: int | str, field: str) -> Amount:
-    """Parse a value of ``needs`` or ``warn_below``. Raises InputError."""
+    """Parse the ``needs`` or ``warn_below`` setting of a business service: how many must be OK. Raises InputError."""
     text = " ".join(str(given).lower().split())
     if text in ("all", "any"):
         return Amount("all but") if text == "all" else Amount("count", Fraction(1))
@@ -111,7 +111,10 @@ class Needs:
         return self.amount.kind not in ("exactly one", "none")
 
     def _state(self, known: list[int], needed: int, *, assumed: int, weight: int) -> int:
-        """Return the state by ``amount`` alone, if a further ``weight`` is in the ``assumed`` state."""
+        """Return the business service's state before ``warn_below`` and ``cap`` are applied.
+
+        ``known`` has the members' weight by state. Members without data add ``weight`` to the ``assumed`` state.
+        """
         by_state = known.copy()
         by_state[assumed] += weight
         if not self._is_counted:

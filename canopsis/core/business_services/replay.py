@@ -13,7 +13,7 @@ from canopsis.core.maintenance.availability import Interval
 
 
 def transitions_of(timeline: Iterable[Interval]) -> list[Transition]:
-    """Convert the past of a host or a service to its statuses as a member."""
+    """Convert the timeline of a host or a service to the status changes that a business service would see."""
     return [
         Transition(int(each.start), SILENT if each.no_data else Status(each.state, each.maintenance, each.excused))
         for each in timeline
@@ -21,9 +21,9 @@ def transitions_of(timeline: Iterable[Interval]) -> list[Transition]:
 
 
 def replay(graph: Graph, timelines: Mapping[str, Sequence[Transition]]) -> Iterator[tuple[str, Transition]]:
-    """Play the timelines of the members of ``graph``, by entity id.
+    """Replay the members' past status changes through a graph of business services. ``timelines`` is by entity id.
 
-    Yield the id of a business service each time that it begins an interval. The graph is then as it was at that time.
+    Yield a business service's id with each change that affects its availability. The graph then reflects that moment.
     """
     # The sort is stable: of two changes of a member in one second, the later one stays.
     changes = sorted(((key, each) for key, own in timelines.items() for each in own), key=lambda x: x[1].start)

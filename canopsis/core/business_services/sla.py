@@ -57,7 +57,7 @@ class Sla(msgspec.Struct, kw_only=True, frozen=True, forbid_unknown_fields=True,
             _parse_holiday(text, f"sla.holidays[{index}]")
 
     def category(self, status: Status) -> Category:
-        """Return how the time in a status counts."""
+        """Classify time spent in a status as up, down, excused or no data, according to this SLA."""
         down = {CRITICAL, WARNING} if self.down == "warning" else {CRITICAL}
         if self.unknown == "down":
             down.add(UNKNOWN)

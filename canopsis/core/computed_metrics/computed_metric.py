@@ -82,11 +82,11 @@ class ComputedMetric(ConfigObject, kw_only=True):
 
     @property
     def entity_id(self) -> str:
-        """The entity that has its values and its alarm."""
+        """The id of the entity that holds this computed metric's values and alarm."""
         return entity_of(self.id)
 
     def thresholds(self) -> dict[str, str]:
-        """Return the Nagios range of each state that has one, the worst first."""
+        """Return the thresholds that are set, as Nagios ranges by state name, critical first."""
         given = {"critical": self.critical, "warning": self.warning}
         return {name: str(each).strip().removesuffix(".0") for name, each in given.items() if each != ""}
 

@@ -78,7 +78,7 @@ def _changed(before: Facts, after: Facts) -> set[str]:
 
 
 def apply_entity_edit(record: Record | None, edit: Edit, origin: Origin) -> Record | None:
-    """Apply an edit to an entity's record. None stands for an entity that does not exist. Raises InputError."""
+    """Return an entity's editable state after an edit. None stands for a missing entity. Raises InputError."""
     if record is None and edit.action == "update":
         raise InputError("entity", edit.id, MUST_EXIST)
     if edit.action == "delete" or (record is None and edit.action in ("unlink", "release")):

@@ -19,7 +19,7 @@ class Regroup(Action, tag="regroup"):
 
 
 class GroupMembership(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The root cause of an alarm, or the summary of its followers. ``cause.since`` is set when this is applied."""
+    """An alarm's root cause, or a summary of the alarms grouped under it. Applying this sets ``cause.since``."""
 
     cause: Cause | None = None
     followers: Followers | None = None

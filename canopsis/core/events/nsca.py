@@ -30,7 +30,7 @@ def check_of(line: object) -> dict[str, Any]:
 
 
 def plugin_check(host: object, service: object, state: str, text: str) -> dict[str, Any]:
-    """Return the fields of a check event for the result of a Nagios plugin. Without a service, it is a host's."""
+    """Return the fields of a check event for a Nagios plugin's result. Without a service, it is a host check."""
     facts = {"state": _HOST_STATES.get(state, state)} if service is None else {"resource": service, "state": state}
     parsed = parse_output(text.replace("\\n", "\n"))
     more = {"long_output": parsed.long_output, "perf_data": parsed.perf_data}

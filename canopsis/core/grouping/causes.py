@@ -203,7 +203,7 @@ class CauseGraph:
         return edges
 
     def _best_cause(self, key: GroupingKey) -> AlarmNode | None:
-        """Return the best cause for a key: prefer a host alarm to a service alarm, then the oldest."""
+        """Return the likeliest cause among the alarms for a grouping key: host alarms first, then the oldest."""
         return min(self._open_nodes(self._offers[key]), key=_rank, default=None)
 
     def _retained_edge(self, node: AlarmNode, old: Edge | None, now: float) -> Edge | None:

@@ -74,7 +74,7 @@ def intervals(
     windows: Iterable[MaintenancePeriod],
     silences: Sequence[Iterable[Period]] = (),
 ) -> list[Interval]:
-    """Divide ``span`` by an entity's state.
+    """Split ``span`` into intervals in which an entity's state, maintenance and presence of data are constant.
 
     ``alarms`` are sorted oldest first. ``silences`` has one item for each source: the periods in which it was silent.
     """

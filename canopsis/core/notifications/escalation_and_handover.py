@@ -1,8 +1,8 @@
-"""Advances one escalation run: pages whoever is responsible now, and moves on when nobody responds or is reached.
+"""Advances one escalation: pages whoever is responsible now, and moves on if nobody responds or can be reached.
 
-The run does not react to events. It compares who should know of the problem now with who is known to have received a
+It does not react to events. It compares who should know of the problem now with who is known to have received a
 page, and sends the difference. Handovers, overrides, edited rules and failed deliveries thus need no cases of their
-own, and advancing a run twice does no harm.
+own, and advancing an escalation twice does no harm.
 """
 
 from __future__ import annotations
@@ -96,7 +96,7 @@ class Escalator:
         self._messages: list[OutgoingMessage] = []
 
     def advance(self) -> None:
-        """Page the rule's own destinations, and send the reminders that are due."""
+        """Page the recipients of the escalation steps that are due, and send due reminders. This omits the fallback."""
         if self.rule.mode is Mode.EVERY_CHANGE:
             audiences = []
             self._follow_private_receiver()
@@ -116,7 +116,7 @@ class Escalator:
             self._set_timers()
 
     def notify_fallback(self) -> None:
-        """Page the site's fallback recipients, and try the destinations again whose delivery failed."""
+        """Page the site's fallback recipients, and retry the destinations whose delivery failed."""
         addresses = self._situation.directory.fallback
         audience = self._resolve(addresses)
         self._note_obstacles(*audience.missing)
@@ -129,7 +129,7 @@ class Escalator:
         self.reach = self._reach_of(self._responsible)
 
     def finish(self) -> None:
-        """Store who is responsible, and complete the context of the pages."""
+        """Save the escalation's current recipients, and add details such as who is paged next to its new messages."""
         run = self.run
         run.audience = list(self._responsible)
         if run.used_fallback:
@@ -144,7 +144,7 @@ class Escalator:
             message.context = self._complete_context(message)
 
     def unreported_problems(self) -> list[Problem]:
-        """Return the problems that are more severe than any page that a responsible destination has received."""
+        """Return the alarms whose state is worse than any page delivered to the current recipients has reported."""
         recipients = (self.notice.find_recipient(name) for name in self._responsible)
         delivered = [each.delivered for each in recipients if each and each.is_current and each.delivered]
         reported_severity = max((page.severity for page in delivered), default=0)
@@ -153,7 +153,7 @@ class Escalator:
     # Who needs a page
 
     def _notify_steps(self) -> list[Audience]:
-        """Page the steps reached so far, and those that are due now. Return who is responsible at each."""
+        """Page the recipients of each escalation step that was reached or is due now. Return them for each step."""
         run = self.run
         last_step = len(self.rule.steps) - 1
         run.step = min(run.step, last_step)  # The rule may have lost steps.
@@ -181,7 +181,7 @@ class Escalator:
         return audience
 
     def _occasion_for(self, destination: Destination, step: int) -> Occasion | None:
-        """Return why a responsible destination needs a page now, or None if it knows enough."""
+        """Return the reason to page a destination now, such as a handover, or None if its last page is sufficient."""
         page = self._counting_page(destination.name)
         if page is None:
             if step <= self._previous_step:
@@ -228,7 +228,7 @@ class Escalator:
                     self._page(destination, audience, occasion="reminder")
 
     def _retry_failed(self) -> None:
-        """Page the destinations again whose delivery failed a while ago. Somebody may have repaired them."""
+        """Retry the destinations whose delivery failed a while ago, because somebody may have repaired them."""
         for destination in self._responsible.values():
             page = self._counting_page(destination.name)
             if page is None or page.result is not DeliveryResult.FAILED:
@@ -292,7 +292,7 @@ class Escalator:
         return is_new and page.severity >= self._severity
 
     def _page_of_other_rule(self, name: str, *, is_first: bool) -> Page | None:
-        """Return a page from another rule that makes one from this rule a duplicate."""
+        """Return another rule's page to the destination ``name``, if paging it again would be a duplicate."""
         for other in self._situation.notices:
             recipient = None if other is self.notice else other.find_recipient(name)
             page = None if recipient is None else recipient.page
@@ -306,7 +306,7 @@ class Escalator:
         return None
 
     def _words_for(self, occasion: Occasion, recipient: Recipient) -> tuple[tuple[str, ...], str]:
-        """Return the ``happened`` of a page, and the id of the event that it reports, if any."""
+        """Return the change types that a page reports, such as ``opened``, and the id of their event, if any."""
         if occasion == "escalation":
             return (ESCALATED,), ""
         page = recipient.page
@@ -391,7 +391,7 @@ class Escalator:
         self._watch_page(page, f"the notifier {self.rule.rule.notifier}")
 
     def _note_audience(self, addresses: Sequence[str], audience: Audience) -> None:
-        """Remember who is responsible and why some of them have no page, and set the timers that concern them."""
+        """Record an escalation's recipients and delivery problems. Set timers for handovers and delivery timeouts."""
         notice = self.notice
         notice.addresses += [address for address in addresses if address not in notice.addresses]
         notice.owners += [owner for owner in self._owners if owner not in notice.owners]

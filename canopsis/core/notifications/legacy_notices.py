@@ -32,12 +32,15 @@ def is_legacy(document: Mapping[str, Any]) -> bool:
 
 
 def convert_problem(document: Mapping[str, Any]) -> Problem:
-    """Build the ``Problem`` summary of a grouped alarm from a notice document in the old format."""
+    """Build the ``Problem`` summary of a grouped alarm from notification state that an older release stored."""
     return Problem(alarm_id=document["alarm_id"], owners=tuple(document.get("names", ())))
 
 
 def convert_notice(document: Mapping[str, Any], last_messages: Mapping[str, str]) -> Notice:
-    """Convert an old-format notice. ``last_messages`` maps each destination to the id of its newest outbox entry."""
+    """Convert the notification state of one rule and alarm from the format of older releases.
+
+    ``last_messages`` maps each destination to the id of its newest outbox entry.
+    """
     notice = msgspec.convert({**document, "phase": Phase.CLOSED if document.get("over") else Phase.WAITING}, Notice)
     if notice.under:
         notice.problem = convert_problem(document)

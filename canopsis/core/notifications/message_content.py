@@ -61,7 +61,7 @@ class MessageContent:
 
     @property
     def list_lines(self) -> list[str]:
-        """The list as plain text, with its title and footer."""
+        """The related alarms or the digest summary as plain-text bullet points, with title and footer."""
         lines = [self.list_title, *(f"- {item}" for item in self.items), self.list_footer]
         return [line for line in lines if line]
 

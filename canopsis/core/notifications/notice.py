@@ -238,7 +238,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
             del self.log[FIRST_LOG_ENTRIES : FIRST_LOG_ENTRIES + excess]
 
     def copy(self) -> Notice:
-        """Return a copy that shares nothing mutable with this notice."""
+        """Return a copy of this notification state that shares nothing mutable with it."""
         replace = msgspec.structs.replace
         return replace(
             self,
@@ -258,7 +258,7 @@ def notice_id(rule_id: str, alarm_id: str) -> str:
 
 
 def alarm_id_of(notice_id: str) -> str:
-    """Return the id of the alarm that a notice is about. A rule's id contains no slash."""
+    """Extract the alarm id from the id of a ``Notice``, which is ``ALARM_ID/RULE_ID``. A rule id has no slash."""
     return notice_id.rpartition("/")[0]
 
 

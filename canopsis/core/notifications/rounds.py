@@ -24,7 +24,7 @@ from canopsis.core.notifications.updates import Updater
 
 
 class Records(Protocol):
-    """The stored data that the notification pipeline reads. Return new objects on each call: notices get modified."""
+    """The stored data that the notification pipeline reads. Return new objects on each call: the caller edits them."""
 
     def alarms(self, alarm_ids: Collection[str]) -> Iterable[Alarm]:
         """Return the open or resolved alarms with these ids. Unknown ids are ignored."""
@@ -33,7 +33,7 @@ class Records(Protocol):
         """Return the notification state of these alarms: one notice for each alarm and rule."""
 
     def followers(self, notice_ids: Collection[str]) -> Iterable[tuple[str, Problem]]:
-        """Return the alarms grouped under these notices, as pairs of the cause's notice id and a ``Problem``."""
+        """Return a summary of each alarm grouped under some root causes, paired with the cause's ``Notice`` id."""
 
     def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
         """Return the results of these outbox entries. A message in a digest has the result of the digest."""

@@ -191,7 +191,7 @@ class CompiledRule:
         )
 
     def tells(self, alert: Mapping[str, Any]) -> tuple[str, ...]:
-        """Return the alert's change types that the rule subscribes to. If none is, as in a reminder, return all."""
+        """Return the alert's change types that the rule subscribes to. If there are none (a reminder), return all."""
         words = happened(alert)
         if self.rule.writes_back and TEST not in words:
             return ("ack" if wants_acknowledgement(alert) else "ackremove", WRITE_BACK)

@@ -20,17 +20,18 @@ from canopsis.core.status import FLAPPING
 
 @dataclass(slots=True, kw_only=True)
 class Situation:
-    """Everything that the notification pipeline needs to process one alarm in one pass (round).
+    """The inputs for deciding which notifications one alarm needs now, and the messages that result.
 
     Attributes:
-        alert: The alarm in the form that patterns match.
-        cause: The alarm that it is grouped under, if that is known.
-        changes: Its changes since the last round, oldest first.
-        notices: Its notification state, one notice for each rule.
+        alert: The alarm as a dict, for matching against the patterns of rules.
+        cause: The root-cause alarm that this alarm is grouped under, if known.
+        changes: The alarm's changes since it was last processed, oldest first.
+        notices: For each rule, who was notified of the alarm and what is due next.
         directory: The receivers, contacts and rotas.
         grouped_until: The time of the oldest change that grouping has not processed yet, if any.
-        messages: The messages about this alarm so far in this round.
-        taken_over: The ids of the acknowledged alarms in its group whose recipients any rule has notified of the group.
+        messages: The messages queued so far while processing this alarm.
+        taken_over: The ids of the acknowledged alarms grouped under this one that need no further page,
+            because their recipients were notified of the group or somebody took it over from them.
     """
 
     alarm: Alarm

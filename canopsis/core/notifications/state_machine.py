@@ -1,4 +1,4 @@
-"""The state machine of one rule and one alarm.
+"""The state machine that decides whether one notification rule pages for one alarm.
 
 =========  ==========================================================  ===================================
 Phase      Entered when                                                Effect on the escalation
@@ -62,12 +62,12 @@ Owners = tuple[str, ...]
 
 @dataclass(slots=True)
 class _Demand:
-    """The problems of one alarm and its followers that have the same owners.
+    """The alarms of one group that share an escalation, because they have the same team, owner or assignee.
 
     Attributes:
-        active: The problems that nobody has muted.
-        acknowledged: The followers that an acknowledgement or a snooze of the cause covers.
-        follower_muted_at: When somebody last muted a follower that the cause's own mark does not cover.
+        active: The alarms that nobody has muted.
+        acknowledged: The grouped alarms that an acknowledgement or a snooze of the root cause covers.
+        follower_muted_at: When somebody last muted a grouped alarm that muting the root cause does not cover.
     """
 
     active: list[Problem] = field(default_factory=list)
@@ -78,9 +78,10 @@ class _Demand:
 def advance_notice(
     notice: Notice, rule: ActiveRule | None, followers: Collection[Problem], situation: Situation
 ) -> list[Escalator]:
-    """Move a notice to its present phase, and return an escalator for each run that has to advance.
+    """Decide whether a rule pages for an alarm now, and return an ``Escalator`` for each active escalation.
 
-    ``rule`` is None if it is gone. ``followers`` are the problems that are grouped under this notice.
+    ``notice`` is the rule's stored state for the alarm, and is updated in place. ``rule`` is None if the rule is gone.
+    ``followers`` are the alarms that are grouped under this alarm.
     """
     was_follower = bool(notice.under)
     muted_since = 0.0 if notice.problem is None else notice.problem.muted_at
@@ -110,7 +111,7 @@ def close_notice(notice: Notice) -> None:
 
 
 def release_recipients(notice: Notice) -> None:
-    """Expire the pages of destinations that no run includes. If they become responsible again, they are paged again."""
+    """Expire the pages of recipients who are no longer in any escalation, so that they are paged if they return."""
     if notice.rule == BY_HAND:
         return
     responsible = {name for run in notice.runs for name in run.audience}
@@ -120,7 +121,7 @@ def release_recipients(notice: Notice) -> None:
 
 
 def _enter_hold(notice: Notice, verdict: Verdict, now: float, *, log: bool = True) -> None:
-    """Enter the phase waiting, held or handled."""
+    """Stop a rule's paging for an alarm. The reason in ``verdict`` decides whether its escalations pause or end."""
     notice.phase = Phase.HELD if verdict.reason == "pending" else _PHASE_OF_STAGE.get(verdict.stage, Phase.HELD)
     if verdict.stage == "handled":
         # A run for late followers outlasts their short breaks, although the cause is acknowledged.
@@ -152,7 +153,7 @@ def _end_runs(notice: Notice, runs: Collection[EscalationRun]) -> None:
 
 
 class _Transition:
-    """Derives the phase of the notice of an open alarm, for a rule that reports problems."""
+    """Decides whether a rule that reports problems pages for an open alarm now, and updates its escalations."""
 
     def __init__(
         self,
@@ -223,7 +224,7 @@ class _Transition:
         return _last_mute_time(self._alarm) if self._alarm.cause is None else None
 
     def _has_mute_changed(self, run: EscalationRun) -> bool:
-        """Whether the alarm was acknowledged or snoozed since the run last advanced, or such a mute has ended."""
+        """Whether the alarm was acknowledged or snoozed since the escalation last advanced, or a mute has ended."""
         before, now = run.muted_at, self._muted_at
         if before is None or now is None or now >= before:
             return before != now
@@ -241,7 +242,7 @@ class _Transition:
 
     @property
     def _due_at(self) -> float | None:
-        """When the alarm's own problem has lasted long enough. None while it has none."""
+        """When the alarm will have outlasted the rule's delay. None while it is OK or does not match the rule."""
         notice = self._notice
         return None if notice.since is None or notice.break_at is not None else notice.since + self._after
 
@@ -315,12 +316,12 @@ class _Transition:
         )
 
     def _recovery_hold(self) -> Verdict | None:
-        """Hold back the followers of a recovered cause. They are probably only waiting for their next check."""
+        """Delay pages for alarms whose root cause just recovered. They will probably clear at their next check."""
         until = self._alarm.updated + MAX_RECOVERY_WAIT
         return Verdict("recovering", until=until) if not self._alarm.state and self._now < until else None
 
     def _young_cause_hold(self) -> Verdict | None:
-        """Hold back a cause that is younger than the rule's delay. It may be about to get a cause itself."""
+        """Delay pages for a root cause that is younger than the rule's delay. It may yet be grouped under another."""
         until = self._followers_due_at
         return Verdict("young", until=until) if not self._notice.runs and self._now < until else None
 
@@ -332,7 +333,7 @@ class _Transition:
         return max(first_due_at, min(began + self._after, first_due_at + self._after + MAX_EXTRA_CAUSE_WAIT))
 
     def _grouping_hold(self, demands: dict[Owners, _Demand]) -> Verdict | None:
-        """Hold back a first page while the alarm may be about to get a cause or followers."""
+        """Delay an alarm's first page while grouping has a backlog, because the alarm may be about to be grouped."""
         grouped_until = self._situation.grouped_until
         if grouped_until is None or self._notice.runs or self._rule.act.mode is not Mode.PAGING:
             return None
@@ -371,12 +372,15 @@ class _Transition:
         return demands
 
     def _relevant_owners(self, owners: Owners) -> Owners:
-        """Return the owners that make a difference to who is paged. Problems that agree on them share a run."""
+        """Keep an alarm's team, owner and assignee only if they affect who is paged.
+
+        Alarms of a group with the same result share an escalation.
+        """
         roles = self._rule.act.alarm_roles | self._situation.directory.contact_roles
         return tuple(owner for owner in owners if owner.partition(":")[0] in roles) if roles else ()
 
     def _update_runs(self, demands: dict[Owners, _Demand]) -> list[Escalator]:
-        """Start, continue, pause or end the run of each set of owners."""
+        """Start, continue, pause or end the escalation for each combination of team, owner and assignee."""
         notice = self._notice
         self._carry_over_runs(demands)
         _pause_runs([run for run in notice.runs if run.owners not in demands], self._now)
@@ -415,21 +419,21 @@ class _Transition:
         return run
 
     def _retire_run(self, run: EscalationRun, demand: _Demand) -> None:
-        """End a run whose last problem was muted. If that problem has only recovered, pause the run."""
+        """End an escalation whose last active alarm was muted. If that alarm recovered instead, only pause it."""
         if _awaits_return(run, demand):
             _pause_runs([run], self._now)
         else:
             _end_runs(self._notice, [run])
 
     def _is_known_to(self, owners: Owners) -> bool:
-        """Whether an acknowledgement of the cause holds back the people who are responsible for these owners."""
+        """Whether these owners need no page about an acknowledged group: they were notified, or it was taken over."""
         if owners in self._notice.announced:
             return True
         # Whoever handles the cause before its first page has taken it over from the people responsible for it.
         return self._due_at is not None and owners == self._relevant_owners(owners_of(self._alert))
 
     def _carry_over_runs(self, demands: dict[Owners, _Demand]) -> None:
-        """Keep the step and the clock of a run whose owners have changed, for example by an assignment."""
+        """Keep an escalation's current step and timers when the alarm's team, owner or assignee changes."""
         notice = self._notice
         orphan = next((run for run in notice.runs if run.owners not in demands and run.paused_at is None), None)
         if orphan is None:
@@ -467,10 +471,10 @@ class _Transition:
 
 
 def _awaits_return(run: EscalationRun, demand: _Demand) -> bool:
-    """Whether a run lost its last active problem through a recovery, and not because somebody muted it."""
+    """Whether an escalation's last active alarm recovered, as opposed to being muted by somebody."""
     return run.escalates and demand.follower_muted_at <= run.follower_muted_at
 
 
 def _last_mute_time(alarm: Alarm) -> float | None:
-    """Return when somebody last acknowledged, snoozed or cancelled the alarm, if one of these marks is set."""
+    """Return when somebody last acknowledged, snoozed or cancelled the alarm, or None if none of these is in effect."""
     return max((mark.t for mark in (alarm.ack, alarm.snooze, alarm.cancel) if mark is not None), default=None)

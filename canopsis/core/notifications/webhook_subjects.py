@@ -16,13 +16,13 @@ _IMPLIED_STEPS = frozenset({"opened", "stateinc", "statedec", "statusinc", "stat
 
 
 def alarm_subject(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
-    """Return ``[critical] web/disk: opened``."""
+    """Return the webhook subject for one alarm, such as ``[critical] web/disk: opened``."""
     label = "resolved" if RESOLVED in happened else STATES[alert["state"]]
     return f"[{label}] {name_of(alert)}: {', '.join(happened)}"
 
 
 def group_subject(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
-    """Return ``[critical] sw1 is down; 60 hosts and 480 alarms behind it``."""
+    """Return the webhook subject for a group, such as ``[critical] sw1 is down; 60 hosts and 480 alarms behind it``."""
     group, name, state = alert["followers"], name_of(alert), STATES[alert["state"]]
     alarms = counted(group["alarms"], "alarm")
     if RESOLVED in happened:
@@ -37,7 +37,7 @@ def group_subject(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
 
 
 def digest_subject(folded: Sequence[DigestItem]) -> str | None:
-    """Return ``37 messages: 12 critical, 25 resolved``, or None if an older release stored the digest."""
+    """Return a digest's subject, such as ``37 messages: 12 critical, 25 resolved``; None if from an older release."""
     counts = Counter(message.alarm.webhook_status or message.alarm.status for message in folded if message.alarm)
     if not counts:
         return None

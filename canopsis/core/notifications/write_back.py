@@ -29,7 +29,7 @@ WINDOW = "maintenance-window"
 
 
 class RemoteDowntime(msgspec.Struct, frozen=True, kw_only=True):
-    """One period of a maintenance window, as the tool should have it. Without entities, it is removed there.
+    """One period of a maintenance window, to set in a monitoring tool. Without entities, it is removed there.
 
     Attributes:
         entities: The ids of the hosts and services that it covers.
@@ -49,12 +49,12 @@ prepare(RemoteDowntime)
 
 
 def wants_acknowledgement(alert: Mapping[str, Any]) -> bool:
-    """Return whether the tool should show an alarm's problem as acknowledged."""
+    """Return whether the monitoring tool that an alarm came from should show it as acknowledged."""
     return alert["ack"] is not None and bool(alert["state"]) and bool(alert["open"])
 
 
 def needs_write_back(event: Event, alert: Mapping[str, Any]) -> bool:
-    """Return whether the tool must get a change of an alarm. Muting stops messages to people, but not these."""
+    """Return whether an alarm change must be sent back to its monitoring tool. Muting does not prevent that."""
     if event.extra.get(FROM_SOURCE):
         return False
     steps = [step["type"] for step in alert["steps"]]

@@ -41,7 +41,7 @@ class Team(ConfigObject, kw_only=True):
         return found
 
     def addresses(self, place: int, role: str) -> list[str]:
-        """Return the addresses of the manager, of all members, or else of whoever is on call at ``place``."""
+        """Return the addresses of the team's manager, its members, or whoever is on call (``place`` 1 is primary)."""
         if role == MANAGER:
             return [f"contact:{self.manager}"] if self.manager else []
         if self.rota and role != MEMBERS:

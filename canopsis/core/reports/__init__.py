@@ -1,1 +1,1 @@
-"""Documents about the past, for people to read."""
+"""Periodic reports on alarms and on-call workload, and incident timelines."""

@@ -1,4 +1,4 @@
-"""Sums what cannot be read again later: events and pages, which expire, and time on call, since rotas are edited."""
+"""Totals events, pages and on-call time for reports, before the records expire or the rotas are edited."""
 
 from __future__ import annotations
 
@@ -58,7 +58,10 @@ def sum_pages(
     receivers: Mapping[str, Receiver],
     settings: ReportSettings,
 ) -> SumsBySubject:
-    """Sum the pages from ``since`` on. Earlier ones only show whether an interruption has already begun."""
+    """Count the pages sent from ``since`` on, overall and per team, site and business service.
+
+    Pages in quick succession count as one interruption of a person. Pages before ``since`` serve only to detect that.
+    """
     by_subject: SumsBySubject = defaultdict(Sums)
     owners = _owners(contacts)
     last_rung: dict[tuple[str, str], float] = {}
@@ -125,7 +128,10 @@ def sum_on_call(rotas: Iterable[Rota], span: Period) -> Sums:
 
 
 def sum_events(counts: Mapping[str, int], entities: Mapping[str, Mapping[str, Any]], site_info: str) -> SumsBySubject:
-    """Sum numbers of events by subject. Both mappings are keyed by entity id; ``entities`` has their present fields."""
+    """Total the event counts of entities, overall and per team, site and business service.
+
+    Both mappings are keyed by entity id. ``entities`` has the current fields of each entity.
+    """
     by_subject: SumsBySubject = defaultdict(Sums)
     for entity_id, count in counts.items():
         for key in keys_of(entities.get(entity_id, {}), site_info):

@@ -1,4 +1,4 @@
-"""Sums the alarms that opened on one day.
+"""Computes the report statistics of the alarms that opened on one day.
 
 An incident is an alarm that is not grouped under a cause, and that was not muted from its start on.
 """
@@ -33,7 +33,10 @@ _CRITICAL = STATES.index("critical")
 def sum_alarms(
     day: date, alarms: Iterable[StoredAlarm], followers: Mapping[str, Sequence[StoredAlarm]], site_info: str
 ) -> SumsBySubject:
-    """Sum the alarms of a day. ``followers`` has the alarms grouped under each cause, whenever they opened."""
+    """Compute a day's alarm and incident statistics, overall and per team, site and business service.
+
+    ``followers`` has the alarms grouped under each root cause, even those that opened on another day.
+    """
     by_subject: SumsBySubject = defaultdict(Sums)
     for alarm in alarms:
         if TEST_TAG in alarm.get("tags", ()):

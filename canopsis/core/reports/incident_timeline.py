@@ -23,10 +23,10 @@ _STATE_CHANGES = ("stateinc", "statedec")
 
 @dataclass(frozen=True, slots=True)
 class Incident:
-    """A cause with its followers.
+    """A root-cause alarm and the alarms grouped under it (its followers).
 
     Attributes:
-        followers: The earliest of them, with their steps. ``follower_count`` counts all.
+        followers: The earliest followers, with their history steps. ``follower_count`` counts all.
         deliveries: The notifications about the cause and the listed followers, by alarm id.
         is_complete: No step or notification of these alarms is missing.
     """

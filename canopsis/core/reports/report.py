@@ -119,7 +119,7 @@ class Workload(msgspec.Struct):
 
 
 class Coverage(msgspec.Struct, frozen=True, kw_only=True):
-    """Which part of the history has been summed. The fields are those of ``PeriodReport``."""
+    """The time range for which report statistics exist. ``PeriodReport`` describes the fields."""
 
     counted_until: float | None = None
     history_since: float | None = None
@@ -141,7 +141,7 @@ class ReportRequest:
 def build_report(
     request: ReportRequest, sums: tuple[Sums, Sums], coverage: Coverage, sla: Sequence[SlaResult]
 ) -> PeriodReport:
-    """Build a report from the sums of its period and of the previous one."""
+    """Build a report from the alarm and paging statistics of the requested period and of the previous one."""
     (current, earlier), zone, now = sums, request.settings.zone, request.now
     previous_period = request.period.previous()
     has_previous = _began_before(coverage.history_since, previous_period.in_zone(zone).stop)

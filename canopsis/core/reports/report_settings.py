@@ -38,7 +38,7 @@ class ReportSettings(ConfigObject, kw_only=True):
 
     @property
     def fingerprint(self) -> str:
-        """A text that changes whenever the alarms must be summed again."""
+        """A key made of the settings that stored report statistics depend on. If it changes, they are recomputed."""
         return f"{self.timezone} {self.site_info}"
 
 

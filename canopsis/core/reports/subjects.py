@@ -11,14 +11,14 @@ KINDS = ("team", "site", "business_service")
 
 
 class Subject(NamedTuple):
-    """``kind`` is one of ``KINDS``, or empty for everything."""
+    """What a report covers: one team, site or business service, or everything if ``kind`` is empty."""
 
     kind: str = ""
     name: str = ""
 
     @classmethod
     def chosen(cls, *, team: str, site: str, business_service: str) -> Subject:
-        """Return the subject that these filters select. Raises InputError if several are set."""
+        """Return the team, site or business service to report on. Raises InputError if several are set."""
         given = [cls(*each) for each in zip(KINDS, (team, site, business_service), strict=True) if each[1]]
         if len(given) > 1:
             raise InputError(given[1].kind, given[1].name, f"only one of {', '.join(KINDS)}")
@@ -30,12 +30,12 @@ class Subject(NamedTuple):
         return cls(kind, name)
 
     def as_filter(self) -> dict[str, Any]:
-        """Return the parameter that selects it, such as ``{"team": "network"}``."""
+        """Return the query parameter that selects this report subject, such as ``{"team": "network"}``."""
         return {self.kind: self.name} if self.kind else {}
 
     @property
     def key(self) -> str:
-        """The name under which its sums are stored."""
+        """The key under which this subject's report statistics are stored, such as ``team:network``."""
         return f"{self.kind}:{self.name}"
 
 
@@ -46,7 +46,7 @@ ON_CALL = "on-call:"
 
 
 def keys_of(fields: Mapping[str, Any], site_info: str) -> list[str]:
-    """Return the keys of the subjects that include an alarm, an alert or an entity with these fields."""
+    """Return the keys of the reports that an alarm, an alert or an entity counts in, such as ``team:network``."""
     keys = [EVERYTHING]
     if team := fields.get("team"):
         keys.append(f"team:{team}")

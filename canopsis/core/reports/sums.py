@@ -1,4 +1,4 @@
-"""The sums behind reports. Those of a longer period are the sums of its days, added up."""
+"""The daily alarm and paging statistics behind reports. They are added up for longer periods."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ class LongOutage(msgspec.Struct, kw_only=True):
 
 
 class PersonSums(msgspec.Struct, omit_defaults=True):
-    """What one contact was asked to do.
+    """The on-call workload of one contact.
 
     Attributes:
         counts: ``pages``, ``on_call`` (seconds), and the interruptions by time of day.
@@ -77,10 +77,10 @@ class PersonSums(msgspec.Struct, omit_defaults=True):
 
 
 class Sums(msgspec.Struct, omit_defaults=True):
-    """The sums of one subject over some days.
+    """The alarm and paging statistics over some days, for one team, site or business service, or for everything.
 
     Attributes:
-        counts: The plain totals, by their names in ``report.Figures``.
+        counts: The plain totals, by their names in ``report.ReportFigures``.
         incidents_by_day: Keyed by date.
         alarms_by_check, healed_by_check, pages_by_check: Keyed by entity id.
         outages: The longest that have ended, and the oldest that have not.
@@ -115,7 +115,7 @@ class Sums(msgspec.Struct, omit_defaults=True):
         return self.people.setdefault(contact, PersonSums())
 
     def drop_quieter_checks(self) -> None:
-        """Forget the half of the checks that had the fewest alarms. The totals stay."""
+        """Drop the per-entity counts of the half of the entities with the fewest alarms. Overall totals are kept."""
         checks = sorted(self.alarms_by_check | self.pages_by_check, key=lambda x: self.alarms_by_check.get(x, 0))
         for entity_id in checks[: ceil(len(checks) / 2)]:
             for counts in (self.alarms_by_check, self.healed_by_check, self.pages_by_check):
@@ -127,7 +127,7 @@ SumsBySubject = defaultdict[str, Sums]
 
 
 def added_up(parts: Iterable[tuple[str, Sums]]) -> SumsBySubject:
-    """Add up sums by their subject."""
+    """Add up the report statistics that have the same key, such as ``team:network``."""
     total: SumsBySubject = defaultdict(Sums)
     for key, sums in parts:
         total[key].add(sums)
@@ -135,7 +135,7 @@ def added_up(parts: Iterable[tuple[str, Sums]]) -> SumsBySubject:
 
 
 def candidates_for_longest(outages: Iterable[LongOutage]) -> list[LongOutage]:
-    """Keep the outages that can be among the longest. How long an open one has lasted depends on when it is read."""
+    """Return the longest finished outages, and the oldest ongoing ones, whose final length is not known yet."""
     ended: list[LongOutage] = []
     lasting: list[LongOutage] = []
     for each in outages:

@@ -1,4 +1,4 @@
-"""Puts a report into words and tables. The PDF, the mail and the command only lay these out."""
+"""Converts a report to translated text and tables, which the PDF, the mail and the command line then format."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _UNIT_SECONDS = (86_400, 3600, 60, 1)
 
 
 class Headline(NamedTuple):
-    """A main figure. ``before`` is a phrase with that of the previous period, or empty."""
+    """A key figure of a report. ``before`` is a phrase that gives the previous period's value, or empty."""
 
     label: str
     value: str

@@ -43,7 +43,10 @@ def day_spans(timezone: str, now: float) -> dict[date, Period]:
 
 
 def summarise(history: History, day: date, span: Period) -> Day:
-    """Sum one day around the clock. Service hours do not apply: readers also notice an outage at night."""
+    """Return a business service's condition, such as ``outage``, and its availability totals for one day.
+
+    Service hours do not apply: readers also notice an outage at night.
+    """
     pieces = list(history.pieces(span)) if history.versions else []
     totals = add_up(CountedTime(*each[:3]) for each in pieces)
     condition: Condition

@@ -141,7 +141,7 @@ def _followed(evidence: Evidence) -> str:
 
 
 def _evidence(cause: str, followers: Iterable[str], found: Sequence[AlarmSequence], *, same_host: bool) -> Evidence:
-    """Sum up sequences with one cause. The count is that of the follower that followed least often."""
+    """Summarise how often other alarms followed ``cause``. The count is that of the one that followed least often."""
     return Evidence(
         subject=cause,
         followers=sorted(followers),
@@ -168,7 +168,7 @@ def _on_the_same_host(alarms: _Alarms) -> Iterator[Suggestion]:
 
 
 def _is_explained(cause: PastAlarm, follower: PastAlarm, parents: _Parents) -> bool:
-    """Return whether both are on one host, or the follower is already known to be behind the host that is down."""
+    """Return whether two alarms are already related: they share a host, or ``cause`` is an upstream host's alarm."""
     upstream = [follower.host]
     for host in upstream if cause.service is None else ():
         upstream += [each for each in parents.get(host, ()) if each not in upstream]

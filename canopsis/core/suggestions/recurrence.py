@@ -86,7 +86,7 @@ def find_recurrence(alarms: Sequence[PastAlarm], zone: ZoneInfo, now: float) -> 
 
 
 def _busiest_minute(minutes: Sequence[int]) -> tuple[int, int]:
-    """Return the minute of the day that begins the half hour with the most onsets, and their number."""
+    """Find the half hour of the day in which most alarms began. Return its first minute and the number of alarms."""
     counts = Counter(minutes)
     totals = {
         first: sum(counts[(first + later) % _DAY_MINUTES] for later in range(_SPREAD_MINUTES))

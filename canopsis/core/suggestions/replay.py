@@ -123,7 +123,7 @@ def _grouped_by_rule(rules: Rules, alarms: Sequence[PastAlarm]) -> Iterator[_Out
 
 
 def _newly_grouped(rules: Rules, changed: Mapping[PastAlarm, Mapping[str, Any]]) -> Iterator[_Outcome]:
-    """Yield the alarms that become followers only because of ``rules`` or the ``changed`` fields."""
+    """Yield the alarms that are grouped under a cause only because of ``rules`` or the ``changed`` fields."""
     anyway = _play(RuleSet(), {each: node_of(each.fields, RuleSet()) for each in changed})
     outcomes = _play(rules, {each: node_of(fields, rules) for each, fields in changed.items()})
     return (each for each in outcomes.items() if each[0] not in anyway)
@@ -158,7 +158,7 @@ def _overlapping(alarms: Sequence[PastAlarm]) -> list[list[PastAlarm]]:
 
 
 def _play(rules: Rules, nodes: Mapping[PastAlarm, AlarmNode]) -> dict[PastAlarm, bool]:
-    """Replay alarms through the grouping graph. Map each that opened as a follower to whether it stayed one."""
+    """Replay the grouping of past alarms. Map each alarm that was grouped on opening to whether it stayed grouped."""
     graph, by_id = CauseGraph(rules), {each.id: each for each in _able_to_group(nodes)}
     followers: dict[PastAlarm, bool] = {}
 

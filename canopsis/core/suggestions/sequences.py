@@ -46,7 +46,13 @@ _Lags = dict[tuple[str, float], float]
 
 @dataclass(frozen=True, slots=True)
 class AlarmSequence:
-    """``follower`` began after ``times`` of the ``out_of`` alarms of ``cause``, typically ``lag`` seconds later."""
+    """Two kinds of alarm of which one (``follower``) regularly begins after the other (``cause``).
+
+    Attributes:
+        times: How often the cause was followed.
+        out_of: How often the cause occurred.
+        lag: The median delay between them, in seconds.
+    """
 
     cause: str
     follower: str
@@ -56,7 +62,7 @@ class AlarmSequence:
 
 
 def find_sequences(onsets: Iterable[Onset]) -> list[AlarmSequence]:
-    """Return the sequences among ``onsets``, the most frequent first."""
+    """Return the pairs of alarm kinds in which one regularly begins soon after the other, the most frequent first."""
     by_kind: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
     ordered = sorted(onsets)
     for each in ordered:
@@ -90,7 +96,7 @@ def _days(times: Iterable[float]) -> int:
 
 
 def _candidates(ordered: Sequence[Onset]) -> Iterator[tuple[str, str]]:
-    """Yield the pairs of kinds that occurred in this order often enough to be examined."""
+    """Yield the (earlier, later) pairs of alarm kinds that began in close succession often enough to be examined."""
     by_place: dict[str, list[Onset]] = defaultdict(list)
     for each in ordered:
         by_place[each.place].append(each)
