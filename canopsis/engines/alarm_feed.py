@@ -21,7 +21,7 @@ class AlarmFeed:
         """The revisions of the alarms that the last reads found."""
 
     def read(self, fields: Collection[str], ctx: Context) -> ChangedAlarms:
-        """Return the unread changes, without snapshots older than one that was returned before. Raises StoreError.
+        """Return the unread alarm changes, skipping snapshots older than one already returned. Raises StoreError.
 
         An old entry can appear late: it was committed while the feed was being read, or deleting it failed.
         """

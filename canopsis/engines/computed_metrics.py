@@ -1,4 +1,4 @@
-"""Evaluates each computed metric when it is due, and sends the result into the chain as a check with a metric."""
+"""Evaluates each computed metric when it is due, and publishes the value in a check event."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class ComputedMetrics(Engine):
         """The cached empty definitions, once all clean-up is done. While they are current, a run does nothing."""
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Evaluate what is due, the longest overdue first, and retire what was deleted. Raises StoreError."""
+        """Evaluate the due metrics, oldest result first, and clean up after deleted ones. Raises StoreError."""
         definitions: dict[str, ComputedMetric] = self._definitions.current(ctx)[KIND.name]
         if definitions is self._unused:
             return Effects()

@@ -1,4 +1,4 @@
-"""The write-back engine: queues maintenance windows for the tools that write-back rules name. It receives no events.
+"""The write-back engine: queues maintenance windows to be sent to monitoring tools. It receives no events.
 
 Acknowledgements are queued by the notification engine, together with their alarm.
 """
@@ -58,7 +58,7 @@ class WriteBackEngine(Engine):
         self._searched: dict[PeriodKey, tuple[_DuePeriod, float]] = {}
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Queue a message for each period that is new, has changed or has ended. Raises StoreError."""
+        """Queue a downtime message for each new, changed or ended maintenance period. Raises StoreError."""
         rules = {each.rule.id: each.rule for each in self._rules.current(ctx).rules if each.rule.writes_back}
         if not rules:
             return Effects()
@@ -109,7 +109,7 @@ def _can_be_sent(window: MaintenanceWindow) -> bool:
 
 
 def _downtime_of(db: Store, key: PeriodKey, period: _DuePeriod) -> RemoteDowntime | None:
-    """Return what the tool should have, or None if the search takes too long. Raises StoreError."""
+    """Return the downtime to set in a monitoring tool, or None if finding its entities times out. Raises StoreError."""
     window = period.window
     deadline = monotonic() + SEARCH_SECONDS
 

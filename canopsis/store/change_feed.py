@@ -136,7 +136,7 @@ def unread(db: Store, topic: str, kind: type[T], enough: int) -> tuple[list[T], 
 
 
 def subscribe(now: float) -> Operation:
-    """Return the write that starts or renews the subscription to the topics for business services."""
+    """Return the write that starts or renews the business service engine's subscription to the change feed."""
     return Upsert(_SUBSCRIPTION, {"$set": {"topic": _SUBSCRIPTION, "at": now}})
 
 
@@ -145,7 +145,7 @@ def unsubscribe() -> Operation:
 
 
 def is_subscribed(db: Store, now: float) -> bool:
-    """Return whether the topics for business services have a consumer. Raises StoreError."""
+    """Return whether the business service engine is subscribed to the change feed. Raises StoreError."""
     with store_errors("reading the change feed"):
         return db[COLLECTION].find_one({"_id": _SUBSCRIPTION, "at": {"$gt": now - SUBSCRIPTION_SECONDS}}) is not None
 

@@ -25,7 +25,7 @@ TIME_LIMIT = 4.0
 
 
 def evaluate(db: Store, metric: ComputedMetric, now: float) -> ComputedValue:
-    """Compute the present value. A result never rests on part of the inputs. Raises StoreError."""
+    """Return a computed metric's current result, which has no value if inputs were cut short. Raises StoreError."""
     since, deadline = now - seconds_of(metric.window, "window"), monotonic() + TIME_LIMIT
     try:
         values = {each.name: _values(db, metric, each, (since, now), deadline) for each in metric.inputs}

@@ -102,7 +102,7 @@ def add_business_history(
 
 
 def add_report_activity(db: Store, by_day: Mapping[date, Mapping[str, Sums]], since: float) -> None:
-    """Store made-up events, pages and time on call for reports, and have the history summed again."""
+    """Store the demo's daily counts of events, pages and on-call time, and trigger a rebuild of the report totals."""
     days: list[Operation] = [
         Upsert(day.isoformat(), {"$set": {"demo": report_sums.encode(each)}}) for day, each in by_day.items()
     ]
@@ -111,7 +111,7 @@ def add_report_activity(db: Store, by_day: Mapping[date, Mapping[str, Sums]], si
 
 
 def remove_from_reports(db: Store, record: DemoRecord, now: float) -> None:
-    """Have the history summed again without the demo. Raises StoreError.
+    """Trigger a rebuild of the report totals without the demo's data. Raises StoreError.
 
     The activity since its installation is counted again too, except for days whose events or pages have expired.
     """
@@ -127,7 +127,7 @@ def remove_from_reports(db: Store, record: DemoRecord, now: float) -> None:
 
 
 def unused_own_hosts(db: Store) -> list[str]:
-    """Return the hosts of business services and of computed metrics, if they have no services left."""
+    """Return the ids of the virtual hosts for business services and computed metrics that have no services left."""
     with store_errors("reading the demo"):
         names = (business_service.SOURCE["component"], computed_metric.SOURCE["component"])
         return [id_of(each) for each in names if not db[entities.COLLECTION].find_one({"parents": id_of(each)})]

@@ -1,4 +1,7 @@
-"""Keeps the gateway's messages that became no event, for a few days: one example and a count for each pattern."""
+"""Keeps gateway messages, such as SNMP traps, that produced no event: a count and an example per pattern.
+
+They expire after a few days.
+"""
 
 from __future__ import annotations
 
@@ -58,7 +61,7 @@ class Unmatched(NamedTuple):
 
 
 def record(db: Store, gateway: str, found: Iterable[Unmatched], now: float) -> None:
-    """Count messages under their patterns, and keep the last of each as its example. Raises StoreError."""
+    """Count a gateway's unmatched messages by pattern, and keep each pattern's last message. Raises StoreError."""
 
     def key_of(each: Unmatched) -> str:
         text = f"{gateway}\0{each.message['kind']}\0{each.pattern}"

@@ -1,4 +1,4 @@
-"""Remembers the last check of each alert that its source will close by a key alone. All web servers share it."""
+"""Stores the last check event of each alert whose recovery will name only an alert key. All web servers share it."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ KEPT_OPEN, KEPT_CLOSED = 400 * 86_400, 7 * 86_400
 
 
 class KeyedAlert(msgspec.Struct, frozen=True):
-    """``check`` is None if the alert was closed before it was opened, as when requests overtake each other."""
+    """An alert's last check event, and whether it is open. ``check`` is None if the close request arrived first."""
 
     check: dict[str, Any] | None
     is_open: bool

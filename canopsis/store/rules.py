@@ -362,7 +362,7 @@ class RuleStore(Generic[D]):
         return put_all(db, self.kind, [self._change(db, each, author) for each in rules])
 
     def whole(self, db: Store, rule: D) -> D:  # noqa: ARG002 - subclasses use it
-        """Fill in the fields that a client omitted from the stored rule. Kinds that hide secrets override this."""
+        """Return ``rule`` unchanged. Kinds that hide secrets override this to restore them from the stored rule."""
         return rule
 
     def _change(self, db: Store, rule: D, author: str) -> RuleUpdate:

@@ -33,7 +33,7 @@ class Setup(msgspec.Struct, kw_only=True):
 
 
 def progress(db: Store) -> Setup:
-    """Return the state of each step. What the demo added does not count. Raises StoreError."""
+    """Return which steps of the set-up checklist are done, ignoring the demo's data. Raises StoreError."""
     record = demo.installed(db)
     demo_items, demo_entities = (record.items, record.entity_ids) if record else ([], [])
 

@@ -1,4 +1,4 @@
-"""Stores the incident updates and the secret links of status pages. The pages themselves are rules."""
+"""Stores the incident updates and secret links of status pages. ``store/rules.py`` stores the pages themselves."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Reads the history that suggestions rest on, and remembers the suggestions that people have rejected."""
+"""Reads the alarm history from which configuration changes are suggested, and stores rejected suggestions."""
 
 from __future__ import annotations
 
@@ -30,14 +30,14 @@ _BATCH_SIZE = 2000
 
 
 class AlarmPast(NamedTuple):
-    """The alarms that opened from ``since`` on. That is later than requested if there are too many."""
+    """The alarms that opened from ``since`` on. ``since`` is later than requested if there were too many alarms."""
 
     alarms: list[PastAlarm]
     since: float
 
 
 def past(db: Store, since: float, now: float, fields: Collection[str] = ()) -> AlarmPast:
-    """Return the newest alarms since a time, with their pages and with further ``fields``. Raises StoreError."""
+    """Return the newest alarms since a time, with how often each paged and the extra ``fields``. Raises StoreError."""
     wanted = {"open": {"$in": [True, False]}, "created": {"$gte": since}}
     shown = sorted(_FIELDS.union(each for each in fields if each.isidentifier()))
     pages = _pages_by_alarm(db, since)
@@ -78,6 +78,6 @@ def reject(db: Store, suggestion_id: str, rejection: SuggestionRejection) -> Non
 
 
 def restore(db: Store, suggestion_id: str) -> bool:
-    """Forget a rejection. Return False if there was none. Raises StoreError."""
+    """Undo the rejection of a suggestion. Return False if it was not rejected. Raises StoreError."""
     with store_errors("restoring a suggestion"):
         return bool(db[REJECTIONS].delete_one({"_id": suggestion_id}).deleted_count)

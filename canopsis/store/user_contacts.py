@@ -12,7 +12,7 @@ from canopsis.store.mongo.operations import Document
 
 
 class Person(NamedTuple):
-    """The fields of a user that a contact repeats."""
+    """The fields that are copied from a user account to its notification contacts."""
 
     name: str
     mail: str

@@ -16,7 +16,7 @@ COLLECTION = "written_windows"
 
 
 class PeriodKey(NamedTuple):
-    """One period of a window, for one write-back rule."""
+    """Identifies one period of a maintenance window, and the rule that sends it to a monitoring tool."""
 
     rule: str
     window: str
@@ -32,7 +32,7 @@ def fingerprint_of(downtime: RemoteDowntime) -> str:
 
 
 def fingerprints(db: Store) -> dict[PeriodKey, str]:
-    """Return what was last queued for each period. Raises StoreError."""
+    """Return a fingerprint of the downtime last queued for a tool, by maintenance period. Raises StoreError."""
     with store_errors("reading the windows that were written back"):
         return {PeriodKey(x["rule"], x["window"], x["start"]): x["fingerprint"] for x in db[COLLECTION].find()}
 
@@ -48,7 +48,7 @@ def forget(key: PeriodKey) -> Operation:
 
 
 def outbox_entry(key: PeriodKey, downtime: RemoteDowntime, change_id: str, now: float) -> Insert:
-    """Return the insert of a message. It has no entity, which hides it from users with a scope."""
+    """Return the insert that queues a downtime for a monitoring tool. Having no entity hides it from scoped users."""
     content = {"alarm_id": key.id, "entity_id": "", "event_id": change_id, WINDOW: downtime}
     subject = f"{'Maintenance' if downtime.entities else 'End of maintenance'}: {key.window}"
     return Insert(notifications.waiting(key.rule, content, [WINDOW], now).document | {"subject": subject})

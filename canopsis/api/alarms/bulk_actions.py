@@ -174,7 +174,7 @@ def _check_same_action(task: Document, given: BulkAction) -> Document:
 
 
 def _may_see(call: Call, task: Document) -> bool:
-    """Another user's task can name alarms outside the caller's scope."""
+    """Return whether the caller may see a bulk action. Another user's can name alarms outside the caller's scope."""
     return call.scope is None or task["author"] == call.user
 
 

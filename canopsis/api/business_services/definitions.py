@@ -45,7 +45,7 @@ def _with_states(call: Call, stored: Sequence[Document]) -> list[Document]:
 
 
 def _children(document: Mapping[str, Any] | None) -> list[str]:
-    """Return the business services that a document contains. It need not be valid."""
+    """Return the ids of the business services that a definition lists as members. The definition may be invalid."""
     members = document.get("members") if document else None
     named = (
         (each.get("business_service") for each in members if isinstance(each, dict))
@@ -61,7 +61,7 @@ def _cycle_error(path: Sequence[str]) -> InputError:
 
 
 def _cycles(items: Sequence[Mapping[str, Any]]) -> dict[str, InputError]:
-    """Return an error for each business service that is part of a cycle among those that are sent together."""
+    """Return an error, by id, for each submitted business service that contains itself through the submitted items."""
     children = {str(each.get("id")): _children(each) for each in items}
     contained = {child for each in children.values() for child in each}
     paths = (find_cycle(name, lambda each: children.get(each, ())) for name in children.keys() & contained)

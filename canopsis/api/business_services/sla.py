@@ -63,7 +63,7 @@ class SlaReportQuery(msgspec.Struct, frozen=True):
 
 
 class Outage(msgspec.Struct):
-    """An uninterrupted time that counts as down, as far as it lies in the period."""
+    """An uninterrupted outage of a business service, clipped to the reported period."""
 
     start: int
     stop: int
@@ -72,7 +72,7 @@ class Outage(msgspec.Struct):
 
 
 class DefinitionChange(msgspec.Struct):
-    """A change of the definition within the period. Each part of the period is measured by its own."""
+    """An edit of the business service during the period. Availability uses the definition in force at each time."""
 
     at: int
     author: str
@@ -89,7 +89,7 @@ class SlaReport(SlaFigures, kw_only=True):
 
 
 class NewCorrection(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
-    """Says that a stretch of the past counts differently."""
+    """An SLA correction to add. It overrides how a past time range counts towards availability, such as "excused"."""
 
     start: Annotated[datetime, Meta(tz=True)]
     stop: Annotated[datetime, Meta(tz=True)]

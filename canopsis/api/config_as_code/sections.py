@@ -46,7 +46,7 @@ class Section:
         return replace(call, endpoint=endpoint, scope=scope, changes={})
 
     def stored(self, call: Call, since: float, named: Collection[str] = ()) -> dict[str, Document]:
-        """Return the stored items by id, with secrets. Items that ended before ``since`` must be in ``named``."""
+        """Return the stored items by id, with secrets. Omit those that ended before ``since``, unless in ``named``."""
         return call.ask(rules.of_kind, self.name, since, named)
 
     def is_in_scope(self, call: Call, found: Document) -> bool:

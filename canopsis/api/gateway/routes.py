@@ -60,7 +60,7 @@ class UnmatchedExample(UnmatchedPattern, kw_only=True):
 
 
 class _CachedNames(NamedTuple):
-    """The names of OIDs, and the version of the tables that they were read at."""
+    """Cached names of SNMP OIDs, and the version of the lookup tables that they were read from."""
 
     versions: Mapping[str, int]
     names: Mapping[str, str]
@@ -131,7 +131,7 @@ def _messages(call: Call) -> tuple[list[Message], list[PolledChange]]:
 
 
 def _oid_names(call: Call) -> Mapping[str, str]:
-    """Return the standard and the imported names. They are read again only after a table has changed."""
+    """Return the standard and imported SNMP names by OID. They are cached until a lookup table changes."""
     cached = _NAMES.get(call.site.rules, _CachedNames({}, standard_traps.NAMES))
     changed = call.ask(rules.changed, (table.KIND.name,), cached.versions)
     if changed is None:

@@ -1,4 +1,4 @@
-"""Converts MIBs and SNMPTT files for the console. The commands do the same without a site."""
+"""Converts MIBs and SNMPTT files for the web console. The command line offers the same conversion offline."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Routes for the formats of PagerDuty, Opsgenie and Zabbix, which close an alert by a key alone."""
+"""Routes that accept PagerDuty, Opsgenie and Zabbix alerts, whose recoveries name an alert key instead of a host."""

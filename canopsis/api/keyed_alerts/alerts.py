@@ -1,4 +1,4 @@
-"""Opens, changes and closes the keyed alerts of one source."""
+"""Opens, updates and closes alerts that their source identifies by a key, such as PagerDuty's ``dedup_key``."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from canopsis.store.keyed_alerts import KeyedAlert
 
 
 class _Change(NamedTuple):
-    """An event to publish, and the alerts to store if it is valid."""
+    """An event to publish, and the alerts to store if that event passes validation."""
 
     event: Raw | None
     alerts: dict[str, KeyedAlert]
 
 
 class KeyedAlerts:
-    """Collects the events of one request. Call ``load`` first and ``send`` last; both raise StoreError."""
+    """Turns one request's alert changes into events. Call ``load`` first and ``send`` last; both raise StoreError."""
 
     def __init__(self, call: Call, connector: str, connector_name: str) -> None:
         self._call = call
@@ -54,7 +54,7 @@ class KeyedAlerts:
         return found.check if found and found.is_open else None
 
     def open(self, alert_id: str, check: Raw) -> None:
-        """Open or update an alert. An open one stays on its entity, whatever its text says now."""
+        """Open or update an alert. An open alert keeps its host and service, even if ``check`` names others."""
         before = self.open_check(alert_id) or check
         entity = {"component": before["component"], "resource": before["resource"]}
         check = check | entity | self._source | {"alert_fingerprint": alert_id}
@@ -69,7 +69,7 @@ class KeyedAlerts:
             self._change(alert_id, KeyedAlert(None, is_open=False), None)
 
     def act(self, alert_id: str, event_type: str, **fields: object) -> None:
-        """Apply an action to the alarm of an alert. For a closed alert, do nothing: the alarm may be a later one."""
+        """Add an action, such as an ack, on an alert's alarm. Skip a closed alert: its entity may have a new alarm."""
         if check := self.open_check(alert_id):
             names = {name: check[name] for name in ("connector", "connector_name", "component", "resource")}
             self._changes.append(_Change(names | fields | {"event_type": event_type}, {}))

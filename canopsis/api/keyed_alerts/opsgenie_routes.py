@@ -34,7 +34,7 @@ class OpsgenieQuery(msgspec.Struct, frozen=True):
 
 
 class OpsgenieResult(msgspec.Struct, rename="camel"):
-    """The request is safely queued. Its id is also that of the alert."""
+    """Confirms that the request is safely queued. `requestId` is also the id of the alert."""
 
     request_id: str
     result: str = "Request will be processed"
@@ -60,7 +60,7 @@ def _body(kind: type[msgspec.Struct], *, optional: bool = False) -> Body:
 
 
 def _loaded(call: Call) -> tuple[KeyedAlerts, str]:
-    """Return the caller's alerts, and the id of the one that the path names."""
+    """Load the alert named in the URL path. Return the ``KeyedAlerts`` that holds it, and the alert's id."""
     alerts, identifier = KeyedAlerts(call, CONNECTOR, call.user), call.path["identifier"]
     alert_id = alerts.id_of(identifier) if call.query.identifier_type == "alias" else identifier
     alerts.load([alert_id])

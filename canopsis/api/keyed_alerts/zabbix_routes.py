@@ -1,4 +1,4 @@
-"""Accepts the stream of a Zabbix connector, and the changes that a gateway has polled."""
+"""Receives Zabbix problems and recoveries, either pushed by Zabbix over HTTP or polled by a Canopsis gateway."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ CONNECTOR = "zabbix"
 
 
 class ZabbixResult(msgspec.Struct, omit_defaults=True):
-    """`error` describes the first of the lines that were rejected. Zabbix writes it to its log."""
+    """The response to Zabbix. `error` describes the first rejected line, and Zabbix writes it to its log."""
 
     accepted: int
     error: str = ""
@@ -64,7 +64,10 @@ def receive(call: Call) -> Response:
 
 
 def store_polled(call: Call, changes: Sequence[zabbix.PolledChange]) -> list[Raw]:
-    """Apply a gateway's changes to the alerts that a connector also uses, and return the events to publish."""
+    """Store the problem changes that a gateway polled from Zabbix, and return the events to publish.
+
+    Polled and pushed problems share the same stored alerts.
+    """
     events = []
     for server in {each.server for each in changes}:
         alerts, own = KeyedAlerts(call, CONNECTOR, server), [each for each in changes if each.server == server]

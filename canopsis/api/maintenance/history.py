@@ -64,7 +64,7 @@ def known_since(entity: Document, alarms: list[AlarmHistory], requested: Period)
 
 
 def _silent_periods(call: Call, source_id: str, span: Period, seconds: float) -> tuple[list[Period], float]:
-    """Return the periods in which a source had its "no events" alarm, and the time from which they are complete."""
+    """Return the periods of a source's "no events" alarm, and the time from which that list is complete."""
     alarms, complete = call.ask(histories.of_entity, alarm_entity_of_source(source_id), *span, seconds)
     return [Period(each.start, each.stop) for each in intervals(span, alarms, ()) if each.state], complete
 

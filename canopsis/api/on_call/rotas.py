@@ -38,7 +38,7 @@ def _with_turns(sent: Mapping[str, Any], found: Document | None) -> Mapping[str,
 
 
 def _with_overrides(sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
-    """Merge stored overrides into a submitted rota: all if it has no such field, else only those users added."""
+    """Add stored overrides to a submitted rota: all if it omits ``overrides``, else only those that users added."""
     stored = found.get("overrides", []) if found else []
     given = sent.get("overrides", stored)
     if found is None or not isinstance(given, list):

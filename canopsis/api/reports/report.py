@@ -78,7 +78,7 @@ def list_subjects(call: Call) -> Response:
 
 
 def require_access(call: Call, *, people: bool) -> None:
-    """Raise RequestError (403) unless the caller may read every report, and with ``people`` also those figures."""
+    """Raise RequestError (403) unless the caller may read all reports and, with ``people``, per-person workloads."""
     for right in ("reports:read", f"{WORKLOAD}:read") if people else ("reports:read",):
         if call.site.roles.scope(cast(Identity, call.identity), right) is not None:
             raise RequestError(403, f"this needs the right {right} without a scope")
@@ -105,7 +105,7 @@ def _known_subjects(call: Call) -> list[Subject]:
 
 
 def _is_in_scope(subject: Subject, scope: Scope | None, settings: ReportSettings) -> bool:
-    """Return whether a scope includes all that a subject can contain. Sums cannot be filtered any further."""
+    """Return whether ``scope`` covers a report's entire subject, such as a team. Stored totals cannot be filtered."""
     field = {"team": "team", "site": f"{INFOS}.{settings.site_info}"}.get(subject.kind)
     if field is None:
         return scope is None

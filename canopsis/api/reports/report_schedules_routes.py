@@ -21,7 +21,7 @@ resource = Resource("report_schedules", service="report_schedules")
 
 
 class RequestedReport(msgspec.Struct):
-    """The mail is queued within seconds. It is then listed among the notifications of this `rule`."""
+    """Confirms that the report will be queued for mailing within seconds, as a notification of this `rule`."""
 
     rule: str
 

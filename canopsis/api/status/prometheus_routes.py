@@ -98,7 +98,7 @@ def _partitions(snapshot: Snapshot) -> Iterator[Sample]:
 
 
 def _counter_reader(*fields: str) -> Callable[[Snapshot], Iterator[Sample]]:
-    """Return a reader for these counters, per process and engine. Several counters get a distinguishing label."""
+    """Return a function that yields a sample of each counter per process and engine, labelled by name if several."""
 
     def read(snapshot: Snapshot) -> Iterator[Sample]:
         for each in snapshot.instances:

@@ -42,7 +42,7 @@ class NewIncidentUpdate(msgspec.Struct, kw_only=True, forbid_unknown_fields=True
 
 
 class StatusPageLink(msgspec.Struct):
-    """The address of a status page, below the address of the site."""
+    """The URL path of a status page, relative to the base URL of Canopsis."""
 
     path: str
 

@@ -1,1 +1,1 @@
-"""Routes for suggestions, and for the replay of a rule."""
+"""Routes for configuration changes suggested by the alarm history, and for replaying a rule over past alarms."""

@@ -52,7 +52,7 @@ class Suggestions(msgspec.Struct, kw_only=True):
 
 
 class RuleToReplay(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
-    """A rule as its own call takes it. It needs no id."""
+    """A rule to replay over past alarms. `rule` has the same format as when it is saved, but needs no id."""
 
     kind: Literal["delay-rule", "grouping-rule", "maintenance-window"]
     rule: dict[str, Any]
@@ -60,7 +60,7 @@ class RuleToReplay(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
 
 
 class ReplayReport(Replay, kw_only=True):
-    """What a rule would have done since a time."""
+    """What a rule would have done to past alarms."""
 
     since: Annotated[float, Meta(description=_SINCE)]
 

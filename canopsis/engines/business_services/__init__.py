@@ -1,7 +1,7 @@
 """The business service engine: follows the change feed, and records the state of each business service.
 
-It receives no events. All that it holds in memory can be read again, which it does when it starts, when a definition
-changes, and when it cannot be sure that its last run was the last one to be stored.
+It receives no events. Its state is a cache of the database, which it reloads when it starts, when a definition
+changes, and when it cannot be sure that the stored results are its own latest ones.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ _SUBSCRIPTION_INTERVAL = 60.0
 
 
 class _Evaluation:
-    """Evaluates one set of definitions. It is replaced after an edit, an error or a takeover."""
+    """Evaluates a fixed set of business services. Replaced after an edit, an error or another instance's takeover."""
 
     def __init__(self, definitions: Mapping[str, BusinessService], progress: Progress | None) -> None:
         self._definitions = definitions
@@ -39,7 +39,7 @@ class _Evaluation:
         self._subscribed = -inf
 
     def is_current(self, definitions: Mapping[str, BusinessService], stored: Progress | None, now: float) -> bool:
-        """Return whether this evaluation can continue: same definitions, its own last run is stored, and no gap."""
+        """Return whether the cached state is valid: same definitions, ``stored`` is our own progress, no long pause."""
         has_paused = self._recorder is not None and stored is not None and stored.gap_start(now) is not None
         return definitions is self._definitions and stored == self._progress and not has_paused
 
@@ -90,7 +90,7 @@ class BusinessServiceEngine(Engine):
         """The cached empty definitions, once all clean-up is done. While they are current, a run does nothing."""
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Evaluate what has changed, and return the writes and events that follow. Raises StoreError."""
+        """Evaluate the changed business services, and return the resulting writes and events. Raises StoreError."""
         definitions = self._definitions.current(ctx, fresh=True)[KIND.name]
         if definitions is self._unused:
             return Effects()

@@ -53,7 +53,7 @@ def check_event(service: BusinessService, state: int, output: str, now: float, *
 
 
 class Recorder:
-    """Compares the graph with what is stored. The writes and events collect until ``take`` is called."""
+    """Compares each business service's computed and stored state, and buffers writes and events until ``take``."""
 
     def __init__(self, tracker: MemberTracker, ctx: Context) -> None:
         self._tracker, self._nodes = tracker, tracker.graph.nodes

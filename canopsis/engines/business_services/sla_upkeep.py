@@ -1,4 +1,4 @@
-"""Visits each business service about once a minute, to store its daily sum and to watch its error budget."""
+"""Visits each business service about once a minute, to store its daily uptime totals and check its error budget."""
 
 from __future__ import annotations
 
@@ -32,7 +32,10 @@ class SlaUpkeep:
         self._summed_until: dict[str, int] = {}
 
     def run(self, recorded_until: int, now: float, ctx: Context) -> tuple[list[Operation], list[Event]]:
-        """Return daily sums to store and events to send. The history is final before ``recorded_until``."""
+        """Return the writes of daily uptime totals, and the error budget events, for the next business services.
+
+        Their history is final before ``recorded_until``.
+        """
         nodes = self._tracker.graph.nodes
         if not self._waiting and not 0 <= now - self._round_began < ROUND_SECONDS:
             self._waiting, self._round_began = list(nodes), now

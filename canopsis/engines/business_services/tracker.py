@@ -36,7 +36,9 @@ _OWN_SOURCES = [connector_id(SOURCE["connector"], SOURCE["connector_name"])]
 
 
 class MemberTracker:
-    """Call ``load_more`` until ``is_loaded``, and from then on ``follow``. Each method raises StoreError.
+    """Keeps the members of business services, and their states, up to date in memory.
+
+    Call ``load_more`` until ``is_loaded``, and from then on ``follow``. Each method raises StoreError.
 
     Attributes:
         alarm_ids: The id of the open alarm of each entity that has one.
@@ -75,7 +77,7 @@ class MemberTracker:
             self._reloads = [now, *(now + delay for delay in RELOAD_DELAYS)]
 
     def follow(self, windows: Windows, now: float, ctx: Context) -> list[Operation]:
-        """Apply all changes to the graph. Return the writes that delete the entries of the change feed."""
+        """Update the business services from the change feed. Return the writes that delete the processed entries."""
         entity_ids, done = ctx.ask(change_feed.unread, change_feed.MEMBER_ENTITIES, str, ENTITIES_PER_RUN)
         if entity_ids:
             self._put_entities(ctx.ask(members.by_ids, set(entity_ids)))
@@ -112,7 +114,10 @@ class MemberTracker:
                 self._unrecorded[entity_id] = containers
 
     def _containers(self, entity_id: str) -> Containers:
-        """Return what an entity is a member of. The alarm of a business service also has its own importance."""
+        """Return the business services that contain an entity, and their total importance.
+
+        If the entity itself represents a business service, the total includes that service's importance.
+        """
         own, membership = self._node_of_entity.get(entity_id), self.graph.members.get(entity_id)
         direct = [own] if own else [link.node for link in membership.links] if membership else []
         nodes: set[Node] = set().union(*(self._with_ancestors[each] for each in direct))
@@ -144,7 +149,7 @@ class MemberTracker:
         return status_of_entity(self.alarm_statuses.get(entity_id), self._sources.get(entity_id, ()), self._silent)
 
     def _apply_windows(self, windows: Windows, now: float) -> None:
-        """Mark the business services that a window covers. Their time is excused even while they have no alarm."""
+        """Flag the business services under a maintenance window, which applies even while they have no alarm."""
         periods = filter(None, (each.schedule.next(now) for each in windows.rules))
         self._windows_valid_until = min(
             (each.start if each.start > now else each.stop for each in periods), default=inf

@@ -119,7 +119,7 @@ class EntityTimers:
         return operations + [entity_timers.removed(each) for each in documents if each.get("deleted")]
 
     def _heartbeat_writes(self, now: float, ctx: Context) -> list[Operation]:
-        """Return the writes that create each heartbeat's entity before its first call, and schedule a check of all."""
+        """Return the writes that create each heartbeat's entity before its first ping, and schedule silence checks."""
         source = {"connector": heartbeat.CONNECTOR, "connector_name": heartbeat.CONNECTOR_NAME}
         names = (source | {"component": each.component, "resource": each.id} for each in self._monitor.heartbeats)
         facts = [fact for each in names for fact in entities_of(internal_event(Check, each, now))]

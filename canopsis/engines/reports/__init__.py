@@ -1,4 +1,4 @@
-"""The report engine: sums the history in the background, and mails scheduled reports. It receives no events."""
+"""The report engine: precomputes report totals in the background and mails scheduled reports. It receives no events."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ class ReportEngine(Engine):
         self._deadline: float | None = None
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Do one step of the work, and ask to be called again while there is time left. Raises StoreError."""
+        """Update some report totals or queue a due report. Request another call if time is left. Raises StoreError."""
         deadline, self._deadline = self._deadline or monotonic() + RUN_SECONDS, None
         declared = self._declared.current(ctx)
         settings = declared[report_settings.KIND.name].get(report_settings.DEFAULT, report_settings.DEFAULT_SETTINGS)

@@ -23,7 +23,7 @@ MAIL_DELAY = 6 * 3600
 def mail_due_report(
     schedules: Mapping[str, ReportSchedule], settings: ReportSettings, now: float, ctx: Context
 ) -> Effects | None:
-    """Return the writes for the first schedule that needs any, or None. Raises StoreError."""
+    """Return the writes that queue the next due report or update schedule states, or None. Raises StoreError."""
     states = ctx.ask(progress.schedule_states)
     # A state with a request may belong to a schedule that is too new to be in the cache.
     if deleted := [name for name, state in states.items() if name not in schedules and state.period]:

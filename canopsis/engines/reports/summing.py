@@ -1,4 +1,4 @@
-"""Keeps the sums of reports up to date, in small steps that are safe to repeat after a crash.
+"""Keeps report totals, such as alarm counts, up to date in small steps that are safe to repeat after a crash.
 
 A round marks the days whose alarms have changed as stale, and records the activity since the last round. A stale day
 is summed again from scratch, and then its month and its year are.
@@ -34,12 +34,12 @@ MIN_PAUSE, MAX_PAUSE = 60, 15 * 60
 
 
 def pause_after(busy_seconds: float) -> float:
-    """Return the pause before the next round. It grows with the cost of a round, to keep that near 1 % of a core."""
+    """Return the seconds to wait between updates of the report totals, so that they use about 1 % of a core."""
     return min(max(MIN_PAUSE, 100 * busy_seconds), MAX_PAUSE)
 
 
 class Summing:
-    """Its memory only paces the rounds. All that says what is left to do is in the database."""
+    """Updates report totals step by step. Its progress is in the database; only the timing is kept in memory."""
 
     def __init__(self) -> None:
         self._people = LiveDeclared([contact.KIND, receiver.KIND, rota.KIND])
@@ -48,7 +48,7 @@ class Summing:
         self._busy_seconds = 0.0
 
     def step(self, settings: ReportSettings, now: float, ctx: Context) -> Effects | None:
-        """Return the writes of the next step, or None if the sums are up to date. Raises StoreError."""
+        """Return the next writes that update the report totals, or None if they are up to date. Raises StoreError."""
         began = monotonic()
         effects = self._next_step(settings, now, ctx)
         if effects is not None:
@@ -80,7 +80,7 @@ class Summing:
         return Effects(write={progress.COLLECTION: [finished]})
 
     def _record_activity(self, left: Period, settings: ReportSettings, done: Progress, ctx: Context) -> Effects:
-        """Record the activity of as much of ``left`` as one step can, and at most up to the end of a day."""
+        """Count events, pages and on-call time from the start of the uncounted range ``left``, at most to midnight."""
         day = local(left.start, settings.zone).date()
         end = min(left.stop, midnight(day + DAY, settings.zone))
         checks, stop = ctx.ask(activity.count_checks, Period(left.start, end))
@@ -107,7 +107,7 @@ class Summing:
 
 
 def _start_from_scratch(settings: ReportSettings, done: Progress, now: float, ctx: Context) -> Effects:
-    """Mark every period as stale: on the first run, and after a change of the settings."""
+    """Mark all report totals as out of date. This happens on first use, and after a change of the settings."""
     names = [*ctx.ask(alarms.all_days, settings.zone), *ctx.ask(periods.revisions)]
     fields: dict[str, object] = {"settings": settings.fingerprint, "checked": now, "counted_until": None}
     if done.events_since is None:

@@ -215,7 +215,7 @@ def listing(db: Store, query: AlarmQuery) -> Page:
 
 
 def _as_listed(db: Store, alarm: Document) -> Document:
-    """Return an alarm without its steps. A resolved alarm must have them, because they give its worst state."""
+    """Return an alarm without ``steps``. Pass a resolved alarm with its steps: its worst state is derived from them."""
     if not alarm["open"]:
         alarm = alarm | _worst_state(_with_older_steps(db, alarm) if needs_older_steps(alarm) else alarm)
     return {name: value for name, value in alarm.items() if name != "steps"}
@@ -227,7 +227,7 @@ def _worst_state(alarm: Document) -> Document:
 
 
 def causes(db: Store, query: AlarmQuery, within: Scope | None) -> frozenset[str]:
-    """Return the ids of the root-cause alarms whose followers this query hides. Raises InputError, StoreError."""
+    """Return the ids of the root causes whose grouped alarms this query hides. Raises InputError, StoreError."""
     if not query.fold:
         return frozenset()
     wanted = restrict_to_scope(_LIST, {"$and": [LEADING, condition(query)]}, within)
@@ -321,7 +321,7 @@ def by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
 
 
 def followers_of(db: Store, cause_id: str) -> list[tuple[str, str]]:
-    """Return the id and the entity id of each follower, open or resolved, the earliest first. Raises StoreError."""
+    """Return (id, entity id) of each open or resolved alarm grouped under a cause, oldest first. Raises StoreError."""
     with store_errors("reading alarms"):
         found = list(db[COLLECTION].find({"cause.alarm_id": cause_id}, ["entity_id", "created"]))
     return [(each["_id"], each["entity_id"]) for each in sorted(found, key=lambda x: (x["created"], x["entity_id"]))]

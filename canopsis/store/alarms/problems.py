@@ -35,12 +35,12 @@ class ProblemQuery(AlarmQuery, frozen=True):
 
 
 class UnhandledProblem(msgspec.Struct, kw_only=True):
-    """One cause with unhandled alarms: itself, some of the alarms behind it, or both.
+    """A root cause alarm that is unhandled, or that has unhandled alarms grouped under it.
 
     - ``state``: the worst state among the unhandled alarms.
     - ``unhandled``: their number.
     - ``since``: when the oldest of them opened, in Unix seconds.
-    - ``is_handled``: whether the cause itself is handled, so that the alarms behind it are new.
+    - ``is_handled``: whether the cause itself is handled, so that the alarms grouped under it are new.
     - ``output``, ``team``: those of the cause; empty if it is outside the caller's scope.
     """
 
@@ -71,9 +71,9 @@ class TrendHour(msgspec.Struct):
 
 
 def listing(db: Store, query: ProblemQuery) -> Page:
-    """Return a page of causes, the worst first. ``counts`` has the alarms, and the causes by state.
+    """Return a page of the root causes of unhandled alarms, the worst first.
 
-    Raises InputError, StoreError.
+    ``counts`` has the number of alarms, and the number of causes in each state. Raises InputError, StoreError.
     """
     paging = query.paging
     check_paging(paging)
@@ -125,7 +125,7 @@ def _problem(row: Document, cause: Document | None) -> UnhandledProblem:
 
 
 def trend(db: Store, query: TrendQuery, now: float) -> list[TrendHour]:
-    """Return the counts of each of the last hours, oldest first. Raises InputError, StoreError."""
+    """Count the alarms opened and resolved in each recent hour, oldest first. Raises InputError, StoreError."""
     first = (int(now) // HOUR - query.hours + 1) * HOUR
     matching = alarms.selected(db, structs.replace(query, show="all", fold=False))
 

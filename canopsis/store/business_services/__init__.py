@@ -1,1 +1,1 @@
-"""Stores the state and the history of business services. Their definitions are rules."""
+"""Stores the state and the history of business services. Their definitions are stored by ``store/rules.py``."""

@@ -12,7 +12,10 @@ from canopsis.store.mongo.client import Store
 
 
 def of_period(db: Store, versions: Mapping[str, Sequence[Version]], period: str, now: float) -> list[SlaFigures]:
-    """Return the newest revision for each business service that existed in a period. Raises InputError, StoreError."""
+    """Return the SLA figures, with all corrections, of each business service that existed in a period.
+
+    Raises InputError, StoreError.
+    """
     frames = {name: frame for name, own in versions.items() if (frame := frame_of(own, period, now))}
     if not frames:
         return []

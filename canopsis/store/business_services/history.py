@@ -5,7 +5,7 @@ Except for corrections, a document has the id ``<business service>/<start>``, so
 ``business_service_versions``: each definition, as ``{service, start, author, name, sla, deleted, fingerprint}``.
 ``business_service_intervals``: ``{service, start, health}`` for each change that matters to availability.
 ``business_service_snapshots``: the same for other changes, such as a further failing member. These expire.
-``business_service_corrections``: what people decided afterwards. Nothing changes or deletes them.
+``business_service_corrections``: manual overrides of past availability. Nothing changes or deletes them.
 """
 
 from __future__ import annotations
@@ -75,7 +75,7 @@ def fingerprints(db: Store) -> dict[str, str]:
 
 
 def last_transitions(db: Store) -> dict[str, Transition]:
-    """Return the start of the last interval of each business service. Raises StoreError."""
+    """Return the time and status of each business service's last recorded status change. Raises StoreError."""
     return {each["service"]: _transition(each) for each in _newest_of_each(db, INTERVALS)}
 
 
@@ -98,7 +98,7 @@ def versions(db: Store, service_ids: Collection[str] | None) -> dict[str, list[V
 
 
 def corrections(db: Store, service_ids: Collection[str] | None, span: Period) -> dict[str, list[Correction]]:
-    """Return the corrections that overlap ``span``, in the order in which they were made. Raises StoreError."""
+    """Return the manual SLA corrections that overlap ``span``, by service, in creation order. Raises StoreError."""
     wanted = _of(service_ids) | {"start": {"$lt": span.stop}, "stop": {"$gt": span.start}}
     found: dict[str, list[Correction]] = {}
     with store_errors(_READING):
@@ -113,7 +113,7 @@ def add_correction(db: Store, service_id: str, correction: Correction, new_id: s
 
 
 def transitions_within(db: Store, service_ids: Collection[str], span: Period) -> dict[str, list[Transition]]:
-    """Return the transitions of each business service that lie in ``span``, oldest first. Raises StoreError."""
+    """Return the status changes of each business service within ``span``, oldest first. Raises StoreError."""
     wanted = _of(service_ids) | {"start": {"$gte": span.start, "$lt": span.stop}}
     found: dict[str, list[Transition]] = {name: [] for name in service_ids}
     with store_errors(_READING):
@@ -123,7 +123,7 @@ def transitions_within(db: Store, service_ids: Collection[str], span: Period) ->
 
 
 def ending_in_gap(transitions: Sequence[Transition], gap_start: int | None) -> list[Transition]:
-    """Add the time without data that began when the engine stopped. The engine stores it when it is back."""
+    """Append a change to "no data" if the engine stopped at ``gap_start``. The engine stores it only on restart."""
     if gap_start is None:
         return list(transitions)
     start = max(gap_start, transitions[-1].start + 1) if transitions else gap_start
@@ -136,7 +136,7 @@ def gap_start(db: Store, now: float) -> int | None:
 
 
 def load(db: Store, service_id: str, span: Period, now: float) -> History:
-    """Return all that is needed to measure a business service within ``span``. Raises StoreError."""
+    """Return a business service's definitions, status changes and SLA corrections for ``span``. Raises StoreError."""
     before = _last_until(db, INTERVALS, service_id, span.start - 1)
     transitions = [*([_transition(before)] if before else []), *transitions_within(db, [service_id], span)[service_id]]
     return History(
@@ -152,7 +152,7 @@ def _last_until(db: Store, collection: str, service_id: str, moment: float) -> D
 
 
 def state_at(db: Store, service_id: str, moment: float) -> State | None:
-    """Return the recorded state at a past moment, or None if there is no record until then. Raises StoreError."""
+    """Return a business service's state at a past moment, or None if its history begins later. Raises StoreError."""
     interval = _last_until(db, INTERVALS, service_id, moment)
     if interval is None:
         return None
@@ -165,7 +165,7 @@ def state_at(db: Store, service_id: str, moment: float) -> State | None:
 
 
 def health_at_starts(db: Store, service_id: str, starts: Iterable[int]) -> dict[int, Health]:
-    """Return the health with which each of these intervals began. Raises StoreError."""
+    """Return a business service's health at each status change whose time is in ``starts``. Raises StoreError."""
     with store_errors(_READING):
         found = db[INTERVALS].find({"_id": {"$in": [key(service_id, each) for each in starts]}})
         return {each["start"]: msgspec.convert(each["health"], Health) for each in found}

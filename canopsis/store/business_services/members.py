@@ -1,4 +1,4 @@
-"""Reads hosts and services as members of business services, and records in each what it is a member of."""
+"""Reads the hosts and services that make up business services, and stores each entity's memberships on the entity."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ class Containers(NamedTuple):
 
 
 class Candidate(NamedTuple):
-    """An entity that may be a member.
+    """An entity that may be a member of a business service.
 
     Attributes:
-        subject: What patterns see. None if the entity is deleted or disabled.
+        subject: The fields that member patterns are matched against. None if the entity is deleted or disabled.
         sources: The ids of the sources that report on it.
-        recorded: What its document says that it is a member of. None if there is no document.
+        recorded: The memberships stored in its document. None if there is no document.
     """
 
     entity_id: str
@@ -51,7 +51,7 @@ def page(db: Store, after: str, limit: int) -> list[Candidate]:
 
 
 def by_ids(db: Store, entity_ids: Collection[str]) -> list[Candidate]:
-    """Return a candidate for each id, also if there is no such entity. Raises StoreError."""
+    """Load entities as possible business service members. An unknown id gives an empty entry. Raises StoreError."""
     with store_errors("reading entities"):
         found = list(db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}}, _FIELDS, batch_size=_BATCH_SIZE))
     return [*_candidates(db, found), *map(Candidate, set(entity_ids) - {each["_id"] for each in found})]
@@ -79,7 +79,7 @@ def silent_sources(db: Store) -> frozenset[str]:
 
 
 def container_updates(changes: Mapping[str, Containers]) -> list[Operation]:
-    """Return the writes that record what entities are members of. The context engine then updates their alarms."""
+    """Return the writes that store each entity's business services. The context engine then updates their alarms."""
     groups: dict[Containers, list[str]] = {}
     for entity_id, containers in changes.items():
         groups.setdefault(containers, []).append(entity_id)
@@ -129,7 +129,7 @@ def evaluate(db: Store, definitions: Iterable[BusinessService], now: float, seco
 def failing_with(db: Store, host: str) -> dict[str, list[str]]:
     """Return the entities that fail with a host, each with the ids of its business services. Raises StoreError.
 
-    These are the host, the hosts that have no other parent, their services, and the services that need one of them.
+    These are the host, the hosts whose parents all fail, and the services that run on or depend on those hosts.
     """
     found = db[entities.COLLECTION]
     with store_errors("reading entities"):

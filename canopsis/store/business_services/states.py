@@ -27,13 +27,13 @@ class State(msgspec.Struct, frozen=True):
 
 
 class Progress(NamedTuple):
-    """The engine's last complete run: its time, and a token by which the engine recognises its own run."""
+    """When the engine last evaluated the business services, and a token to detect that another instance took over."""
 
     at: int
     token: str
 
     def gap_start(self, now: float) -> int | None:
-        """Return since when there is no data because the engine has stopped, or None if it is running."""
+        """Return the time when the engine stopped evaluating business services, or None if it is running."""
         return self.at + 1 if now - self.at > MAX_EVALUATION_GAP else None
 
 
@@ -48,14 +48,14 @@ def progress_update(done: Progress | None) -> Writes:
 
 
 def stored(db: Store, service_ids: Collection[str] | None = None) -> dict[str, State]:
-    """Return the states as they were last written, by id. Raises StoreError."""
+    """Return the last stored state of each business service, by id. Raises StoreError."""
     wanted = {} if service_ids is None else {"_id": {"$in": list(service_ids)}}
     with store_errors("reading business services"):
         return {each["_id"]: msgspec.convert(each, State) for each in db[COLLECTION].find(wanted)}
 
 
 def current(db: Store, service_ids: Collection[str], now: float) -> dict[str, State]:
-    """Return the states by id. If the engine has stopped, they have no data. Raises StoreError."""
+    """Return the state of each business service by id, or "no data" if the engine has stopped. Raises StoreError."""
     found, done = stored(db, service_ids), progress(db)
     gap_start = done and done.gap_start(now)
     return found if gap_start is None else dict.fromkeys(found, State(gap_start, NOT_EVALUATED))

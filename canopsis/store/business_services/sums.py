@@ -1,4 +1,4 @@
-"""Measures business services over any period at a constant cost, from running totals that are stored once a day.
+"""Computes the uptime and downtime of business services over any period at a constant cost, from daily totals.
 
 A document is ``{_id: <business service>/<start>, service, start, seconds, status}``. It has the totals from the
 creation of the business service until ``start``, a local midnight, and the status just before. The totals of a period
@@ -41,7 +41,10 @@ def insert(service_id: str, total: RunningTotal) -> Operation:
 
 
 def measure(db: Store, spans: Sequence[tuple[str, Period]], versions: Versions, now: float) -> list[Totals]:
-    """Return the totals of each business service in its span, without corrections. Raises StoreError."""
+    """Return the seconds spent up, down and so on for each (business service id, period) in ``spans``.
+
+    Manual SLA corrections are not applied. Raises StoreError.
+    """
     found = running_totals(db, {(name, edge) for name, span in spans for edge in span}, versions, now)
     return [found[name, span.stop].totals - found[name, span.start].totals for name, span in spans]
 
@@ -49,7 +52,10 @@ def measure(db: Store, spans: Sequence[tuple[str, Period]], versions: Versions, 
 def corrected(
     db: Store, service_id: str, span: Period, totals: Totals, *, corrections: Sequence[Correction], now: float
 ) -> Totals:
-    """Apply corrections to the totals of a span. Only the corrected part of the history is read. Raises StoreError."""
+    """Return a business service's uptime and downtime ``totals`` for ``span`` with manual SLA corrections applied.
+
+    Only the corrected part of the history is read. Raises StoreError.
+    """
     overlapping = [each for each in corrections if each.start < span.stop and span.start < each.stop]
     if not overlapping:
         return totals
@@ -60,7 +66,10 @@ def corrected(
 
 
 def running_totals(db: Store, moments: Iterable[Moment], versions: Versions, now: float) -> dict[Moment, RunningTotal]:
-    """Return the running total at each moment: the last stored one, plus the intervals since. Raises StoreError."""
+    """Return the cumulative uptime and downtime for each (business service id, time) in ``moments``.
+
+    Each is the last stored daily total plus the history since then. Raises StoreError.
+    """
     found = _last_stored(db, list(moments), versions)
     # Most business services share a zone, so one query reads the same hours for all of them.
     by_span: dict[Period, list[str]] = {}

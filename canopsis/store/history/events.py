@@ -137,7 +137,7 @@ def _page_at_offset(db: Store, query: EventQuery) -> Page:
 
 
 class _Cursor(NamedTuple):
-    """A pagination cursor just after the event with this time and id, or after all events of that time if no id."""
+    """A pagination cursor just after one event. Without ``event_id``, it is after all events at ``time``."""
 
     time: float
     event_id: str = ""

@@ -104,7 +104,7 @@ def overlapping(db: Store, since: float, until: float, scope: Scope | None) -> l
 
 
 class WindowVersion(NamedTuple):
-    """A version of a maintenance window, and the time in which it was the stored one."""
+    """A version of a maintenance window, and the period during which that version was in force."""
 
     window: Document
     in_force: Period

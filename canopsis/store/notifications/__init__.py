@@ -303,9 +303,9 @@ def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float
 
 
 def only_pending(db: Store, lanes: Collection[Lane]) -> list[Document]:
-    """Return the notifications, except digests, that are the only pending ones of their lane. Raises StoreError.
+    """Return each notification, except digests, that is alone in its delivery queue (lane). Raises StoreError.
 
-    It reads a bounded number of them. A lane may therefore be left out when another one is crowded.
+    Only a limited number of pending notifications is read, so a long queue may cause another to be left out.
     """
     alone = []
     for field in {lane.field for lane in lanes}:
@@ -383,7 +383,7 @@ def _result_update(claimed: ClaimedNotification, change: Document) -> UpdateOne:
 def _update_each(db: Store, updates: list[UpdateOne], outcomes: list[Document]) -> set[str]:
     """Run conditional updates in one command, and return the ids of the notifications that they changed.
 
-    MongoDB reports only how many matched. If some did not, ``outcomes`` finds the others: it has a filter for each
+    MongoDB reports only how many matched. To find out which ones, ``outcomes`` has a filter for each
     update, with the ``_id``, that matches only after that update.
     """
     if not updates or db[COLLECTION].bulk_write(updates, ordered=False).matched_count == len(updates):

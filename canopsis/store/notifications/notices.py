@@ -37,7 +37,7 @@ _BATCH_SIZE = 10_000
 
 
 def of_alarms(db: Store, alarm_ids: Collection[str]) -> list[Notice]:
-    """Return the notices of these alarms, converting those stored by earlier releases. Raises StoreError."""
+    """Return each alarm's notification state per rule, converting the format of earlier releases. Raises StoreError."""
     with store_errors("reading notices"):
         documents = list(db[COLLECTION].find({"alarm_id": {"$in": sorted(alarm_ids)}}, batch_size=_BATCH_SIZE))
     legacy = [each for each in documents if legacy_notices.is_legacy(each)]
@@ -57,7 +57,7 @@ def any_open(db: Store) -> bool:
 
 
 def due(db: Store, now: float, limit: int) -> list[str]:
-    """Return the alarm id of each notice whose timer is due, the earliest first. Raises StoreError."""
+    """Return the alarm id of each notification timer that is due, the earliest first. Raises StoreError."""
     condition = {"wake_at": {"$gte": 0, "$lte": now}}
     with store_errors("reading notices"):
         found = db[COLLECTION].find(condition, ["alarm_id"], sort=[("wake_at", ASCENDING)], limit=limit)
@@ -65,7 +65,10 @@ def due(db: Store, now: float, limit: int) -> list[str]:
 
 
 def followers(db: Store, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
-    """Return (cause's notice id, problem) for each notice grouped under one of these notices. Raises StoreError."""
+    """Return (cause's notice id, problem) for each alarm whose notifications are grouped under one of ``notice_ids``.
+
+    A notice is the notification state of one alarm under one rule. Raises StoreError.
+    """
     fields = ["under", "problem", "alarm_id", "names"]
     with store_errors("reading notices"):
         found = db[COLLECTION].find({"under": {"$in": sorted(notice_ids)}}, fields, batch_size=_BATCH_SIZE)
@@ -88,17 +91,17 @@ def saved(notice: Notice, now: float, *, is_new: bool) -> Upsert:
 
 
 def waking_notifying(now: float) -> Update:
-    """Return the write that makes the timer of every notice with a running escalation due now."""
+    """Return the write that makes the dispatcher re-examine every running escalation now."""
     return _waking({"phase": Phase.NOTIFYING.value}, now)
 
 
 def waking_rules(rule_ids: Collection[str], now: float) -> Update:
-    """Return the write that makes the timers of these rules' open notices due now."""
+    """Return the write that makes the dispatcher re-examine now the alarms that these rules are still handling."""
     return _waking({"phase": {"$in": _OPEN_PHASES}, "rule": {"$in": sorted(rule_ids)}}, now)
 
 
 def waking_legacy(now: float) -> Update:
-    """Return the write that makes open notices of earlier releases due now, as they lack an on-call handover timer."""
+    """Return the write that makes open notification states of earlier releases due now: they lack a handover timer."""
     return _waking({"phase": {"$exists": False}, "over": {"$ne": True}}, now)
 
 

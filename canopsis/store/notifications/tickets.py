@@ -1,4 +1,4 @@
-"""Stores the ticket that a ticket system created for an alarm. ``_id`` is the mark that its messages share.
+"""Stores the ticket that a ticket system created for an alarm. ``_id`` is the ``mark`` field of its messages.
 
 The record outlives the notifications, because an alarm may stay open for longer than those are kept.
 """

@@ -1,1 +1,1 @@
-"""Stores the sums behind reports, and reads the history that they are made from."""
+"""Stores the precomputed totals that reports show, and reads the alarms, events and notifications that they count."""

@@ -1,4 +1,4 @@
-"""Reads the events and the pages of a span of time, before they expire."""
+"""Reads events and pages (urgent notifications) so that reports can count them before they expire."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _ALERT_FIELDS = ("entity_id", "team", "infos", BUSINESS_SERVICES)
 
 
 def oldest(db: Store, now: float) -> tuple[float, float]:
-    """Return since when the stored events, and since when the stored notifications, are complete. Raises StoreError."""
+    """Return how far back the stored events and the stored notifications reach, as Unix times. Raises StoreError."""
     with store_errors("reading the history"):
         segment = db[event_log.COLLECTION].find_one({}, ["z"], sort=[("_id", ASCENDING)])
         sent = db[notifications.COLLECTION].find_one(
@@ -70,7 +70,7 @@ def count_checks(db: Store, span: Period) -> tuple[Counter[str], float]:
 
 
 def entity_fields(db: Store, entity_ids: Collection[str]) -> dict[str, Document]:
-    """Return the fields that an alarm of each entity would have now. Raises StoreError."""
+    """Return each entity's current metadata, such as its team, in the form of alarm fields. Raises StoreError."""
     ids, found = sorted(entity_ids), {}
     for start in range(0, len(ids), _ENTITIES_PER_QUERY):
         part = ids[start : start + _ENTITIES_PER_QUERY]
@@ -82,7 +82,7 @@ def entity_fields(db: Store, entity_ids: Collection[str]) -> dict[str, Document]
 
 
 def pages(db: Store, span: Period) -> list[Page]:
-    """Return the pages that were delivered in a span. Raises StoreError."""
+    """Return the pages (urgent notifications) that were delivered during ``span``. Raises StoreError."""
     rows = db[notifications.COLLECTION]
     fields = ["sent", "receiver", "entity_id", "happened", "alert", "folded", "digest"]
     with store_errors("counting pages"):

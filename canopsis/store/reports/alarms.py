@@ -31,7 +31,10 @@ _ANY: Document = {"open": {"$in": [True, False]}}
 
 
 def sum_day(db: Store, day: date, settings: ReportSettings) -> tuple[SumsBySubject, str]:
-    """Sum the alarms that opened on a day. Also return the revision of those that are open. Raises StoreError."""
+    """Return the report totals of the alarms that opened on a day, and a fingerprint of those still open.
+
+    Raises StoreError.
+    """
     of_subjects = ["team", "business_services", f"infos.{settings.site_info}"]
     created = {"$gte": midnight(day, settings.zone), "$lt": midnight(day + DAY, settings.zone)}
     followers = defaultdict(list)
@@ -53,7 +56,7 @@ def _in_batches(documents: Sequence[Document]) -> Iterator[Sequence[Document]]:
 
 
 def _restore_needed_steps(db: Store, incidents: Iterable[Document]) -> None:
-    """Put archived steps back into the alarms that need them, with one query for each level of depth."""
+    """Load archived history steps into the alarms whose report figures need them. Each query serves all alarms."""
     for _ in range(MAX_SEGMENTS):
         incidents = [each for each in incidents if each.get("older") and alarm_sums.needs_older_steps(each)]
         if not incidents:
@@ -74,7 +77,7 @@ def _revision(revisions: Sequence[int]) -> str:
 
 
 def open_revisions(db: Store, zone: ZoneInfo) -> dict[str, str]:
-    """Return the revision of each day that has open alarms. Any change of one changes it. Raises StoreError."""
+    """Return a fingerprint of the open alarms by opening day. It changes when any of them does. Raises StoreError."""
     by_day = defaultdict(list)
     with store_errors("reading alarms"):
         for each in db[alarms.COLLECTION].find({"open": True}, ["created", "rev"], batch_size=_BATCH_SIZE):
@@ -83,7 +86,7 @@ def open_revisions(db: Store, zone: ZoneInfo) -> dict[str, str]:
 
 
 def days_of_resolved(db: Store, since: float, zone: ZoneInfo) -> set[str]:
-    """Return the days on which the alarms opened that were resolved since a time. Raises StoreError."""
+    """Return the opening dates of the alarms that were resolved at or after ``since``. Raises StoreError."""
     wanted = {"open": False, "resolved": {"$gte": since}}
     with store_errors("reading alarms"):
         return {_day_of(each, zone) for each in db[alarms.COLLECTION].find(wanted, ["created"], batch_size=_BATCH_SIZE)}

@@ -1,7 +1,7 @@
-"""Keeps one document for each day, month and year, which says whether its sums must be computed again.
+"""Keeps one document for each day, month and year, which says whether its report totals (sums) are out of date.
 
 Fields:
-    stale: Present while the sums are out of date. Its value changes with each new mark, so none is lost.
+    stale: Present while the sums are out of date. Each invalidation sets a new value, so none is lost.
     revision: Of a day with open alarms: their number and the sum of their revisions when the day was summed.
     activity: Of a day: its events, pages and time on call, as encoded sums. These cannot be computed again.
     since, until: The time that ``activity`` covers. They are written together with it, so nothing counts twice.
@@ -28,7 +28,7 @@ INDEXES = tuple(IndexModel([(name, ASCENDING)], name=f"by_{name}", sparse=True) 
 
 
 class StalePeriod(NamedTuple):
-    """A period whose sums are out of date. ``mark`` is the value of its field ``stale``."""
+    """A day, month or year whose report totals are out of date. ``mark`` is the stored id of its last invalidation."""
 
     name: str
     mark: str
@@ -54,20 +54,23 @@ def mark_summed(period: StalePeriod, revision: str) -> Operation:
 
 
 def next_stale(db: Store) -> StalePeriod | None:
-    """Return the period to sum next: days before months before years, and the newest first. Raises StoreError."""
+    """Return the next period with outdated report totals: days, then months, then years, each newest first.
+
+    Raises StoreError.
+    """
     with store_errors("reading the periods of reports"):
         found = [StalePeriod(x["_id"], x["stale"]) for x in db[COLLECTION].find({"stale": {"$gt": ""}}, ["stale"])]
     return max(found, key=lambda each: (len(each.name), each.name), default=None)
 
 
 def revisions(db: Store) -> dict[str, str]:
-    """Return the ``revision`` of every period, which is empty if it had no open alarms. Raises StoreError."""
+    """Return each report period's stored fingerprint of its open alarms; empty if it had none. Raises StoreError."""
     with store_errors("reading the periods of reports"):
         return {each["_id"]: each.get("revision", "") for each in db[COLLECTION].find({}, ["revision"])}
 
 
 def counted_until(db: Store) -> float | None:
-    """Return the time up to which activity is recorded. Raises StoreError."""
+    """Return the time up to which events, pages and on-call time have been counted for reports. Raises StoreError."""
     with store_errors("reading the periods of reports"):
         newest = db[COLLECTION].find_one({"until": {"$gt": 0}}, ["until"], sort=[("until", DESCENDING)])
     return None if newest is None else float(newest["until"])
@@ -80,7 +83,10 @@ def activity_of(db: Store, day: date) -> SumsBySubject:
 
 
 def add_activity(db: Store, day: date, span: Period, more: Mapping[str, Sums], mark: str = "") -> Operation:
-    """Return the write that adds the activity of ``span`` to a day, and marks it if asked. Raises StoreError."""
+    """Return the write that adds ``more``, the events, pages and on-call time counted in ``span``, to a day.
+
+    A non-empty ``mark`` also flags the day's report totals as out of date. Raises StoreError.
+    """
     with store_errors("reading the periods of reports"):
         found = db[COLLECTION].find_one({"_id": day.isoformat()}) or {}
     total = added_up([*sums.decode(found.get("activity")).items(), *more.items()])

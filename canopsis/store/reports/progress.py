@@ -1,4 +1,4 @@
-"""Stores how far the history has been summed, and which report each schedule has mailed last."""
+"""Stores up to when the report totals have been computed, and which report each schedule has mailed last."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _SCHEDULE = "schedule/"
 
 
 class Progress(msgspec.Struct, frozen=True):
-    """The state of the summing. Times are seconds since the epoch.
+    """The progress of the job that computes report totals (sums). Times are seconds since the epoch.
 
     Attributes:
         settings: The fingerprint of the settings that the sums were made with. If it differs, all are made again.
@@ -33,7 +33,7 @@ class Progress(msgspec.Struct, frozen=True):
 
 
 class ScheduleState(msgspec.Struct, frozen=True):
-    """``period`` is the last one that was mailed. ``request`` is set while a user's request to mail it again waits."""
+    """The state of a report schedule: the last ``period`` mailed, and the id of a pending ``request`` to resend it."""
 
     period: str = ""
     request: str = ""

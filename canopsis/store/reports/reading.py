@@ -1,4 +1,4 @@
-"""Reads a report from the stored sums."""
+"""Builds a report from the precomputed daily, monthly and yearly totals."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def _coverage(db: Store, current_settings: ReportSettings) -> Coverage:
 
 
 def _sla_results(db: Store, request: ReportRequest) -> list[SlaResult]:
-    """Return the SLA figures of all business services, or of those that are or belong to the subject."""
+    """Return the SLA figures of the requested business service, of the requested team's, or of all. A site has none."""
     kind, name = request.subject
     wanted: list[str] | None = None
     if kind == "business_service":
@@ -83,7 +83,7 @@ def _sla_results(db: Store, request: ReportRequest) -> list[SlaResult]:
 
 
 def workloads(db: Store, request: ReportRequest) -> list[Workload]:
-    """Return the workload of whoever was paged about the subject, or was on call for it. Raises StoreError."""
+    """Return the pages and on-call time of each person whom the requested report covers. Raises StoreError."""
     subject, earlier = request.subject, request.period.previous()
 
     def with_on_call(period: CalendarPeriod) -> tuple[Sums, set[str]]:

@@ -1,7 +1,8 @@
-"""Stores the sums of each subject for each day, month and year, so that a year is as cheap to read as a month.
+"""Stores report totals, such as alarm counts, per day, month and year, so a year is as cheap to read as a month.
 
 ``{_id, period, subject, z}``, where ``z`` is a compressed ``Sums``. They can always be computed again: those of a day
 from its alarms and its recorded activity, and those of a month or a year from its parts.
+A subject is what a report is about, such as a team, a site or a business service.
 """
 
 from __future__ import annotations
@@ -34,7 +35,7 @@ _DECODER = msgspec.msgpack.Decoder(dict[str, Sums])
 
 
 def encode(by_subject: Mapping[str, Sums]) -> bytes:
-    """Encode the sums of several subjects as one value."""
+    """Serialise and compress report totals. If they are too large, the quieter checks are dropped, in place."""
     while len(encoded := compress(msgspec.msgpack.encode(by_subject))) > MAX_BYTES and _has_checks(by_subject):
         for sums in by_subject.values():
             sums.drop_quieter_checks()
@@ -50,7 +51,7 @@ def decode(encoded: bytes | None) -> dict[str, Sums]:
 
 
 def replacement(db: Store, period: str, by_subject: Mapping[str, Sums]) -> list[Operation]:
-    """Return the writes that replace all sums of a period. Raises StoreError."""
+    """Return the writes that replace all report totals of a day, month or year. Raises StoreError."""
     with store_errors("reading the sums of reports"):
         stored = db[COLLECTION].distinct("subject", {"period": period})
     return [
@@ -63,7 +64,7 @@ def replacement(db: Store, period: str, by_subject: Mapping[str, Sums]) -> list[
 
 
 def of_parts(db: Store, period: str) -> SumsBySubject:
-    """Add up the days of a month, or the months of a year. Raises StoreError."""
+    """Add up the report totals of a month's days, or of a year's months. Raises StoreError."""
     parts = [f"{period}-{number:02}" for number in range(1, 32)]
     with store_errors("reading the sums of reports"):
         found = db[COLLECTION].find({"period": {"$in": parts}})
@@ -71,7 +72,7 @@ def of_parts(db: Store, period: str) -> SumsBySubject:
 
 
 def read(db: Store, subject: str, period: CalendarPeriod) -> Sums:
-    """Return the sums of a subject over any period. Raises StoreError."""
+    """Return the report totals of a subject, such as a team or a site, over any period. Raises StoreError."""
     ids = [f"{part} {subject}" for part in _largest_parts(period.first, period.stop)]
     with store_errors("reading the sums of reports"):
         found = db[COLLECTION].find({"_id": {"$in": ids}})
@@ -93,14 +94,14 @@ def _largest_parts(day: date, stop: date) -> Iterator[str]:
 
 
 def first_day(db: Store) -> date | None:
-    """Return the earliest day that has sums. Raises StoreError."""
+    """Return the earliest day that has report totals. Raises StoreError."""
     with store_errors("reading the sums of reports"):
         found = db[COLLECTION].find_one({"period": {"$regex": "-.*-"}}, {"period": True}, sort=[("period", ASCENDING)])
     return None if found is None else date.fromisoformat(found["period"])
 
 
 def subjects(db: Store) -> list[str]:
-    """Return the keys of all subjects that have sums. Raises StoreError."""
+    """Return the keys of all subjects, such as teams and sites, that have report totals. Raises StoreError."""
     with store_errors("reading the sums of reports"):
         first = db[COLLECTION].find_one({}, {"period": True}, sort=[("period", ASCENDING)])
         years = [str(year) for year in range(int(first["period"][:YEAR]), YEARS.stop)] if first else []
