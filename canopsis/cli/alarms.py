@@ -320,7 +320,7 @@ def _with_worst_state(alarm: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _group(alarm: Mapping[str, Any]) -> str:
-    """Return the ``group`` column: an alarm's cause or number of followers, and why they were grouped."""
+    """Return the ``group`` column: an alarm's root cause, or the number of alarms grouped under it, and why."""
     found = alarm.get("followers") or alarm.get("cause")
     if not found:
         return ""

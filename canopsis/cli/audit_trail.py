@@ -19,5 +19,8 @@ def operator() -> str:
 
 
 def entry(author: str, action: str, path: str = "") -> Entry:
-    """Return an audit entry with no outcome yet, for a right such as ``users:update`` and the matching API path."""
+    """Return an audit entry with no outcome yet. ``action`` is the permission used, such as ``users:update``.
+
+    ``path`` is the API path that matches the command.
+    """
     return Entry(id=new_id(), at=datetime.now(UTC), user=author, via="command", right=action, path=path)

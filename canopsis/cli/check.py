@@ -31,7 +31,7 @@ canopsis check --dry-run -- ./my_plugin         show the event without sending i
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
-    """Run ``canopsis check``. Exit with 0 once the result is sent or spooled, or its state with ``--exit-code``."""
+    """Run ``canopsis check``. Once the result is sent or spooled, return 0, or the plugin's state (``--exit-code``)."""
     args = _parse(argv)
     sender = None if args.dry_run else sender_of(args)
     ran = plugin_runner.run(args.command, args.timeout, STATES.index(args.broken))

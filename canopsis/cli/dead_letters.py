@@ -110,7 +110,7 @@ def _discard(api: Api, args: argparse.Namespace) -> int:
 
 
 def _report(args: argparse.Namespace, results: Mapping[str, str], done: str) -> int:
-    """Print the error, or the word ``done``, for each dead letter. Return the exit code."""
+    """Print each dead letter's id with its error, or with the text in ``done`` on success. Return the exit code."""
     if args.json:
         show_json([{"id": letter_id, "error": error} for letter_id, error in results.items()])
     for letter_id, error in results.items() if not args.json else ():

@@ -1,4 +1,4 @@
-"""``canopsis demo``: fill a site with a made-up company and play a storm."""
+"""``canopsis demo``: fill a site with the data of a made-up company, and simulate an alarm storm."""
 
 from __future__ import annotations
 

@@ -165,7 +165,7 @@ def _row(entity: Found) -> tuple[str, ...]:
 
 
 def _facts(entity_id: str, shown: Found) -> dict[str, Any]:
-    """Return an entity's non-empty fields as a flat dict, with each info as ``infos.NAME``."""
+    """Return an entity's non-empty fields as a flat dict, with each custom attribute as ``infos.NAME``."""
     named = {name: shown.get(name) for name in ("team", "owner", "tags")}
     named["parents"] = list(parent_host_names(entity_id, shown.get("parents", ())))
     found = ({} if shown.get("enabled", True) else {"enabled": False}) | {name: v for name, v in named.items() if v}

@@ -1,4 +1,4 @@
-"""``canopsis sla``: report the availability of business services, and correct how the past counts."""
+"""``canopsis sla``: report the availability of business services, and correct it for past periods."""
 
 from __future__ import annotations
 

@@ -131,7 +131,10 @@ def _ensure(site: Accounts, args: argparse.Namespace) -> None:
 
 
 def wanted(user: User, *, roles: Sequence[str] | None, password: str | None, key: str | None, key_name: str) -> User:
-    """Return ``user`` with the given roles, password and key; None keeps a value. Raises InputError for weak ones."""
+    """Return ``user`` with the given roles, password and API key. An argument of None keeps the current value.
+
+    Raises InputError for a weak password or key.
+    """
     if roles is not None:
         user = msgspec.structs.replace(user, roles=list(roles))
     if password is not None and not verify(user.password, password):

@@ -104,7 +104,7 @@ class Rotation:
 
 
 def renewed(planner: Planner, secrets: Mapping[str, str], lacking: Mapping[str, str], file: Path) -> dict[str, str]:
-    """Return the secrets with new values for those in ``lacking``. The old values are kept under a prefix.
+    """Return the secrets with new values for those in ``lacking``. The old values are kept under prefixed names.
 
     ``lacking`` holds the digests of the deployed values. Raises SiteError if they do not match the secrets file.
     """

@@ -39,7 +39,7 @@ class Located(NamedTuple):
 def items_in(names: Iterable[str], default_kind: str = DEFAULT_KIND) -> list[Located]:
     """Read configuration items from files, folders or standard input (``-``). Raises InputError and SiteError.
 
-    ``usual`` is the default for items without a ``kind`` field.
+    ``default_kind`` applies to items without a ``kind`` field.
     """
     files = [file for name in names for file in _files(name)]
     return [each for file in files for each in items_of(file, documents_of(file, read_lines(file)), default_kind)]

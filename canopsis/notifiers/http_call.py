@@ -87,7 +87,10 @@ class HttpResponse:
         raise DeliveryError(self.receipt, again=is_later(self.status), after=min(self.retry_after, _MAX_RETRY_AFTER))
 
     def confirmed(self, is_confirmed: bool, service: str) -> Self:
-        """Like ``accepted``, but also raise unless ``is_confirmed``. A 200 alone may be the page of a proxy."""
+        """Return this response if it is 2xx and ``is_confirmed`` is true. Otherwise raise DeliveryError.
+
+        The status alone does not prove delivery, because a proxy may return its own page with a 200.
+        """
         self.accepted()
         if not is_confirmed:
             raise self._unconfirmed(service)

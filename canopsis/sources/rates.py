@@ -41,7 +41,7 @@ class Counters:
         return False
 
     def rate(self, identifier: str, source: DataSource, value: float, time: float) -> float | str:
-        """Record a counter value and return its rate, or the reason why there is none. A resend gives the same."""
+        """Record a counter value and return its rate, or why there is none. A resent sample gets the same result."""
         key = (identifier, source.name)
         last = self.samples.get(key)
         if last is not None and time <= last.time:

@@ -35,7 +35,10 @@ def previous(variables: Variables | Context) -> dict[str, Any]:
 
 @pass_context
 def in_use(variables: Context, name: str) -> dict[str, Any]:
-    """Return the values and accounts of a secret for the current rotation step. Raises AnsibleUndefinedVariable."""
+    """Return the values and account suffixes to use for the secret ``name`` in the current step of a rotation.
+
+    Raises AnsibleUndefinedVariable.
+    """
     if name not in variables:
         raise AnsibleUndefinedVariable(f"'{name}' is undefined")
     state = rotation.State.of(variables["rotate_state"]) if "rotate_state" in variables else None
@@ -75,7 +78,7 @@ def _values(all_hostvars: Iterable[Variables]) -> dict[str, str]:
 
 
 def state_of(hosts: Iterable[str], hostvars: Mapping[str, Variables]) -> dict[str, Any]:
-    """Return the site's rotation state from the records read on ``hosts``, or an error under ``refusal``."""
+    """Return the state of the secret rotation, from the progress saved on ``hosts``, or an error under ``refusal``."""
     all_hostvars = [hostvars[host] for host in hosts]
     old = {name: value for variables in all_hostvars for name, value in previous(variables).items()}
     try:
@@ -95,7 +98,7 @@ def _record(variables: Variables) -> rotation.Record:
 
 @pass_context
 def plan_of(variables: Context, state: Variables, which: str | list[str]) -> dict[str, Any]:
-    """Return the rotation plan for the parts in ``which``, or an error under ``refusal``.
+    """Return the plan to rotate the secret groups in ``which``, such as ``database``, or an error under ``refusal``.
 
     The key ``lacking`` maps each secret that needs a new value to the digest of its current value.
     """
@@ -112,7 +115,7 @@ def plan_of(variables: Context, state: Variables, which: str | list[str]) -> dic
 
 
 def advanced(state: Variables, parts: Iterable[str], step: str, now: float) -> dict[str, Any]:
-    """Return the state after the rotation of ``parts`` enters ``step``. An empty step ends the rotation."""
+    """Return the rotation state after the secret groups ``parts`` enter ``step``. An empty step ends the rotation."""
     return asdict(rotation.advance(rotation.State.of(state), list(parts), step, now))
 
 

@@ -224,7 +224,7 @@ def _is_encrypted(path: Path) -> bool:
 
 
 def _parse_arguments(arguments: Iterable[str]) -> dict[str, Any]:
-    """Return the variables in some of the ``-e`` arguments. Ansible's own function only knows them all together."""
+    """Parse the given ``-e`` arguments into variables. Ansible's own function can only merge all ``-e`` arguments."""
     loader = DataLoader()
     variables: dict[str, Any] = {}
     for argument in arguments:
@@ -252,7 +252,7 @@ def _to_json_notation(value: Any) -> Any:  # noqa: ANN401 - any YAML value
 
 
 class _TaggingDumper(yaml.SafeDumper):
-    """Writes the JSON notation of ``!unsafe`` and ``!vault`` as those tags."""
+    """A YAML dumper that converts Ansible's JSON form of unsafe and encrypted values to ``!unsafe`` and ``!vault``."""
 
     def represent_data(self, data: object) -> yaml.Node:
         if isinstance(data, dict) and UNSAFE_KEY in data:
@@ -289,7 +289,7 @@ def _end_line(node: yaml.Node) -> int:
 
 
 class FilterModule:
-    """What Ansible loads."""
+    """Registers this file's filters with Ansible."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
         """Return the filters by name."""

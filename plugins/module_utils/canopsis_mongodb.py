@@ -348,7 +348,7 @@ class ReplicaSet:
         self.primary()
 
     def replace_admin_password(self, *, check_mode: bool) -> list[str]:
-        """Change the administrator's password if it still has the alternate one. Return the changes as text."""
+        """Set the desired administrator password if MongoDB still has ``admin_other_password``. Return the changes."""
         user, wanted = self.params["admin_user"], self.params["admin_password"]
         if self._retry(lambda: self._admin_password(self.primary()), f"cannot log in as {user}") == wanted:
             return []

@@ -56,7 +56,7 @@ class Record:
 
 @dataclass(frozen=True)
 class State:
-    """The rotation state of a site, derived from the records on its hosts and from the inventory."""
+    """The state of a site's secret rotation, derived from the progress saved on its hosts and from the inventory."""
 
     record: Record = field(default_factory=Record)  # The newest record on any host.
     waiting: dict[str, list[str]] = field(default_factory=dict)  # Digests of secrets whose rotation has not started.
@@ -91,7 +91,10 @@ class SecretUsage:
 
 
 def observe(records: Iterable[Record], new: Mapping[str, str], previous: Mapping[str, object]) -> State:
-    """Return the rotation state from the hosts' records and the inventory. Raises ValueError if they conflict."""
+    """Derive the rotation state from the progress saved on each host and the inventory's new and previous secrets.
+
+    Raises ValueError if they conflict.
+    """
     record = max(records, key=lambda each: each.number, default=Record())
     pairs = {name: _digest_pair(name, old, new) for name, old in sorted(previous.items())}
     for name, pair in pairs.items():
@@ -118,7 +121,7 @@ def _digest_pair(name: str, old: object, new: Mapping[str, str]) -> list[str]:
 
 
 def absent_parts(groups: Collection[str], tls: bool, own_certificates: bool) -> dict[str, str]:
-    """Return the parts that this site cannot rotate, such as TLS certificates without TLS, each with the reason."""
+    """Return the secret groups that this site cannot rotate, such as certificates without TLS, each with the reason."""
     found = {part: f"the group {group} has no host" for part, group in _GROUPS.items() if group not in groups}
     if own_certificates:
         found |= dict.fromkeys(
@@ -128,7 +131,7 @@ def absent_parts(groups: Collection[str], tls: bool, own_certificates: bool) -> 
 
 
 def parse_parts(which: Iterable[str], absent: Mapping[str, str]) -> list[str]:
-    """Validate the parts selected with ``-e which=``, and return them in rotation order. Raises ValueError."""
+    """Validate the secret groups selected with ``-e which=``, and return them in rotation order. Raises ValueError."""
     words = {word.strip() for word in which} - {""}
     for word in sorted(words - {"all"}):
         if word not in PARTS:
@@ -139,7 +142,7 @@ def parse_parts(which: Iterable[str], absent: Mapping[str, str]) -> list[str]:
 
 
 def plan(state: State, requested: list[str]) -> Plan:
-    """Return the remaining steps to rotate the requested parts. Raises ValueError.
+    """Return the remaining steps to rotate the requested parts (groups of secrets). Raises ValueError.
 
     With no part requested, rotate the secrets that have both an old and a new value in the inventory.
     """
@@ -177,7 +180,7 @@ def _steps(parts: Iterable[str], first: str) -> list[str]:
 
 
 def advance(state: State, parts: list[str], step: str, now: float) -> State:
-    """Return the state after the rotation of ``parts`` enters ``step``. An empty step ends the rotation."""
+    """Return the rotation state after the secret groups ``parts`` enter ``step``. An empty step ends the rotation."""
     record = state.record
     if step == record.step:
         return state
@@ -189,7 +192,10 @@ def advance(state: State, parts: list[str], step: str, now: float) -> State:
 
 
 def use(name: str, new: str, old: str, state: State | None) -> SecretUsage:
-    """Return which values of a secret apply now. ``state`` is None if the playbook did not read the record."""
+    """Return which value of a secret, old or new, clients present and servers accept in the current rotation step.
+
+    ``state`` is None if the playbook did not read the rotation's progress from the hosts.
+    """
     if state is None:
         return SecretUsage(new, other=old)
     if name in state.waiting:

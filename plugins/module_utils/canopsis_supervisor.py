@@ -27,7 +27,7 @@ class Files:
     removed: frozenset[str] = frozenset()
 
     def with_written(self, paths: Iterable[str], states: Mapping[str, str]) -> Files:
-        """Return the changes as they would be after writing ``paths``. ``states`` has the loaded programs."""
+        """Return a copy that also counts the programs of ``paths`` as changed, or as added if not in ``states``."""
         programs = {name for path in paths if (name := program_of(path))}
         return Files(self.added | (programs - states.keys()), self.changed | (programs & states.keys()), self.removed)
 

@@ -104,7 +104,7 @@ class Plan:
     keeper: str = ""  # The host that drains the old cluster; empty once it is drained.
 
     def schedule(self, hosts: Iterable[Host], packages: Iterable[str]) -> list[Host]:
-        """Schedule each of ``packages`` that has a new release, and return the hosts where any has one."""
+        """Add the ``packages`` that have a new release to the upgrade plan, and return the affected hosts."""
         found = [(host, [name for name in packages if host.changes(name)]) for host in hosts]
         for host, names in found:
             self.switch[host.name] += names

@@ -60,7 +60,7 @@ def _rules(name: str, option: Option) -> tuple[Rule, ...]:
 
 
 def _are_networks(text: str) -> bool:
-    """Check a list or a text with commas, either in its text form."""
+    """Return whether ``text`` lists only valid IP networks, separated by commas or as the ``str()`` of a list."""
     try:
         for each in re.findall(r"[^][\s,']+", text):
             ip_network(each)

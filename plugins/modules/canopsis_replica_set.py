@@ -174,7 +174,7 @@ def _all_users(params: dict[str, Any]) -> list[str]:
 
 
 def _act(site: ReplicaSet, wanted: Plan, actors: list[str], *, check_mode: bool) -> tuple[list[str], tuple[str, ...]]:
-    """Initiate the set, create the administrator, add members (only it may do that), then update the users."""
+    """Initiate the replica set, create the administrator, add members as that administrator, then update the users."""
     lines = []
     for step in wanted.steps:
         if step.action == "initiate":

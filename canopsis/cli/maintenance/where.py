@@ -17,7 +17,7 @@ from canopsis.store.filters import ANY_INFO, Infos, Owners, Parents, SubjectQuer
 
 
 class CoverageQuery(SubjectQuery, frozen=True):
-    """The alarm filters allowed in ``--where``. Flags such as ``snoozed`` are excluded, as a window changes them."""
+    """The alarm filters allowed in ``--where``. It omits flags such as ``snoozed``, which maintenance changes."""
 
     PAGED = False
 

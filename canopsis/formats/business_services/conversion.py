@@ -15,14 +15,14 @@ _MAX_ID = 64
 
 
 class ConversionNote(msgspec.Struct, frozen=True):
-    """Something that was left out, or that means something else here."""
+    """A note on something that the import left out, or that has a different meaning in Canopsis."""
 
     where: Annotated[str, msgspec.Meta(description="The id of a business service, or the name of a file.")]
     text: str
 
 
 class Conversion(msgspec.Struct):
-    """Business services for `POST /api/v1/config/apply`, and what changes its meaning."""
+    """The converted items for ``POST /api/v1/config/apply``, with notes on how they differ from the original."""
 
     items: list[dict[str, Any]] = []
     notes: list[ConversionNote] = []

@@ -32,7 +32,7 @@ _HOST_STATES = ("ok", "critical", "unknown")
 
 @dataclass(slots=True)
 class _Node:
-    """A node of the file. ``members`` is keyed by the text of each member."""
+    """A node of an Icinga business process. ``members`` is keyed by each member's text in the file."""
 
     fields: dict[str, Any]
     members: dict[str, dict[str, Any]] = field(default_factory=dict)

@@ -56,7 +56,10 @@ class _Tag(msgspec.Struct):
 
 
 class _StatusRule(msgspec.Struct):
-    """The types 0 to 3 count children, and 4 to 7 add up their weights. Odd types use a percentage."""
+    """A Zabbix rule that derives a service's status from its child services.
+
+    The types 0 to 3 count children, and 4 to 7 add up their weights. Odd types use a percentage.
+    """
 
     type: int
     limit_value: int
@@ -67,7 +70,7 @@ class _StatusRule(msgspec.Struct):
         return self.type >= 4
 
     def needed(self, total: int) -> int:
-        """Return how much of ``total`` must be OK for the rule not to apply."""
+        """Return the number or weight of child services, out of ``total``, that must be OK to avoid this status."""
         # Zabbix rounds a percentage down, so the limit is reached at the next whole number.
         limit = -(-self.limit_value * total // 100) if self.type % 2 else self.limit_value
         counts_problems = self.type % 4 < 2
@@ -93,7 +96,7 @@ class _Service(msgspec.Struct):
 
 
 class _WeeklyPeriod(msgspec.Struct):
-    """In seconds after Sunday 00:00."""
+    """A period in the weekly schedule of a Zabbix SLA. Both ends are in seconds after Sunday 00:00."""
 
     period_from: int
     period_to: int

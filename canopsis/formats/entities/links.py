@@ -50,7 +50,7 @@ class Links:
         self._skipped[text] = first, count + 1
 
     def found(self) -> Iterator[ParseResult]:
-        """Yield the warnings, then one edit per child. Other entities keep any parents that they already have."""
+        """Yield the warnings, then one entity edit per child to set its parents. Other entities keep their parents."""
         for text, (place, count) in self._skipped.items():
             yield f"{place}{f' and {count - 1} more' if count > 1 else ''}: {text}"
         for (host, service), (place, parents) in self._children.items():

@@ -1,4 +1,4 @@
-"""The data of an on-call service, in the form that all services are read into. All ids are the service's own."""
+"""A common data model for the on-call services that can be imported. All ids are those of the imported service."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class SourceTeam:
 
 @dataclass(frozen=True, kw_only=True)
 class SourceShift:
-    """A period in which a user is on call. An override with ``rotations`` applies only to those."""
+    """A period in which a user is on call. For an override, ``rotations`` can limit the rotations that it affects."""
 
     user: str
     start: datetime
@@ -49,7 +49,7 @@ class SourceShift:
 
 @dataclass(frozen=True, kw_only=True)
 class Rotation:
-    """Users who take turns.
+    """Users who take turns being on call.
 
     Attributes:
         turn: The length of a turn in seconds.
@@ -66,7 +66,7 @@ class Rotation:
 
 @dataclass(kw_only=True)
 class SourceSchedule:
-    """A schedule.
+    """An on-call schedule of the imported service.
 
     Attributes:
         final_shifts: Who is on call according to the service, with all layers and overrides applied.
@@ -112,5 +112,5 @@ class Account:
 
 
 def every_day(start: int, length: int) -> list[tuple[int, int]]:
-    """Return the spans of a period that begins ``start`` seconds after each midnight."""
+    """Return a daily period as seven (seconds after Monday 00:00, length) pairs. ``start`` counts from midnight."""
     return [(day * DAY + start, length) for day in range(7)]

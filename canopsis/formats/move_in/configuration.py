@@ -52,7 +52,10 @@ def file_text(conversion: Conversion) -> str:
 
 
 class _AccountConverter:
-    """Collects the items, and maps the service's ids to theirs. Add an item before those that refer to it."""
+    """Builds configuration items from an on-call account, and maps the account's ids to the new item ids.
+
+    Add an item before the items that refer to it.
+    """
 
     def __init__(self, account: Account, now: datetime) -> None:
         self.result = Conversion()

@@ -1,4 +1,4 @@
-"""Converts a schedule to rotas.
+"""Converts a schedule of another on-call service to Canopsis on-call rotations (rotas).
 
 The services differ in how they count turns and combine layers. So repeating rotas are used only if they put the same
 people on call as the shifts that the service itself has computed. Otherwise those shifts are copied as overrides.
@@ -26,7 +26,7 @@ _PLACEHOLDER_ID = "imported"
 def convert_schedule(
     schedule: SourceSchedule, contacts: Mapping[str, str], now: datetime
 ) -> tuple[list[Rota], list[str]]:
-    """Return the rotas that together replace a schedule, and notes. The caller gives the rotas their ids.
+    """Return the rotas that replace an imported schedule, and notes on what differs. The caller sets the rotas' ids.
 
     ``contacts`` maps the ids of users to the ids of their contacts.
     """
@@ -74,7 +74,7 @@ def _override(shift: SourceShift, contacts: Mapping[str, str]) -> Override:
 
 
 def _repeating_rotas(schedule: SourceSchedule, contacts: Mapping[str, str], counting: TurnCounting) -> list[Rota]:
-    """Return one rota for each rotation. Raises InputError."""
+    """Convert each rotation of an imported schedule to a repeating Canopsis rota. Raises InputError."""
     rotas = []
     for rotation in schedule.rotations:
         rota = Rota(
@@ -104,7 +104,7 @@ def _within_turns(override: SourceShift, rota: Rota) -> list[SourceShift]:
 
 
 def _hours_of(rotation: Rotation) -> list[str]:
-    """Return the spans as ``hours``, whose entries cover at most 24 hours each."""
+    """Convert the weekly periods that a rotation covers to a rota's ``hours``, in entries of at most 24 hours."""
     days_by_times = defaultdict(list)
     for first, length in sorted(rotation.spans):
         for start in range(first, first + min(length, WEEK), DAY):
@@ -140,7 +140,10 @@ def _first_difference(
 
 
 def _copied_rotas(shifts: list[Override], timezone: str) -> list[Rota]:
-    """Return rotas without members. A rota has one first on call, so shifts that overlap go to different rotas."""
+    """Return rotas that have no members, and contain ``shifts`` as overrides.
+
+    A rota has only one primary person on call at a time, so overlapping shifts go to different rotas.
+    """
     rotas = [Rota(id=_PLACEHOLDER_ID, timezone=timezone)]
     for shift in sorted(shifts, key=lambda each: each.start):
         free = next((each for each in rotas if not each.overrides or each.overrides[-1].stop <= shift.start), None)

@@ -1,4 +1,4 @@
-"""Converts the files of other SNMP tools to configuration: MIBs to names, and SNMPTT files to mappers."""
+"""Converts MIBs to a table of OID names, and SNMPTT files to mappers (rules that turn traps into events)."""
 
 from __future__ import annotations
 

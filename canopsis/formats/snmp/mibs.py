@@ -63,7 +63,7 @@ _PASTED_NOISE = re.compile(r"[^\x00-\x7f]|\x1b\[[0-9;]*m")
 
 @dataclass
 class _Module:
-    """``imports`` has the name of the module that each imported name comes from."""
+    """A MIB module. ``imports`` maps each imported name to the module that it comes from."""
 
     name: str
     file: str
@@ -73,7 +73,7 @@ class _Module:
 
 @dataclass
 class _Definition:
-    """A name with its place in the tree. ``parent`` is empty if ``numbers`` is the complete OID."""
+    """A name that a MIB defines, with its OID relative to ``parent``. Without a parent, ``numbers`` is the full OID."""
 
     module: _Module
     name: str
@@ -91,7 +91,7 @@ class _UnresolvedError(Exception):
 
 
 def convert_mibs(files: Mapping[str, str]) -> Conversion:
-    """Convert MIBs, given as text by file name, to the table of names. There is no table if no name was found."""
+    """Convert MIBs, given as text by file name, to a lookup table from OID to name. An empty table is omitted."""
     problems: list[str] = []
     definitions = [each for file, text in files.items() for each in _scan(file, text, problems)]
     by_name: _DefinitionIndex = defaultdict(dict)

@@ -1,4 +1,4 @@
-"""Converts the EVENT definitions of SNMPTT to mappers. Commands are read, and never run."""
+"""Converts SNMPTT's EVENT definitions to mappers, which turn traps into events. EXEC commands are never run."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ class _Event:
 
     Attributes:
         where: The file and the line.
-        header: The rest of the EVENT line, which has the next four fields.
+        header: The rest of the EVENT line, which holds the name, OID, category and severity.
         lines: The lines that follow, by keyword. The converter removes those that it handles.
         problems: What was not converted.
     """
@@ -78,7 +78,7 @@ class _Event:
 def convert_snmptt(files: Mapping[str, str], standard_oids: Collection[str], expiry: Mapping[str, Any]) -> Conversion:
     """Convert SNMPTT files, given as text by file name, to mappers that pass their tests.
 
-    ``standard_oids`` have built-in mappers. ``expiry`` has the fields of an alarm that no trap clears.
+    ``standard_oids`` have built-in mappers. ``expiry`` holds the event fields that expire alarms that no trap clears.
     """
     result = Conversion([], [])
     ids: Counter[str] = Counter()
@@ -139,7 +139,7 @@ def _numbered_lines(text: str) -> Iterator[tuple[int, str]]:
 
 
 def _build_mapper(event: _Event, standard_oids: Collection[str], expiry: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a mapper without its id. Raises InputError."""
+    """Convert an SNMPTT EVENT to a mapper, a rule that turns traps into events. It has no id yet. Raises InputError."""
     if not event.name:
         raise InputError("EVENT", event.header, 'NAME OID "CATEGORY" SEVERITY')
     pattern, priority, example = _convert_oid(event.oid, standard_oids)
@@ -167,7 +167,7 @@ def _build_mapper(event: _Event, standard_oids: Collection[str], expiry: Mapping
 
 
 def _convert_oid(text: str, standard_oids: Collection[str]) -> tuple[dict[str, Any], int, dict[str, Any]]:
-    """Return the pattern and the priority for the OID of an EVENT, and a trap that has it. Raises InputError."""
+    """Return a pattern that matches an EVENT's OID, the rule's priority, and an example trap. Raises InputError."""
     if found := _SYMBOLIC_OID.fullmatch(text):
         return {"kind": "snmp", "name": found[1]}, _FIRST_PRIORITY, {"oid": "1.3.6.1.3", "name": found[1]}
     found = _NUMERIC_OID.fullmatch(text)
@@ -185,7 +185,10 @@ def _convert_oid(text: str, standard_oids: Collection[str]) -> tuple[dict[str, A
 
 
 def _add_conditions(event: _Event, pattern: dict[str, Any]) -> list[Condition]:
-    """Add the MATCH and NODES lines to the pattern, and return them. Raises InputError."""
+    """Convert an EVENT's MATCH and NODES lines to conditions, add them to ``pattern``, and return them.
+
+    Raises InputError.
+    """
     operator_of_mode = {"MATCH": {"or": "$or", "and": "$and"}, "NODES": {"pos": "$or", "neg": "$nor"}}
     found: list[Condition] = []
     for keyword, operators in operator_of_mode.items():
@@ -206,7 +209,7 @@ def _add_conditions(event: _Event, pattern: dict[str, Any]) -> list[Condition]:
 
 
 def _find_example(mapper: Mapping[str, Any], trap: Mapping[str, Any], conditions: list[Condition]) -> dict[str, Any]:
-    """Return a trap that the mapper matches, with every variable that it uses. Raises InputError."""
+    """Return an example trap that matches the mapper and has every variable that the mapper uses. Raises InputError."""
     matches = patterns.compile(mapper["pattern"])
     candidates: dict[str, list[Any]] = defaultdict(list)
     for each in conditions:
@@ -226,7 +229,7 @@ def _find_example(mapper: Mapping[str, Any], trap: Mapping[str, Any], conditions
 
 
 def _read_commands(event: _Event, commands: list[str], output: str) -> dict[str, Any]:
-    """Return the fields of the first ``submit_check_result HOST SERVICE STATE [OUTPUT]``, or none."""
+    """Convert the first EXEC command ``submit_check_result HOST SERVICE STATE [OUTPUT]`` to event fields, if any."""
     fields: dict[str, Any] = {}
     for command in commands:
         try:

@@ -17,7 +17,7 @@ _MATCH_FORMS = "$N, $aA or $ar, then a colon and (REGEX), N, N-N, <N, >N, an IPv
 
 
 class Condition(NamedTuple):
-    """The operators for one field of a trap. ``examples`` are values of which one probably satisfies them."""
+    """A condition on one field of a trap. ``examples`` are test values, at least one of which should satisfy it."""
 
     field: str
     operators: dict[str, Any]

@@ -115,7 +115,7 @@ def _link_fields(message: Message) -> dict[str, str]:
 
 
 def _stop_repeats(message: Message, settings: PushoverSettings) -> str:
-    """Cancel this receiver's repeating pages about the alarm, and return what to add to the receipt."""
+    """Cancel this receiver's repeating pages about the alarm. Return a text to append to the delivery result."""
     try:
         _post(settings, f"receipts/cancel_by_tag/{_tag(message)}.json", {})
     except DeliveryError as error:

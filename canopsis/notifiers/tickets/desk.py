@@ -77,7 +77,7 @@ def _update_ticket(desk: TicketClient, ticket: FiledTicket, message: Message) ->
 
 
 def _raise_priority(desk: TicketClient, ticket: FiledTicket, message: Message) -> str:
-    """Raise the ticket's priority if ``message`` calls for it, and return what to add to the receipt."""
+    """Raise the ticket's priority if ``message`` calls for it. Return a text to append to the delivery result."""
     if not isinstance(desk, PrioritizingTicketClient) or not is_page(message):
         return ""
     try:

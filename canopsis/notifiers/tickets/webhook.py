@@ -1,4 +1,7 @@
-"""Connects any ticket system through a webhook that returns the ticket number, and deduplicates by ``mark``."""
+"""Connects any ticket system through a webhook that returns the ticket number.
+
+The webhook must deduplicate by ``mark``, a key that all messages about one alarm share.
+"""
 
 from __future__ import annotations
 

@@ -93,7 +93,7 @@ class Icinga:
         return f"downtimes: {added} scheduled, {removed} removed"
 
     def _act_on(self, action: str, kind: str, names: list[str], details: dict[str, Any]) -> int:
-        """Run an action on those of the objects that exist, and return their number."""
+        """Run an Icinga API action on the named objects, skipping unknown names. Return the number of objects."""
         count = 0
         pending = names
         while pending:

@@ -136,7 +136,10 @@ class Nagios:
         return f"downtimes: {len(missing)} scheduled, {len(outdated)} removed"
 
     def _known(self, downtime: RemoteDowntime) -> set[tuple[str, str]]:
-        """Return the hosts and services that need a downtime. That of a host also mutes its services."""
+        """Return the downtime's (host, service) pairs that exist in Nagios. The service is empty for a host.
+
+        Services of an included host are omitted, because the host's downtime also mutes them.
+        """
         if not downtime.entities:
             return set()
         services = self._status("", query="servicelist")["servicelist"]
@@ -149,7 +152,10 @@ class Nagios:
         return local(seconds, zone_of(self.settings.timezone)).strftime(_DATE_FORMATS[self.settings.date_format])
 
     def _check_dates(self) -> None:
-        """Compare our clock with the time in a form of Nagios. With wrong settings, a downtime would be misplaced."""
+        """Raise DeliveryError unless the time on Nagios's command form matches our clock.
+
+        With a wrong date format or time zone in the settings, a downtime would start at the wrong time.
+        """
         form = self._request("GET", f"cmd.cgi?cmd_typ={_COMMANDS['schedule'][0]}").accepted()
         shown = found[1] if (found := _FORM_TIME.search(form.content.decode(errors="replace"))) else "no time"
         pattern, zone = _DATE_FORMATS[self.settings.date_format], zone_of(self.settings.timezone)

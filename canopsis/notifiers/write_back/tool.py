@@ -1,4 +1,4 @@
-"""What the write-back notifiers share.
+"""Shared code of the notifiers that write acknowledgements and downtimes back to a monitoring tool.
 
 Each reads the tool's state before it writes, so a repeated delivery changes nothing. All that it creates has a marker
 in its comment, and it removes only what has that marker.
@@ -34,7 +34,7 @@ _MAX_COMMENT = 200
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """The problem behind an alarm. ``service`` is empty for a host."""
+    """The host or service problem in a monitoring tool that caused an alarm. ``service`` is empty for a host."""
 
     host: str
     service: str

@@ -36,7 +36,7 @@ class ZabbixSettings(HttpSettings, frozen=True):
 
 @dataclass(frozen=True)
 class Zabbix:
-    """The client of one Zabbix. The gateway also reads problems with it."""
+    """A client for the API of one Zabbix server. The gateway also uses it to read problems."""
 
     settings: ZabbixSettings
 
@@ -125,7 +125,10 @@ class Zabbix:
 
 
 def _belongs_to(found: dict[str, Any], problem: Problem) -> bool:
-    """Return whether a Zabbix problem is the alarm's, by its name (connector) or by its trigger's id (webhook)."""
+    """Return whether a Zabbix problem corresponds to the alarm.
+
+    Alarms from a Zabbix connector match by problem name, and those from a webhook by trigger id.
+    """
     name = " ".join(found["name"].split())
     # The connector shortens a long name, but keeps all of it as the output.
     is_shortened = (

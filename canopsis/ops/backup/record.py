@@ -43,7 +43,10 @@ class BackupRecord:
         return f"{minutes // 60} h" if minutes < 48 * 60 else f"{minutes // 1440} days"
 
     def problems(self, every: float, now: float) -> Iterator[Problem]:
-        """Yield a warning for a failed, overdue or incomplete backup. A fault would block the deploy that fixes it."""
+        """Yield a warning for a failed, overdue or incomplete backup.
+
+        It is only a warning, because an error would block the deployment that fixes the backup.
+        """
         if self.failure:
             yield Problem("warning", "backup", f"the last one failed: {self.failure}", "then run: canopsis backup")
         elif every and self.archive and now - self.at > 2 * every:

@@ -1,4 +1,4 @@
-"""Fills a site with a believable company, plays a storm, and removes both again.
+"""Fills a site with the data of a made-up company, simulates an alarm storm, and removes both again.
 
 Configuration, hosts and current events go through the API, like a user's. Only the past is written to the database.
 """
@@ -41,7 +41,7 @@ Report = Callable[[str], None]
 
 
 def install(api: Api, db: Store, report: Report, *, mix: bool = False) -> None:
-    """Add the company and its history. Raises SiteError if that would touch real data or notify anybody."""
+    """Add the demo company and its history. Raises SiteError if that would touch real data or notify anybody."""
     now = time.time()
     items, later_items = company.configuration(now), business_services.configuration()
     names = [(item["kind"], item["id"]) for item in (*items, *later_items)]
@@ -107,7 +107,7 @@ def _rules_that_would_notify(db: Store, now: float) -> list[str]:
 
 
 def play_storm(api: Api, report: Report, pause: float) -> None:
-    """Send the storm in waves, ``pause`` seconds apart. Raises SiteError."""
+    """Send the events of the demo's alarm storm in waves, ``pause`` seconds apart. Raises SiteError."""
     sent = 0
     for wave in story.storm():
         if sent:

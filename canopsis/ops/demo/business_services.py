@@ -1,4 +1,4 @@
-"""The demo's business services with their past, its status page and its computed metric."""
+"""The demo's business services and their history, plus a status page and a computed metric."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ SERVICES = [parse(BusinessService, each) for each in _DEFINITIONS]
 
 
 def configuration() -> list[Document]:
-    """Return the configuration items, each after those that it names. The status page needs a login."""
+    """Return the demo's business services, private status page and computed metric, in dependency order."""
     shown = {"demo-shop": "Online shop", "demo-checkout": "Payments", "demo-warehouse": "Shipping"}
     page = {"id": STATUS_PAGE, "title": "Status of the demo company", "access": "private", "timezone": ZONE}
     services = [{"business_service": service_id, "name": name} for service_id, name in shown.items()]
@@ -103,7 +103,7 @@ def _graph() -> Graph:
 
 
 def membership() -> dict[str, list[str]]:
-    """Return the business services that contain each member, by its entity id."""
+    """Map the entity id of each member to the demo's business services that contain it."""
     graph = _graph()
     return {
         entity_id: sorted(node.definition.id for node in graph.containing(link.node for link in member.links))
@@ -117,7 +117,7 @@ def with_membership(alarms: Sequence[Alarm]) -> list[Alarm]:
 
 
 def past_intervals(alarms: Sequence[Alarm], span: Period) -> Iterator[tuple[str, int, Health]]:
-    """Yield the business service, the start and the health of each interval that follows from past alarms."""
+    """Replay past alarms, and yield (business service id, start time, health) for each resulting state interval."""
     graph = _graph()
     of_member: dict[str, list[Alarm]] = {name: [x for x in alarms if x.entity_id == name] for name in graph.members}
     timelines = {

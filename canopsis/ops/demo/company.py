@@ -100,7 +100,7 @@ SOURCE_IDS = [connector_id(CONNECTOR, f"demo-{site}") for site in SITES]
 
 
 def entity_ids() -> list[str]:
-    """Return the ids of the hosts, services and sources, and those under which a silent source has its alarm."""
+    """Return the entity ids of the demo's hosts, services and event sources, and of its "silent source" alarms."""
     checked = [id_of(host.name, service.name or None) for host, service in CHECKS]
     return [*checked, *SOURCE_IDS, *map(alarm_entity_of_source, SOURCE_IDS)]
 
@@ -114,7 +114,7 @@ def members_of(team: str) -> list[str]:
 
 
 def configuration(now: float) -> list[Document]:
-    """Return the demo's configuration items, each after those that it names. All messages go to the log."""
+    """Return the demo's configuration items in dependency order. Their notifications go only to the log."""
     today = datetime.fromtimestamp(now, ZoneInfo(ZONE)).replace(second=0, microsecond=0, tzinfo=None)
     monday = today.replace(hour=9, minute=0) - timedelta(days=today.weekday(), weeks=5)
     people = [*(name for _, names in _TEAMS.values() for name in names), _MANAGER]

@@ -46,7 +46,10 @@ def past_alarms(now: float) -> list[Alarm]:
 
 
 def _habits(now: float) -> Iterator[Alarm]:
-    """Yield the alarms that lead to suggestions: a nightly failure, a check that heals, and one that follows."""
+    """Yield recurring past alarms for ``canopsis suggestions`` to find.
+
+    One occurs every night, one usually clears within minutes, and one always follows another alarm.
+    """
     random = Random(3)  # noqa: S311 - the same story on every site
 
     def alarm(name: str, service: Service, start: float, seconds: float) -> Alarm:

@@ -29,7 +29,10 @@ class Drops(msgspec.Struct):
 
 
 class Totals(msgspec.Struct):
-    """``stored`` is keyed by the kind of message, and ``dropped`` by kind and reason, as in ``snmp unknown_user``."""
+    """The gateway's message counts.
+
+    ``stored`` is keyed by the kind of message, and ``dropped`` by kind and reason, as in ``snmp unknown_user``.
+    """
 
     stored: dict[str, int] = {}
     sent: int = 0
@@ -37,7 +40,7 @@ class Totals(msgspec.Struct):
 
 
 def read_totals(folder: Path) -> Totals:
-    """Return the totals that were last saved, or zeros. Raises OSError."""
+    """Return the gateway's last saved message counts, or zeros. Raises OSError."""
     try:
         return msgspec.json.decode((folder / FILE).read_bytes(), type=Totals)
     except (FileNotFoundError, msgspec.DecodeError):

@@ -1,4 +1,4 @@
-"""Posts the spool to the site, in order, and reports the gateway's own state."""
+"""Posts the messages in the gateway's disk spool to the API, in order, and reports the gateway's own state."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ _LOG = logging.getLogger(__name__)
 
 
 class Forwarder:
-    """Runs in its own thread. ``connect`` is called again after each failure, so a new key needs no restart."""
+    """Posts spooled messages to the API, in its own thread.
+
+    ``connect`` is called again after each failure, so a new API key needs no restart.
+    """
 
     def __init__(self, name: str, spool: MessageSpool, counters: Counters, connect: Callable[[], Api]) -> None:
         self._name = name
@@ -93,7 +96,7 @@ class Forwarder:
 
 
 def status_event(name: str, totals: Totals, now: float) -> dict[str, object]:
-    """Return a check of the gateway itself, which is a warning if it has just lost messages."""
+    """Return a check event about the gateway itself. Its state is warning if messages were lost recently."""
     losses = {key: drops for key, drops in totals.dropped.items() if key.partition(" ")[2] in LOSSES}
     recent = sorted(key for key, drops in losses.items() if now - drops.last < LOSS_ALARM_SECONDS)
     values = {

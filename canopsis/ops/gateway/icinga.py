@@ -1,4 +1,4 @@
-"""Reads the event stream of Icinga 2, after comparing its objects with what the site has received."""
+"""Catches up with the current state of Icinga 2's objects, then follows its event stream."""
 
 from __future__ import annotations
 

@@ -125,7 +125,7 @@ def _search(client: imaplib.IMAP4, uids: str) -> list[int]:
 
 
 def _fetch(client: imaplib.IMAP4, uid: int, state: MailboxState, session: ReaderSession) -> Message | None:
-    """Return a mail as a message, or None if it is ignored or has just been deleted."""
+    """Fetch and parse the mail with this UID. Return None if it is ignored or has just been deleted."""
     status, parts = client.uid("FETCH", str(uid), f"(INTERNALDATE BODY.PEEK[]<0.{mail.MAX_BYTES}>)")
     if status != "OK":
         raise ReaderError(f"the mail with the UID {uid} cannot be fetched: {parts}")

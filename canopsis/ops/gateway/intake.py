@@ -32,7 +32,7 @@ _ENCODER = msgspec.json.Encoder()
 
 @dataclass(slots=True)
 class _Batch:
-    """The messages of one spool file. The result of ``written`` says whether they are on disk."""
+    """The messages of one spool file. The future ``written`` resolves to whether they reached the disk."""
 
     written: asyncio.Future[bool]
     messages: list[bytes] = field(default_factory=list)
@@ -45,7 +45,10 @@ class _Batch:
 
 
 class Intake:
-    """Use it only in the thread of the event loop, except for ``has_room`` and ``drop``."""
+    """Buffers received messages, and writes them to the disk spool in batches.
+
+    Use it only in the thread of the event loop, except for ``has_room`` and ``drop``.
+    """
 
     def __init__(self, spool: MessageSpool, counters: Counters, networks: Sequence[IPv4Network | IPv6Network]) -> None:
         self._spool = spool
@@ -59,7 +62,7 @@ class Intake:
         self._identify = lru_cache(10_000)(self._identify_uncached)
 
     def admit(self, kind: str, address: str) -> str | None:
-        """Return the address of a sender in its usual form. If it is not accepted, count that and return None."""
+        """Return a sender's normalised IP address. Outside the allowed networks, count a drop and return None."""
         sender, is_accepted = self._identify(address)
         if not is_accepted:
             self.drop(kind, "foreign_network", sender)
@@ -84,7 +87,7 @@ class Intake:
             await self._has_flushed.wait()
 
     def add(self, kind: str, message: Message, sender: str, received: float) -> asyncio.Future[bool]:
-        """Queue a message. The result says whether it is on disk. The caller must have checked ``has_room``."""
+        """Queue a message, and return a future for whether it reached the disk. Check ``has_room`` first."""
         message["kind"], message["sender"], message["received"] = kind, sender, received
         message["id"] = message.get("id") or new_id(received)
         message["host"] = message.get("host") or sender

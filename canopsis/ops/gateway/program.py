@@ -183,7 +183,10 @@ def _tls_context(settings: GatewaySettings) -> ssl.SSLContext | None:
 
 
 def _start_engine(folder: Path) -> snmp.Engine:
-    """Return our SNMP engine. Senders of informs remember its id, and expect its number of boots to rise."""
+    """Load or create the gateway's SNMPv3 engine id, increment the stored boot count, and return the engine.
+
+    Senders of informs remember the id, and expect the boot count to rise.
+    """
     path = folder / "snmp-engine"
     try:
         stored_id, stored_boots = path.read_text().split()

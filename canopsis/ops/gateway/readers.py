@@ -1,4 +1,4 @@
-"""Runs the reader of a source that the gateway connects to: retries it, keeps its state, and reports its failure."""
+"""Runs the readers that pull from sources such as Icinga or IMAP: retries them, saves state and reports failures."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ class ReaderSession:
             self._saved = encoded
 
     def store(self, kind: str, messages: Sequence[Message], state: msgspec.Struct) -> None:
-        """Write messages to the spool, and then the state that follows them. This marks the source as healthy."""
+        """Write messages to the spool, then save the reader's new ``state``, and mark the source as healthy."""
         for start in range(0, len(messages), MAX_BATCH_MESSAGES):
             self._require_room()
             if not self._spool(kind, messages[start : start + MAX_BATCH_MESSAGES]):

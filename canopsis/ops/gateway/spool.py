@@ -18,7 +18,7 @@ _BLOCK = 4096
 
 
 class SpoolFile(NamedTuple):
-    """``size`` is the disk space that it takes."""
+    """A file in the spool, with its number of messages and the disk space that it takes."""
 
     path: Path
     messages: int
@@ -42,7 +42,7 @@ def _on_disk(size: int) -> int:
 
 
 class MessageSpool:
-    """One thread appends, and another takes from the front. Methods raise OSError."""
+    """A bounded message queue on disk, for one producer thread and one consumer thread. Methods raise OSError."""
 
     def __init__(self, folder: Path, max_bytes: int) -> None:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
@@ -71,7 +71,10 @@ class MessageSpool:
             self._changed.notify()
 
     def oldest(self, max_messages: int, max_bytes: int, timeout: float) -> list[SpoolFile]:
-        """Return the oldest files up to these limits, and at least one. Return none after ``timeout`` seconds."""
+        """Return the oldest spool files that fit the limits. The first file is included even if it exceeds them.
+
+        Return an empty list if the spool stays empty for ``timeout`` seconds.
+        """
         with self._changed:
             self._changed.wait_for(lambda: self._files, timeout)
             found: list[SpoolFile] = []
@@ -83,7 +86,7 @@ class MessageSpool:
             return found
 
     def remove(self, files: Sequence[SpoolFile]) -> None:
-        """Delete the files that ``oldest`` has returned, or the first of them."""
+        """Delete files from the front of the spool. ``files`` must be the result of ``oldest``, or a prefix of it."""
         with self._changed:
             for _ in files:
                 self._size -= self._files.popleft().size

@@ -211,7 +211,7 @@ class StrikeGroup:
 
 
 def plan_strike_groups(rng: Random, strikes: Sequence[Strike], number: int, freeze: float) -> list[StrikeGroup]:
-    """Choose the faults for round ``number`` (from 0). Each first gets a round alone, then they are mixed randomly."""
+    """Choose the faults for test round ``number`` (from 0): at first one fault per round, then random mixes."""
     if number < len(strikes):
         return [StrikeGroup((strikes[number],), rng.uniform(0.05, 0.2) * freeze, rng.uniform(0.25, 1.0) * freeze)]
     return [_random_group(rng, strikes, freeze) for _ in range(rng.randint(1, _MAX_GROUPS_PER_ROUND))]

@@ -39,7 +39,8 @@ class Downtime(NamedTuple):
 class IcingaState(msgspec.Struct):
     """The open problems, acknowledgements and downtimes of Icinga, as last sent to the site.
 
-    After a reconnect, those that have vanished are ended. A checkable is named ``HOST`` or ``HOST!SERVICE``.
+    After a reconnect, those that have vanished are ended. A checkable is Icinga's term for a host or service, and is
+    named ``HOST`` or ``HOST!SERVICE``.
 
     Attributes:
         problems: The hard state of each checkable that is not OK.
@@ -53,7 +54,7 @@ class IcingaState(msgspec.Struct):
 
 
 class IcingaTracker:
-    """Follows one connection: first the ``compare_`` methods, then ``apply``.
+    """Converts the data of one Icinga connection to events. Call the ``compare_`` methods first, then ``apply``.
 
     The methods are generators that update ``state``. Objects are the ``results`` of Icinga's API. ``parents`` has
     the parents of each entity by its id.
@@ -109,7 +110,7 @@ class IcingaTracker:
             yield from self._set_downtime(each["attrs"])
 
     def apply(self, change: Json, now: float) -> Iterator[Event]:
-        """Convert one line of the event stream."""
+        """Convert one line of Icinga's event stream to Canopsis events."""
         checkable = _checkable(change.get("host", ""), change.get("service", ""))
         is_outdated_acknowledgement = change["timestamp"] < self._acknowledged_at.get(checkable, 0)
         match change["type"]:

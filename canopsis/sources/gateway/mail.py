@@ -1,4 +1,4 @@
-"""Turns a mail into a message, and recognises mails that must not open an alarm."""
+"""Parses a mail into a dict of fields, and recognises mails that must not open an alarm."""
 
 from __future__ import annotations
 
@@ -32,7 +32,10 @@ _DAEMON = re.compile(r"mailer-daemon(@|$)", re.IGNORECASE)
 
 
 class _BoundedHeaders(Compat32):
-    """Python's header parsers raise on NUL and take minutes on long values, above all those of its default policy."""
+    """An email policy that truncates header values and removes NUL characters.
+
+    Python's header parsers raise on NUL and take minutes on long values, above all those of its default policy.
+    """
 
     def header_source_parse(self, sourcelines: list[str]) -> tuple[str, str]:
         name, value = super().header_source_parse(sourcelines)

@@ -1,4 +1,4 @@
-"""Turns the messages of a gateway into events, with the site's mappers or else the built-in ones."""
+"""Turns syslog lines, traps and mails into events, with the site's mapping rules (mappers) or the built-in ones."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ _MAX_INDEX_PARTS = 64
 
 
 class Mapped(NamedTuple):
-    """The events or errors that a mapper made of a message. ``mapper`` is empty if none matched."""
+    """The events or errors made from one message. ``mapper`` names the mapping rule, and is empty if none matched."""
 
     mapper: str
     results: list[RawEvent | InvalidEvent]
 
 
 def with_names(trap: Message, names: Mapping[str, str]) -> Message:
-    """Add what mappers need to a trap: its ``name``, its variables by name and by position, and their ``index``.
+    """Return the trap with added fields: its ``name``, its variables by name and by position, and their ``index``.
 
     The index is what follows the name in the OID of the first variable that has one, such as the 7 of ifDescr.7.
     """
@@ -54,7 +54,7 @@ def with_names(trap: Message, names: Mapping[str, str]) -> Message:
 
 
 def map_message(message: Message, mappers: Mappers, gateway: str, now: float) -> Mapped:
-    """Convert a message. Its events get its id and its time of receipt, so that sending it again changes nothing."""
+    """Convert a gateway message to events. They take the message's id and time of receipt, so a resend is harmless."""
     if message["kind"] == "event":
         event = message.get("event")
         if not isinstance(event, dict):

@@ -1,6 +1,7 @@
 """Decodes SNMP traps and informs of versions 1, 2c and 3, and builds the responses to informs.
 
-pysnmp needs the engine id of every device that sends v3 traps, and decodes about a thousand traps a second.
+pysnmp is not used, because it needs the engine id of every device that sends v3 traps, and decodes only about a
+thousand traps a second.
 """
 
 from __future__ import annotations
@@ -59,7 +60,7 @@ class Engine:
 
 
 class Decoder:
-    """Decodes the packets that have one of the communities, or are signed by one of the users."""
+    """Decodes SNMP packets. It accepts only the configured communities (v1, v2c) and users (v3)."""
 
     def __init__(self, communities: Collection[str], users: Mapping[str, usm.User], engine: Engine) -> None:
         self._communities = {each.encode() for each in communities}
@@ -67,7 +68,7 @@ class Decoder:
         self._engine = engine
 
     def decode(self, packet: bytes, sender: str, now: float) -> Decoded:
-        """Raises UndecodableError with the reason for a rejection."""
+        """Authenticate and decode an SNMP packet. Raises UndecodableError with the reason for a rejection."""
         fields = Reader(packet).sequence()
         number = fields.integer()
         if number not in _VERSIONS:

@@ -48,7 +48,7 @@ _TAG = re.compile(r"([^\s\[\]:]{1,128})(?:\[([^\s\]]{1,128})\]:?|:)(?: |$)")
 
 
 def parse(line: bytes, received: float, zone: ZoneInfo) -> Message:
-    """Split a line into its fields. Those that it lacks are empty. ``zone`` is that of a time without one."""
+    """Split a syslog line into fields, leaving missing ones empty. ``zone`` applies to times without an offset."""
     raw = line[:MAX_LINE].decode("utf-8", "replace").rstrip("\r\n\0")
     priority, rest = _DEFAULT_PRIORITY, raw
     if (found := _PRIORITY.match(raw)) and int(found[1]) < len(FACILITIES) * len(SEVERITIES):
@@ -117,7 +117,7 @@ _END_OF_LINE = re.compile(rb"[\n\0]")
 
 
 class StreamSplitter:
-    """Splits a TCP stream into lines. Each may be counted or end with a line feed, as RFC 6587 describes.
+    """Splits a TCP stream into syslog lines. Each has a length prefix or ends with a line feed (RFC 6587).
 
     It holds at most ``MAX_LINE`` bytes of a line, and skips the rest.
     """

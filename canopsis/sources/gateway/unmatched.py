@@ -1,4 +1,4 @@
-"""Groups the messages that became no event, and drafts a mapper from an example."""
+"""Groups the gateway messages that produced no event, and drafts a mapping rule (mapper) from an example."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ _REGEX_SPECIAL = re.compile(r"[\\.+*?()|\[\]{}^$]")
 
 
 def _words(text: object) -> list[str]:
-    """Return the first words of a text. Each that has a digit is replaced, because it differs between messages."""
+    """Return the first words of a text. Words with digits vary between messages, so they become a placeholder."""
     words = str(text or "")[:_MAX_TEXT].split()[:_MAX_WORDS]
     return [_ANY if any(map(str.isdigit, word)) else word for word in words]
 
 
 def pattern_of(message: Message) -> str:
-    """Return a text that similar messages share."""
+    """Return a key for grouping similar messages, such as a trap's name or the first words of a syslog line."""
     if message["kind"] == "snmp":
         return str(message.get("name") or message.get("oid"))[:_MAX_TEXT]
     if message["kind"] == "event":

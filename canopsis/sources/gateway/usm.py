@@ -44,11 +44,11 @@ class User:
         self._privacy_key = _stretch(self._hash, privacy_password.encode()) if privacy else b""
 
     def sign(self, engine_id: bytes, packet: bytes) -> bytes:
-        """Return the signature of a packet in which the signature's place holds zeros."""
+        """Return the HMAC of a packet. The packet's signature field must be filled with zeros."""
         return hmac.digest(_localize(self._hash, self._auth_key, engine_id), packet, self._hash)[: self.signature_size]
 
     def decrypt(self, engine_id: bytes, clock: tuple[int, int], salt: bytes, data: bytes) -> bytes:
-        """``clock`` holds the engine's boots and time from the packet. Raises UndecodableError."""
+        """Decrypt an SNMPv3 payload. ``clock`` is the packet's engine boots and time. Raises UndecodableError."""
         if len(salt) != _SALT_BYTES or (self.privacy == "DES" and len(data) % _DES_BLOCK):
             raise UndecodableError(WRONG_PRIVACY)
         return self._cipher(engine_id, clock, salt).decryptor().update(data)

@@ -31,7 +31,7 @@ class ZabbixApi(Protocol):
 
 
 class ZabbixState(msgspec.Struct):
-    """What the site has received.
+    """The Zabbix problems that the gateway has already forwarded.
 
     Attributes:
         problems: For the id of each open problem, the id of its last acknowledgement or removal of one, or else 0.
@@ -43,7 +43,10 @@ class ZabbixState(msgspec.Struct):
 
 
 def poll(api: ZabbixApi, before: ZabbixState) -> tuple[list[Message], ZabbixState]:
-    """Return the changes since ``before``, as ``PolledChange`` without its ``server``, and the new state."""
+    """Return the changes to Zabbix's problems since the state ``before``, and the new state.
+
+    Each change is a dict with the fields of ``PolledChange``, except ``server``.
+    """
     recent = _recent_problem_ids(api, before.last_event)
     problems = {each["eventid"]: each for each in api.call("problem.get", _OPEN_PROBLEMS)}
     # A problem that began and ended between two polls needs a recovery too: a connector may have opened its alarm.
@@ -67,7 +70,7 @@ def poll(api: ZabbixApi, before: ZabbixState) -> tuple[list[Message], ZabbixStat
 
 
 def _recent_problem_ids(api: ZabbixApi, last_event: int | None) -> set[str]:
-    """Return the ids of the problems after ``last_event``. Without one, return only the newest."""
+    """Return the ids of the Zabbix problems after ``last_event``, or only the newest id if that is None."""
     query = {"output": ["eventid"], "value": 1, "sortfield": "eventid"}
     if last_event is None:
         query |= {"sortorder": "DESC", "limit": 1}
@@ -77,7 +80,10 @@ def _recent_problem_ids(api: ZabbixApi, last_event: int | None) -> set[str]:
 
 
 def _recoveries(api: ZabbixApi, problem_ids: Collection[str]) -> dict[str, Json]:
-    """Return the recoveries that Zabbix confirms. A problem also vanishes when the user loses access to its host."""
+    """Return the recovery event of each resolved problem in ``problem_ids``, by problem id.
+
+    A problem that has vanished may still be open: the API user may have lost access to its host.
+    """
     if not problem_ids:
         return {}
     found = api.call("event.get", {"output": ["eventid", "r_eventid"], "eventids": sorted(problem_ids)})
@@ -89,7 +95,7 @@ def _recoveries(api: ZabbixApi, problem_ids: Collection[str]) -> dict[str, Json]
 
 
 def _problem_events(api: ZabbixApi, problems: Collection[Json]) -> Iterator[Json]:
-    """Yield problems as a connector sends them. Those of disabled triggers and hosts are skipped: they cannot end."""
+    """Yield problems in the format of a Zabbix connector. Skip disabled triggers and hosts, which never recover."""
     if not problems:
         return
     is_renamed = api.version >= _FIRST_WITH_HOST_GROUPS

@@ -1,4 +1,4 @@
-"""Formats that open an alert with a key of their own, and later name only that key to close it."""
+"""Alert formats in which the sender opens an alert with a deduplication key, and closes it by that key alone."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ _MAX_NAME_BYTES = 80
 
 
 def name_from(*candidates: str | None) -> str | None:
-    """Make the name of a host or a service from the first free text that has visible characters."""
+    """Build a host or service name from the first candidate that has visible characters, or return None."""
     for text in candidates:
         printable = "".join(each if each.isprintable() else " " for each in (text or "")[:1000])
         if name := name_of(" ".join(printable.split()).encode()[:_MAX_NAME_BYTES].decode(errors="ignore")):

@@ -67,7 +67,7 @@ def check_of(alert: OpsgenieAlert) -> Raw:
 
 
 def updated(check: Raw, update: OpsgenieUpdate) -> Raw:
-    """Return the check of an alert with the fields that an update has."""
+    """Return a copy of an alert's check event with the updated message, description or priority."""
     fields: Raw = {"output": update.message, "long_output": update.description}
     if update.priority:
         fields |= {"state": _state_of(update.priority), "extra": check["extra"] | {"priority": update.priority}}

@@ -59,7 +59,7 @@ def _described(event: PagerDutyChange) -> tuple[PagerDutyPayload, Raw]:
 
 
 def check_of(event: PagerDutyEvent) -> Raw:
-    """Return the check for a trigger. Raises InputError."""
+    """Convert a PagerDuty ``trigger`` event to a check event. Raises InputError."""
     payload, fields = _described(event)
     labels = {
         "severity": payload.severity,
@@ -76,5 +76,5 @@ def check_of(event: PagerDutyEvent) -> Raw:
 
 
 def log_of(change: PagerDutyChange) -> Raw:
-    """Return the log event for a change. Raises InputError."""
+    """Convert a PagerDuty change event to a log event. Raises InputError."""
     return _described(change)[1] | {"event_type": "log", "level": "change"}
