@@ -35,10 +35,23 @@ tools_python() {
     folder=$(cache_folder)/tools/$PYTHON_VERSION
     if [[ ! -e $folder/ready ]] || ! "$folder/bin/python" -c 'import pip' 2>/dev/null; then
         rm -rf -- "$folder"
-        "$PYTHON" -m venv "$folder" >&2 || die "cannot make a virtual environment in $folder"
+        make_tools "$folder" >&2 || die "cannot make a virtual environment in $folder"
         : >"$folder/ready"
     fi
     printf '%s/bin/python' "$folder"
+}
+
+# Every download waits for pip. Unpacking its wheel is several seconds faster than letting venv install it and setuptools.
+make_tools() {
+    local wheel
+    wheel=$("$PYTHON" -c 'import ensurepip, glob, sysconfig
+folder = sysconfig.get_config_var("WHEEL_PKG_DIR") or ensurepip.__path__[0] + "/_bundled"
+print(max(glob.glob(folder + "/pip-*.whl"), default=""))')
+    if [[ $wheel ]]; then
+        "$PYTHON" -m venv --without-pip "$1" && unpack_wheel "$wheel" "$1/lib/python$PYTHON_VERSION/site-packages"
+    else
+        "$PYTHON" -m venv "$1"
+    fi
 }
 
 ready_tools() {
