@@ -85,6 +85,9 @@ is_current() {
     [[ ! ${FROM_FOLDER:-} || ! -r $(sources_file "$CONTROL") || $(inputs_of "$(sources_file "$CONTROL")") == "$(recorded "$info" inputs)" ]]
 }
 
+# Unlike is_current, this is false for an older version that is held after a rollback.
+is_current_with_loaded_recipe() { [[ $(installed_of "$NAME" recipe) == "$RECIPE" ]] && is_current; }
+
 # Build the loaded package from its fetched files into opt/<name>/<version>, unless a complete build is already there.
 # Sets RELEASE. If the active release has the same files, it is reused, because a new name would restart its server.
 build_package() {
@@ -258,7 +261,7 @@ install_package() {
 prepare_package() {
     load_recipe "$1"
     hold_package "$NAME"
-    if ! must_stay; then
+    if ! is_current_with_loaded_recipe && ! must_stay; then
         fetch_package
         build_package
         is_current || say "  ready     $NAME $RELEASE, in use: $(or_dash "$(installed_of "$NAME")")"
