@@ -21,7 +21,7 @@ _STEP = Fraction(1, 10**_DIGITS)
 
 
 class CountedTime(NamedTuple):
-    """A stretch of time, and how it counts. It includes its start, and not its stop."""
+    """A time range and its availability category, such as up or down. ``stop`` is exclusive."""
 
     start: float
     stop: float
@@ -30,7 +30,7 @@ class CountedTime(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Totals:
-    """The seconds of a period in each category. They add up to the period."""
+    """The seconds that a period has in each availability category, such as up or down. They add up to its length."""
 
     up: float = 0
     down: float = 0

@@ -20,7 +20,7 @@ class SubjectField(NamedTuple):
     """A field that identifies or describes the entity of an event.
 
     Attributes:
-        names: Whether it identifies the source or the entity. None if it only describes the entity.
+        names: What the field identifies: the event's ``source`` or its ``entity``. None if it is only descriptive.
         alias: The name that other monitoring tools use for it, accepted in searches.
     """
 

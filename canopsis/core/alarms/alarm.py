@@ -113,7 +113,12 @@ class FlapHistory(msgspec.Struct, frozen=True):
 
 
 class MuteState(msgspec.Struct, frozen=True):
-    """Marks an alarm as muted. It holds the state (null if none) and the unstable status that were last notified."""
+    """What was last notified about an alarm that is now muted.
+
+    Attributes:
+        state: The last notified state, or null if nobody was notified.
+        status: The status "flapping" or "stealthy" (very short-lived) if that was notified, otherwise 0.
+    """
 
     state: int | None
     status: int = 0
@@ -154,7 +159,8 @@ class Followers(msgspec.Struct, frozen=True):
         hosts: The number of their hosts, excluding the host of the cause.
         burning: The number that are active (neither OK nor cancelled).
         state: The worst state among the active ones.
-        by, detail: The most common reason for a direct link to the cause.
+        by: The most common reason why they are grouped directly under the cause, such as a failed parent host.
+        detail: The host, rule or person that this reason refers to.
     """
 
     alarms: int

@@ -36,7 +36,13 @@ _REMOVAL_STEP_TYPES = {"ack": "ackremove", "assignee": "unassign", "cancel": "un
 
 @dataclass(frozen=True, slots=True)
 class LifecycleRules:
-    """Settings of the alarm life cycle: seconds until an OK or cancelled alarm resolves, and if soft states count."""
+    """The settings that decide when alarms open and resolve.
+
+    Attributes:
+        resolve_delay: The seconds until an alarm that is OK again is resolved.
+        cancel_resolve_delay: The seconds until a cancelled alarm is resolved.
+        soft_states: Whether to apply check results that their source has not confirmed yet (Nagios soft states).
+    """
 
     resolve_delay: float
     cancel_resolve_delay: float
@@ -75,7 +81,7 @@ def has_future_timestamps(alarm: Alarm, now: float) -> bool:
 
 
 class Draft:
-    """Collects what one event changes in an alarm."""
+    """Collects the new field values and history entries that one event gives an alarm."""
 
     def __init__(self, event: Event, alarm: Alarm, now: float) -> None:
         self.event = event
@@ -90,7 +96,7 @@ class Draft:
 
     @classmethod
     def going_on(cls, event: Event, change: Change, now: float) -> Draft:
-        """Return a draft that extends an existing change to an alarm, and may replace its steps."""
+        """Return a draft that extends an existing change to an alarm, and may replace its new history entries."""
         alarm = change.alarm
         draft = cls(event, alarm, now)
         draft.steps = list(change.steps)
@@ -113,7 +119,10 @@ class Draft:
                 self.fields[name] = value
 
     def mark(self, name: MutingMark, mark: Mark) -> None:
-        """Acknowledge, snooze or cancel the alarm. Record its state, and whether the action was on its whole group."""
+        """Acknowledge, snooze or cancel the alarm.
+
+        Also record the alarm's current state, and whether the operator acted on a whole group of alarms.
+        """
         others = [each for each in self.alarm.with_cause if each != name]
         self.set(**{name: mark}, with_cause=[*others, name] if self.event.extra.get(WITH_CAUSE) else others)
         self.set(mark_states=self.alarm.mark_states | {name: self.alarm.state})

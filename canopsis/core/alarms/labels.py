@@ -34,7 +34,7 @@ def labels_by_name(texts: Sequence[str]) -> dict[str, str]:
 
 
 def combined_labels(firing: Sequence[Alert], previous: list[str] | None) -> list[str] | None:
-    """Merge the labels of an alarm's firing alerts into one list that silences can match."""
+    """Merge the labels of an alarm's firing alerts into one list that Alertmanager silences can match."""
     if not firing:
         # A silence also covers the recovery of the alerts that it matched.
         return previous

@@ -35,7 +35,7 @@ class Segment(msgspec.Struct, kw_only=True):
 
 
 def archive_old_steps(alarm: Alarm, fresh: int, name: SegmentIdFactory) -> tuple[Alarm, list[Segment]]:
-    """Move an alarm's older history steps into segments. Return the trimmed alarm and the segments, oldest first.
+    """Archive an alarm's older history entries. Return the trimmed alarm and the archive segments, oldest first.
 
     ``fresh`` is the number of new steps. If it is zero, nothing is moved.
     """
@@ -50,7 +50,7 @@ def archive_old_steps(alarm: Alarm, fresh: int, name: SegmentIdFactory) -> tuple
 
 
 def _count_to_archive(steps: Sequence[Step], kept: int) -> int:
-    """Return how many of the oldest steps to archive, without splitting the steps of one event."""
+    """Return how many of an alarm's oldest history entries to archive, keeping those of one event together."""
     cut = len(steps) - kept
     while 0 < cut < len(steps) and steps[cut].e and steps[cut - 1].e == steps[cut].e:
         cut += 1

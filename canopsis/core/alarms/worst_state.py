@@ -27,6 +27,9 @@ def worst_of(alarm: Mapping[str, Any]) -> tuple[int, str]:
 
 
 def needs_older_steps(alarm: Mapping[str, Any]) -> bool:
-    """Return whether the archived steps have several non-OK states. The initial output may then be of a milder one."""
+    """Return whether an alarm's archived history must be loaded to find the output of its worst state.
+
+    That is so if the archive has several non-OK states, because the initial output may belong to a milder one.
+    """
     counts = [name for step in alarm.get("steps", ()) for name in step.get("counts", {})]
     return sum(f"state{state}" in counts for state in range(1, len(WEIGHTS))) > 1

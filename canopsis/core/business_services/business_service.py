@@ -52,7 +52,7 @@ def check_entity_name(name: str, field: str) -> None:
 
 
 def check_entity_pattern(pattern: dict[str, Any], field: str) -> None:
-    """Raise InputError unless ``pattern`` is valid, and tests only names and facts of entities."""
+    """Raise InputError unless ``pattern`` is valid, and tests only entity names and attributes such as the team."""
     patterns.compile(pattern, field)
     if others := patterns.fields_in(pattern) - PATTERN_FIELDS:
         raise InputError(field, min(others), f"conditions on {', '.join(sorted(PATTERN_FIELDS))}")

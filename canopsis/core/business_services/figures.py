@@ -17,10 +17,10 @@ from canopsis.core.schedules.schedule import Period
 
 @dataclass(frozen=True, slots=True)
 class ReportFrame:
-    """What a report on one business service covers.
+    """The definition of a business service and the time range that an SLA report uses.
 
     Attributes:
-        version: The last definition within the period. Its name, target and zone apply.
+        version: The last definition within the period. Its name, SLA target and time zone apply.
         period: The calendar period.
         measured: The part of the period that has passed, and in which the business service existed.
     """
@@ -60,7 +60,7 @@ def frame_of(versions: Sequence[Version], name: str, now: float) -> ReportFrame 
 
 
 class SlaSeconds(msgspec.Struct):
-    """How the measured time divides. The five parts add up to it."""
+    """The seconds of an SLA period in each availability category. They add up to the measured time."""
 
     up: int
     down: int

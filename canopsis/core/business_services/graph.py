@@ -51,7 +51,7 @@ class Link:
 
 @dataclass(slots=True, eq=False)
 class Node:
-    """A business service with its counters.
+    """A business service in the dependency graph, with the statuses of its members.
 
     Attributes:
         counts: The total weight of its members by status.
@@ -205,7 +205,10 @@ class Graph:
                     yield entity_id, link, link.counted(membership.status)
 
     def _count_matches(self, links: Iterable[Link], change: int) -> None:
-        """Add ``change`` to each pattern's match count. A pattern without matches is one member without data."""
+        """Add ``change`` to the number of entities that each member pattern of a business service matches.
+
+        A pattern that matches nothing counts as one member with the status "no data".
+        """
         for link in links:
             if link.member.pattern:
                 if not link.matches:

@@ -55,7 +55,7 @@ class _StatusFields(msgspec.Struct, kw_only=True):
 
 
 class MemberHealth(_StatusFields, kw_only=True):
-    """A member of a business service, in the state that it counts with."""
+    """A member of a business service, with the state that is used to compute the business service's state."""
 
     name: Annotated[str, Meta(description="A host, a service, a business service, or a pattern without matches.")]
     entity_id: Annotated[str, Meta(description="Empty for a pattern without matches.")] = ""

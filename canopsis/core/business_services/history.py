@@ -1,4 +1,4 @@
-"""The recorded past of a business service, and how it counts under the SLA that applied at the time."""
+"""The status history of a business service, classified as up or down under the SLA that applied at the time."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ CountsAs = Literal[Category, "measured"]
 
 
 class Correction(msgspec.Struct, frozen=True, kw_only=True):
-    """A person's decision that a stretch of the past counts differently. Times are seconds since the epoch."""
+    """A manual correction of how a past time range counts towards an SLA. Times are seconds since the epoch."""
 
     start: int
     stop: int
@@ -105,7 +105,10 @@ class History:
 
 
 def totals_of(pieces: Iterable[Piece], span: Period) -> Totals:
-    """Sum the seconds up, down and so on of the periods within ``span``. Each uses the service hours of its own SLA."""
+    """Sum a business service's seconds in each availability category, such as up or down, within ``span``.
+
+    Each period in ``pieces`` uses the service hours of the SLA that applied to it.
+    """
     by_terms: dict[int, tuple[Sla, list[CountedTime]]] = {}
     for each in pieces:
         by_terms.setdefault(id(each.terms), (each.terms, []))[1].append(CountedTime(*each[:3]))

@@ -56,12 +56,12 @@ def parse_amount(given: int | str, field: str) -> Amount:
 
 @dataclass(frozen=True, slots=True)
 class Needs:
-    """The rule that gives a business service its state.
+    """The rule that derives a business service's state from the states of its members.
 
     Attributes:
-        amount: The business service has the state of the n-th best member, where n is this amount.
-        warn_below: It is at least a warning while less than this is OK.
-        cap: Its worst possible state.
+        amount: How many members must be OK. If that is n, the business service has the state of the n-th best member.
+        warn_below: The state is at least a warning while fewer members than this are OK.
+        cap: The worst state that the business service can have.
         heaviest: The largest weight of a member.
     """
 

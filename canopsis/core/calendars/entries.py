@@ -52,7 +52,7 @@ class CalendarEntry:
     """An imported calendar event or series, or one *part* (an extra or moved occurrence) split off from a series.
 
     Attributes:
-        fields: The fields for the rule. Empty if the entry is rejected, or the file only changes some occurrences.
+        fields: The times and texts to import. Empty if it is rejected, or the file only changes some occurrences.
         skips: The occurrences that other events in the file move or cancel, in the format of a rule's exceptions.
         problem: The reason why the entry is rejected.
         is_ours: Whether Canopsis exported it. The export writes each part as a separate event.
@@ -132,7 +132,10 @@ class _SeriesReader:
         self._current: RawEvent | None = None
 
     def read(self, raw_events: Sequence[RawEvent]) -> dict[str, CalendarEntry]:
-        """Return the entries by id. One invalid event rejects the series, because it could affect any occurrence."""
+        """Convert the calendar events of one series to import entries, by id.
+
+        One invalid event rejects the series, because it could affect any occurrence.
+        """
         try:
             return self._read(raw_events)
         except InputError as error:
@@ -168,7 +171,7 @@ class _SeriesReader:
         return self._entries
 
     def _add_originals(self, originals: Sequence[Event]) -> None:
-        """Add the newest version of the event. Equally new versions with different start times are all kept."""
+        """Keep the newest version of a calendar event for import, or all of the newest if their starts differ."""
         newest = _newest(originals)
         by_start: dict[datetime, _Segment] = {}
         for event in newest:

@@ -70,7 +70,7 @@ class Envelope:
         self.trail[event.event_id] = (*self.trail.get(event.event_id, ()), decision)[:MAX_DECISIONS]
 
     def add(self, more: Envelope) -> None:
-        """Merge another envelope into this one. Decisions are appended, and other entries are replaced."""
+        """Merge in other event metadata. The engines' decisions are appended, and all other entries are replaced."""
         self.entities.update(more.entities)
         self.suppressed.update(more.suppressed)
         self.alerts.update(more.alerts)

@@ -1,4 +1,4 @@
-"""The fast path for checks that need no correction: most events take it, at a third of the cost."""
+"""Decodes the common case, a check event that needs no correction, at a third of the cost of full validation."""
 
 from __future__ import annotations
 

@@ -31,7 +31,11 @@ MatcherSet = frozenset[str | Selection]
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """The entities that a role may access. An entity must match at least one pattern or selection in every set."""
+    """The entities that a role may access.
+
+    ``sides`` holds sets of name patterns (``web*``) and attribute searches (``team:network``). An entity must match at
+    least one item of every set.
+    """
 
     sides: tuple[MatcherSet, ...]
     patterns: tuple[frozenset[str], ...] = field(init=False, compare=False, repr=False)
@@ -94,9 +98,10 @@ def covers(one: Scope | None, other: Scope | None) -> bool:
 
 
 def _set_covers(side: MatcherSet, other: MatcherSet) -> bool:
-    """Return whether one set of patterns includes all that another matches. Only a ``*`` covers a ``*``.
+    """Return whether ``side`` grants access to every entity that ``other`` does.
 
-    Only a selection covers a selection, because its members change with the attributes of entities.
+    A wildcard in ``other`` needs a wildcard in ``side``. An attribute search such as ``team:network`` needs another
+    such search, because its results change with the attributes of entities.
     """
     names, selections = Scope((_patterns(side),)), _selections(side)
     ids = (f"resource:{each}" if "/" in each else f"component:{each}" for each in _patterns(other))

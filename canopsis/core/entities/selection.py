@@ -33,7 +33,9 @@ class Term(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Members:
-    """The entities that a selection currently matches. A service that is not stored yet counts with its host.
+    """The entities that a search such as ``team:network`` currently matches.
+
+    A service that is not in the database yet matches if its host does.
 
     Attributes:
         hosts: The hosts that match with all their services, by name as encoded in entity ids.
@@ -63,7 +65,7 @@ def _expressions(hosts: frozenset[str]) -> tuple[str, ...]:
 
 @dataclass(frozen=True, slots=True)
 class Selection:
-    """Selects the entities that match all terms of a search. ``members`` is empty until it has been looked up."""
+    """A search for entities, such as ``team:network``. ``members`` holds the results once they are looked up."""
 
     terms: frozenset[Term]
     members: Members = Members()

@@ -111,7 +111,7 @@ class SendingPattern(msgspec.Struct, frozen=True):
         return SendingPattern(self.since, received_at, tuple(pauses))
 
     def watch(self) -> SilenceTimeout | None:
-        """Return the silence timeout learnt for the source, or None while there is too little data."""
+        """Return how long the source may send nothing, learnt from its past gaps. None if there is too little data."""
         if len(self.pauses) < MIN_SAMPLES or self.last - self.since < MIN_SAMPLES * self._normal_interval():
             return None
         return SilenceTimeout(float(round(SILENCE_FACTOR * self._normal_interval())))

@@ -149,7 +149,7 @@ class FilterResult:
 def apply_filters(filters: Filters, event: Event, now: float, known: KnownEntity = UNKNOWN) -> FilterResult | None:
     """Apply the matching filter rules to an event, in order. Return None if no rule applies.
 
-    Each rule sees the changes of earlier rules, and the ``known`` facts about the event's original entity. Internal
+    Each rule sees the changes of earlier rules, and the ``known`` attributes of the event's original entity. Internal
     events are never filtered. Events moved from another partition are skipped, because they were filtered there.
     """
     matching = filters.matching(with_facts(event, known), now)
@@ -174,7 +174,7 @@ def apply_filters(filters: Filters, event: Event, now: float, known: KnownEntity
 
 
 def with_facts(event: Event, known: KnownEntity) -> Event:
-    """Return the event with its entity's facts added, for pattern matching. The event's own values take precedence."""
+    """Return the event with its entity's attributes, such as the team, for matching. The event's own values win."""
     if known is UNKNOWN:
         return event
     extra = fields_of(known)

@@ -207,7 +207,10 @@ class CauseGraph:
         return min(self._open_nodes(self._offers[key]), key=_rank, default=None)
 
     def _retained_edge(self, node: AlarmNode, old: Edge | None, now: float) -> Edge | None:
-        """Keep an alarm's old link if it or its cause has recovered, so that a group stays intact while it clears."""
+        """Return an alarm's previous link to its cause if the link should outlast the recovery of either alarm.
+
+        This keeps a group intact while it clears.
+        """
         root = self.standing.get(node.id, UNGROUPED).cause
         ungrouped_by_operator = node.placed is not None and not node.placed.cause
         if old is None or root is None or ungrouped_by_operator:

@@ -22,7 +22,12 @@ BASE_FIELDS = frozenset({*NAMES, "state", "updated", "cancel", "maintenance", "t
 
 
 class GroupingKey(NamedTuple):
-    """Matches related alarms: a grouping rule's id and the field values it compares. No rule means "host down"."""
+    """A lookup key that related alarms have in common.
+
+    Attributes:
+        rule: The id of a grouping rule. Empty for the built-in grouping under a host that is down.
+        values: The alarm's values in the fields that the rule compares, or else the name of that host.
+    """
 
     rule: str
     values: tuple[Hashable, ...]
@@ -40,9 +45,9 @@ class AlarmNode(msgspec.Struct, frozen=True, gc=False):
         began: When the alarm entered its current state.
         active: The alarm is neither OK nor cancelled.
         uplinks: The parents of its host.
-        offers: The keys for which it can be the cause of other alarms.
-        wants: The keys under which it looks for a cause.
-        shares: The keys under which it can join a burst of similar alarms.
+        offers: The lookup keys, such as "host sw1 is down", by which other alarms find this one as their cause.
+        wants: The lookup keys by which this alarm finds its own cause.
+        shares: The lookup keys by which it is grouped with similar alarms that begin at about the same time.
     """
 
     id: str

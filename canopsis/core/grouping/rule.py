@@ -74,7 +74,14 @@ MAX_KEYS = 20
 
 @dataclass(frozen=True, slots=True)
 class CompiledGroupingRule:
-    """A compiled grouping rule. ``within`` is in seconds. ``fields`` are the fields that ``cause`` and ``same`` use."""
+    """A rule for grouping related alarms, compiled for matching.
+
+    Attributes:
+        within: The seconds within which similar alarms must begin, or by which an alarm may precede its cause.
+        is_cause: Tests whether an alarm can be the root cause. None if the rule has no conditions for a cause.
+        readers: One getter for each field in which the alarms of a group must have the same value.
+        fields: The names of the alarm fields that ``is_cause`` and ``readers`` read.
+    """
 
     within: float
     is_cause: Matcher | None
@@ -82,7 +89,10 @@ class CompiledGroupingRule:
     fields: frozenset[str]
 
     def keys(self, alarm: object) -> list[tuple[Hashable, ...]]:
-        """Return each combination of an alarm's values in the ``same`` fields. An empty field gives no keys."""
+        """Return an alarm's values in the fields that the alarms of a group must share.
+
+        List fields such as tags give one tuple per combination. If any field is empty, the result is empty.
+        """
         found: list[tuple[Hashable, ...]] = [()]
         for read in self.readers:
             value = read(alarm)

@@ -117,7 +117,7 @@ def is_soft(event: Check, rules: LifecycleRules) -> bool:
 
 
 def can_skip_lifecycle(event: Event, alarm: Alarm | None, rules: LifecycleRules, now: float) -> bool:
-    """Return whether an event can skip the life cycle: it is no redelivery, and changes at most ``last_event``."""
+    """Return whether an event would change at most the alarm's ``last_event`` time, and is not a redelivery."""
     if type(event) is not Check:
         return alarm is None and type(event) is not Resolve and type(event) not in OPENING
     if is_soft(event, rules):

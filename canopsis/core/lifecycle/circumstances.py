@@ -35,7 +35,13 @@ class TimingRules:
 
 
 class AlarmContext(NamedTuple):
-    """The context of an entity's alarm. ``swings`` comes from its previous alarm, because flapping spans alarms."""
+    """The inputs for updating an alarm, apart from the event itself.
+
+    Attributes:
+        rules: The maintenance windows, flapping rules and delay rules.
+        known: The attributes of the alarm's entity, such as its team.
+        swings: The recent state changes of the entity's previous alarm, because flap detection spans alarms.
+    """
 
     rules: TimingRules = TimingRules()
     known: KnownEntity = UNKNOWN
@@ -65,7 +71,7 @@ def apply_context(change: Change, before: Alarm | None, event: Event, around: Al
 
 
 def _has_no_context(alarm: Alarm, around: AlarmContext) -> bool:
-    """Return whether no rule or entity attribute applies to the alarm, or did before. This is the fast path."""
+    """Return whether there are no maintenance windows, timing rules or entity attributes to apply or to undo."""
     rules = around.rules
     if around.known is not UNKNOWN or rules.windows.rules or rules.flapping.rules or rules.delays.rules:
         return False
@@ -102,7 +108,10 @@ def _apply_timing_rules(draft: Draft, alarm: Alarm, state_before: int, around: A
 
 
 def _update_unstable_status(draft: Draft, status_before: int) -> None:
-    """Update the status if the alarm became or stopped being unstable, leaving at most one status step per event."""
+    """Update an alarm's status when it starts or stops being flapping or stealthy (very short-lived).
+
+    This replaces any status change that the same event has already added to the alarm's history.
+    """
     alarm = draft.alarm
     if draft.now_has("unstable") == alarm.unstable:
         return

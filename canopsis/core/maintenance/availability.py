@@ -36,7 +36,7 @@ class MaintenancePeriod(NamedTuple):
 
 
 class Interval(NamedTuple):
-    """A period in which an entity's state and circumstances did not change."""
+    """A period in which an entity's state, maintenance and presence of data did not change."""
 
     start: float
     stop: float

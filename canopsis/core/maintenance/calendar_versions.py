@@ -1,4 +1,4 @@
-"""Compares the events of a calendar with the records of earlier imports."""
+"""Detects which calendar events are outdated or unchanged since they were last imported as maintenance windows."""
 
 from __future__ import annotations
 
@@ -48,7 +48,10 @@ def outdated_ids(entries: Mapping[str, CalendarEntry], records: Mapping[str, Imp
 
 
 def is_unchanged(entry: CalendarEntry, record: ImportRecord | None, stored: Window | None) -> bool:
-    """Return whether a calendar event's times are unchanged since its last import. ``stored`` must have ``updated``."""
+    """Return whether a calendar event's times are unchanged since its last import.
+
+    ``stored`` is the maintenance window from that import, and must include its ``updated`` timestamp.
+    """
     if stored is None or "unusable" in stored or not entry.fields:
         return False
     if record is not None:

@@ -15,7 +15,12 @@ _MAX_JOINED_PERIODS = 100
 
 
 class DeadlineExtension(msgspec.Struct, frozen=True):
-    """Records that an expected event was due in closed hours: the time of the last event, and when those hours end."""
+    """Postpones a "no events" alarm, because the missing event was due outside the entity's operating hours.
+
+    Attributes:
+        last: The time of the entity's last event.
+        until: When the operating hours resume.
+    """
 
     last: float
     until: float

@@ -10,8 +10,9 @@ from canopsis.core.matching.preconditions import Pattern
 
 
 class Prefilter:
-    """Splits patterns into those with conditions on ``lasting`` fields, which are constant per entity, and the rest.
+    """Quickly rules out events that cannot match any of the given patterns.
 
+    ``lasting`` names the fields that are constant per entity. Conditions on them need only one test per entity.
     An event cannot match any pattern if both ``concerns_entity`` and ``concerns_event`` return False. ``other_fields``
     holds the fields that ``concerns_event`` reads.
     """

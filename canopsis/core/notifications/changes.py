@@ -9,7 +9,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     """One event's effect on an alarm. It is stored as an array, so new fields go at the end and need a default.
 
     Attributes:
-        words: The change types, such as ``opened`` or ``ack``. Muted steps are omitted.
+        words: The change types, such as ``opened`` or ``ack``. Those that must not notify are omitted.
         triggered: The rules with recipients (``to``) that match the alarm and subscribe to one of these types.
         to: The receivers that an operator sends the alarm to manually.
         state: The alarm's state after the change. None if the record does not come from an event.

@@ -103,7 +103,7 @@ class Directory:
         tracking_notifiers: Collection[str] = (),
         repeating_notifiers: Collection[str] = (),
     ) -> Directory:
-        """Build the directory from the stored items of ``KINDS``, given by kind and id."""
+        """Build the directory from the stored receivers, contacts, rotas, teams and settings, keyed by kind and id."""
         receivers = by_kind[receiver.KIND.name]
         settings = by_kind[notification_settings.KIND.name].get(notification_settings.DEFAULT)
         return cls(
@@ -118,7 +118,10 @@ class Directory:
 
     @cached_property
     def contact_roles(self) -> frozenset[str]:
-        """The alarm fields (team, owner, assignee) that contacts forward to. Any rule may depend on them indirectly."""
+        """The alarm fields that contacts' addresses refer to, such as ``team`` for ``alarm:team``.
+
+        Any rule may depend on these fields indirectly, by notifying such a contact.
+        """
         return alarm_roles(address for person in self.contacts.values() for address in person.to)
 
     def audience(self, addresses: Iterable[str], owners: Collection[str], now: float) -> Audience:
@@ -161,7 +164,10 @@ class Directory:
         return [] if found is None else found.addresses(address.place, address.role)
 
     def _owner_addresses(self, text: str, owners: Collection[str]) -> list[str]:
-        """Resolve an ``alarm:`` address. Without a suffix such as ``/2``, a contact comes before a team of its id."""
+        """Resolve an address such as ``alarm:team`` to the contact or team that this field of the alarm names.
+
+        If both have that id, the contact wins, unless the address has a suffix such as ``/2`` (second on call).
+        """
         role, slash, suffix = text.removeprefix("alarm:").partition("/")
         addresses = []
         for name in (owner.removeprefix(f"{role}:") for owner in sorted(owners) if owner.startswith(f"{role}:")):

@@ -196,7 +196,7 @@ class Escalator:
         return self._flapping_occasion(page) if self.run.flapping else None
 
     def _flapping_occasion(self, page: Page) -> Occasion | None:
-        """Return why a flapping alarm needs another page: it stayed down, or its group has multiplied."""
+        """Return why a flapping alarm needs another page: it stayed down, or many more alarms are grouped under it."""
         if page.at < self._stayed_down_at <= self._now:
             return "stayed_down"
 
@@ -359,7 +359,10 @@ class Escalator:
         return recipient.page if recipient.is_current or not self.run.escalates else None
 
     def _reach_of(self, names: Iterable[str], step: int = 0) -> Reach:
-        """Return the best delivery state among these destinations. Only pages for ``step`` or later count."""
+        """Return whether a page has reached any of these destinations, is still being sent, or neither.
+
+        A delivered page counts only if it was for the escalation step ``step`` or a later one.
+        """
         reach = Reach.NOBODY
         for name in names:
             page = self._counting_page(name)
@@ -382,7 +385,7 @@ class Escalator:
         return page.result is DeliveryResult.PENDING and self._now < _deadline_of(page)
 
     def _follow_private_receiver(self) -> None:
-        """Track the deliveries of a rule with a ``notifier``, whose messages the worker has already queued."""
+        """Track the delivery of an already queued message, for a rule that has its own notifier and no recipients."""
         page = self.notice.ensure_recipient(PRIVATE_RECEIVER).page
         if page is None or page.result is DeliveryResult.DELIVERED:
             self.reach = Reach.REACHED
@@ -448,7 +451,7 @@ class Escalator:
 
     @property
     def _reported_severity(self) -> int:
-        """The worst state that a message shows: that of the alarm, or of any follower."""
+        """The severity that a message reports: the worst among the alarm and the alarms grouped under it."""
         alarm = self._situation.alarm
         follower_state = 0 if alarm.followers is None else alarm.followers.state
         return max(self._severity, WEIGHTS[alarm.state], WEIGHTS[follower_state])

@@ -57,7 +57,7 @@ def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> di
 
 
 def note_reached_alone(escalators: Sequence[Escalator], situation: Situation) -> None:
-    """If a rule reached somebody about a grouped alarm directly, record that for the escalation of its cause."""
+    """Record that somebody was paged about a grouped alarm itself, so its root cause needs no fallback page for it."""
     if any(each.reach is Reach.REACHED and each.rule.mode is Mode.PAGING for each in escalators):
         for notice in situation.notices:
             if notice.problem is not None:
@@ -67,7 +67,10 @@ def note_reached_alone(escalators: Sequence[Escalator], situation: Situation) ->
 def _uncovered_alarms(
     escalator: Escalator, escalators: Sequence[Escalator], situation: Situation, *, by: Sequence[Reach]
 ) -> set[str]:
-    """Return the ids of an escalation's alarms for which no escalation has one of the delivery states in ``by``."""
+    """Return the ids of an escalation's alarms about which no escalation has reached anybody.
+
+    ``by`` lists the delivery states that count as having reached somebody.
+    """
     if escalator.reach in by:
         return set()
     alarm_ids = {problem.alarm_id for problem in escalator.unreported_problems() if not problem.reached_alone}

@@ -43,7 +43,10 @@ def message_status(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
 
 
 def webhook_status(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
-    """Return the severity label for webhooks. It is never ``closed``, and for an open alarm it ignores the group."""
+    """Return the severity label for webhooks, such as ``critical`` or ``resolved``, but never ``closed``.
+
+    The alarms grouped under this one affect the label only in the message about its resolution.
+    """
     if RESOLVED not in happened:
         return STATES[alert["state"]]
     return message_status(alert, happened) if count_active_followers(alert) else "resolved"

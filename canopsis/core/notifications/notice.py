@@ -44,11 +44,11 @@ class Muting(StrEnum):
 
 
 class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """A summary of an alarm that is due for notification. A grouped alarm stores one for its cause to read.
+    """A summary of an alarm that is due for notification. The escalation of its root cause, if any, reads it.
 
     Attributes:
         owners: Its team, owner and assignee, as ``directory.owners_of`` returns them.
-        severity: The weight of its state.
+        severity: The rank of its state. Higher is worse.
         due_at: When the rule's delay (``after``) ran out.
         changed_at: When it joined its group or last got worse. An earlier acknowledgement does not cover it.
         muting: Whether it is acknowledged, snoozed or otherwise muted.
@@ -164,14 +164,14 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         since: When the problem began, moved forward by the length of each short recovery.
         break_at: When the alarm turned OK or stopped matching. None once the problem is back.
         observed_at: The time up to which ``since`` and ``break_at`` account for the alarm's changes.
-        severity: The weight of the alarm's state when it was last seen.
+        severity: The rank of the alarm's state when it was last seen. Higher is worse.
         regrouped: When the alarm last joined or left a group.
-        under: The id of the cause's notice, while that pages on this alarm's behalf.
+        under: The id of the root cause's ``Notice``, while pages about the root cause cover this alarm.
         problem: The summary of this alarm that the cause's notice reads.
         cause_name: The name of that cause. It is kept until the alarm has been announced on its own.
         runs: The active and paused escalations.
-        announced: The owners of each escalation that has reached somebody.
-        addresses: The addresses of all steps reached so far. Updates go to whoever is on call for them.
+        announced: The team, owner and assignee of each escalation that has reached somebody.
+        addresses: The addresses of all escalation steps reached so far. Updates go to whoever is on call for them.
         owners: The owners of all escalations so far, for resolving ``addresses``.
         has_marks: Whether this notice has caused a "nobody notified" marker that may still be set.
         last_state: The alarm's state in the last message.

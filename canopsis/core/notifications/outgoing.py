@@ -38,7 +38,7 @@ class OutgoingMessage:
     context: MessageContext = NO_CONTEXT
 
     def alert(self, alarm: Alarm, now: float) -> dict[str, Any]:
-        """Return the snapshot of the alarm to store in the outbox, with one step for each reported change."""
+        """Return the snapshot of the alarm to store in the outbox, with one history entry for each reported change."""
         real_steps = {step.type: step for step in alarm.steps if not step.muted and self.event_id in ("", step.e)}
         steps = [
             real_steps.get(word) or Step(word, now, SYSTEM, "", alarm.state, self.event_id)

@@ -45,7 +45,7 @@ class RoundResult:
 
     Attributes:
         alarms: The alarms that were read, by id.
-        notices: The notices that have changed, by id.
+        notices: The changed notices, by id. A notice is the notification state of one rule for one alarm.
         new_notice_ids: The changed notices that were not stored before.
         cause_notice_ids: The changed notices that have, or had, alarms grouped under them.
         messages: The messages to queue, in order.

@@ -45,7 +45,7 @@ class Routing:
 
 
 def is_relevant(event: Event, alert: Alert, rules: Rules) -> bool:
-    """Whether a change can affect any notification."""
+    """Whether a change of an alarm can affect any notification."""
     if TEST_TAG in alert["tags"]:
         return False
     # Many checks change their output every time. That matters only if a pattern reads it.

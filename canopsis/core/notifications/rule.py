@@ -75,7 +75,7 @@ class NotificationRule(Rule, kw_only=True):
 
     @property
     def writes_back(self) -> bool:
-        """Whether the rule sends acknowledgements to a monitoring tool. It then ignores ``on``."""
+        """Whether the rule sends acknowledgements back to a monitoring tool, whatever change types it subscribes to."""
         return self.notifier.startswith(NOTIFIER_PREFIX)
 
     @property

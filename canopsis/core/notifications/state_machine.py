@@ -111,7 +111,7 @@ def close_notice(notice: Notice) -> None:
 
 
 def release_recipients(notice: Notice) -> None:
-    """Expire the pages of recipients who are no longer in any escalation, so that they are paged if they return."""
+    """Mark recipients who have left all escalations of an alarm, so that they are paged again if they rejoin one."""
     if notice.rule == BY_HAND:
         return
     responsible = {name for run in notice.runs for name in run.audience}
@@ -153,7 +153,7 @@ def _end_runs(notice: Notice, runs: Collection[EscalationRun]) -> None:
 
 
 class _Transition:
-    """Decides whether a rule that reports problems pages for an open alarm now, and updates its escalations."""
+    """Decides whether one notification rule pages for an open alarm now, and updates its escalations."""
 
     def __init__(
         self,
@@ -426,7 +426,10 @@ class _Transition:
             _end_runs(self._notice, [run])
 
     def _is_known_to(self, owners: Owners) -> bool:
-        """Whether these owners need no page about an acknowledged group: they were notified, or it was taken over."""
+        """Whether a team, owner and assignee need no page about alarms whose root cause is acknowledged.
+
+        That is so if they were already notified, or are responsible for the root cause that somebody is now handling.
+        """
         if owners in self._notice.announced:
             return True
         # Whoever handles the cause before its first page has taken it over from the people responsible for it.

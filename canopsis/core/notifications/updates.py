@@ -23,7 +23,10 @@ _TAKING_OVER = ("ack", "snooze")
 
 
 class Updater:
-    """Sends one rule's updates about one alarm. Create it before paging, so that it sees only earlier recipients."""
+    """Notifies a rule's earlier recipients of changes to an alarm, such as an acknowledgement.
+
+    Create it before new pages are queued, so that first-time recipients do not get these updates.
+    """
 
     def __init__(self, notice: Notice, rule: ActiveRule | None, situation: Situation) -> None:
         self._notice = notice

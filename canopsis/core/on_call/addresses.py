@@ -26,11 +26,11 @@ _ALARM_ROLES = ("team", "owner", "assignee")
 
 
 class Address(NamedTuple):
-    """A parsed recipient.
+    """A parsed recipient of notifications, such as ``contact:alice`` or ``rota:ops/2``.
 
     Attributes:
         name: An id, a mail address or a field of the alarm.
-        place: 2 for the second on call.
+        place: The on-call position: 1 for primary, 2 for secondary.
         role: ``manager`` or ``members`` of a team; empty for whoever is on call.
     """
 

@@ -1,4 +1,7 @@
-"""Adds and removes on-call overrides. Those with ``by`` were added by a user; the rest are part of the rota itself."""
+"""Adds and removes overrides, which put a substitute on call for a period.
+
+An override that a user added names that user in ``by``. The others are part of the definition of the rota.
+"""
 
 from __future__ import annotations
 

@@ -126,7 +126,7 @@ def _idle_turns_in_weeks(off_hours: _OffHours, weeks: int) -> int:
 
 @lru_cache(maxsize=1000)
 def _leaves_out_member(off_hours: _OffHours, members: Sequence[str]) -> bool:
-    """Return whether a member would never be on call if turns outside the rota's hours counted too."""
+    """Return whether a member would never be on call if the rotation also advanced outside the rota's hours."""
     turns_per_cycle = WEEK // gcd(off_hours.length, WEEK)
     inspected = min(lcm(turns_per_cycle, len(members)), _MAX_TURNS_INSPECTED)
     spend(inspected)

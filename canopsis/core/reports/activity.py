@@ -30,7 +30,7 @@ _SATURDAY = 5
 
 @dataclass(frozen=True, slots=True)
 class Page:
-    """A delivered message that asks for attention.
+    """A delivered notification that asked its recipient to act on an alarm.
 
     Attributes:
         destination: The id of a receiver, or a mail address. Empty for a rule with a notifier of its own.

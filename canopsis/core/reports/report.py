@@ -32,7 +32,7 @@ class TimeFigures(msgspec.Struct):
 
 
 class ReportFigures(msgspec.Struct, kw_only=True):
-    """The figures of one period. An alarm belongs to the day on which it opened."""
+    """The alarm and paging statistics of one period. An alarm belongs to the day on which it opened."""
 
     period: str
     first_day: date
@@ -71,14 +71,14 @@ class NoisyCheck(msgspec.Struct, kw_only=True):
 
 
 class SlaResult(msgspec.Struct):
-    """The SLA figures of a business service, in the zone of its SLA."""
+    """The SLA figures of a business service for this period and the previous one, in the time zone of its SLA."""
 
     current: SlaFigures
     previous: SlaFigures | None
 
 
 class PeriodReport(msgspec.Struct, kw_only=True):
-    """What happened in a period. Times are seconds since the epoch."""
+    """A report on the alarms, pages and SLAs of a period. Times are seconds since the epoch."""
 
     team: str = ""
     site: str = ""
@@ -99,7 +99,7 @@ class PeriodReport(msgspec.Struct, kw_only=True):
 
 
 class WorkloadFigures(msgspec.Struct, kw_only=True):
-    """A person's pages in one period. An interruption is any page but a mail; those within 60 s are one."""
+    """A person's pages in one period. Any page except a mail is an interruption; pages within 60 s count as one."""
 
     pages: int
     business_hours: Annotated[int, Meta(description="Interruptions from 08:00 to 18:00, Monday to Friday.")]
@@ -110,7 +110,7 @@ class WorkloadFigures(msgspec.Struct, kw_only=True):
 
 
 class Workload(msgspec.Struct):
-    """What a contact was asked to do. Times of day are those of the contact's zone."""
+    """The pages and on-call time of a contact. Times of day are in the contact's time zone."""
 
     contact: str
     name: str
@@ -129,7 +129,7 @@ class Coverage(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ReportRequest:
-    """What to report on. ``is_visible`` tells whether the reader may see the entity with a given id."""
+    """The parameters of a report. ``is_visible`` tells whether the reader may see the entity with a given id."""
 
     period: CalendarPeriod
     subject: Subject

@@ -1,4 +1,4 @@
-"""Reduces the history of a business service to what a status page shows: one word now, and one for each day."""
+"""Computes the condition of a business service for a status page, such as ``outage``: now, and for each day."""
 
 from __future__ import annotations
 

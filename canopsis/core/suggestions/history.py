@@ -1,4 +1,4 @@
-"""Reduces a stored alarm to what suggestions and replays need."""
+"""Extracts from stored alarms the data for suggesting noise-reducing rules and testing them on past alarms."""
 
 from __future__ import annotations
 
@@ -13,14 +13,15 @@ from canopsis.core.reports.alarm_sums import recovery_time
 
 @dataclass(frozen=True, slots=True, eq=False)
 class PastAlarm:
-    """An alarm as a stretch of time.
+    """A summary of a past alarm, used to suggest rules that reduce noise and to estimate their effect.
 
     Attributes:
         ended: When it last returned to OK, or else when it was resolved. For an open problem, the present time.
-        healed: It returned to OK.
-        touched: A person acted on it.
-        was_quiet: It ended muted or grouped under a cause, so a further rule would have saved nothing.
-        fields: What patterns see. The state and the output are those of its worst moment.
+        healed: Whether it returned to OK.
+        touched: Whether a person acted on it, for example by acknowledging it.
+        was_quiet: Whether it ended muted or grouped under a root cause, so that a new rule would save no pages.
+        pages: The number of pages that were sent about it.
+        fields: The alarm fields that rules are matched against, with its worst state and the output at that time.
     """
 
     id: str

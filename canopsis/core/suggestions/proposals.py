@@ -43,10 +43,10 @@ _Parents = Mapping[str, Collection[str]]
 
 
 def propose(alarms: _Alarms, *, parents: _Parents, timezone: str, now: float) -> list[Suggestion]:
-    """Return all suggestions, those that save the most first. Raises InputError.
+    """Suggest rules and parent hosts that reduce noise, those that save the most pages first. Raises InputError.
 
     Args:
-        parents: The present parents of each host that exists, by name.
+        parents: The current parent hosts of each existing host, by host name.
         timezone: The zone in which times of day are compared.
     """
     # A business service always follows its members, and its alarm is meant to stand alone.
@@ -89,7 +89,7 @@ def _rule_suggestion(
 
 
 def _delay(alarms: _Alarms) -> Suggestion | None:
-    """Suggest the shortest delay that silences most alarms of one check."""
+    """Suggest the shortest notification delay within which most alarms of one check cleared by themselves."""
     check = alarms[0]
     for seconds in DELAYS:
         healed = sum(each.heals_within(seconds) and not each.touched for each in alarms)
@@ -141,7 +141,7 @@ def _followed(evidence: Evidence) -> str:
 
 
 def _evidence(cause: str, followers: Iterable[str], found: Sequence[AlarmSequence], *, same_host: bool) -> Evidence:
-    """Summarise how often other alarms followed ``cause``. The count is that of the one that followed least often."""
+    """Summarise how often other kinds of alarm began soon after ``cause``. The lowest of their counts is reported."""
     return Evidence(
         subject=cause,
         followers=sorted(followers),

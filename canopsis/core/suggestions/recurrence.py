@@ -26,12 +26,13 @@ _LONGEST = timedelta(hours=4)
 
 @dataclass(frozen=True, slots=True)
 class Recurrence:
-    """A period that contains the regular failures.
+    """A daily or weekly time window in which a check regularly fails.
 
     Attributes:
         start, stop: Its first occurrence, in local time without a zone.
         weekdays: The days on which it starts, where Monday is 0. Empty means every day.
-        times, out_of: On how many of those days the check failed.
+        times: The number of those days on which the check failed.
+        out_of: The number of those days that were examined.
     """
 
     start: datetime

@@ -52,7 +52,7 @@ class ReplayedAlarm(msgspec.Struct):
 
 
 class Replay(msgspec.Struct, kw_only=True):
-    """What a rule would have done. Alarms that were muted or grouped anyway are left out."""
+    """The effect that a rule would have had on past alarms, except those that were muted or grouped anyway."""
 
     silenced: Annotated[int, Meta(description="The alarms that would have notified nobody.")]
     pages_saved: Annotated[int, Meta(description="The pages that were sent about them; known for 30 days.")]

@@ -30,7 +30,12 @@ _SHIFTS = ((-3, -2, -1, 1, 2, 3), (-14, -7, 7, 14))
 
 
 class Onset(NamedTuple):
-    """The beginning of an alarm. Only alarms in the same ``place`` are compared."""
+    """The beginning of an alarm.
+
+    Attributes:
+        kind: What failed: a service name or an entity id.
+        place: Only alarms with the same value, such as a host name, are compared.
+    """
 
     at: float
     kind: str

@@ -1,4 +1,4 @@
-"""A suggestion, with its evidence and the API requests that accept it."""
+"""A suggested configuration change that reduces alarm noise, with its evidence and the API requests that apply it."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SuggestionKind = Literal["delay", "window", "grouping", "parent"]
 
 
 class SuggestedRequest(msgspec.Struct):
-    """A request to the ordinary API. The path is below `/api/v1`."""
+    """An API request that applies a suggested configuration change. The path is relative to `/api/v1`."""
 
     method: Literal["POST", "PATCH"]
     path: str
@@ -23,7 +23,7 @@ class SuggestedRequest(msgspec.Struct):
 
 
 class Evidence(msgspec.Struct, kw_only=True):
-    """What was observed. Fields that do not apply to the kind of suggestion are empty."""
+    """The statistics of past alarms that justify a suggested rule. Fields that do not apply to its kind are empty."""
 
     subject: Annotated[str, Meta(description="The check that is noisy, or the cause.")]
     times: Annotated[int, Meta(description="How often it healed in time, failed on schedule, or was followed.")]
@@ -36,14 +36,14 @@ class Evidence(msgspec.Struct, kw_only=True):
 
 
 class SuggestionRejection(msgspec.Struct, kw_only=True):
-    """Says who does not want a suggestion. ``at`` is in seconds since the epoch."""
+    """Who rejected a suggested configuration change, and when, in seconds since the epoch."""
 
     author: str
     at: float
 
 
 class Suggestion(msgspec.Struct, kw_only=True):
-    """A change that would have made the past quieter. Nothing happens until somebody sends its requests."""
+    """A configuration change that would have reduced past alarm noise. Sending its `requests` applies it."""
 
     id: Annotated[str, Meta(description="It stays the same over time, and becomes the id of the rule.")]
     kind: SuggestionKind

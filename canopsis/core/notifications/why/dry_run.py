@@ -28,7 +28,10 @@ from canopsis.errors import RuleFailure
 
 
 class StageResult(msgspec.Struct):
-    """Whether the alarm passes one notification stage, regardless of the others. ``outbox`` passes if it is sent."""
+    """Whether an alarm passes one stage of the notification pipeline, regardless of the other stages.
+
+    The stage ``outbox`` passes if a message would be sent.
+    """
 
     stage: Stage
     passed: bool
@@ -89,12 +92,12 @@ def _is_forwarding(rule: ActiveRule) -> bool:
 
 
 def _forwards_single_actions(rule: ActiveRule) -> bool:
-    """Return whether a rule forwards an operator action on a single alarm, which grouping does not suppress."""
+    """Return whether a rule reports operator actions, such as ``ack``, even on an alarm that is part of a group."""
     return _is_forwarding(rule) and not rule.act.on <= {RESOLVED, JOIN, LEAVE}
 
 
 def _simulated_changes(rules: Collection[ActiveRule], inputs: DryRunInput) -> list[AlarmChange]:
-    """Simulate the changes that the dispatcher would receive: the start of the problem, and the actions just now."""
+    """Build the alarm changes for a dry run: the start of the problem, and each action that the rules forward."""
     alarm, forwarding_rules = inputs.alarm, [each for each in rules if _is_forwarding(each)]
     problem_rule_ids = tuple(each.rule.id for each in rules if not _is_forwarding(each))
     changes = [AlarmChange(alarm.id, "problem", (*PROBLEM_WORDS,), problem_rule_ids, (), alarm.state, inputs.since)]

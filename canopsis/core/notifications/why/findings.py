@@ -55,5 +55,5 @@ def verdict_at(rule: str, now: float, verdict: Verdict) -> Finding:
 
 
 def log_of(notice: Notice, through: str = "") -> list[Finding]:
-    """Return the decision log of one rule for one alarm, as findings."""
+    """Return the logged decisions of one notification rule about one alarm, in the form that the API shows."""
     return [finding(notice.rule, each, through=through) for each in notice.log]

@@ -27,7 +27,7 @@ class Scenario:
         directory: The receivers, contacts and rotas.
         alarms: The alarm and its cause, if the user may see them.
         notices: The notification state of these alarms.
-        followers: The alarms grouped under them, each as the id of the cause's notice and the alarm's problem.
+        followers: A summary of each alarm grouped under them, paired with the id of its cause's item in ``notices``.
     """
 
     rules: Mapping[str, ActiveRule]
@@ -80,7 +80,7 @@ def without_expired_mutes(alarm: Alarm, now: float) -> Alarm:
 def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[AlarmChange] = ()) -> list[Finding]:
     """Predict the notification decisions about an alarm and its cause from ``now`` on.
 
-    The first findings show what currently holds each rule back. Only the next reminder of each rule is included.
+    The first results show why each rule is not notifying now. Only the next reminder of each rule is included.
     """
     rules = dict(scenario.rules)
     records = _ForecastRecords(
@@ -120,7 +120,7 @@ def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[Ala
 
 
 def _notices_for(alarm: Alarm, stored: Mapping[str, Notice]) -> Iterator[Notice]:
-    """Yield the alarm's own notices (its state per rule), and those of the cause that notifies on its behalf."""
+    """Yield an alarm's notification state for each rule, and that of a root cause whose pages cover the alarm."""
     for notice in stored.values():
         if notice.alarm_id == alarm.id:
             yield notice
