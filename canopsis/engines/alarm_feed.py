@@ -1,4 +1,4 @@
-"""Follows the alarms in one topic of the change feed, for a periodic task that keeps them in memory."""
+"""Reads alarm changes from the change feed, so that a periodic task can keep its cache of open alarms current."""
 
 from __future__ import annotations
 
@@ -41,7 +41,8 @@ def current_alarms(
 ) -> tuple[set[str], list[Document]]:
     """Return the ids of all changed alarms, and the data of the open ones. Raises StoreError.
 
-    Snapshots are used where they are reliable. The other alarms, and the ``doubtful`` ones, are read from the database.
+    The change feed's copy of an alarm is used if it is current and has all ``fields``. The other alarms, and those
+    whose id is in ``doubtful``, are read from the database.
     """
     to_read = changed.unknown | doubtful
     if not changed.is_complete:

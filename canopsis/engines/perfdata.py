@@ -87,7 +87,7 @@ class _Compaction:
         self._reached = Progress()
 
     def step(self, before: int, ctx: Context) -> Effects:
-        """Return the writes for the next chunk of values, up to the log position ``before``."""
+        """Return the writes that copy the next metric values to hourly documents, up to event log id ``before``."""
         reached = ctx.ask(event_log.progress, event_log.HOURLY)
         if not self._buffered or reached != self._reached:
             self._read(reached, before, ctx)

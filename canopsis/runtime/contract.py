@@ -227,7 +227,7 @@ def to_the_chain(events: Sequence[Event]) -> list[Publication]:
 
 
 def _as_from_a_source(event: Event) -> bytes:
-    """Encode an event for the cleaner. It requires the state of a check, which ``encode`` omits if it is OK."""
+    """Encode an event as a monitoring tool would: an OK check keeps ``state``, which input validation requires."""
     if type(event) is Check and not event.state:
         return _ENCODER.encode(msgspec.to_builtins(event) | {"state": 0})
     return encode(event)

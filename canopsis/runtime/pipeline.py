@@ -46,7 +46,7 @@ class Stage:
     Attributes:
         local: The next engines in this process.
         remote: The next engines in other processes.
-        moves: Whether the engine has queues to requeue moved events to. If not, they are forwarded.
+        moves: Whether an event whose entity changed is requeued to its new partition. If not, it is forwarded.
     """
 
     engine: Engine

@@ -183,14 +183,14 @@ class Runner:
     def _publish(
         self, batch: ProcessedBatch, rejected: Rejections, outbox: Outbox, alive: Callable[[], object]
     ) -> None:
-        """Publish a batch that is written, and store what was rejected as dead letters."""
+        """Publish a batch's output after its writes. Rejected writes and messages are stored as dead letters."""
         rejected = rejected + outbox.publish(batch.outcome)
         if rejected:
             self._pipeline.forget(None)
             _written(self._store.write(dead_letter_writes(rejected, time.time()), alive))
 
     def take(self, deliveries: Sequence[Delivery]) -> ReceivedBatch:
-        """Decode broker messages into a batch, and record the age of the oldest for ``waited``."""
+        """Decode broker messages into a batch, and remember when the oldest was queued, to measure the lag."""
         taken = self.intake.take(deliveries)
         self._oldest = min(taken.oldest.values(), default=math.inf)
         return taken
@@ -254,7 +254,10 @@ class Runner:
             _LOG.debug("%s dropped %s by rule %s: %s", engine, drop.event_id, drop.rule, drop.reason)
 
     def record_marks(self, passed: Sequence[tuple[str, str]], alive: Callable[[], object]) -> None:
-        """Record that all messages ahead of these queue markers are acknowledged. A lost marker is sent again."""
+        """Record that these sentinel messages, and so all earlier messages in their queues, have been processed.
+
+        ``passed`` has (sentinel id, queue) pairs. A lost sentinel is sent again.
+        """
         if passed:
             self._store.write(marks.passed(passed), alive)
 
@@ -299,7 +302,7 @@ class Runner:
 
 
 def _written(rejected: Rejections | None) -> Rejections:
-    """Return the result of a finished write. Raises StoppingError if the write was abandoned."""
+    """Return the documents that a finished write rejected. Raises StoppingError if the write was abandoned (None)."""
     if rejected is None:
         raise StoppingError
     return rejected

@@ -32,7 +32,10 @@ Rejections = list[tuple[str, RejectedMessage]]
 
 
 class RetryingStore:
-    """Writes to the database, and retries while it is unavailable. ``alive`` runs between tries and may raise."""
+    """Writes to the database, and retries while it is unavailable.
+
+    Methods take a keep-alive callback, ``alive``, which is called between tries and may raise to abort them.
+    """
 
     def __init__(self, db: Store, stop: threading.Event, health: Health) -> None:
         self._db = db
@@ -153,7 +156,7 @@ class BatchWriter:
 
 
 def apply_each(db: Store, writes: Writes) -> Rejections:
-    """Apply unguarded writes, and return the documents that MongoDB rejects as dead letters. Raises StoreError."""
+    """Apply writes without fencing. Return the documents that MongoDB rejects, as dead letters. Raises StoreError."""
     problem = _rejection_reason(partial(write.apply, db, writes))
     return one_by_one(db, writes, problem) if problem else []
 

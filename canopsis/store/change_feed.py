@@ -67,7 +67,7 @@ def insert_alarms(topic: str, alarms: Sequence[Alarm], fields: Collection[str], 
 
 @dataclass(slots=True)
 class ChangedAlarms:
-    """The alarms that the unread entries of a topic mention.
+    """The alarms that have changed, according to the unprocessed entries of one change feed topic.
 
     Attributes:
         snapshots: The newest snapshot of each alarm, by id. It has ``_id``, ``rev``, ``open`` and the fields asked for.
@@ -83,7 +83,7 @@ class ChangedAlarms:
 
 
 def unread_alarms(db: Store, topic: str, fields: Collection[str], enough: int) -> ChangedAlarms:
-    """Read a topic's oldest alarm snapshots, and stop after about ``enough`` of them. Raises StoreError."""
+    """Return the oldest unprocessed alarm changes of a topic, stopping after about ``enough``. Raises StoreError."""
     needed = set(fields).intersection(Alarm.__struct_fields__)
     changed, count = ChangedAlarms(), 0
     with store_errors("reading the change feed"), _entries(db, topic) as entries:

@@ -36,7 +36,7 @@ _ID = "demo"
 
 
 class DemoRecord(msgspec.Struct):
-    """What the demo owns.
+    """Lists the sample data that ``canopsis demo`` added, so that it can be removed again.
 
     Attributes:
         since: The Unix time when it was added.
@@ -91,7 +91,10 @@ def add_metrics(db: Store, series: Mapping[tuple[str, str, str], Sequence[Value]
 def add_business_history(
     db: Store, services: Sequence[BusinessService], span: Period, intervals: Iterable[tuple[str, int, Health]]
 ) -> None:
-    """Record that business services have existed throughout ``span``, with these intervals. Raises StoreError."""
+    """Store a made-up history for the demo's business services, from the start of ``span``. Raises StoreError.
+
+    ``intervals`` has (business service id, Unix time, health) for each status change.
+    """
     versions = [
         history.version_write(x.id, Version(since=int(span.start), name=x.name, sla=x.sla), x.fingerprint)
         for x in services
@@ -113,7 +116,7 @@ def add_report_activity(db: Store, by_day: Mapping[date, Mapping[str, Sums]], si
 def remove_from_reports(db: Store, record: DemoRecord, now: float) -> None:
     """Trigger a rebuild of the report totals without the demo's data. Raises StoreError.
 
-    The activity since its installation is counted again too, except for days whose events or pages have expired.
+    Events, pages and on-call time since the demo was added are recounted, except on days whose data has expired.
     """
     with store_errors("removing the demo"):
         events_kept = db[event_log.COLLECTION].index_information().get(expiry.INDEX, {}).get("expireAfterSeconds", inf)

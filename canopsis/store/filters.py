@@ -36,7 +36,10 @@ def of_facts(team: Teams, owner: Owners, parent: Parents, infos: Infos) -> list[
 
 
 class FactQuery(Query, frozen=True):
-    """Filters on an entity's team, owner, parent and infos. If documents lack them, use ``entities/members.py``."""
+    """Filters on an entity's team, owner, parent and custom attributes (infos).
+
+    For a collection that does not store these fields, ``entities/members.py`` resolves the filters to entities.
+    """
 
     team: Teams = ()
     owner: Owners = ()

@@ -34,7 +34,7 @@ _LIST = Listing(COLLECTION, {"last": "last", "count": "count"}, "-last", without
 
 
 class UnmatchedPattern(msgspec.Struct, kw_only=True):
-    """Similar messages of a gateway that became no event."""
+    """A group of similar gateway messages, such as syslog lines or SNMP traps, that produced no event."""
 
     id: str = msgspec.field(name="_id")
     kind: str

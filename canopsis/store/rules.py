@@ -322,9 +322,10 @@ def update_of(kind: str, rule: ConfigObject, author: str) -> RuleUpdate:
 
 
 def guarded(change: RuleUpdate, old: Document | None) -> Operation:
-    """Return a rule change as a write for an engine's batch. The engine must also write ``next_version``.
+    """Return the write with which an engine saves a rule inside its batch's transaction.
 
-    ``old`` is the rule as ``get`` returned it. Only changed fields are written, so concurrent edits of others survive.
+    The engine must also write ``next_version``, so that all processes reload the rules. ``old`` is the rule as ``get``
+    returned it. Only changed fields are written, so concurrent edits of other fields survive.
     """
     if old is None:
         return Insert(_stored_document(change, None), guarded=True)

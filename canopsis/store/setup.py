@@ -20,7 +20,7 @@ _OWN_SOURCE = re.compile(r"^connector:(canopsis[^/]*|Engine|collectd|console)/")
 
 
 class Setup(msgspec.Struct, kw_only=True):
-    """The steps from an empty site to the first page. Each is true once it is done."""
+    """The set-up checklist, from a new installation to its first notification. A step is true once it is done."""
 
     tool: Annotated[bool, Meta(description="A monitoring tool has sent an event.")]
     hosts: Annotated[bool, Meta(description="A host was imported, or has a team or a parent.")]

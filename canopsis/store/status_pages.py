@@ -20,7 +20,7 @@ _NEWEST_FIRST = [("created", DESCENDING), ("_id", DESCENDING)]
 
 
 def updates(db: Store, page_id: str) -> list[IncidentUpdate]:
-    """Return the newest updates of a page, the newest first. Raises StoreError."""
+    """Return the latest incident updates of a status page, newest first. Raises StoreError."""
     with store_errors("reading incident updates"):
         found = list(db[UPDATES].find({"page": page_id}, sort=_NEWEST_FIRST, limit=MAX_UPDATES))
     return msgspec.convert(found, list[IncidentUpdate])
@@ -32,7 +32,7 @@ def add_update(db: Store, update: IncidentUpdate) -> None:
 
 
 def delete_update(db: Store, page_id: str, update_id: str) -> IncidentUpdate | None:
-    """Delete an update and return it, or None if there is no such update. Raises StoreError."""
+    """Delete an incident update of a status page and return it, or None if it does not exist. Raises StoreError."""
     with store_errors("deleting an incident update"):
         found = db[UPDATES].find_one_and_delete({"_id": update_id, "page": page_id})
     return None if found is None else msgspec.convert(found, IncidentUpdate)

@@ -37,7 +37,10 @@ class AlarmPast(NamedTuple):
 
 
 def past(db: Store, since: float, now: float, fields: Collection[str] = ()) -> AlarmPast:
-    """Return the newest alarms since a time, with how often each paged and the extra ``fields``. Raises StoreError."""
+    """Return the newest alarms that opened since a Unix time, each with the number of pages sent for it.
+
+    ``fields`` names additional alarm fields to load. Raises StoreError.
+    """
     wanted = {"open": {"$in": [True, False]}, "created": {"$gte": since}}
     shown = sorted(_FIELDS.union(each for each in fields if each.isidentifier()))
     pages = _pages_by_alarm(db, since)

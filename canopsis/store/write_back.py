@@ -1,4 +1,4 @@
-"""Remembers which periods of maintenance windows have been sent to which tool, and queues their changes."""
+"""Tracks which maintenance periods were sent to which monitoring tool as downtimes, and queues their changes."""
 
 from __future__ import annotations
 

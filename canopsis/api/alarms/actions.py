@@ -169,7 +169,10 @@ def _declare_lead(resource: Resource, thing: ItemLookup) -> None:
         answers=_RESPONSES,
     )
     def lead(call: Call) -> Response:
-        """Swap an alarm with its root cause. The rest of the group moves too, as it still points at the old cause."""
+        """Make a grouped alarm the root cause, by grouping the former cause under it.
+
+        The other alarms of the group move too, because they still point at the former cause.
+        """
         given = call.changes["after"] = msgspec.structs.asdict(call.body)
         alarm = convert(thing.find(call), Alarm)
         former_cause = members.cause_of(call, alarm)
@@ -214,7 +217,10 @@ def reason_to_reject(
 def group_rejection_check(
     action: EventType, parameters: Mapping[str, Any], *, named: Collection[str], cause: Alarm | None
 ) -> Objection:
-    """Return a function that gives the reason to reject an action, for a named alarm or one grouped under it."""
+    """Return a function that takes an alarm and returns why ``action`` cannot apply to it, or "" if it can.
+
+    ``named`` has the alarms that the request selected itself, as opposed to those grouped under them.
+    """
 
     def find_objection(alarm: Alarm) -> str:
         return reason_to_reject(

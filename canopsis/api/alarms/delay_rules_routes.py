@@ -1,4 +1,4 @@
-"""Routes for delay rules."""
+"""Routes for delay rules, which set how long a problem or a recovery must last before it counts."""
 
 from __future__ import annotations
 

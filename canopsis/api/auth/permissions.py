@@ -133,7 +133,7 @@ def custom_roles(db: Store) -> dict[str, Role]:
 
 
 def _members(database: Database, text: str) -> Members | InputError:
-    """Return the entities that match a selection. An error is returned, not raised, so that it is cached as well."""
+    """Return the entities that match the filter ``text``. An error is returned, not raised, so it is cached too."""
     try:
         return database.ask(members.find, read(text, "facts"))
     except InputError as error:

@@ -188,7 +188,10 @@ def _described(
 
 
 def _replayed(call: Call, service: BusinessService, span: Period) -> list[Transition]:
-    """Compute the past of a business service from the alarms of its present members. Raises InputError, StoreError."""
+    """Compute a business service's status changes in ``span`` from the past alarms of its current members.
+
+    Raises InputError, StoreError.
+    """
     graph = evaluate(call, definitions.with_descendants(call, [service])).graph
     deadline = monotonic() + REPLAY_SECONDS
     timelines = {}

@@ -52,7 +52,7 @@ class WhatIfQuery(msgspec.Struct, frozen=True):
 
 
 class TreeMember(MemberHealth, kw_only=True):
-    """A member of a business service, in the state that it counts with."""
+    """A member of a business service, with the state that it contributes to the health of that service."""
 
     output: Annotated[str, Meta(description="The present output of its alarm.")] = ""
 
@@ -68,7 +68,7 @@ class Consequence(msgspec.Struct):
 
 
 class TreeLevel(HealthSummary, kw_only=True):
-    """The health of a business service, with its members. Ask again for a member that is a business service."""
+    """The health of a business service and its direct members. A nested business service needs its own request."""
 
     members: Annotated[list[TreeMember], Meta(description="Causes first, then from the worst to the best.")]
 

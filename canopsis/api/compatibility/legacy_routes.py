@@ -108,7 +108,7 @@ def me(call: Call) -> Response:
 
 
 class Condition(msgspec.Struct):
-    """A condition on a field."""
+    """A filter condition in the 2015 format: the field named by `property` must match `value`."""
 
     property: str
     value: Any

@@ -84,7 +84,10 @@ def _earlier_coverage(matchers: Sequence[Matcher]) -> Document:
 
 
 def _lists(matchers: Sequence[Matcher]) -> Document:
-    """Return ``hosts`` or ``entities`` if there is one matcher and it lists them literally. Otherwise return {}."""
+    """Convert a single matcher that lists literal hosts or entity ids to a maintenance window's fields.
+
+    The result has the key ``hosts`` or ``entities``. It is empty for any other matchers.
+    """
     listed = matchers[0].listed() if len(matchers) == 1 and matchers[0].is_equal else None
     is_host = (is_name(each) and "*" not in each for each in listed or ())
     if listed and matchers[0].name == _LIST_LABELS["hosts"] and all(is_host):

@@ -27,7 +27,7 @@ ORIGIN = "config"
 
 @dataclass(frozen=True)
 class Section:
-    """Reads, parses and authorizes one kind of configuration item. ``DeclaredKind`` explains the fields."""
+    """Reads, parses and authorizes one kind of configuration item. ``ConfigKind`` explains the fields."""
 
     name: str
     crud: Crud[Any, Any]

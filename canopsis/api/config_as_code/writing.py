@@ -21,9 +21,10 @@ MAX_BATCH_ITEMS = 500
 
 
 def write(call: Call, steps: Sequence[PlanStep], *, claim: bool) -> None:
-    """Write the accepted steps of a plan. With ``claim``, a later prune may delete the new maintenance windows.
+    """Store the accepted changes of a configuration plan.
 
-    Raises StoreError. Batches that were written before the error are not rolled back.
+    With ``claim``, new maintenance windows are marked as managed by configuration files, so that a later apply may
+    prune them. Raises StoreError. Batches that were written before the error are not rolled back.
     """
     accepted = (step for step in steps if step.change.action != "refuse")
     by_kind_and_deletion = groupby(accepted, lambda step: (step.change.kind, step.parsed is None))

@@ -1,4 +1,4 @@
-"""Routes for silence rules."""
+"""Routes for silence rules, which open an alarm when an entity sends no events for too long."""
 
 from __future__ import annotations
 

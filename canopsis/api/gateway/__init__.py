@@ -1,1 +1,1 @@
-"""Routes for the messages of gateways."""
+"""Routes for gateways, the processes that forward syslog, SNMP traps, mail and other messages to Canopsis."""

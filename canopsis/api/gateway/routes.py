@@ -1,4 +1,4 @@
-"""Receives the messages of a gateway, lists those that became no event, and converts SNMP files."""
+"""Receives a gateway's messages (syslog, traps, mail), lists those that produced no event, and converts SNMP files."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ MAX_MESSAGES = intake.MAX_EVENTS // mapping.MAX_EVENTS
 
 
 class GatewayMessage(msgspec.Struct):
-    """The fields that every message has. The others depend on its kind."""
+    """The common fields of a message that a gateway forwards, such as an SNMP trap. The others depend on `kind`."""
 
     kind: Literal["syslog", "snmp", "mail", "event", "zabbix"]
     id: Annotated[str, Meta(pattern="^[0-9a-f]{1,32}$")]
@@ -53,7 +53,7 @@ class GatewayReceipt(msgspec.Struct):
 
 
 class UnmatchedExample(UnmatchedPattern, kw_only=True):
-    """Similar messages that became no event, with the last of them."""
+    """A group of similar gateway messages that produced no event, with the latest one as an example."""
 
     example: dict[str, Any]
     draft: Annotated[dict[str, Any], Meta(description="A mapper that opens a warning for such messages.")]

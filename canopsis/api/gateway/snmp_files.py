@@ -23,14 +23,14 @@ _EVENT_LINE = re.compile(r"(?:^|[\r\n])[^\w\r\n#]*+EVENT\b", re.IGNORECASE)
 
 
 class SnmpFile(msgspec.Struct, forbid_unknown_fields=True):
-    """A file, and the name that problems refer to."""
+    """A MIB or SNMPTT file to convert. `name` identifies it in error messages."""
 
     name: Annotated[str, Meta(max_length=255)]
     content: str
 
 
 class SnmpFiles(msgspec.Struct, forbid_unknown_fields=True):
-    """All MIBs, or all SNMPTT files in the order of `snmptt.ini`."""
+    """The files to convert: either MIBs, or SNMPTT files in the order in which `snmptt.ini` lists them."""
 
     format: Literal["mib", "snmptt"]
     files: Annotated[list[SnmpFile], Meta(min_length=1, max_length=10_000)]

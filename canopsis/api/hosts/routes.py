@@ -43,7 +43,10 @@ class TimelineQuery(msgspec.Struct, frozen=True):
 
 
 class StateInterval(msgspec.Struct):
-    """A period in one state. Times are Unix seconds. With ``no_data``, its sources were silent."""
+    """A period during which a host or service stayed in one state. Times are Unix seconds.
+
+    ``no_data`` means that the tools which monitor it had stopped sending events.
+    """
 
     start: float
     stop: float
@@ -54,10 +57,11 @@ class StateInterval(msgspec.Struct):
 
 
 class TimelineRow(msgspec.Struct, kw_only=True):
-    """The host itself (``service`` is null) or one of its services.
+    """The state history of a host (``service`` is null) or of one of its services.
 
-    - ``state``: the current one; null if no tool has reported on it.
-    - ``intervals``: the newest 500, oldest first. They begin later than requested if nothing earlier is known.
+    - ``state``: the current state; null if no tool has reported on it.
+    - ``intervals``: the last 500 periods of constant state, oldest first. They begin later than requested if there
+      is no earlier history.
     """
 
     entity_id: str

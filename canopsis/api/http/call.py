@@ -114,7 +114,7 @@ class Call:
         return self.backend.database.ask(function, *args, **kwargs)
 
     def handle(self) -> Response:
-        """Run the endpoint's handler within the work budget of one request. Raises InputError if it is exceeded."""
+        """Run the endpoint's handler. Raises InputError if it expands too many dates of calendars or schedules."""
         with budget.limited():
             return self.endpoint.handler(self)
 

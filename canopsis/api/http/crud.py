@@ -45,7 +45,7 @@ class Deleted(msgspec.Struct):
 
 
 class Several(msgspec.Struct, forbid_unknown_fields=True):
-    """Items to create or replace."""
+    """The body of a bulk request: the items to create or replace."""
 
     data: Annotated[
         list[dict[str, Any]],
@@ -54,7 +54,7 @@ class Several(msgspec.Struct, forbid_unknown_fields=True):
 
 
 class Outcome(msgspec.Struct, omit_defaults=True):
-    """The result for one item; ``reason`` says why it was refused."""
+    """The result for one item of a bulk request. ``reason`` says why the item was rejected."""
 
     id: str
     outcome: Literal["made", "replaced", "refused"]

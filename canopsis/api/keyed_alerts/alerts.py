@@ -61,7 +61,7 @@ class KeyedAlerts:
         self._change(alert_id, KeyedAlert(check, is_open=True), check)
 
     def close(self, alert_id: str) -> None:
-        """Close an alert. The check is sent even if it is closed already, because that request may have failed."""
+        """Close an alert. An OK check is sent even for a closed alert, because the earlier send may have failed."""
         found = self.get(alert_id)
         if found and found.check:
             self._change(alert_id, KeyedAlert(found.check, is_open=False), found.check | {"state": 0})

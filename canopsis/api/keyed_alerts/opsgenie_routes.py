@@ -42,7 +42,7 @@ class OpsgenieResult(msgspec.Struct, rename="camel"):
 
 
 class OpsgenieRequestStatus(msgspec.Struct, rename="camel"):
-    """Whether the alert of a request exists."""
+    """Opsgenie's request status response. It confirms that the alert which an earlier request named exists."""
 
     request_id: str
     data: dict[str, Any]

@@ -41,7 +41,10 @@ class AvailabilityQuery(msgspec.Struct, frozen=True):
 
 
 class Availability(msgspec.Struct, kw_only=True):
-    """An availability report. ``from`` can be later than requested if the entity is newer or ``exact`` is false."""
+    """The time that a host or service spent in each state, and its resulting availability.
+
+    ``from`` can be later than requested, if the entity did not exist yet or ``exact`` is false.
+    """
 
     entity_id: str
     since: float = msgspec.field(name="from")

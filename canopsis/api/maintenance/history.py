@@ -25,7 +25,11 @@ _MONTH = 30 * 86_400
 
 
 class EntityHistory(NamedTuple):
-    """What is known about an entity within ``span``. ``silences`` has the silent periods of each of its sources."""
+    """The alarms, maintenance periods and monitoring gaps of a host or service in the time range ``span``.
+
+    Attributes:
+        silences: For each tool that monitors the entity, the periods in which that tool sent no events.
+    """
 
     span: Period
     alarms: list[AlarmHistory]

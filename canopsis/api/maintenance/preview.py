@@ -28,7 +28,7 @@ TIME_LIMIT = 4.0
 
 
 class NameSample(msgspec.Struct):
-    """A total count, and the first 100 names."""
+    """A number of hosts or entities, and the names of the first 100."""
 
     total: int
     names: list[str]

@@ -22,7 +22,7 @@ root = Resource("root", prefix="")
 
 
 class Listed(msgspec.Struct):
-    """One call."""
+    """An endpoint in the API index."""
 
     method: str
     path: str

@@ -1,1 +1,1 @@
-"""Routes for documents about the past."""
+"""Routes for reports on past alarms, scheduled report mails and incident timelines."""

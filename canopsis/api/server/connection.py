@@ -24,7 +24,12 @@ NEVER = float("inf")
 
 
 class Connection(TConn):  # type: ignore[misc]
-    """A client connection. While a thread waits for the client, ``since`` is the start and ``until`` the deadline."""
+    """A client connection with a deadline.
+
+    Attributes:
+        since: The monotonic time when a thread began to wait for the client.
+        until: The monotonic time when that wait times out.
+    """
 
     def __init__(self, cfg: Any, sock: socket.socket, client: Any, server: Any) -> None:  # noqa: ANN401 - gunicorn's
         super().__init__(cfg, sock, client, server)

@@ -29,7 +29,7 @@ _MAX_HEADER_BYTES = 4096
 
 
 class FastPathResponse(NamedTuple):
-    """A response from the fast path. ``headers`` holds the raw header lines."""
+    """The response to a POST of events that bypassed Flask. ``headers`` holds the raw header lines."""
 
     status: int
     headers: str
@@ -38,7 +38,13 @@ class FastPathResponse(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Admission:
-    """A cached authorisation for the fast path: the event validator, the response headers and the expiry time."""
+    """A cached authorisation, which lets POSTs of events with the same request headers bypass Flask.
+
+    Attributes:
+        examine: Validates the events in a request body.
+        headers: The header lines to add to the response.
+        until: The monotonic time when the authorisation expires.
+    """
 
     examine: BodyValidator
     headers: str
@@ -91,7 +97,7 @@ class FastPath:
 
 
 def error_response(error: RequestError, headers: str = "") -> FastPathResponse:
-    """Convert an error to a fast-path response with an RFC 9457 body."""
+    """Convert an error to an RFC 9457 response, for a POST that bypassed Flask."""
     found = error_responses.problem(error.status, error.detail, error.members, error.headers)
     del found.headers["Content-Length"]
     return FastPathResponse(error.status, _lines(found.headers) + headers, found.data)

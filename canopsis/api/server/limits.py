@@ -22,9 +22,12 @@ RETRY_AFTER = "2"
 
 
 class Pool:
-    """A semaphore for request slots or memory, with a limit per client and a bounded wait.
+    """A semaphore for request slots or bytes of memory, with a limit per client and a bounded wait.
 
-    ``share`` is the fraction that one client may hold, ``waiting`` the number of waiters, ``patience`` their timeout.
+    Args:
+        share: The fraction of ``total`` that one client may hold.
+        waiting: The maximum number of requests that may wait.
+        patience: The maximum wait, in seconds.
     """
 
     def __init__(self, name: str, total: int, share: float, waiting: int, patience: float) -> None:
@@ -41,11 +44,11 @@ class Pool:
 
     @property
     def most(self) -> int:
-        """The maximum number of units that one client may hold."""
+        """The maximum number of request slots or bytes that one client may hold."""
         return max(1, int(self.total * self._share))
 
     def take(self, holder: str, amount: int = 1) -> None:
-        """Acquire ``amount`` units for a client. Raises RequestError (503) if they are not available in time."""
+        """Acquire request slots or bytes for a client. Raises RequestError (503) if they are not free in time."""
         with self._free:
             if not self._fits(holder, amount):
                 self._wait(holder, amount)
@@ -53,7 +56,7 @@ class Pool:
             self.taken += amount
 
     def give(self, holder: str, amount: int = 1) -> None:
-        """Release units that a client acquired with ``take``."""
+        """Release the request slots or bytes that a client acquired with ``take``."""
         with self._free:
             self._taken[holder] -= amount
             self.taken -= amount
@@ -64,7 +67,7 @@ class Pool:
 
     @contextmanager
     def held(self, holder: str) -> Iterator[None]:
-        """Hold one unit for the duration of the block. Raises RequestError (503)."""
+        """Hold one request slot for the client ``holder`` during the block. Raises RequestError (503)."""
         self.take(holder)
         try:
             yield
@@ -96,7 +99,7 @@ def busy(what: str) -> RequestError:
 
 
 class Lease:
-    """The units that one request has acquired from a pool, to be released together when it ends."""
+    """The memory that one request has reserved from a pool, to be released together when the request ends."""
 
     def __init__(self, pool: Pool, holder: str) -> None:
         self._pool = pool
@@ -104,12 +107,12 @@ class Lease:
         self._amount = 0
 
     def grow(self, amount: int) -> None:
-        """Acquire ``amount`` more units. Raises RequestError (503)."""
+        """Reserve ``amount`` more bytes for this request. Raises RequestError (503)."""
         self._pool.take(self._holder, amount)
         self._amount += amount
 
     def end(self) -> None:
-        """Release all acquired units. Calling it again does nothing."""
+        """Release all memory that this request reserved. Calling it again does nothing."""
         amount, self._amount = self._amount, 0
         if amount:
             self._pool.give(self._holder, amount)

@@ -1,4 +1,4 @@
-"""Queue small posts for the next fast-path batch or a free thread, so that a burst waits instead of failing."""
+"""Queues small POSTs of events until they can be handled, so that a burst waits instead of failing."""
 
 from __future__ import annotations
 
@@ -17,7 +17,11 @@ BATCH_DELAY = 0.003
 
 
 class PostQueue:
-    """Queues small POSTs for the fast path, or for Flask in up to ``threads`` threads. Not thread-safe."""
+    """Queues small POSTs of events until they can be handled. Not thread-safe.
+
+    A POST whose authorisation is cached bypasses Flask, and is published to the broker in a batch. Any other POST
+    waits for one of ``threads`` threads that run Flask.
+    """
 
     def __init__(self, admission: Callable[[Post], Admission | None], threads: int) -> None:
         self._admission = admission
@@ -31,7 +35,7 @@ class PostQueue:
         return bool(self._by_address or self._admitted)
 
     def add(self, post: Post) -> None:
-        """Queue a POST: for the fast path if it is authorised, else for a thread."""
+        """Queue a POST for direct publishing if its authorisation is cached, or else for a thread that runs Flask."""
         if not self._admit(post):
             self._by_address.setdefault(post.connection.address, deque()).append(post)
 
@@ -59,7 +63,10 @@ class PostQueue:
         return max(0.0, self._until - now) if len(self._admitted) < self._expected else 0.0
 
     def batch(self, now: float) -> list[tuple[Post, Admission]]:
-        """Return the next fast-path batch if it is due. Only one runs at a time, so batches grow with the load."""
+        """Return the next POSTs to publish without Flask, if a batch is due.
+
+        Only one batch is published at a time, so batches grow with the load.
+        """
         if self.seconds_until_batch(now) != 0:
             return []
         batch, size = [], 0

@@ -73,7 +73,10 @@ class PostWorker(Worker):
         return not self._queue
 
     def wait_for_and_dispatch_events(self, timeout: float) -> None:
-        """Poll the sockets, then dispatch queued POSTs to free threads and to the fast path."""
+        """Poll the sockets, then dispatch the queued POSTs of events.
+
+        Those with a cached authorisation are published to the broker in one batch. The others go to Flask in a thread.
+        """
         due = self._queue.seconds_until_batch(time.monotonic())
         super().wait_for_and_dispatch_events(timeout if due is None else min(timeout, due))
         for post in self._queue.for_threads():

@@ -30,7 +30,7 @@ class Post:
 
     Attributes:
         request: gunicorn's parsed request line and headers. Other posts may share it, so do not change it.
-        failed_fast: Whether the fast path passed it back to Flask.
+        failed_fast: Whether an attempt to publish it without Flask failed, so that Flask must handle it.
     """
 
     connection: Connection
@@ -74,7 +74,10 @@ class PostReader:
         return Post(connection, request, body)
 
     def _parse(self, connection: Connection, head: bytes) -> tuple[Any, int | None]:
-        """Return the parsed head and its Content-Length. Senders repeat their heads, and parsing one is slow."""
+        """Parse the request line and headers, and return the request and its Content-Length.
+
+        The result is cached, because senders repeat the same headers and parsing is slow.
+        """
         # The address is part of the key, because gunicorn accepts some headers only from trusted proxies.
         key = connection.address, head
         if found := self._heads.get(key):

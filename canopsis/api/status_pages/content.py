@@ -50,11 +50,11 @@ class PlannedMaintenance:
 
 @dataclass(frozen=True, slots=True)
 class PageContent:
-    """A status page at the time ``at``.
+    """The data that a status page shows at the Unix time ``at``.
 
     Attributes:
         incidents: The updates of each incident, the newest first. Open incidents come first.
-        rendered: The documents that have been made from this content, by format and language.
+        rendered: A cache of the HTML pages and feeds rendered from this data, by format and language.
     """
 
     page: StatusPage
@@ -67,7 +67,7 @@ class PageContent:
 
     @property
     def condition(self) -> Condition:
-        """The worst condition of the business services."""
+        """The overall status of the page: that of its least healthy business service."""
         return min((each.condition for each in self.rows), key=get_args(Condition).index)
 
 

@@ -46,7 +46,7 @@ class View:
         self.meets = alarms.compile_matcher(query, causes)
 
     def is_outdated_by(self, alarm_id: str, alarm: Document | None) -> bool:
-        """Return whether an alarm has become, or has stopped being, a root cause in this view."""
+        """Return whether an alarm has become, or has stopped being, a root cause among the alarms of this filter."""
         is_root_cause = alarm is not None and _IS_ROOT_CAUSE(alarm) and self._is_wanted(alarm) and self.concerns(alarm)
         return is_root_cause != (alarm_id in self._causes)
 
@@ -78,7 +78,7 @@ class ChangedAlarm(NamedTuple):
 
 
 class Batch:
-    """The alarm changes up to ``position``, shared by all clients that resume from the same point.
+    """The alarm changes up to a change stream ``position``, shared by all clients that resume from the same point.
 
     ``whole`` is false if the missed changes are too large for one message or are no longer in memory.
     """
@@ -92,7 +92,7 @@ class Batch:
         self._payloads: dict[Hashable, bytes] = {}
 
     def message(self, views: Views) -> bytes:
-        """Return the server-sent event for a client with these views, or empty bytes if no change concerns it."""
+        """Return the server-sent event with the changes that pass a client's alarm filters, or empty bytes if none."""
         if not self._changes:
             return b""
         if isinstance(views, View):
@@ -104,7 +104,10 @@ class Batch:
         return message(self.position, "views", data) if any(parts) else b""
 
     def changes_grouping(self, views: Views) -> bool:
-        """Return whether the root causes of a grouped view have changed, which can show or hide unchanged alarms."""
+        """Return whether these changes add or remove a root cause under one of the alarm filters in ``views``.
+
+        That can show or hide grouped alarms that did not change themselves.
+        """
         with self._lock:
             return any(
                 view.is_outdated_by(change.alarm_id, alarm)
@@ -139,7 +142,7 @@ class Batch:
 
 
 class History:
-    """The alarms that changed after the position ``since``, ordered by their last change. Thread-safe."""
+    """The alarms that changed after the change stream position ``since``, ordered by last change. Thread-safe."""
 
     def __init__(self, since: str) -> None:
         self.position = since

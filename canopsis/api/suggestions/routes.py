@@ -1,4 +1,4 @@
-"""Lists suggestions, remembers their rejection, and replays a rule over past alarms."""
+"""Routes to list and reject suggested changes that reduce alarm noise, and to replay a rule over past alarms."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ class SuggestionQuery(msgspec.Struct, frozen=True):
 
 
 class Suggestions(msgspec.Struct, kw_only=True):
-    """What the history of alarms suggests."""
+    """Suggested configuration changes, such as new rules, that would have reduced the noise of past alarms."""
 
     since: Annotated[float, Meta(description=_SINCE)]
     alarms: Annotated[int, Meta(description="The number of alarms in that history.")]

@@ -62,7 +62,7 @@ class _CachedEntity:
 
     Attributes:
         newest: The timestamp of its newest known check.
-        since: Checks older than this may be missing from ``newest``. 0 once the event log has been queried.
+        since: ``newest`` may overlook checks from before this Unix time. 0 once the event log has been queried.
         unwritten: The number of checks received since the alarm last changed.
         swings: The flapping history of its last resolved alarm, or UNSET until it is loaded.
     """

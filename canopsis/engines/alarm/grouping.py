@@ -114,7 +114,10 @@ class AlarmGrouper:
                 self._retries[name] = _RegroupRetry(now) if retry is None or name in changed else retry
 
     def _events(self, now: float) -> list[Event]:
-        """Return the due ``regroup`` events. Causes come last, so that their follower count is already true."""
+        """Return the due ``regroup`` events, which update the group of an alarm.
+
+        Root causes come last, so that the alarms which they count are already grouped under them.
+        """
         due = [name for name, each in self._retries.items() if now >= each.at + each.pause]
         for name in due:
             retry = self._retries[name]

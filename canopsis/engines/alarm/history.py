@@ -1,7 +1,7 @@
 """Detects events that were already processed, so that a redelivery does not change an alarm twice.
 
 A processed event is normally in the event log. After a crash between the alarm write and the event log write, its id is
-only in the alarm: in one of its steps, or in ``written_by``.
+only in the alarm: in one of its history entries (steps), or in its list of event ids, ``written_by``.
 """
 
 from __future__ import annotations
@@ -96,7 +96,10 @@ class ProcessedEvents:
 
 
 def _logged(events: Sequence[Event], ctx: Context) -> dict[str, Content | None]:
-    """Look the events up in the event log by id, and also by derived id if a different event has used the id."""
+    """Return what the event log holds under each event's id, or None for an id that is not logged.
+
+    An event that reused another event's id is also looked up under its replacement id (``derived_id``).
+    """
     events = [event for event in events if type(event) in LOGGED_EVENTS]
     named = [(event.event_id, event.timestamp) for event in events]
     log = ctx.ask(event_log.contents, named) if named else {}
@@ -112,7 +115,7 @@ def _logged(events: Sequence[Event], ctx: Context) -> dict[str, Content | None]:
 
 
 def _ids(event: Event, log: Mapping[str, Content]) -> tuple[str, ...]:
-    """Return the event's own id, plus its derived id if the own id is already in the event log."""
+    """Return the ids that an event may be logged under: its own, plus its replacement id if its own is taken."""
     if event.event_id not in log:
         return (event.event_id,)
     return event.event_id, derived_id(event.event_id, content_of(event))

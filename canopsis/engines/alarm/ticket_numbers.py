@@ -14,7 +14,10 @@ from canopsis.store.notifications.tickets import TicketAnnouncement
 
 
 def announced(now: float, ctx: Context) -> Effects:
-    """Return effects that publish an event for each new ticket, then mark it as announced. Raises StoreError."""
+    """Return effects that publish an event linking each new ticket to its alarm, and then mark the ticket as done.
+
+    Raises StoreError.
+    """
     if not (news := ctx.ask(tickets.unannounced)):
         return Effects()
     events = [_event(each, now) for each in news]

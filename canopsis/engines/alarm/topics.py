@@ -1,4 +1,4 @@
-"""Decides which topics of the change feed the alarm engine writes, and with which fields."""
+"""Decides which alarm changes and fields go into the change feed, for grouping and for business services."""
 
 from __future__ import annotations
 
@@ -16,7 +16,12 @@ from canopsis.store.live_rules import POLL_SECONDS, LiveRules
 
 
 class FeedTopic(NamedTuple):
-    """A topic gets the ``fields`` of each alarm in which one of the ``triggers`` has changed."""
+    """A topic of the change feed, through which a periodic task learns of alarm changes.
+
+    Attributes:
+        triggers: An alarm is added to the topic when one of these fields changes.
+        fields: The alarm fields that are copied into the feed.
+    """
 
     name: str
     triggers: frozenset[str]
@@ -34,7 +39,7 @@ class FeedTopics:
         self._polled = -inf
 
     def current(self, ctx: Context) -> list[FeedTopic]:
-        """Return the topics that have a consumer. Raises StoreError."""
+        """Return the change feed topics to write: grouping, and business services if subscribed. Raises StoreError."""
         if not 0 <= ctx.now - self._polled < POLL_SECONDS:
             self._is_subscribed, self._polled = ctx.ask(change_feed.is_subscribed, ctx.now), ctx.now
         grouping = FeedTopic(change_feed.GROUPING, _GROUPING_TRIGGERS, fields_needed(self._grouping_rules.current(ctx)))

@@ -35,7 +35,12 @@ Running = dict[str, tuple[MaintenanceWindow, Period]]
 
 @dataclass(frozen=True, slots=True)
 class _Sweep:
-    """A scheduled search for alarms that match ``patterns`` or are marked by ``windows`` (None: by any window)."""
+    """A scheduled search for open alarms whose maintenance status may be out of date.
+
+    Attributes:
+        patterns: Alarms that match one of these maintenance window patterns are checked.
+        windows: So are alarms that are under one of the windows with these ids. None means any window.
+    """
 
     due: float
     patterns: list[Document]

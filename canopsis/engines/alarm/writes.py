@@ -46,7 +46,7 @@ class _StepArchive:
         self._found: dict[str, list[Segment]] = {}
 
     def archive(self, alarm: Alarm, fresh: int) -> None:
-        """Move older steps out of the alarm, in place. ``fresh`` is the number of steps that this batch added."""
+        """Move the alarm's older history entries to the archive. ``fresh`` is how many entries this batch added."""
         after, segments = archive_old_steps(alarm, fresh, self._next_segment_id)
         alarm.steps, alarm.older = after.steps, after.older
         for segment in segments:
@@ -111,7 +111,7 @@ class AlarmWrites:
         """Store the ids of all the entity's events in each alarm's ``written_by``, to recognise a redelivery.
 
         Events without effect are included: an acknowledgement that preceded the alarm would take effect on redelivery.
-        An event that was given a derived id is stored under both ids, because it is redelivered with the original.
+        An event whose id was replaced is stored under both ids, because it is redelivered with the original.
         """
         works = self._pending.values()
         ids: dict[str, dict[str, None]] = {work.alarm.entity_id: {} for work in works}

@@ -39,7 +39,11 @@ class _Evaluation:
         self._subscribed = -inf
 
     def is_current(self, definitions: Mapping[str, BusinessService], stored: Progress | None, now: float) -> bool:
-        """Return whether the cached state is valid: same definitions, ``stored`` is our own progress, no long pause."""
+        """Return whether the business service states in memory are still valid.
+
+        They are if the definitions are unchanged, this instance wrote the ``stored`` progress, and evaluation has not
+        paused for long.
+        """
         has_paused = self._recorder is not None and stored is not None and stored.gap_start(now) is not None
         return definitions is self._definitions and stored == self._progress and not has_paused
 

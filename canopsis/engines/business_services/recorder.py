@@ -38,7 +38,13 @@ RESEND_INTERVAL = 300.0
 
 @dataclass(slots=True)
 class _Record:
-    """What is stored about a business service, when that was written, and the state last sent to its alarm."""
+    """The last stored state of a business service.
+
+    Attributes:
+        interval: Its last status change that affects availability.
+        alarm_state: The state last sent to its alarm.
+        written: The Unix time when ``health`` was stored.
+    """
 
     interval: Transition | None
     health: Health | None
@@ -110,7 +116,7 @@ class Recorder:
             self._write(history.VERSIONS, history.version_write(name, last))
 
     def record_changes(self, changed: Iterable[str], second: int, now: float) -> None:
-        """Record the business services that were evaluated again. ``second`` is the time to store."""
+        """Queue history writes and check events for the ``changed`` business services, at the Unix time ``second``."""
         is_first_run = self._resent == -inf
         for name in changed:
             record = self._records[name]

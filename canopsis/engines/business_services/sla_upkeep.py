@@ -32,9 +32,9 @@ class SlaUpkeep:
         self._summed_until: dict[str, int] = {}
 
     def run(self, recorded_until: int, now: float, ctx: Context) -> tuple[list[Operation], list[Event]]:
-        """Return the writes of daily uptime totals, and the error budget events, for the next business services.
+        """Return the daily uptime writes and the error budget events for the next batch of business services.
 
-        Their history is final before ``recorded_until``.
+        ``recorded_until`` is the Unix time before which their stored history no longer changes.
         """
         nodes = self._tracker.graph.nodes
         if not self._waiting and not 0 <= now - self._round_began < ROUND_SECONDS:

@@ -96,7 +96,7 @@ class MemberTracker:
         return [*done, *changed.done]
 
     def take_updates(self) -> list[Operation]:
-        """Return the next writes that tell entities which business services they are members of."""
+        """Return the next batch of writes that store, on each entity, the business services that contain it."""
         taken = {name: self._unrecorded.pop(name) for name in list(islice(self._unrecorded, UPDATES_PER_RUN))}
         return members.container_updates(taken)
 

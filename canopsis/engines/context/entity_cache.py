@@ -30,7 +30,7 @@ class KnownEntities:
         facts: The metadata, including what a service inherits from its host.
         own: The metadata stored on the entity itself.
         pinned: The names of the fields that events may not overwrite.
-        watched: The entity and its host if monitored for silence, each with the seconds between last-seen writes.
+        watched: (id, seconds between last-seen writes) for the entity and its host, if they must send regular events.
     """
 
     def __init__(self, partitions: int) -> None:
@@ -61,7 +61,10 @@ class KnownEntities:
         return {name for name in wanted if name is not None}
 
     def take(self, stale: Iterable[Event], read: Iterable[str], documents: Mapping[str, Document]) -> None:
-        """Cache the entities of the ``stale`` events. ``read`` has the queried ids, and ``documents`` the results."""
+        """Cache the entities that were just loaded for the events in ``stale``.
+
+        ``read`` has the ids that were queried, and ``documents`` the entities that were found.
+        """
         for name in read:
             self._cache_document(name, documents.get(name))
         for name in {event.entity_id for event in stale}:

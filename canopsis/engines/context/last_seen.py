@@ -1,4 +1,4 @@
-"""Records when sources and watched entities were last seen. The writes are throttled, not made for every event."""
+"""Records when sources, and entities that must send regular events, were last seen. The writes are throttled."""
 
 from __future__ import annotations
 
@@ -43,7 +43,10 @@ class LastSeenRecorder:
     def of_entities(
         self, events: Sequence[Event], watched: Mapping[str, Sequence[tuple[str, float]]], now: float
     ) -> set[str]:
-        """Return the ids of the watched entities whose last-seen time needs a write, and restart their throttle."""
+        """Return the ids of the entities whose last-seen time is due to be written, and restart their throttle.
+
+        Only those in ``watched``, which must send regular events, are considered.
+        """
         written, due = self._entities, set()
         for event in events if watched else ():
             for name, slack in watched.get(event.entity_id, ()):

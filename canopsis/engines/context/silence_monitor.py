@@ -85,9 +85,9 @@ class SilenceMonitor:
     def check_entity(
         self, document: Document, stored: Mapping[str, Document], *, now: float, awake_since: float, ctx: Context
     ) -> Document:
-        """Check one entity for silence, and return the fields to update. A value of None removes the field.
+        """Check whether an entity's events are overdue, and return the entity fields to update.
 
-        ``stored`` must contain the entity's host. Raises StoreError.
+        A value of None removes the field. ``stored`` must contain the entity's host. Raises StoreError.
         """
 
         def closed_until(moment: float) -> float | None:

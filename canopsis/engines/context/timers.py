@@ -78,7 +78,10 @@ class EntityTimers:
         return effects
 
     def _due(self, now: float, ctx: Context) -> tuple[list[Document], list[Document]]:
-        """Load due entities, and the services of changed hosts. The number is capped so that workers keep up."""
+        """Load the entities whose timer has expired, and the services of the changed hosts among them.
+
+        The number is capped, so that the workers keep up with the resulting events.
+        """
         found = ctx.ask(entity_timers.due, now, self._limit)
         hosts = {each["_id"]: names_in(each["_id"])[1] for each in found if _is_changed_host(each)}
         services_by_host: dict[str, list[Document]] = {}

@@ -31,7 +31,10 @@ class EntityWrites:
                 self._upserts[name] = _upsert(reported, stored.get(name), self._now)
 
     def learn(self, entity_id: str, news: FactUpdate) -> bool:
-        """Queue a metadata update. Returns False if this batch restores the deleted entity; its next event retries."""
+        """Queue an update of an entity's metadata, and return whether it was queued.
+
+        It is skipped if this batch also restores the entity from deletion. The entity's next event then updates it.
+        """
         known = self._upserts.get(entity_id)
         change: Document = {"$inc": {"rev": 1}} if known is None else known.change
         if "$unset" in change:

@@ -79,7 +79,7 @@ class _Channel:
 
 
 class DeliveryTurn:
-    """Delivers one receiver's due messages for a few seconds. The next run must wait until ``resume_at``."""
+    """Delivers one receiver's due messages for a few seconds. ``resume_at`` is when delivery may start again."""
 
     def __init__(self, lane: Lane, snapshot: SenderSnapshot) -> None:
         self.lane = lane
@@ -250,7 +250,7 @@ class DeliveryTurn:
     ) -> Delivery | None:
         """Deliver one claimed message. Returns None if another sender has taken the lock. Raises DeliveryError.
 
-        ``is_counted`` says that the lock already records this attempt for the rate limit.
+        ``held`` is the lock on the receiver's queue. With ``is_counted``, the rate limit already includes this attempt.
         """
         self._claimed = claimed
         if claimed.attempts > self._snapshot.options.attempts:

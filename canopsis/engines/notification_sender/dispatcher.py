@@ -127,7 +127,10 @@ def _effects_of(result: RoundResult, now: float, ctx: Context) -> Effects:
 
 
 def _outbox_entries(result: RoundResult, now: float, ctx: Context) -> Iterator[tuple[str, Document]]:
-    """Yield an outbox document for each new message, paired with the id of the notice that produced it."""
+    """Yield (notice id, outbox document) for each new message.
+
+    A notice is the notification state of one alarm under one rule.
+    """
     listed_followers: dict[str, list[Document]] = {}
     for number, message in enumerate(result.messages, 1):
         notice = result.notices[message.notice_id]

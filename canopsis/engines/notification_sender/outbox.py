@@ -23,7 +23,7 @@ CLAIM_SECONDS = 15.0
 
 @dataclass(frozen=True, slots=True)
 class TurnRequest:
-    """A lane that a thread wants to deliver from, its rate limit (None if unlimited), and the Unix time."""
+    """A request to lock a receiver's queue (``lane``) for delivery. ``per_minute`` is its rate limit, if any."""
 
     lane: Lane
     per_minute: int | None
@@ -32,10 +32,10 @@ class TurnRequest:
 
 @dataclass(slots=True)
 class TurnStart:
-    """A locked lane.
+    """The lock on a receiver's queue, which lets one thread deliver its messages.
 
     Attributes:
-        only_message: If the lane had just one pending message, and that could be sent now, its claimed outbox entry.
+        only_message: The claimed outbox entry, if the queue had just one pending message and it can be sent now.
     """
 
     lock: LaneLock
@@ -44,18 +44,18 @@ class TurnStart:
 
 @dataclass(frozen=True, slots=True)
 class TurnProgress:
-    """A delivery to record, a lock to release, or both."""
+    """A delivery thread's database update: a sent message to record, a receiver's queue to unlock, or both."""
 
     delivery: Delivery | None = None
     release: LaneLock | None = None
 
 
 class BatchedOutbox:
-    """Starts turns and records their progress. Both calls block until their batch is written, and raise StoreError.
+    """Batches the database calls of the delivery threads. Each blocks until it is written, and raises StoreError.
 
     Attributes:
-        start: Locks a lane. Returns None if another sender holds it.
-        record: Returns False if another sender has claimed the delivered message since.
+        start: Locks a receiver's queue. Returns None if another sender holds the lock.
+        record: Records a delivery or releases a lock. Returns False if another sender has claimed the message since.
     """
 
     def __init__(self, ctx: Context) -> None:

@@ -1,6 +1,6 @@
 """Delivers the mails of scheduled reports.
 
-Each schedule has its own lane in the outbox, so a report neither delays a page nor becomes part of a digest.
+Each schedule has its own queue in the outbox, so a report neither delays a page nor becomes part of a digest.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ def is_report(rule: str) -> bool:
 
 
 def receiver_of(rule: str, lookup: Lookup) -> Receiver:
-    """Return the present recipients of a schedule. Raises DeliveryError if it was deleted."""
+    """Return a mail receiver for a report schedule's recipients. Raises DeliveryError if the schedule was deleted."""
     schedule_id = rule.removeprefix(OUTBOX_PREFIX)
     schedule = lookup(KIND.name, schedule_id)
     if schedule is None:

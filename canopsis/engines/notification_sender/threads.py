@@ -50,7 +50,7 @@ class DeliveryPool:
             return not self._running
 
     def offer(self, due: Sequence[Lane], snapshot: SenderSnapshot) -> None:
-        """Queue the outbox lanes that have due messages, unless they are already queued, running or backing off."""
+        """Schedule delivery for the receiver queues in ``due``, unless already scheduled, running or backing off."""
         with self._lock:
             # A backoff that is longer than the maximum means that the clock was set back.
             previous = self._resume_times.items()
@@ -107,7 +107,7 @@ class DeliveryPool:
 
 
 def _notifier(lane: Lane, snapshot: SenderSnapshot) -> str:
-    """Return the notifier name for an outbox lane, or an empty string if its receiver or rule was deleted."""
+    """Return the kind of notifier (such as mail) for a message queue, or "" if its receiver or rule was deleted."""
     if lane.field == "rule":
         if reports.is_report(lane.name):
             return mail.NOTIFIER.kind

@@ -1,7 +1,7 @@
 """Keeps report totals, such as alarm counts, up to date in small steps that are safe to repeat after a crash.
 
-A round marks the days whose alarms have changed as stale, and records the activity since the last round. A stale day
-is summed again from scratch, and then its month and its year are.
+Each pass marks the days whose alarms have changed as stale, and counts the new events, pages and on-call time. The
+totals of a stale day are computed from scratch, followed by those of its month and its year.
 """
 
 from __future__ import annotations

@@ -14,7 +14,7 @@ _INITIAL_SECONDS_PER_BYTE = 1e-6
 
 
 class BacklogEstimate:
-    """Converts the size of unprocessed messages to seconds, at the speed of the last large batches.
+    """Estimates how long the waiting messages will take, from their size and the speed of recent large batches.
 
     Attributes:
         seconds: The latest estimate. Other threads may read it.

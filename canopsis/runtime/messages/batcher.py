@@ -61,7 +61,7 @@ class Batcher:
         self._urgent.clear()
 
     def take_urgent(self) -> set[str]:
-        """Return the ids of the entities whose partitions must be flushed now, and clear their urgent flag."""
+        """Return and clear the ids of the entities with urgent buffered events, if it is time to publish them."""
         if self._clock() < self._urgent_due():
             return set()
         urgent, self._urgent, self._urgent_sent = self._urgent, set(), self._clock()

@@ -21,7 +21,8 @@ DEFAULT_EXCHANGE = ""
 class Outbox:
     """Publishes the results of batches to the broker.
 
-    With ``holds``, events for partition queues are buffered. Call ``release`` before acknowledging their input.
+    If ``holds`` is true, events for partition queues are buffered. Call ``release`` to send them before acknowledging
+    the messages that they came from.
     """
 
     def __init__(

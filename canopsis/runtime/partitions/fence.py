@@ -24,7 +24,7 @@ class Fence:
         return fences.new_holder(self._db)
 
     def claim(self, partitions: Collection[int]) -> Claim:
-        """Return the fencing claim for a batch, and acquire partitions that are not held yet. Raises StoreError."""
+        """Return the fencing token for writing to ``partitions``, and acquire any not held yet. Raises StoreError."""
         names = fences.names_of(self._process, partitions)
         new = tuple(name for name in names if name not in self._taken)
         if new:

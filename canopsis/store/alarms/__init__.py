@@ -374,9 +374,10 @@ def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, FlapHistory]:
 def coverable(
     db: Store, patterns: Sequence[Document], windows: Sequence[str] | None, fields: Collection[str]
 ) -> list[Document]:
-    """Return the open alarms that maintenance windows may affect, with their names, window and ``fields``.
+    """Return the open alarms that maintenance windows may affect, with only some of their fields.
 
-    These may match one of ``patterns``, or are already covered by one of ``windows`` (None: any). Raises StoreError.
+    An alarm is included if it may match one of ``patterns``, or is already under one of ``windows`` (None: any). It has
+    the names of its entity, ``maintenance`` and ``fields``. Raises StoreError.
     """
     choices = [narrowed(each, stored_field) for each in patterns]
     choices.append({"maintenance.window": {"$gt": ""} if windows is None else {"$in": list(windows)}})

@@ -66,7 +66,7 @@ def get(db: Store, segment: str) -> Document | None:
 
 
 def get_many(db: Store, segment_ids: Collection[str]) -> dict[str, Document]:
-    """Return the segments with these ids, by id. Raises StoreError."""
+    """Return the archived chunks (segments) of alarm history with these ids, by id. Raises StoreError."""
     with store_errors("reading steps of alarms"):
         found = db[COLLECTION].find({"_id": {"$in": sorted(set(map(document_of, segment_ids)))}})
         documents = {each["_id"]: each.get("segments", [each]) for each in found}
@@ -92,9 +92,9 @@ def read_older_steps(db: Store, alarm_id: str, newest: str, most: int) -> tuple[
 
 
 def steps_of_events(db: Store, newest: str, event_ids: Collection[str]) -> list[Step]:
-    """Return the alarm steps that the given events created. Raises StoreError.
+    """Return the archived history entries of an alarm that the given events created. Raises StoreError.
 
-    The search goes backwards from the segment ``newest``, and stops at the first segment without such a step.
+    The search goes backwards from the archive chunk with the id ``newest``, and stops at the first without a match.
     """
     found: list[Step] = []
     for segment in _chain(db, newest):

@@ -74,7 +74,7 @@ def _with_retries(step: Callable[[], T]) -> T:
 
 
 class _BackupRun:
-    """One backup run. All reads share a causally consistent session, so they see every change up to ``_since``."""
+    """Takes one backup. Reads share a causally consistent session, so they see every change tracked so far."""
 
     def __init__(self, db: Store, session: ClientSession, put: Callable[[Part], None]) -> None:
         self._db = db

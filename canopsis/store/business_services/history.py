@@ -123,7 +123,10 @@ def transitions_within(db: Store, service_ids: Collection[str], span: Period) ->
 
 
 def ending_in_gap(transitions: Sequence[Transition], gap_start: int | None) -> list[Transition]:
-    """Append a change to "no data" if the engine stopped at ``gap_start``. The engine stores it only on restart."""
+    """Return a business service's status changes, ending in "no data" if evaluation stopped at ``gap_start``.
+
+    The stored history lacks that last change until the engine restarts.
+    """
     if gap_start is None:
         return list(transitions)
     start = max(gap_start, transitions[-1].start + 1) if transitions else gap_start

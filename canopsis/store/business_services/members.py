@@ -74,7 +74,7 @@ def _candidates(db: Store, documents: Sequence[Document]) -> list[Candidate]:
 
 
 def silent_sources(db: Store) -> frozenset[str]:
-    """Return the entity ids of the silent sources. Raises StoreError."""
+    """Return the entity ids of the event sources that have stopped sending events. Raises StoreError."""
     return frozenset(connector_id(each.connector, each.connector_name) for each in entities.silent_sources(db))
 
 

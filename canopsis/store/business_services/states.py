@@ -1,7 +1,8 @@
-"""Stores the present state of each business service, and how far the engine has evaluated them.
+"""Stores the current state of each business service, and the time of the engine's last evaluation.
 
-``business_service_states`` holds ``{_id: <id>, since, health}``, where ``since`` is the start of the present interval.
-``business_service_progress`` holds one document while any business service exists.
+``business_service_states`` holds ``{_id: <id>, since, health}``. ``since`` is the time of the last change that affects
+availability, such as a new state or the start of maintenance.
+``business_service_progress`` holds the time of the last evaluation, in one document, while any business service exists.
 """
 
 from __future__ import annotations

@@ -28,7 +28,7 @@ _GRACE_SECONDS = 1.0
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """An instance's fencing token, with the names of the fences that it holds and the MongoDB session to write in."""
+    """An engine instance's right to write to partitions: its fencing token (``holder``) and their fence ``names``."""
 
     holder: str
     names: tuple[str, ...]

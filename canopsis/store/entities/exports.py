@@ -27,7 +27,7 @@ def info_names(db: Store, condition: Condition) -> list[str]:
 
 
 def pages(db: Store, condition: Condition) -> Iterator[list[dict[str, Any]]]:
-    """Yield pages of export rows, sorted by entity id. Connectors without facts are omitted. Raises StoreError."""
+    """Yield pages of export rows, sorted by entity id. Sources without metadata are omitted. Raises StoreError."""
     for page in entities.pages(db, condition, EDITABLE_FIELDS, _PAGE):
         yield [found for each in page if (found := _exported(each))]
 

@@ -34,7 +34,7 @@ _UNSET = {"$in": [None, ""]}
 
 
 def find(db: Store, selection: Selection) -> Members:
-    """Return the entities that match a selection now. Raises InputError if there are too many; StoreError."""
+    """Return the entities that match filters on team, tags and so on. Raises InputError if too many; StoreError."""
     terms = sorted(selection.terms, key=lambda each: (each.field, sorted(each.values)))
     with store_errors("reading entities"):
         meeting = {term: _lookup(db, "component", _own_match(term), "name", term) for term in terms}
@@ -52,7 +52,10 @@ def find(db: Store, selection: Selection) -> Members:
 
 
 def narrowed(db: Store, query: FactQuery) -> Paging:
-    """Return the query's paging, with its scope limited to the matching entities. Raises InputError, StoreError."""
+    """Return the query's paging options, restricted to the entities that pass its team, owner and other filters.
+
+    Raises InputError, StoreError.
+    """
     selection = query.selection()
     if not selection.terms:
         return query.paging
@@ -70,7 +73,10 @@ def _lookup(db: Store, kind: str, condition: Condition, field: str, term: Term) 
 
 
 def _services_of(meeting: Mapping[Term, list[str]]) -> Condition:
-    """Return the filter for services that match at least one term themselves, and inherit the rest from their host."""
+    """Return the filter for services that meet at least one condition themselves, and the rest through their host.
+
+    ``meeting`` maps each condition, such as a team, to the hosts that meet it.
+    """
     own = {term: _of_service(term) for term in meeting}
     every = [{"$or": [own[term], _inherits(term, hosts)]} for term, hosts in meeting.items()] if len(own) > 1 else []
     return {"$and": [{"$or": list(own.values())}, *every]}
@@ -90,7 +96,7 @@ def _lacks(term: Term) -> Condition:
 
 
 def _own_match(term: Term) -> Condition:
-    """Return the filter for entities that match a term with their own facts, ignoring inherited ones."""
+    """Return the filter for entities that meet a condition, such as a team, without inheriting it from a host."""
     values = sorted(term.values)
     if _info(term):
         return condition_of(search.of_infos(((_info(term), each) for each in values), escape)[0])
@@ -99,7 +105,10 @@ def _own_match(term: Term) -> Condition:
 
 
 def _of_service(term: Term) -> Condition:
-    """Return the filter for services that match a term themselves. Their own host does not count as a parent."""
+    """Return the filter for services that meet a condition, such as a team, without inheriting it from their host.
+
+    For a condition on parents, the service's own host does not count.
+    """
     if term.field != "parents":
         return _own_match(term)
     of_host = {"$first": {"$split": ["$_id", "/"]}}

@@ -1,10 +1,11 @@
-"""Timers on entities, which the context engine's periodic job uses to announce changes and detect silence.
+"""Timers on entities. A periodic job uses them to publish an event when an entity changes or stops sending events.
 
 Fields of an entity document:
     wake_at: When the job next examines the entity.
-    changed, announce: Its facts, or its silence status, changed and have not been announced yet.
+    changed: Its metadata changed, and the event for that is not published yet.
+    announce: It stopped or resumed sending, and the event for that is not published yet.
     watch, watched_since: How often events are expected, and since when.
-    heard: The time of the last recorded event. It is copied to ``silent_since`` when the entity goes silent.
+    heard: The time of the last recorded event. It is copied to ``silent_since`` when events become overdue.
     polled, habit: Whether a source polls regularly, and its longest recent pauses.
 
 The collection ``entity_timers`` holds one document, with the progress of the job itself.
@@ -30,7 +31,7 @@ OUTAGE = 30.0
 
 @dataclass(frozen=True, slots=True)
 class SilenceJobProgress:
-    """The progress of the periodic job that detects silent entities.
+    """The progress of the periodic job that detects entities which have stopped sending events.
 
     Attributes:
         since: The Unix time since which the site has run without an outage.
@@ -46,7 +47,10 @@ class SilenceJobProgress:
 
 
 def progress(db: Store, now: float, *, renew: bool) -> SilenceJobProgress:
-    """Return the progress of the silence detection job. With ``renew``, record that it is alive. Raises StoreError."""
+    """Return the progress of the job that detects overdue events. Raises StoreError.
+
+    With ``renew``, also record that the job is running.
+    """
     is_unbroken = {"$gt": ["$beat", {"$subtract": ["$$NOW", OUTAGE * 1000]}]}
     change = [{"$set": {"since": {"$cond": [is_unbroken, {"$min": ["$since", now]}, now]}, "beat": "$$NOW"}}]
     with store_errors("reading the timers of entities"):
@@ -61,7 +65,7 @@ def progress(db: Store, now: float, *, renew: bool) -> SilenceJobProgress:
 
 
 def progress_update(fields: Document) -> Writes:
-    """Return the write that updates ``fields`` of the job's progress document, or no write if there are none."""
+    """Return the write that saves these ``SilenceJobProgress`` fields, or no write if there are none."""
     return {PROGRESS: [Upsert(_JOB_ID, {"$set": fields})]} if fields else {}
 
 
@@ -87,9 +91,9 @@ def inheriting_entities(db: Store, hosts: Sequence[str]) -> list[Document]:
 
 
 def record_event(entity_ids: Collection[str], now: float, *, polled: bool = False) -> Update:
-    """Return the write that records an event for these entities and clears their silent status.
+    """Return the write that sets these entities' last-seen time to ``now``, so that they are no longer overdue.
 
-    With ``polled``, it also wakes the periodic job, which learns how often they send.
+    With ``polled`` (they send regularly), it also expires their timers, so that their usual interval is learned.
     """
     is_silent = {"$gt": ["$silent_since", None]}
     fields: Document = {"heard": {"$max": ["$heard", now]}, "announce": {"$cond": [is_silent, True, "$announce"]}}
@@ -99,12 +103,12 @@ def record_event(entity_ids: Collection[str], now: float, *, polled: bool = Fals
 
 
 def wake_connector_entities(connector: str) -> Update:
-    """Return the write that makes the periodic job re-examine all entities of a connector."""
+    """Return the write that schedules an immediate check for overdue events on all entities of a connector."""
     return Update({"connectors": connector}, {"$set": {"wake_at": DUE_NOW}, "$inc": {"rev": 1}})
 
 
 def wake_watched_services(hosts: Sequence[str]) -> Update:
-    """Return the write that makes the periodic job re-examine these hosts' services that are watched for silence."""
+    """Return the write that schedules an immediate check of these hosts' services that must send regular events."""
     services = {"component": {"$in": list(hosts)}, "type": "resource", "watch": {"$exists": True}}
     return Update(services, {"$set": {"wake_at": DUE_NOW}, "$inc": {"rev": 1}})
 
@@ -143,7 +147,10 @@ def announce_infos(db: Store) -> None:
 
 
 def announce_needs(db: Store) -> None:
-    """Migration: mark services with extra parents as changed, so that their alarms get ``needs``. Raises StoreError."""
+    """Migration: mark services that depend on other hosts as changed. Raises StoreError.
+
+    Their alarms then receive the names of those hosts, in the field ``needs``.
+    """
     _announce(db, {"type": "resource", "parents.1": {"$exists": True}})
 
 

@@ -97,7 +97,7 @@ def _with_ids(db: Store, keys: Collection[int]) -> Iterator[Document]:
 
 
 def count(db: Store, since: int, until: int) -> int:
-    """Count the events in the segments whose id is in [since, until). Raises StoreError."""
+    """Count the events in the event log documents whose id is in [since, until). Raises StoreError."""
     condition: Document = {"_id": {"$gte": since, "$lt": until}}
     with store_errors("counting events"):
         found = list(db[COLLECTION].aggregate([{"$match": condition}, {"$group": {"_id": None, "n": {"$sum": "$n"}}}]))
@@ -123,7 +123,12 @@ def remove_entities(db: Store, entity_ids: Collection[str], since: float) -> int
 
 
 class Progress(NamedTuple):
-    """A background job's position in the event log: the last finished segment, and the parts done after it."""
+    """A background job's position in the event log.
+
+    Attributes:
+        segment: The id of the last log document that is fully processed.
+        part: The number of write batches already completed for the documents after it.
+    """
 
     segment: int = 0
     part: int = 0
@@ -135,14 +140,20 @@ def note(work: str, progress: Progress) -> Operation:
 
 
 def progress(db: Store, work: str) -> Progress:
-    """Return the saved progress of the background job ``HOURLY`` or ``MERGED``. Raises StoreError."""
+    """Return how far a background job has processed the event log. Raises StoreError.
+
+    ``work`` is ``HOURLY`` (copying metrics to hourly documents) or ``MERGED`` (merging small log documents).
+    """
     with store_errors("reading the event log"):
         found = db[PROGRESS].find_one({"_id": work})
     return Progress(found["segment"], found["part"]) if found else Progress()
 
 
 def entity_values_after(db: Store, entity_id: str, since: float, until: float, done: int) -> Iterator[Document]:
-    """Yield an entity's segments of metric values in a time range, after the id ``done``. Raises StoreError."""
+    """Yield the event log documents that may hold an entity's metric values in a time range. Raises StoreError.
+
+    Only documents with an id above ``done`` are read, and only their metric values.
+    """
     wanted = hours(db, since, until)
     with store_errors("reading metrics"):
         for begin in range(0, len(wanted), _HOURS_PER_QUERY):
@@ -151,13 +162,13 @@ def entity_values_after(db: Store, entity_id: str, since: float, until: float, d
 
 
 def segments_after(db: Store, done: int, before: int, most: int) -> list[Document]:
-    """Return up to ``most`` complete segments with an id between ``done`` and ``before``. Raises StoreError."""
+    """Return up to ``most`` event log documents with an id between ``done`` and ``before``. Raises StoreError."""
     with store_errors("reading the event log"):
         return list(db[COLLECTION].find({"_id": {"$gt": done, "$lt": before}}).sort("_id", ASCENDING).limit(most))
 
 
 def values_after(db: Store, done: int, before: int, most: int) -> list[Document]:
-    """Return the metric values of up to ``most`` segments between ``done`` and ``before``. Raises StoreError."""
+    """Return the metric values of up to ``most`` log documents with ``done < id < before``. Raises StoreError."""
     condition: Document = {"_id": {"$gt": done, "$lt": before}}
     with store_errors("reading metrics"):
         return list(db[COLLECTION].find(condition, {"v": 1, "n": 1}).sort("_id", ASCENDING).limit(most))
@@ -271,7 +282,10 @@ def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_
 def _newest_of(
     db: Store, since: Mapping[str, float], now: float, *, depth: int, first_segment: int
 ) -> Iterator[Document]:
-    """Yield each entity's ``depth`` newest segments from ``first_segment`` on, deduplicated and oldest first."""
+    """Yield the ``depth`` newest event log documents of each entity in ``since``, once each and oldest first.
+
+    Documents with an id below ``first_segment`` are skipped.
+    """
     last = segments.hour_of(now)
     keys = [
         {"k": entity_keys(entity, range(segments.hour_of(moment), last + 1)[-_HOURS_PER_QUERY:])}

@@ -148,7 +148,7 @@ class _Cursor(NamedTuple):
 
 
 class _Candidate(NamedTuple):
-    """A candidate event, with its cursor and the batch that it was received in."""
+    """A logged event to test against the query, with its pagination cursor and the batch that it arrived in."""
 
     event: Event
     cursor: _Cursor
@@ -171,7 +171,7 @@ class _Scan:
         return max(exact, key=len, default=b"")
 
     def condition(self) -> Document:
-        """Return the MongoDB filter for the segments that may contain matching events."""
+        """Return the MongoDB filter for the event log documents that may contain matching events."""
         query, condition = self.query, Document()
         if query.since is not None:
             condition["t1"] = {"$gte": query.since}
@@ -285,7 +285,7 @@ def _of_group(group: RawGroup, scan: _Scan, needle: bytes) -> Iterator[_Candidat
 
 
 def _segment_bounds(db: Store, scan: _Scan) -> Document:
-    """Return the filter on segment ids that limits a scan to its cursor and time range."""
+    """Return the filter on event log document ids that applies a search's pagination cursor and start time."""
     bounds: Document = {}
     after, since = scan.after, scan.query.since
     if after is not None and not scan.newest_first:
@@ -312,7 +312,7 @@ def _of_entity(db: Store, scan: _Scan) -> Iterator[_Candidate | _Cursor]:
 
 
 def _end_of(hour: int, scan: _Scan) -> _Cursor:
-    """Return the cursor for a scan that has finished an hour."""
+    """Return the pagination cursor that resumes a search after all events of ``hour`` (hours since the epoch)."""
     first, end = float(hour * segments.HOUR), float((hour + 1) * segments.HOUR)
     return _Cursor(first if scan.newest_first else nextafter(end, first))
 

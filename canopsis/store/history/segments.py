@@ -52,7 +52,12 @@ Value = tuple[int, float]
 
 
 class Group(msgspec.Struct, omit_defaults=True):
-    """A batch of events received together at a Unix time. ``trail`` has the engines' decisions by event id."""
+    """A batch of events that were received together.
+
+    Attributes:
+        received: The Unix time of their arrival.
+        trail: What each engine did with an event, such as which rules matched, by event id.
+    """
 
     received: float
     events: list[AnyEvent]
@@ -151,7 +156,7 @@ def received_at(segment_id: int) -> float:
 
 
 def pack(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], received: float) -> list[Document]:
-    """Encode a batch of events as one or more segment documents, in order."""
+    """Encode a batch of events as one or more compressed event log documents (segments), in order."""
     if not events:
         return []
     # Two instances that write in the same millisecond have different events, so their hashes differ.
@@ -213,12 +218,12 @@ def _packed_values(events: Sequence[Event]) -> bytes:
 
 
 def groups(segment: Mapping[str, Any]) -> list[Group]:
-    """Decode a segment into its batches of events, oldest first."""
+    """Decode an event log document into its batches of events, oldest first."""
     return _GROUPS.decode(decompress(segment["z"]))
 
 
 def raw_groups(segment: Mapping[str, Any]) -> list[RawGroup]:
-    """Return the batches of a segment, oldest first, with each event left as raw JSON."""
+    """Decode an event log document into its batches of events, oldest first, leaving each event as raw JSON."""
     return _RAW_GROUPS.decode(decompress(segment["z"]))
 
 
@@ -275,7 +280,7 @@ def series_of(packed: Iterable[bytes]) -> dict[str, list[Value]]:
 
 
 def merged(parts: Sequence[Mapping[str, Any]], *, values: bool = True) -> Document:
-    """Merge consecutive segments into one. Pass ``values=False`` to drop metric values that are stored elsewhere."""
+    """Merge consecutive event log documents. ``values=False`` drops their metric values, once stored elsewhere."""
     payload = b"[" + b",".join(decompress(part["z"])[1:-1] for part in parts) + b"]"
     packed: dict[str, list[bytes]] = {}
     for part in parts:
@@ -345,7 +350,7 @@ class Head(msgspec.Struct):
 
 
 class HeadGroup(msgspec.Struct):
-    """The key fields of the events that were received together."""
+    """A batch of logged events, of which only a few fields, such as the type, ids and time, are decoded."""
 
     received: float
     events: list[Head]

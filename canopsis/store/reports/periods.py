@@ -28,7 +28,12 @@ INDEXES = tuple(IndexModel([(name, ASCENDING)], name=f"by_{name}", sparse=True) 
 
 
 class StalePeriod(NamedTuple):
-    """A day, month or year whose report totals are out of date. ``mark`` is the stored id of its last invalidation."""
+    """A day, month or year whose report totals are out of date.
+
+    Attributes:
+        name: The period, such as ``2026-05-01``, ``2026-05`` or ``2026``.
+        mark: A token that changes with each invalidation, so that one during the recomputation is not lost.
+    """
 
     name: str
     mark: str
@@ -39,7 +44,7 @@ class StalePeriod(NamedTuple):
 
     @property
     def parent(self) -> str:
-        """The name of the month or the year that contains it; empty for a year."""
+        """The enclosing period: a day's month (``2026-05``) or a month's year (``2026``). Empty for a year."""
         return self.name.rpartition("-")[0]
 
 
@@ -64,7 +69,10 @@ def next_stale(db: Store) -> StalePeriod | None:
 
 
 def revisions(db: Store) -> dict[str, str]:
-    """Return each report period's stored fingerprint of its open alarms; empty if it had none. Raises StoreError."""
+    """Return, by period, the fingerprint that its open alarms had when its report totals were computed.
+
+    The fingerprint is empty if no alarm was open. Raises StoreError.
+    """
     with store_errors("reading the periods of reports"):
         return {each["_id"]: each.get("revision", "") for each in db[COLLECTION].find({}, ["revision"])}
 

@@ -19,9 +19,9 @@ class Progress(msgspec.Struct, frozen=True):
     Attributes:
         settings: The fingerprint of the settings that the sums were made with. If it differs, all are made again.
         checked: When the alarms were last searched for changes.
-        counted_until: All that happened before is in the sums. None until the existing history is summed.
-        events_since, pages_since: How far back events and notifications reached when the summing first began.
-        demo_since: How far back the demo's made-up activity reaches.
+        counted_until: The totals include everything before this time. None until the existing history is summed.
+        events_since, pages_since: The times of the oldest stored event and notification when the job first ran.
+        demo_since: The start of the sample history that ``canopsis demo`` added.
     """
 
     settings: str = ""
