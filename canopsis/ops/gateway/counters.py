@@ -48,7 +48,7 @@ def read_totals(folder: Path) -> Totals:
 
 
 class Counters:
-    """Thread-safe."""
+    """Counts the messages that the gateway stored, sent and dropped. Thread-safe."""
 
     def __init__(self, folder: Path) -> None:
         self._folder = folder
