@@ -81,13 +81,17 @@ class ProcessedEvents:
             for alarm in self._alarms(event, alarms[event.entity_id]):
                 if alarm.older:
                     known.setdefault(alarm.id, (alarm, set()))[1].update(self._ids_of(event, alarm))
+        # A search stops at the first segment without a match, so include all events of the last write.
+        searches = {
+            alarm.older: ids.union(alarm.written_by)
+            for alarm, ids in known.values()
+            if ids and not ids <= {step.e for step in alarm.steps}
+        }
+        archived = ctx.ask(alarm_steps.steps_of_events, searches) if searches else {}
         found: dict[tuple[str, str], list[Step]] = {}
-        for alarm, ids in known.values():
-            inline_ids = {step.e for step in alarm.steps}
-            if ids - inline_ids:
-                # The search stops at the first segment without a match, so include all events of the last write.
-                for step in ctx.ask(alarm_steps.steps_of_events, alarm.older, ids.union(alarm.written_by)):
-                    found.setdefault((alarm.id, step.e), []).append(step)
+        for owner, steps in archived.items():
+            for step in steps:
+                found.setdefault((owner, step.e), []).append(step)
         return found
 
     def _ids_of(self, event: Event, alarm: Alarm) -> list[str]:

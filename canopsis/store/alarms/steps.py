@@ -9,7 +9,7 @@ of earlier releases, the document itself is the only segment.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 import msgspec
 
@@ -67,11 +67,17 @@ def get(db: Store, segment: str) -> Document | None:
 
 def get_many(db: Store, segment_ids: Collection[str]) -> dict[str, Document]:
     """Return the archived chunks (segments) of alarm history with these ids, by id. Raises StoreError."""
+    wanted: dict[str, dict[str, int]] = {}
+    for name in segment_ids:
+        document_id, _, place = name.partition(_SEPARATOR)
+        wanted.setdefault(document_id, {})[name] = int(place or 0)
     with store_errors("reading steps of alarms"):
-        found = db[COLLECTION].find({"_id": {"$in": sorted(set(map(document_of, segment_ids)))}})
-        documents = {each["_id"]: each.get("segments", [each]) for each in found}
-    places = ((each, *each.partition(_SEPARATOR)[::2]) for each in segment_ids)
-    return {name: documents[document][int(place or 0)] for name, document, place in places if document in documents}
+        # A document also holds the steps of other alarms, so only the wanted segments are kept in memory.
+        return {
+            name: document.get("segments", [document])[place]
+            for document in db[COLLECTION].find({"_id": {"$in": sorted(wanted)}})
+            for name, place in wanted[document["_id"]].items()
+        }
 
 
 def read_older_steps(db: Store, alarm_id: str, newest: str, most: int) -> tuple[list[Document], str] | None:
@@ -91,26 +97,21 @@ def read_older_steps(db: Store, alarm_id: str, newest: str, most: int) -> tuple[
     return found, following
 
 
-def steps_of_events(db: Store, newest: str, event_ids: Collection[str]) -> list[Step]:
-    """Return the archived history entries of an alarm that the given events created. Raises StoreError.
+def steps_of_events(db: Store, searches: Mapping[str, Collection[str]]) -> dict[str, list[Step]]:
+    """Return the archived history steps that some events created, by alarm id, oldest first. Raises StoreError.
 
-    The search goes backwards from the archive chunk with the id ``newest``, and stops at the first without a match.
+    ``searches`` maps the id of each alarm's newest segment to event ids. A search goes backwards, and stops at the
+    first segment without such a step. All alarms share each query, because a crash in a storm redelivers thousands.
     """
-    found: list[Step] = []
-    for segment in _chain(db, newest):
-        own = [step for step in segment.steps if step.e in event_ids]
-        if not own:
-            break
-        found = own + found
+    found: dict[str, list[Step]] = {}
+    while searches:
+        unfinished = {}
+        for name, segment in get_many(db, searches).items():
+            event_ids, alarm_id = searches[name], segment["alarm_id"]
+            steps = [step for step in msgspec.convert(segment["steps"], list[Step]) if step.e in event_ids]
+            if steps:
+                found[alarm_id] = steps + found.get(alarm_id, [])
+            if steps and segment["older"]:
+                unfinished[segment["older"]] = event_ids
+        searches = unfinished
     return found
-
-
-def _chain(db: Store, newest: str) -> Iterator[Segment]:
-    following = newest
-    while following:
-        document = get(db, following)
-        if document is None:
-            return
-        segment = msgspec.convert(document, Segment)
-        following = segment.older
-        yield segment

@@ -181,10 +181,8 @@ class TestLongLived:
         assert (found["state"], found["steps"][0]["type"], found["steps"][0]["value"]) == (1, "statecounter", 1200)
         parts = site.db[alarm_steps.COLLECTION].find()
         assert [len(part["segments"]) for part in parts] == [10, 2]
-        assert {step.e for step in alarm_steps.steps_of_events(site.db, found["older"], {"o1199", "o1099"})} == {
-            "o1199",
-            "o1099",
-        }
+        archived = alarm_steps.steps_of_events(site.db, {found["older"]: {"o1199", "o1099"}})
+        assert [step.e for step in archived[found["_id"]]] == ["o1099", "o1199"]
 
 
 def test_the_event_log_gives_other_events_ids_of_their_own(site):

@@ -108,7 +108,10 @@ class FakeContext:
         known = {alarm.id: alarm for alarm in (*self.alarms.values(), *self.resolved)}
         return [known[alarm_id] for alarm_id in alarm_ids if alarm_id in known]
 
-    def older_steps(self, newest: str, event_ids: Collection[str]) -> list[Step]:
+    def older_steps(self, searches):
+        return {self.segments[newest].alarm_id: self._steps_of(newest, ids) for newest, ids in searches.items()}
+
+    def _steps_of(self, newest: str, event_ids: Collection[str]) -> list[Step]:
         self._read("older_steps", newest, *sorted(event_ids))
         found: list[Step] = []
         while newest:

@@ -120,7 +120,10 @@ class Database:
         found = sorted(self.alarms.values(), key=lambda each: -each["created"])
         return [msgspec.convert(each, Alarm) for each in found if each["entity_id"] in entity_ids]
 
-    def older_steps(self, newest: str, event_ids: Collection[str]) -> list[Step]:
+    def older_steps(self, searches):
+        return {self.segments[newest]["alarm_id"]: self._steps_of(newest, ids) for newest, ids in searches.items()}
+
+    def _steps_of(self, newest: str, event_ids: Collection[str]) -> list[Step]:
         found: list[dict[str, Any]] = []
         while newest:
             own = [step for step in self.segments[newest]["steps"] if step["e"] in event_ids]

@@ -1,0 +1,32 @@
+"""Finding the archived steps of redelivered events."""
+
+from canopsis.core.alarms.alarm import Step
+from canopsis.core.alarms.steps import Segment
+from canopsis.store.alarms import steps
+
+ALARMS = range(200)
+
+
+def archive(db, batch, previous_batch):
+    """Store one segment for each alarm, with the step of an event that is named like the batch."""
+    step = Step(type="stateinc", t=1, author="", message="", value=2, e=batch)
+    segments = [
+        Segment(id="", alarm_id=f"a{at}", older=previous_batch and steps.segment_id(previous_batch, at), steps=[step])
+        for at in ALARMS
+    ]
+    db[steps.COLLECTION].insert_one(steps.insert(batch, segments).document)
+
+
+def test_alarms_share_their_queries_and_each_search_stops_at_a_segment_without_a_match(watched):
+    db, commands = watched
+    archive(db, "first", "")
+    archive(db, "second", "first")
+    archive(db, "third", "second")
+    searches = {steps.segment_id("third", at): {"third", "second" if at else "first"} for at in ALARMS}
+    commands.sent.clear()
+
+    found = steps.steps_of_events(db, searches)
+
+    assert [step.e for step in found.pop("a0")] == ["third"]
+    assert [[step.e for step in each] for each in found.values()] == [["second", "third"]] * 199
+    assert commands.names() == ["find"] * 3
