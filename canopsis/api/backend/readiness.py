@@ -102,7 +102,7 @@ class Readiness:
             return self._counts
 
     def forecasts(self) -> list[Forecast]:
-        """Return the forecasts that the hosts have stored, or an empty list if the database is unavailable."""
+        """Return when Canopsis's own hosts will run out of disk, memory and so on. Empty if the database is down."""
         try:
             return self._backend.database.ask(forecasts.current)
         except StoreError:

@@ -62,7 +62,7 @@ class Section:
         return call.ask(rules.of_origin, self.name, ids, ORIGIN) if self.expires else set(ids)
 
     def parsed(self, call: Call, fields: Mapping[str, Any], found: Document | None) -> msgspec.Struct:
-        """Parse the item that would replace the stored item ``found``. Secrets may be masked. Raises InputError."""
+        """Parse a replacement for the stored item ``found``. A masked secret is accepted. Raises InputError."""
         if not fields["id"]:
             # Some routes would generate an id, and a different one on every run.
             raise InputError("id", "", "a name of your choice")

@@ -50,7 +50,7 @@ def indirect_action_fields(alarm: Alarm, named: Collection[str]) -> dict[str, bo
 
 
 def named_cause(call: Call, parameters: Mapping[str, Any]) -> Alarm | None:
-    """Look up the alarm in an action's ``cause`` parameter by id or short name. Return None if there is none.
+    """Return the alarm whose id or short name is an action's ``cause`` parameter, or None without that parameter.
 
     Raises InputError if the alarm is unknown or resolved, and StoreError.
     """

@@ -232,7 +232,7 @@ class Crud(Generic[S, Q]):
         return one(Deleted(key))
 
     def read(self, call: Call, sent: Mapping[str, Any], found: Document | None) -> S:
-        """Fill in and validate a request body. ``found`` is the stored item that it replaces. Raises InputError."""
+        """Validate a request body, completed from defaults or from the stored item ``found``. Raises InputError."""
         filled = self.fill(call, sent, found)
         return self.parse(filled) if self.parse is not None else read_struct(filled, self.kind)
 

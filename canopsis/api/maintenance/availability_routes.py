@@ -43,7 +43,7 @@ class AvailabilityQuery(msgspec.Struct, frozen=True):
 class Availability(msgspec.Struct, kw_only=True):
     """The time that a host or service spent in each state, and its resulting availability.
 
-    ``from`` can be later than requested, if the entity did not exist yet or ``exact`` is false.
+    ``from`` can be later than requested, if the entity did not exist yet or had too much history to read.
     """
 
     entity_id: str

@@ -1,7 +1,7 @@
 """The first stage of the notification pipeline: matches a change of an alarm against the rules, in the worker.
 
-A rule with its own notifier needs no delay or recipient lookup, so its message is queued in the alarm's transaction.
-The state machine decides for all other rules, and also tracks the delivery of those messages.
+A rule that names a notifier, such as a webhook, instead of recipients has its message queued in the alarm's
+transaction. For other rules, ``state_machine.py`` later decides whom to page. It tracks deliveries of both kinds.
 """
 
 from __future__ import annotations

@@ -100,7 +100,7 @@ def pages(db: Store, span: Period) -> list[Page]:
 
 
 def _urgent(row: Document) -> Iterator[tuple[str, Document]]:
-    """Yield the contact and the alert of a notification, if it is about an alarm and asks for attention."""
+    """Yield a notification's contact and alarm fields, unless it is a test or only reports a recovery or an action."""
     if row["entity_id"] and TEST not in row["happened"]:
         alert, context = split_context(msgspec.json.decode(row["alert"]))
         if needs_attention(alert, row["happened"], context):
