@@ -1,4 +1,4 @@
-"""Buffers the rule counters of a process until they are written."""
+"""Buffers, in memory, how many events each rule has matched, until the counts are written to the database."""
 
 from __future__ import annotations
 

@@ -177,7 +177,7 @@ def note_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) ->
 
 
 def of_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) -> set[str]:
-    """Return the ids in ``rule_ids`` of the rules that ``origin`` created. Raises StoreError."""
+    """Return those of ``rule_ids`` that the tool or import named ``origin`` created. Raises StoreError."""
     with store_errors("reading rules"):
         return {each["id"] for each in db[COLLECTION].find(_id_filter(kind, rule_ids) | {"origin": origin}, ["id"])}
 
@@ -258,7 +258,7 @@ def _stored_document(change: RuleUpdate, old: Document | None) -> Document:
 
 
 def _keep_past(db: Store, replaced: Iterable[Document], at: datetime, session: ClientSession) -> None:
-    """Store the versions of maintenance windows that applied until ``at``."""
+    """Archive the maintenance windows that are replaced or deleted at time ``at``, if they have already started."""
     past = [
         {name: each[name] for name in ("kind", "rule", "created", "since") if name in each}
         | {"ends": min(each["ends"], at.timestamp())}
@@ -298,7 +298,7 @@ def delete_all(db: Store, kind: str, rule_ids: Collection[str]) -> None:
 
 
 def _write_versioned(db: Store, kind: str, change: Callable[[ClientSession], Document | None]) -> Document | None:
-    """Run ``change`` in a transaction that also increments the version of ``kind``, unless it returns None."""
+    """Run ``change`` in a transaction. If it returns a document, also increment the version of the rule ``kind``."""
 
     def both(session: ClientSession) -> Document | None:
         done = change(session)
@@ -322,10 +322,10 @@ def update_of(kind: str, rule: ConfigObject, author: str) -> RuleUpdate:
 
 
 def guarded(change: RuleUpdate, old: Document | None) -> Operation:
-    """Return the write with which an engine saves a rule inside its batch's transaction.
+    """Return the write that saves a rule in the same transaction as the other results of a batch of events.
 
-    The engine must also write ``next_version``, so that all processes reload the rules. ``old`` is the rule as ``get``
-    returned it. Only changed fields are written, so concurrent edits of other fields survive.
+    The caller must also apply the write from ``next_version``, so that all processes reload the rules. ``old`` is the
+    stored rule as ``get`` returned it. Only changed fields are written, so concurrent edits of other fields survive.
     """
     if old is None:
         return Insert(_stored_document(change, None), guarded=True)
@@ -363,7 +363,7 @@ class RuleStore(Generic[D]):
         return put_all(db, self.kind, [self._change(db, each, author) for each in rules])
 
     def whole(self, db: Store, rule: D) -> D:  # noqa: ARG002 - subclasses use it
-        """Return ``rule`` unchanged. Kinds that hide secrets override this to restore them from the stored rule."""
+        """Return ``rule`` unchanged. A subclass overrides this to replace masked secrets with their stored values."""
         return rule
 
     def _change(self, db: Store, rule: D, author: str) -> RuleUpdate:

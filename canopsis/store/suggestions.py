@@ -37,7 +37,7 @@ class AlarmPast(NamedTuple):
 
 
 def past(db: Store, since: float, now: float, fields: Collection[str] = ()) -> AlarmPast:
-    """Return the newest alarms that opened since a Unix time, each with the number of pages sent for it.
+    """Return the newest alarms that opened since a Unix time, each with its number of urgent notifications sent.
 
     ``fields`` names additional alarm fields to load. Raises StoreError.
     """

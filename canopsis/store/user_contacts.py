@@ -1,4 +1,4 @@
-"""Keeps the contact of a user in step with the user's name and mail address."""
+"""Copies a user's name and mail address to the notification contacts that are linked to the user."""
 
 from __future__ import annotations
 

@@ -32,7 +32,7 @@ def fingerprint_of(downtime: RemoteDowntime) -> str:
 
 
 def fingerprints(db: Store) -> dict[PeriodKey, str]:
-    """Return a fingerprint of the downtime last queued for a tool, by maintenance period. Raises StoreError."""
+    """Return, by maintenance period, a hash of the downtime last queued for a monitoring tool. Raises StoreError."""
     with store_errors("reading the windows that were written back"):
         return {PeriodKey(x["rule"], x["window"], x["start"]): x["fingerprint"] for x in db[COLLECTION].find()}
 
@@ -48,7 +48,10 @@ def forget(key: PeriodKey) -> Operation:
 
 
 def outbox_entry(key: PeriodKey, downtime: RemoteDowntime, change_id: str, now: float) -> Insert:
-    """Return the insert that queues a downtime for a monitoring tool. Having no entity hides it from scoped users."""
+    """Return the insert that queues a downtime in the notification outbox, for delivery to a monitoring tool.
+
+    The entry names no entity, so users who may see only some entities do not see it.
+    """
     content = {"alarm_id": key.id, "entity_id": "", "event_id": change_id, WINDOW: downtime}
     subject = f"{'Maintenance' if downtime.entities else 'End of maintenance'}: {key.window}"
     return Insert(notifications.waiting(key.rule, content, [WINDOW], now).document | {"subject": subject})

@@ -9,7 +9,7 @@ from canopsis.settings import CaFile, Password, Tls, setting, time_limit
 
 @dataclass(frozen=True, slots=True)
 class AmqpSettings:
-    """The brokers of a site. Times are in seconds. A broker may lower ``heartbeat``."""
+    """The settings for connecting to RabbitMQ. Times are in seconds. The broker may negotiate a lower ``heartbeat``."""
 
     hosts: Annotated[
         tuple[tuple[str, int], ...], setting("The brokers; if one fails, another is tried.", "hosts", required=True)

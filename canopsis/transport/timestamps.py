@@ -25,8 +25,8 @@ _LOG = logging.getLogger(__name__)
 def broker_adds_timestamps(version: tuple[int, ...], settings: AmqpSettings) -> bool:
     """Return whether the broker adds its own timestamp to each message, or False if the test fails. Never raises.
 
-    The feature depends on the broker's configuration, so this sends a test message. It uses a separate connection,
-    because a broker that blocks publishers would block that connection.
+    The feature depends on the broker's configuration, so this sends a test message. The test has its own connection,
+    because a broker that is low on memory or disk blocks every connection that publishes.
     """
     if version < FIRST_VERSION:
         return False

@@ -59,8 +59,8 @@ class Queue:
     def ordered(self) -> bool:
         """Whether the queue has a single active consumer, to keep the events of each entity in order.
 
-        This includes the input queues, where a stalled consumer's events could otherwise be overtaken before they are
-        partitioned. Dead letters need no ordering.
+        Partition queues need this. So do the input queues that feed them: if one of two consumers stalled, the other
+        would forward newer events first. The dead letter queue needs no ordering.
         """
         return self.partition or (self.binding is not None and self.binding[0] != DEAD)
 
@@ -76,7 +76,10 @@ def queue_name(engine: str, partition: int | None = None) -> str:
 
 
 def site_topology(raw: Mapping[str, Binding | None], partitioned: Iterable[str], partitions: int) -> Topology:
-    """Return the queues to declare: one per engine in ``raw``, and ``partitions`` per engine in ``partitioned``."""
+    """Return the queues to declare for the event-processing engines.
+
+    Each engine in ``raw`` gets one queue with the given binding. Each in ``partitioned`` gets ``partitions`` queues.
+    """
     queues = [Queue(queue_name(name), binding=binding) for name, binding in raw.items()]
     for name in partitioned:
         queues += [Queue(queue_name(name, number), partition=True) for number in range(partitions)]
@@ -141,7 +144,7 @@ def depth(connection: Connection, queue: str) -> int | None:
 def inspect(connection: Connection, queue: str) -> tuple[int, int] | None:
     """Return a queue's numbers of ready messages and of consumers, or None if it does not exist.
 
-    Both are 0 for a quorum queue whose leader is busy, see ``depth``. Raises TransportError.
+    RabbitMQ reports both as 0 for a quorum queue whose leader is slow to respond. Raises TransportError.
     """
     channel = connection.channel()
     with connection.errors(f"cannot inspect {queue}"):

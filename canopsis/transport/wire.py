@@ -216,9 +216,10 @@ def publish_content(channel: int, frame_max: int, properties: tuple[int, bytes],
 
 
 def frame_handler(connection: Wire, callback: Callable[..., None]) -> Callable[[tuple[int, int, bytes]], bool]:
-    """Return a py-amqp frame handler that decodes deliveries and confirms itself, and delegates all other frames.
+    """Return a py-amqp frame handler that decodes message deliveries and publisher confirms without py-amqp.
 
-    It passes them to the callbacks in ``connection.deliver_sinks`` and ``connection.ack_sinks``, by channel.
+    Deliveries go to the channel's callback in ``connection.deliver_sinks``, and confirms to the one in
+    ``connection.ack_sinks``. All other frames go to py-amqp's own handler.
     """
     others = amqp_frame_handler(connection, callback)
     deliver_sinks: dict[int, DeliverSink] = connection.deliver_sinks

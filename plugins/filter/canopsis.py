@@ -50,7 +50,7 @@ def source_folder(_: str) -> str:
 
 
 def site_user(default: str) -> str:
-    """Return the user that a local site runs as: ``default`` when root deploys it, else the current user."""
+    """Return the Unix user for an installation on this machine: ``default`` if run as root, else the current user."""
     return default if os.geteuid() == 0 else pwd.getpwuid(os.geteuid()).pw_name
 
 
@@ -80,7 +80,7 @@ def engine_programs(chain: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
 
 
 def members(hosts: Iterable[str], hostvars: Mapping[str, Any], port: int, first: str = "") -> list[str]:
-    """Return ``address:port`` for each host. The variable named by ``first``, if set, overrides the usual address."""
+    """Return ``address:port`` for each host. ``first`` names a host variable that, if set, overrides the address."""
     found = []
     for host in hosts:
         known = hostvars[host]
@@ -131,7 +131,10 @@ def _value(known: Mapping[str, Any], name: str) -> Any:  # noqa: ANN401 - any in
 
 
 def secret_names(own: Iterable[str], amqp_url: str = "", mongodb_url: str = "") -> list[str]:
-    """Return the names of the secrets that a host needs, except for a cluster whose URL includes credentials."""
+    """Return the names of the secrets that a host in the inventory groups ``own`` needs.
+
+    The secrets for RabbitMQ or MongoDB are left out if its external URL already includes credentials.
+    """
     return list(needed(own, amqp_url, mongodb_url))
 
 
@@ -266,7 +269,10 @@ def reach_findings(result: Mapping[str, Any], host: str, known: Mapping[str, Any
 
 
 def seen_of(seen: Mapping[str, Any], after: float) -> dict[str, Any]:
-    """Convert canopsis_capacity's host facts to ``HostFacts`` fields. ``after`` is the controller's current time."""
+    """Convert the facts that the canopsis_capacity module collected from a host to the fields of ``HostFacts``.
+
+    ``after`` is the controller's time after the collection, and is used to compute the host's clock skew.
+    """
     return {
         "names": {name: tuple(addresses) for name, addresses in seen["names"].items()},
         "offset": canopsis_hosts.offset(seen["asked_at"], seen["clock"], after),

@@ -35,9 +35,10 @@ def previous(variables: Variables | Context) -> dict[str, Any]:
 
 @pass_context
 def in_use(variables: Context, name: str) -> dict[str, Any]:
-    """Return the values and account suffixes to use for the secret ``name`` in the current step of a rotation.
+    """Return the old or new value of the secret ``name`` that clients and servers use in the current rotation step.
 
-    Raises AnsibleUndefinedVariable.
+    The result also has the suffixes of the account names to use, because a service logs in to a temporary account while
+    its own password changes. Raises AnsibleUndefinedVariable.
     """
     if name not in variables:
         raise AnsibleUndefinedVariable(f"'{name}' is undefined")

@@ -82,7 +82,7 @@ def preliminary_plan(names: Iterable[str], hostvars: Mapping[str, Any]) -> str:
 def upgrade_plan(
     names: Iterable[str], hostvars: Mapping[str, Any], back: str, mirrored: bool, backup: bool
 ) -> dict[str, Any]:
-    """Return the upgrade plan for these hosts, or the rollback plan if ``back`` lists packages."""
+    """Return the upgrade plan for the hosts ``names``, or a rollback plan if ``back`` lists packages to roll back."""
     hosts = [_host(name, hostvars[name]) for name in names]
     packages = back.replace(",", " ").split()
     plan = (

@@ -80,12 +80,12 @@ class VariablesUpdate:
     """The change to the file that stores a site's variables.
 
     Attributes:
-        path: The file, on the controller.
+        path: The file, on the Ansible controller.
         content: Its new text; empty if it needs no change.
         mode: Its permissions, in octal.
-        saved: The names whose stored value changes.
-        not_saved: The reason for each setting that only this run has.
-        approval: The digest that root must add to ``APPROVALS``; empty for other users.
+        saved: The names of the variables whose stored value changes.
+        not_saved: Maps each ``-e`` variable that cannot be saved to the reason.
+        approval: The file's digest, which root records so that its later runs trust the file; empty for other users.
     """
 
     path: str
@@ -110,9 +110,10 @@ def is_for_single_run(name: str) -> bool:
 
 
 def local_variables(prefix: str, confirmation: str = "") -> dict[str, str]:
-    """Return the ``path`` to load a local site's variables from, or the ``problem`` that forbids it.
+    """Return a dict with the ``path`` of a local installation's saved variables, or a ``problem`` if they are unsafe.
 
-    Both are empty if the site has no variables. ``confirmation`` is the digest of a file that the operator approves.
+    Both are empty if no variables are saved. Variables can run commands, so root loads only a file that root has saved
+    itself, or one whose digest the operator passes as ``confirmation``.
     """
     path = Path(prefix, LOCAL_VARIABLES)
     if not path.is_file():
@@ -138,7 +139,10 @@ def local_variables(prefix: str, confirmation: str = "") -> dict[str, str]:
 
 
 def local_variables_update(prefix: str, confirmation: str = "") -> dict[str, Any]:
-    """Return the update of a local site's ``etc/variables.json``. Only the site's user can read that file."""
+    """Return the change that saves the ``-e`` variables in a local installation's ``etc/variables.json``.
+
+    Secrets are saved too, because only the file's owner can read it.
+    """
     source = local_variables(prefix, confirmation)
     if source["problem"]:
         raise AnsibleError(source["problem"])
@@ -164,7 +168,10 @@ def _digest(content: bytes) -> str:
 
 
 def inventory_variables_update(inventory_dir: str, config_file: str | None, is_limited: bool) -> dict[str, Any]:
-    """Return the update of an inventory's ``main.yml``. It is often under version control, so it gets no secrets."""
+    """Return the change that saves the ``-e`` variables in an inventory's ``main.yml``.
+
+    Secrets are left out, because that file is often under version control.
+    """
     path = Path(inventory_dir, INVENTORY_VARIABLES)
     update = VariablesUpdate(str(path))
     options = options_of(yaml.safe_load(spec.read_text()) for spec in ROLES.glob("*/meta/argument_specs.yml"))

@@ -38,7 +38,7 @@ def merge_findings(results: Mapping[str, Mapping[str, Any]], addresses: Mapping[
 
 
 def _group_by_cause(findings: Sequence[Finding], addresses: Mapping[str, str]) -> list[Finding]:
-    """List each "server unreachable" finding as an effect of the cause that the server's own host reported."""
+    """Merge each "server unreachable" finding into the finding from that server's host that explains it, if any."""
     kept: list[Finding] = []
     for each in findings:
         server = _SERVER.fullmatch(each["where"])

@@ -93,7 +93,7 @@ def _nodes(cluster: Mapping[str, Any] | None, wanted: ExpectedMembers) -> Iterat
 
 
 def _queues(queues: Sequence[Mapping[str, Any]] | None, wanted: ExpectedMembers) -> Iterator[Finding]:
-    """Report quorum queues with fewer online replicas than a deployment gives them."""
+    """Report quorum queues that have fewer replicas online than expected for the size of the cluster."""
     needed = min(len(wanted.nodes), REPLICAS)
     for queue in queues or ():
         replicas = list(queue.get("online") or ())

@@ -49,7 +49,10 @@ def offset(before: float, clock: float, after: float) -> float:
 
 
 def broker_version(installed: str, policy: str, system: str) -> str:
-    """Return a host's RabbitMQ series: the installed one, else apt's candidate, else its Debian's default."""
+    """Return a host's RabbitMQ major.minor version: the installed one, else apt's candidate, else Debian's default.
+
+    ``policy`` is the output of ``apt-cache policy``, and ``system`` is the distribution, such as ``debian 12``.
+    """
     candidate = re.search(r"Candidate:\s*(?:\d+:)?(\d[\w.]*)", policy)
     for found in (re.match(r"\d+\.\d+", installed), re.match(r"\d+\.\d+", candidate[1]) if candidate else None):
         if found:
@@ -133,7 +136,10 @@ def _check_node_names(seen: Mapping[str, HostFacts], limits: SiteRequirements) -
 
 
 def _check_name_case(seen: Mapping[str, HostFacts], limits: SiteRequirements) -> Iterator[Finding]:
-    """Report host names whose case differs from the running site's. DNS ignores case, but the clusters do not."""
+    """Report host names that differ only in upper or lower case from those already deployed.
+
+    DNS ignores case, but MongoDB and RabbitMQ clusters do not.
+    """
     known = {name for each in seen.values() for name in each.known}
     for address in sorted(set(limits.addresses.values()) - known):
         for old in sorted(name for name in known if name.lower() == address.lower()):

@@ -296,7 +296,7 @@ def _port(variables: Mapping[str, Any], name: str, default: int) -> str:
 
 
 def _check_shadowed_variables(inventory: Inventory) -> Iterator[Finding]:
-    """Report a role's variable that differs from its site-wide counterpart, which the other roles read."""
+    """Report a role variable, such as ``mongodb_port``, that differs from the site-wide one that other roles read."""
     defaults = {name: port for ports in PORTS.values() for name, port in ports.items()}
     for host in inventory.hosts:
         variables = {**defaults, **inventory.of(host)}
@@ -440,7 +440,7 @@ def _check_archive(inventory: Inventory) -> Iterator[Finding]:
 
 
 def _check_bundles(inventory: Inventory) -> Iterator[Finding]:
-    """Report a missing offline bundle now, because the host is half installed by the time the bundle is copied."""
+    """Report a missing offline package bundle before the deployment starts. Later it would fail halfway through."""
     for host in inventory.hosts:
         bundle = str(inventory.of(host).get("canopsis_bundle") or "")
         if bundle in inventory.absent:

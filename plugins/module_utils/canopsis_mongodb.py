@@ -96,7 +96,7 @@ class ReplicaSet:
         return self.client(address, self.params["admin_user"], self._admin_password(address)).admin
 
     def _admin_password(self, address: str) -> str:
-        """Return the administrator password that a member accepts during a rotation; the desired one by default."""
+        """Return the desired administrator password, unless a rotation is under way and only the other one works."""
         wanted, other = self.params["admin_password"], self.params.get("admin_other_password")
         user = self.params["admin_user"]
         has_other_password = other and not self.logs_in(address, user, wanted) and self.logs_in(address, user, other)
@@ -357,7 +357,10 @@ class ReplicaSet:
         return [f"set password of user {user}"]
 
     def ensure_admin(self, primary: str, *, check_mode: bool) -> list[str]:
-        """Create the administrator if it is missing. MongoDB allows that only on the primary's host, as first user."""
+        """Create the administrator if it is missing, and return the changes as text.
+
+        MongoDB allows this without a login only from the primary's own host, and only while no user exists.
+        """
         user, passwords = self.params["admin_user"], map(self.params.get, ("admin_password", "admin_other_password"))
         if any(self.surely_logs_in(primary, user, password) for password in passwords if password):
             return []
@@ -449,7 +452,10 @@ def with_vote(member: dict[str, Any], address: str) -> dict[str, Any]:
 
 
 def _awaits_vote(member: dict[str, Any]) -> bool:
-    """Return whether an interrupted run left a member without a vote. Deliberate non-voters must be hidden."""
+    """Return whether a member was added without a vote and never given one, because a deployment was interrupted.
+
+    Hidden members and arbiters do not count, so an operator must hide a member that is meant to have no vote.
+    """
     return not member["votes"] and not member["priority"] and not member["hidden"] and not member["arbiterOnly"]
 
 

@@ -146,7 +146,8 @@ def unmirror_refusal(
 def site_policies(mode: str, nodes: int, own: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Return the site's RabbitMQ policies: the built-in ones, followed by the operator's ``own``.
 
-    Only one policy applies to a queue, so in quorum mode the operator's policies get the raised delivery limit too.
+    For quorum queues, a built-in policy raises RabbitMQ's limit on redeliveries. RabbitMQ applies only one policy to a
+    queue, so that limit is also added to each of the operator's policies that covers the Canopsis queues.
     """
     if mode == "classic":
         return [*ha_policies(mode, nodes), *map(dict, own)]

@@ -280,8 +280,8 @@ def _queues_after_removal(queues: QueueReplicas, target: str, up: Collection[str
 def plan_loss(observed: Sequence[Node], lost: Collection[str], queues: QueueReplicas | None = None) -> Plan:
     """Return the plan that lets a RabbitMQ cluster continue without nodes that are permanently lost.
 
-    Quorum queues that lost their majority are deleted with their messages, and the engines declare them again. The plan
-    is rejected if a lost node is still running, or if this RabbitMQ version can rescue those queues.
+    Quorum queues that lost their majority are deleted with their messages; Canopsis declares them again. The plan is
+    rejected if a lost node is still running, or if this RabbitMQ version lets the operator recover those queues.
     """
     seed = choose_seed(observed)
     if seed is None:

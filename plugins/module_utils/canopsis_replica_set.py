@@ -68,9 +68,10 @@ class Plan:
 
 
 def choose_acting_host(observed: Sequence[Member], actors: Sequence[str]) -> str:
-    """Return the address of the host that applies the plan: the primary if it is in ``actors``, else the first.
+    """Return which of the ``actors``, the members in this Ansible run, applies the changes to the replica set.
 
-    The primary is preferred because only its host can create the first administrator.
+    The primary is preferred, because only its host can create the first administrator. Otherwise it is the address that
+    sorts first.
     """
     primary = _primary(observed)
     return primary.address if primary and primary.address in actors else min(actors)

@@ -81,7 +81,7 @@ class Plan:
 
 @dataclass(frozen=True)
 class SecretUsage:
-    """The values and accounts of one secret during the current step of a rotation."""
+    """Which values of one secret clients and servers use in the current rotation step, and under which accounts."""
 
     value: str  # The value that clients present.
     too: str = ""  # A second value that servers also accept.
@@ -192,7 +192,7 @@ def advance(state: State, parts: list[str], step: str, now: float) -> State:
 
 
 def use(name: str, new: str, old: str, state: State | None) -> SecretUsage:
-    """Return which value of a secret, old or new, clients present and servers accept in the current rotation step.
+    """Return which value of a secret (old or new) clients send, and which servers accept, in this rotation step.
 
     ``state`` is None if the playbook did not read the rotation's progress from the hosts.
     """

@@ -65,7 +65,10 @@ def names_for(groups: Iterable[str]) -> dict[str, str]:
 
 
 def needed(groups: Iterable[str], amqp_url: str = "", mongodb_url: str = "") -> dict[str, str]:
-    """Return the secrets that a host needs, except those for a cluster whose URL includes credentials."""
+    """Return the secrets that a host in these inventory groups needs, as a mapping of name to kind.
+
+    The secrets for RabbitMQ or MongoDB are left out if its external URL already includes credentials.
+    """
     given = tuple(f"{kind}_" for kind, url in (("rabbitmq", amqp_url), ("mongodb", mongodb_url)) if "@" in url)
     return {name: kind for name, kind in names_for(groups).items() if not name.startswith(given)}
 

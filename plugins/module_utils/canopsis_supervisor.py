@@ -27,7 +27,10 @@ class Files:
     removed: frozenset[str] = frozenset()
 
     def with_written(self, paths: Iterable[str], states: Mapping[str, str]) -> Files:
-        """Return a copy that also counts the programs of ``paths`` as changed, or as added if not in ``states``."""
+        """Return a copy that treats the configuration files ``paths`` as written.
+
+        Each file's program counts as changed if it is in ``states``, supervisord's known programs, and else as added.
+        """
         programs = {name for path in paths if (name := program_of(path))}
         return Files(self.added | (programs - states.keys()), self.changed | (programs & states.keys()), self.removed)
 
@@ -55,10 +58,10 @@ class Plan:
 
 
 def plan(wanted: Iterable[str], family: str, files: Files, states: Mapping[str, str], drifted: bool) -> Plan:
-    """Return the plan that runs the ``wanted`` programs, and removes others that match the pattern ``family``.
+    """Return the plan that runs the ``wanted`` programs, and removes others that match the glob pattern ``family``.
 
-    Only changed programs restart. ``drifted`` means that some file of these programs was rewritten. If no program file
-    was added, changed or removed to show which program is affected, all running ones restart.
+    A program restarts if its supervisord file changed. ``drifted`` means that some file that the programs use was
+    rewritten. If so, and no program was added, changed or removed, all running ``wanted`` programs restart.
     """
     names = sorted(set(wanted))
     missing = [name for name in names if name not in states and name not in files.added]

@@ -38,7 +38,7 @@ BACKUP_BYTES_PER_SECOND = 10_000_000
 
 @dataclass(frozen=True)
 class Tier:
-    """An inventory group of servers that event senders depend on, such as the RabbitMQ brokers."""
+    """An inventory group, such as the RabbitMQ brokers, whose restart can interrupt the intake of events."""
 
     title: str  # Its name in the printed plan.
     packages: tuple[str, ...]  # A change of any of these restarts its servers.
@@ -55,7 +55,10 @@ SERVER_TIERS = ("mongodb", "rabbitmq")
 
 @dataclass(frozen=True)
 class Host:
-    """Package versions and server state of one host. Fields from ``database`` on come from canopsis_versions."""
+    """The package versions and server state of one host, as input for planning an upgrade.
+
+    ``database`` and the fields after it are reported by the canopsis_versions module.
+    """
 
     name: str
     installed: Mapping[str, str] = field(default_factory=dict)  # Release in use, by package.
@@ -414,7 +417,10 @@ def _plan_move(draft: Plan, hosts: Sequence[Host], current: Version, target: Ver
 
 
 def _choose_first_broker(draft: Plan, old: Sequence[Host]) -> str:
-    """Return a broker that can leave the old cluster first: it must not hold the only copy of a classic queue."""
+    """Return the host to move first from the ``old`` RabbitMQ cluster to a new one, or block the plan if none can.
+
+    The host must hold no classic queue, because it would have the only copy.
+    """
     candidates = [host for host in old if not _queue_names(host, "classic")]
     if not candidates:
         found = "; ".join(f"{_queue_names(host, 'classic')} on {host.name}" for host in old)

@@ -170,7 +170,10 @@ def _sockets(process: Path) -> set[str]:
 
 
 def _listener(port: int, owner: str, pid: int | None, prefix: Path, site_user: str) -> Listener:
-    """Describe a listening process. In a container even root may not see its pid, so fall back on its user."""
+    """Describe the process that listens on ``port``, and whether it belongs to this Canopsis installation.
+
+    In a container even root may not see its ``pid``. It then counts as ours if its ``owner`` is ``site_user``.
+    """
     if pid is None:
         return Listener(port, f"a process of {owner}", owner == site_user)
     command, environment = _text(pid, "cmdline"), _text(pid, "environ")

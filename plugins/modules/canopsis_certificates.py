@@ -210,7 +210,10 @@ def names_of(certificate: Any) -> frozenset[str]:  # noqa: ANN401 - cryptography
 
 
 def alternatives(names: Sequence[str]) -> Any:  # noqa: ANN401 - cryptography may be absent
-    """Build a subjectAltName extension. IP addresses are also listed as DNS names: librabbitmq checks only those."""
+    """Build a subjectAltName extension.
+
+    IP addresses are also listed as DNS names, because the librabbitmq client checks only DNS names.
+    """
     found: list[Any] = [x509.DNSName(name) for name in names]
     for name in names:
         try:
@@ -239,7 +242,7 @@ def _usage(*, authority: bool) -> Any:  # noqa: ANN401 - cryptography may be abs
 
 
 def new_signer(days: int, now: datetime) -> Signer:
-    """Create a certificate authority. Its name has a random suffix to distinguish it from the next one."""
+    """Create a certificate authority. Its name has a random suffix, so that old and new CA differ in a rotation."""
     key = ec.generate_private_key(ec.SECP256R1())
     builder = _build(
         f"Canopsis CA {now:%Y-%m-%d} {os.urandom(4).hex()}", None, key.public_key(), now + timedelta(days), now
@@ -327,7 +330,7 @@ class Folder:
             (self.path / "old.pem").unlink()
 
     def write(self, name: str, text: str, why: str, mode: int = 0o600) -> None:
-        """Record ``why`` as a step of this run, and write the file unless in check mode."""
+        """Write a file, except in check mode, and add ``why`` to the changes that the module reports."""
         self.steps.append(why)
         if not self.check_mode:
             save(self.path / name, text, mode)

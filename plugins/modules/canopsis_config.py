@@ -89,7 +89,8 @@ ARGUMENTS: dict[str, Any] = {
 def take_params(module: AnsibleModule) -> dict[str, Any]:
     """Return the module's options, and hide those that can contain secrets from Ansible's output.
 
-    no_log has already kept them out of the host's log. Left on, it would mask every id and value in the diff.
+    Ansible masks every value of a ``no_log`` option wherever it occurs, which would make the diff unreadable. This
+    function therefore limits the masking to the values of the ``secrets`` option.
     """
     params = dict(module.params)
     module.params.update(dict.fromkeys((*HIDDEN, "secrets"), "(not shown)"))

@@ -158,7 +158,10 @@ class Broker:
         return status
 
     def ensure_admin(self, *, check_mode: bool) -> list[str]:
-        """Log in with the desired, the alternate or the initial password. If all fail, reset it with rabbitmqctl."""
+        """Find an administrator password that works, or else reset it with rabbitmqctl. Return the changes as text.
+
+        The desired password is tried first, then the other one of a rotation, then a new broker's initial password.
+        """
         if self.wait() != UNAUTHORIZED:
             return []
         for password in filter(None, map(self.params.get, ("admin_other_password", "seed_password"))):

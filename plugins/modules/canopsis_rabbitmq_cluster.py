@@ -221,7 +221,7 @@ class Cluster:
         return [found[name] for name in self.params["nodes"]]
 
     def _has_unknown_down_node(self, found: dict[str, Node]) -> bool:
-        """Return whether a node is down and in no known cluster. A known member that is down does not block a plan."""
+        """Return whether some node is down and no other node lists it as a cluster member."""
         members = {each for node in found.values() for each in node.members}
         return any(not node.running and node.name not in members for node in found.values())
 
@@ -297,8 +297,8 @@ class Cluster:
     def _shrink(self, step: Step) -> None:
         """Remove all quorum queue replicas from a node, retrying until none is left.
 
-        Shrinking fails just after a leader change, and while a queue lacks a majority. If an earlier removal finished
-        after its command timed out, RabbitMQ still lists the replica until the queue's node list is repaired.
+        A removal fails just after a queue's leader has changed, and while the queue lacks a majority. One that finishes
+        after its command timed out leaves the replica in the queue's node list, so each attempt also repairs that list.
         """
         left: list[Queue] = []
         output = ""
@@ -330,7 +330,7 @@ class Cluster:
             self.run_checked("rabbitmqctl", step.through, "delete_queue", "-p", vhost, name)
 
     def _expel(self, step: Step) -> None:
-        """Remove a node from the cluster. A reachable node is reset, and an unreachable one is forgotten."""
+        """Remove a node from the cluster, with ``reset`` if it is reachable and else with ``forget_cluster_node``."""
         if self.run("rabbitmqctl", step.node, "stop_app").returncode == 0:
             self.run("rabbitmqctl", step.node, "reset")
         status = self.status(step.through)

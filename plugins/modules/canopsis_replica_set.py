@@ -155,7 +155,7 @@ def _apply_plan(site: ReplicaSet, wanted: Plan, *, check_mode: bool) -> dict[str
 
 
 def _keep(site: ReplicaSet, *, check_mode: bool) -> dict[str, Any]:
-    """Bring the replica set and its users up to date, if this host is the one chosen to do so."""
+    """Bring the replica set and its users up to date. All members run this, but only one of them makes the changes."""
     here, actors = site.params["address"], site.params["actors"] or [site.params["address"]]
     observed = site.observed()
     wanted = plan(site.params["name"], observed, here)

@@ -79,7 +79,7 @@ class Site:
             return json.loads(response.read())
 
     def send(self, resource: str, state: int) -> None:
-        """Send a check event with this state for a resource of the smoke test."""
+        """Send a check result with the given ``state`` for ``resource``, one of the smoke test's dummy checks."""
         self.call("POST", "/events", _event(resource, state))
 
     def states(self, resource: str) -> list[int]:

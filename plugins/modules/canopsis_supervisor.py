@@ -106,7 +106,10 @@ class Site:
         return daemon.answers(self.prefix)
 
     def plan(self, params: dict[str, Any], *, unwritten: Sequence[str] = ()) -> tuple[Plan, tuple[str, ...]]:
-        """Return the plan, and the programs whose restart is postponed. Check mode passes the ``unwritten`` files."""
+        """Return the programs to start, restart or remove, and the names of those whose restart is postponed.
+
+        In check mode, ``unwritten`` lists the configuration files that a real run would have written.
+        """
         states = {program.name: program.state for program in self.supervisor.programs()}
         if params["state"] == "absent":
             # Do not reread the program files, because an interrupted removal may have deleted them.

@@ -12,8 +12,8 @@ Document = dict[str, Any]
 class Insert:
     """Insert a document, which must have an ``_id``. Inserting the same ``_id`` again has no effect.
 
-    A ``guarded`` insert runs in its batch's transaction. A duplicate key then means that another instance wrote first,
-    which raises ``Fenced`` unless ``may_exist`` is set.
+    With ``guarded``, the insert runs in the transaction that stores the results of a batch of events. A duplicate
+    ``_id`` then means that another process wrote first, and raises ``Fenced`` unless ``may_exist`` is set.
     """
 
     document: Document
@@ -23,10 +23,10 @@ class Insert:
 
 @dataclass(frozen=True, slots=True)
 class Guarded:
-    """Update a document by id, in one transaction with the other guarded writes of its batch.
+    """Update a document by id, in the transaction that stores the results of a batch of events.
 
-    If the instance has lost one of the batch's partitions, nothing is written and ``Fenced`` is raised. ``change`` is a
-    MongoDB update (``{"$set": …, "$push": …}``). The store also increments ``rev``.
+    If another process has taken over the queue partition of these events, nothing is written and ``Fenced`` is raised.
+    ``change`` is a MongoDB update (``{"$set": …, "$push": …}``). The document's revision, ``rev``, is incremented too.
     """
 
     id: str
@@ -77,7 +77,7 @@ Operation = Insert | Guarded | Upsert | Update | Delete | Merge
 
 
 def is_guarded(operation: Operation) -> bool:
-    """Return whether a write must run in the transaction of its batch."""
+    """Return whether a write must run in the transaction that stores the results of a batch of events."""
     return isinstance(operation, Guarded) or (isinstance(operation, Insert) and operation.guarded)
 
 

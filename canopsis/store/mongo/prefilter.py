@@ -13,7 +13,10 @@ Fields = Callable[[str], str | None]
 
 
 def narrowed(pattern: Mapping[str, Any], fields: Fields) -> Condition:
-    """Return a MongoDB filter that selects a superset of the matches of a valid ``pattern``. It may be empty."""
+    """Return a MongoDB filter that selects all documents that match a valid rule ``pattern``, and possibly others.
+
+    The filter is empty if MongoDB can evaluate no part of the pattern.
+    """
     parts = [part for name, wanted in pattern.items() for part in _parts(name, wanted, fields) if part]
     return {"$and": parts} if len(parts) > 1 else next(iter(parts), {})
 

@@ -65,9 +65,9 @@ class Paging:
 
     Attributes:
         sort: A field name, prefixed with ``-`` for descending order.
-        weigh: Called with the page's size in bytes before it is read.
+        weigh: Limits memory use. It is called with the page's size in bytes before the read, and may raise an error.
         after: The ``next`` cursor of the previous page.
-        within: The user's access scope, or None for no restriction.
+        within: The entities that the user may see, or None for no restriction.
     """
 
     skip: int = 0
@@ -169,7 +169,10 @@ def _of_hosts(listing: Listing, members: Members) -> Condition:
 
 
 def scope_expression(scope: Scope, entity_id: str) -> Document:
-    """Return an aggregation expression that tests whether ``entity_id`` is in ``scope``. A filter is faster."""
+    """Return an aggregation expression that tests whether ``entity_id`` is in a user's access ``scope``.
+
+    Where a plain query filter can do the same, prefer the filter: it is faster.
+    """
 
     def matches(expression: str) -> Document:
         return {"$regexMatch": {"input": entity_id, "regex": expression}}
@@ -183,7 +186,10 @@ def scope_expression(scope: Scope, entity_id: str) -> Document:
 
 
 def one(db: Store, collection: str, key: object, weigh: SizeCheck = allow_any_size) -> Document | None:
-    """Return a document by id. ``weigh`` gets its size first and may reject it. Raises StoreError."""
+    """Return a document by id, or None. Raises StoreError.
+
+    ``weigh`` is called with the document's size in bytes first, and may raise an error to prevent a large read.
+    """
     with store_errors(f"reading {collection}"):
         found = db[collection].find_one({"_id": key}, {"size": {"$bsonSize": "$$ROOT"}})
         if found is None:
@@ -289,12 +295,12 @@ def condition_of(pattern: Condition) -> Condition:
 
 
 def _is_dotted_info(field: str) -> bool:
-    """Return whether ``field`` is an ``infos`` key that contains a dot, which MongoDB would read as a path."""
+    """Return whether ``field`` is a custom attribute (``infos.<name>``) with a dot in its name."""
     return field.startswith(f"{INFOS}.") and field.count(".") > 1
 
 
 def value_of(field: str) -> object:
-    """Return the aggregation expression for a field's value, including ``infos`` keys that contain a dot."""
+    """Return the aggregation expression for a field's value, even for a custom attribute with a dot in its name."""
     name = {"$literal": field.partition(".")[2]}
     return {"$getField": {"field": name, "input": f"${INFOS}"}} if _is_dotted_info(field) else f"${field}"
 
@@ -306,7 +312,10 @@ def as_list(value: object) -> Document:
 
 
 def _of_dotted(field: str, wanted: object) -> Document:
-    """Return the aggregation expression that tests an ``infos`` key with a dot, which a plain filter cannot address."""
+    """Return the aggregation expression that tests a custom attribute with a dot in its name.
+
+    A plain filter cannot address such an attribute, because MongoDB reads the dot as a path separator.
+    """
     test: Document = wanted if isinstance(wanted, dict) else {"$in": [wanted]}
     holds: object = True
     if "$in" in test:
@@ -327,12 +336,15 @@ def _translated(field: str, wanted: object) -> object:
 
 
 def search(text: str, fields: Sequence[str], *, literal: bool = False) -> Condition:
-    """Return a filter that requires each word of ``text``, in any case, in one of ``fields``. ``*`` is a wildcard."""
+    """Return a filter that requires each word of ``text`` in one of ``fields``, ignoring case. ``*`` is a wildcard."""
     return condition_of(all_words(text, fields, literal=literal))
 
 
 def _page_with_total(db: Store, collection: str, condition: Condition, paging: Paging, found: int) -> Page:
-    """Return an empty page with the list's total. ``found`` is the number of rows fetched, at most ``limit + 1``."""
+    """Return a ``Page`` that has the list's total count but no rows yet.
+
+    ``found`` is the number of rows fetched for the page, at most ``limit + 1``. On the last page, it saves counting.
+    """
     end = paging.skip + found
     if 0 < found <= paging.limit and not paging.after:
         return Page(end, [])

@@ -46,10 +46,11 @@ class WriteCounts:
 
 
 def apply(db: Store, writes: Writes, claim: Claim = UNFENCED) -> WriteCounts:
-    """Run a batch's writes: the guarded ones in a transaction first, then the others, which are idempotent.
+    """Run the writes for a batch of events: the transactional ones first, then the others, which are idempotent.
 
-    Raises Fenced, or StoreError if the database is unavailable (some writes may have succeeded). Any other exception is
-    caused by one invalid document, which ``check_encodable`` can identify.
+    Raises Fenced if another process has taken over a queue partition in ``claim``. Raises StoreError if the database is
+    unavailable; some writes may have succeeded. Any other exception is caused by one invalid document, which
+    ``check_encodable`` can identify.
     """
     done = WriteCounts()
     guarded, others = split(writes)
@@ -62,7 +63,7 @@ def apply(db: Store, writes: Writes, claim: Claim = UNFENCED) -> WriteCounts:
 
 
 def split(writes: Writes) -> tuple[Writes, Writes]:
-    """Split ``writes`` into those that run in the batch's transaction (guarded) and the rest."""
+    """Split ``writes`` into those that must run in a transaction and the rest."""
     guarded, others = no_writes(), no_writes()
     for collection, operations in writes.items():
         for wanted, part in ((True, guarded), (False, others)):
@@ -73,7 +74,10 @@ def split(writes: Writes) -> tuple[Writes, Writes]:
 
 
 def halves(writes: Writes) -> list[Writes]:
-    """Split non-transactional writes into two halves, the second half first. A single write is not split."""
+    """Split non-transactional writes in two, so that they can be retried in smaller parts. One write is not split.
+
+    The result is ``[second half, first half]``, for use as a stack.
+    """
     every = [(name, operation) for name, operations in writes.items() for operation in operations]
     if len(every) == 1:
         return [writes]
@@ -84,10 +88,10 @@ def halves(writes: Writes) -> list[Writes]:
 
 
 def apply_guarded(db: Store, writes: Writes, claim: Claim) -> None:
-    """Run inserts and updates in one transaction, provided that the instance still holds the fences of ``claim``.
+    """Run inserts and updates in one transaction, if this process still owns the queue partitions in ``claim``.
 
-    In each collection updates run first, because one may close an alarm whose entity opens a new one in this batch.
-    Raises Fenced if a fence was lost, an insert is a duplicate or an update finds no document; nothing is written.
+    In each collection, updates run before inserts: an entity's old alarm must close before its new one is inserted.
+    Raises Fenced if a partition was lost, an insert is a duplicate or an update finds no document; nothing is written.
     Raises StoreError if the database is unavailable; the outcome is unknown. Any other exception is caused by one
     invalid document; nothing is written.
     """

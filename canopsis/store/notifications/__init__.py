@@ -2,9 +2,9 @@
 
 ``{_id, rule, alarm_id, entity_id, event_id, happened, state, attempts, queued, order, wake_at, created, alert}``
 
-``alert`` is JSON in bytes. A pending notification has ``wake_at``. A sender claims it by incrementing ``attempts`` and
-moving ``wake_at`` past the attempt's timeout; only the latest claim may record a result. A notification without a
-``receiver`` is delivered by its rule's own notifier. The modules of this package keep the rest.
+``alert`` is the alarm's data as JSON bytes. ``wake_at`` is the time of a pending notification's next attempt. A sender
+claims a notification by incrementing ``attempts`` and moving ``wake_at`` past the attempt's timeout; only the latest
+claim may record a result. A notification goes to its ``receiver``, or else to the destination configured in its rule.
 """
 
 from __future__ import annotations
@@ -142,7 +142,7 @@ class NotificationQuery(TaggedQuery, frozen=True):
 
 
 class Lane(NamedTuple):
-    """A queue of notifications that are sent one at a time: to one receiver, or through one rule's own notifier."""
+    """A queue of notifications that are sent one at a time, to a receiver or to a destination configured in a rule."""
 
     field: Literal["receiver", "rule"]
     name: str
@@ -186,7 +186,7 @@ class ClaimedNotification:
 
     @classmethod
     def of(cls, row: Document) -> ClaimedNotification:
-        """Build it from the stored document of a notification that has just been claimed."""
+        """Build an instance from the stored document of a notification that has just been claimed."""
         return cls(
             id=row["_id"],
             rule=row["rule"],
@@ -221,10 +221,10 @@ def waiting(
     *,
     watched: bool = False,
 ) -> Insert:
-    """Return the insert that queues a notification for immediate delivery. ``now`` orders it within its alarm.
+    """Return the insert that queues a notification for immediate delivery.
 
-    ``receiver`` is a receiver id or a mail address; without it, the rule's own notifier is used. The result of a
-    ``watched`` notification is reported back to the dispatcher.
+    An alarm's notifications are sent in the order of ``now``. ``receiver`` is a receiver id or a mail address; if it is
+    empty, the destination configured in the rule is used. ``watched`` reports the delivery result to the dispatcher.
     """
     names = ("alarm_id", "entity_id", "event_id")
     document: Document = {"_id": key_of(rule, alert["alarm_id"], alert["event_id"]), "rule": rule}
@@ -277,10 +277,10 @@ def due_lanes(db: Store, now: float) -> list[Lane]:
 
 
 def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) -> ClaimedNotification | None:
-    """Claim the next due notification in ``lane`` for ``seconds``, or return None. Digests are skipped.
+    """Claim the next due notification in the delivery queue ``lane`` for ``seconds``, or return None.
 
-    The notifications of an alarm are sent in order. If an alarm's first one cannot be claimed, the alarm is added to
-    ``blocked``, and alarms in that set are skipped. Raises StoreError.
+    Digests (combined notifications) are skipped, and so are the alarm ids in ``blocked``. An alarm is added to that set
+    if its oldest notification cannot be claimed, because its notifications must be sent in order. Raises StoreError.
     """
     rows = db[COLLECTION]
     with store_errors("taking a notification"):
@@ -295,7 +295,7 @@ def claim(db: Store, lane: Lane, now: float, seconds: float, blocked: set[str]) 
 
 
 def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float) -> ClaimedNotification | None:
-    """Claim an alarm's oldest pending notification in ``lane``, if it is due. Raises StoreError."""
+    """Claim an alarm's oldest pending notification in the delivery queue ``lane``, if it is due. Raises StoreError."""
     of_alarm = lane.waiting | {"alarm_id": alarm_id}
     with store_errors("taking a notification"):
         first = db[COLLECTION].find_one(of_alarm, sort=[("order", ASCENDING)], hint=lane.by_alarm)
@@ -303,9 +303,9 @@ def claim_first(db: Store, lane: Lane, alarm_id: str, now: float, seconds: float
 
 
 def only_pending(db: Store, lanes: Collection[Lane]) -> list[Document]:
-    """Return each notification, except digests, that is alone in its delivery queue (lane). Raises StoreError.
+    """Return the pending notification of each of these delivery queues that has exactly one. Raises StoreError.
 
-    Only a limited number of pending notifications is read, so a long queue may cause another to be left out.
+    Digests are left out. The result may be incomplete, because only a limited number of notifications is read in total.
     """
     alone = []
     for field in {lane.field for lane in lanes}:
@@ -383,8 +383,8 @@ def _result_update(claimed: ClaimedNotification, change: Document) -> UpdateOne:
 def _update_each(db: Store, updates: list[UpdateOne], outcomes: list[Document]) -> set[str]:
     """Run conditional updates in one command, and return the ids of the notifications that they changed.
 
-    MongoDB reports only how many matched. To find out which ones, ``outcomes`` has a filter for each
-    update, with the ``_id``, that matches only after that update.
+    MongoDB reports only how many updates matched, not which. ``outcomes`` therefore has one filter per update, which
+    includes the ``_id`` and matches the notification only if the update was applied.
     """
     if not updates or db[COLLECTION].bulk_write(updates, ordered=False).matched_count == len(updates):
         return {outcome["_id"] for outcome in outcomes}

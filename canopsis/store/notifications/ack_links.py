@@ -28,7 +28,7 @@ _KEY_BYTES = 32
 
 
 def save(db: Store, links: Sequence[AckLink]) -> None:
-    """Store links, or extend those that an earlier delivery attempt stored. A used link stays used."""
+    """Store acknowledgement links. A link that is already stored only gets the new expiry; a used one stays used."""
     updates = []
     for link in links:
         claims = {"alarm_id": link.alarm_id, "destination": link.destination, "contact": link.contact}

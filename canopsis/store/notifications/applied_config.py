@@ -13,13 +13,14 @@ _ID = "applied_config"
 
 
 class AppliedConfig(msgspec.Struct, frozen=True):
-    """The configuration that the dispatcher has applied.
+    """The notification configuration that was last applied to the open alarms. It is stored to detect edits.
 
     Attributes:
         directory: The hash of all receivers, contacts, rotas and settings.
         rules: The id and the hash of each enabled rule.
-        recheck: The rules whose open alarms are still to be searched a second time.
-        recheck_at: When that search is due, in seconds since the epoch.
+        recheck: The ids of just edited rules. They are matched against the open alarms once more, in case another
+            process was still using the old rules.
+        recheck_at: When that second match is due, in seconds since the epoch.
     """
 
     directory: str

@@ -1,9 +1,9 @@
-"""Stores digests, which combine many pending notifications to one receiver. Callers must hold the lane's lock.
+"""Stores digests, which combine many pending notifications to one receiver. Callers must lock the receiver's queue.
 
-A digest has an empty rule, alarm and entity, which also hides it from users with a restricted scope. It stores its
-messages (``lines``), their alarm ids (``alarms``) and the first message's ``alert``. Creating it takes two writes and
-no transaction: ``add`` stores it, which holds back other messages for those alarms, and ``unsent`` marks its messages
-as included before anyone can claim it.
+A digest is an outbox entry with its messages (``lines``), their alarm ids (``alarms``) and the first one's ``alert``.
+It names no rule, alarm or entity, so users who may see only some entities do not see it.
+Creating a digest takes two writes and no transaction. First ``add`` stores it, which holds back other messages about
+its alarms. Then, before any sender can claim the digest, ``unsent`` marks the original notifications as included.
 """
 
 from __future__ import annotations
@@ -78,7 +78,10 @@ def add(db: Store, lane: Lane, digest: Message, now: float) -> None:
 
 
 def unsent(db: Store, lane: Lane) -> list[PendingDigest]:
-    """Return a receiver's pending digests in order, after marking their messages as included. Raises StoreError."""
+    """Return a receiver's pending digests (combined notifications) in order. Raises StoreError.
+
+    The notifications in each new digest are first marked as included, so that they are not also sent one by one.
+    """
     condition, fields = lane.waiting | {"alarm_id": ""}, ["wake_at", "alarms", "attempts"]
     with store_errors("folding notifications"):
         found = list(db[COLLECTION].find(condition, fields, sort=[("order", 1)], hint=lane.by_alarm))

@@ -16,12 +16,12 @@ MAX_DESTINATIONS = 20
 
 @dataclass(frozen=True, slots=True)
 class FailingDestination:
-    """A destination that has received nothing since its last failure.
+    """A destination to which no notification has been delivered since its last delivery failure.
 
     Attributes:
-        lane: The receiver, or the rule if that has a notifier of its own.
+        lane: Identifies the destination: a receiver, or a rule that has its destination configured in it.
         count: The number of notifications that have failed or are being retried.
-        reason: The error of the latest of them.
+        reason: The most recent delivery error.
     """
 
     lane: Lane

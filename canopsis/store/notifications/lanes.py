@@ -1,8 +1,9 @@
 """Locks and rate limits for lanes, the delivery queues of receivers. One sender works on a lane at a time.
 
-``{_id, holder, until, ended, trying, failures, used}``, with Unix times. ``ended`` counts the attempts by the second in
-which they ended. ``trying`` marks an attempt in progress, which counts as ending at ``until`` if the sender dies.
-``leases`` is not used: holder and count must change in one write, or two senders could each use the full rate limit.
+``{_id, holder, until, ended, trying, failures, used}``, with Unix times. ``holder`` has the lock up to ``until``.
+``ended`` counts the delivery attempts by the second in which they ended. ``trying`` marks an attempt in progress, which
+counts as ending at ``until`` if the sender dies. Lock and counts share a document so that they change in one write;
+otherwise two senders could each use the full rate limit.
 """
 
 from __future__ import annotations
@@ -38,7 +39,10 @@ class LaneLock:
     failures: int = 0
 
     def count(self, now: float) -> None:
-        """Count a delivery attempt at its end time, the latest moment at which the receiver can have got it."""
+        """Count a delivery attempt that ended at ``now`` towards the receiver's rate limit.
+
+        The end time is used because the message may have reached the receiver as late as that.
+        """
         self.ended[ceil(now)] += 1
 
     def spent(self, now: float) -> int:
@@ -53,9 +57,9 @@ class LaneLock:
 
 
 def take(db: Store, lanes: Sequence[Lane], holder: str, now: float, seconds: float) -> dict[Lane, LaneLock]:
-    """Lock queues for ``seconds``, except those that another sender holds. Raises StoreError.
+    """Lock the delivery queues ``lanes`` for ``seconds``, except those that another sender holds. Raises StoreError.
 
-    This also records the start of a first delivery attempt, as ``spend`` does.
+    Each new lock also records that a delivery attempt has started, so the first attempt needs no call of ``spend``.
     """
     by_key = {f"{lane.field}/{lane.name}": lane for lane in lanes}
     interrupted_attempt = {"$cond": ["$trying", [[{"$toLong": {"$ceil": "$until"}}, 1]], []]}
@@ -109,9 +113,10 @@ def release(db: Store, locks: Sequence[LaneLock]) -> None:
 
 
 def _unconfirmed(db: Store) -> Collection[Document]:
-    """Return the collection for writes that wait for neither the disk nor other members, and for reading them back.
+    """Return the collection of locks, set up so that writes wait for neither the disk nor replication.
 
-    This is safe: the next write claims a message, and makes the lock durable too. An unreleased lock expires.
+    This is safe because a sender's next write, which claims a notification, does wait, and so makes the earlier lock
+    durable too. If the release of a lock is lost, the lock expires.
     """
     return db[COLLECTION].with_options(write_concern=WriteConcern(w=1, j=False), read_concern=ReadConcern("local"))
 

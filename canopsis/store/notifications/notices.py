@@ -1,4 +1,7 @@
-"""Stores notices: the notification state of one alarm under one rule. Only the dispatcher writes them."""
+"""Stores notices. A notice is the notification state of one alarm under one notification rule.
+
+Only the dispatcher, which decides whom to notify and when, writes notices.
+"""
 
 from __future__ import annotations
 
@@ -65,9 +68,10 @@ def due(db: Store, now: float, limit: int) -> list[str]:
 
 
 def followers(db: Store, notice_ids: Collection[str]) -> list[tuple[str, Problem]]:
-    """Return (cause's notice id, problem) for each alarm whose notifications are grouped under one of ``notice_ids``.
+    """Return the alarms whose notifications are grouped under a root-cause alarm. Raises StoreError.
 
-    A notice is the notification state of one alarm under one rule. Raises StoreError.
+    ``notice_ids`` identifies the notification states (notices) of the root causes. Each result is a pair of one of
+    these ids and a summary of an alarm that is grouped under it.
     """
     fields = ["under", "problem", "alarm_id", "names"]
     with store_errors("reading notices"):
@@ -101,7 +105,10 @@ def waking_rules(rule_ids: Collection[str], now: float) -> Update:
 
 
 def waking_legacy(now: float) -> Update:
-    """Return the write that makes open notification states of earlier releases due now: they lack a handover timer."""
+    """Return the write that makes the dispatcher re-examine now the open notification states of earlier releases.
+
+    Those releases set no timer for the next on-call handover.
+    """
     return _waking({"phase": {"$exists": False}, "over": {"$ne": True}}, now)
 
 

@@ -1,6 +1,7 @@
-"""Stores the ticket that a ticket system created for an alarm. ``_id`` is the ``mark`` field of its messages.
+"""Stores the ticket that an external ticket system created for an alarm.
 
-The record outlives the notifications, because an alarm may stay open for longer than those are kept.
+A record's ``_id``, called ``mark``, is a hash of the alarm id and the destination. Tickets are stored apart from
+notifications, because an alarm may still be open when its notifications expire.
 """
 
 from __future__ import annotations
@@ -58,19 +59,22 @@ prepare(TicketState)
 
 
 def get(db: Store, mark: str) -> TicketState:
-    """Return the stored state of a ticket, or an empty state if there is none. Raises StoreError."""
+    """Return the stored state of the ticket with the key ``mark``, or an empty state. Raises StoreError."""
     with store_errors("reading tickets"):
         return msgspec.convert(db[COLLECTION].find_one({"_id": mark}) or {}, TicketState)
 
 
 def keep(db: Store, mark: str, told: str, news: TicketAnnouncement | None) -> None:
-    """Record that the ticket system accepted a message. Pass ``news`` if the ticket is new. Raises StoreError."""
+    """Record that the ticket system accepted the message with the id ``told``. Raises StoreError.
+
+    ``mark`` is the ticket's key. If the message created the ticket, ``news`` is the event that adds it to the alarm.
+    """
     new = {"news": news, "ticket": news.ticket} if news else {}
     _set(db, mark, msgspec.to_builtins({"told": told, **new}))
 
 
 def end(db: Store, mark: str, now: float) -> None:
-    """Record that the ticket system accepted the message that the alarm has ended. Raises StoreError."""
+    """Record that the ticket system was notified of the alarm's end. ``mark`` is the ticket key. Raises StoreError."""
     _set(db, mark, {"ended": datetime.fromtimestamp(now, UTC)})
 
 
@@ -80,7 +84,7 @@ def _set(db: Store, mark: str, fields: Document) -> None:
 
 
 def unannounced(db: Store) -> list[TicketAnnouncement]:
-    """Return the new tickets whose events may not have been published to the broker yet. Raises StoreError."""
+    """Return the events that attach new tickets to their alarms and may not be published yet. Raises StoreError."""
     with store_errors("reading tickets"):
         found = db[COLLECTION].find(_UNANNOUNCED, ["news"], limit=MAX_ANNOUNCED)
         return [msgspec.convert(each["news"], TicketAnnouncement) for each in found]

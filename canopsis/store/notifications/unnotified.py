@@ -1,7 +1,7 @@
-"""Writes the mark "nobody notified" on alarms.
+"""Sets and clears an alarm's "nobody notified" flag, which shows that its notifications have reached nobody.
 
-Other fields of an alarm change only through events. This one is written directly, so that it also appears while the
-broker is down. The worker never writes it, and updates only the fields that it has changed.
+Other fields of an alarm change only through events. The flag is written directly, so that it also appears while the
+broker is down. The process that handles events does not overwrite the flag, as it writes only the fields it changed.
 """
 
 from __future__ import annotations
@@ -15,9 +15,10 @@ from canopsis.store.mongo.operations import Operation, Update
 
 
 def marking(via: str, marks: Mapping[str, UnnotifiedMark]) -> list[Operation]:
-    """Return the writes that set "nobody notified" on the alarms in ``marks``, attributed to the alarm ``via``.
+    """Return the writes that flag the alarms in ``marks`` as "nobody notified".
 
-    Any other mark attributed to ``via`` is cleared. Writes for different ``via`` alarms may run in any order.
+    ``via`` is the id of the alarm whose notifications reached nobody: the flagged alarm itself, or its root cause.
+    Other alarms that were flagged for the same ``via`` are cleared. Writes for different ``via`` may run in any order.
     """
     alarm_ids_by_mark: dict[UnnotifiedMark, list[str]] = {}
     for alarm_id, mark in marks.items():

@@ -100,7 +100,10 @@ def pages(db: Store, span: Period) -> list[Page]:
 
 
 def _urgent(row: Document) -> Iterator[tuple[str, Document]]:
-    """Yield a notification's contact and alarm fields, unless it is a test or only reports a recovery or an action."""
+    """Yield (recipient's contact, alarm fields) once if a stored notification asks its recipient to act.
+
+    Nothing is yielded for a test, or for a notification that only reports a recovery or an operator's action.
+    """
     if row["entity_id"] and TEST not in row["happened"]:
         alert, context = split_context(msgspec.json.decode(row["alert"]))
         if needs_attention(alert, row["happened"], context):

@@ -31,9 +31,9 @@ _ANY: Document = {"open": {"$in": [True, False]}}
 
 
 def sum_day(db: Store, day: date, settings: ReportSettings) -> tuple[SumsBySubject, str]:
-    """Return the report totals of the alarms that opened on a day, and a fingerprint of those still open.
+    """Return the report totals of the alarms that opened on a day, and a fingerprint. Raises StoreError.
 
-    Raises StoreError.
+    The fingerprint changes when one of these alarms that is still open changes, which makes the totals out of date.
     """
     of_subjects = ["team", "business_services", f"infos.{settings.site_info}"]
     created = {"$gte": midnight(day, settings.zone), "$lt": midnight(day + DAY, settings.zone)}
@@ -56,7 +56,7 @@ def _in_batches(documents: Sequence[Document]) -> Iterator[Sequence[Document]]:
 
 
 def _restore_needed_steps(db: Store, incidents: Iterable[Document]) -> None:
-    """Load archived history steps into the alarms whose report figures need them. Each query serves all alarms."""
+    """Add archived history entries to the alarms in ``incidents``, in place, where report figures depend on them."""
     for _ in range(MAX_SEGMENTS):
         incidents = [each for each in incidents if each.get("older") and alarm_sums.needs_older_steps(each)]
         if not incidents:

@@ -25,9 +25,10 @@ def outbox_entry(
     query: Mapping[str, str],
     attachments: Sequence[Attachment],
 ) -> Insert:
-    """Return the insert of a mail. Its id depends only on the schedule and the occasion, so it is queued once.
+    """Return the insert that queues the mail of a scheduled report, at most once per schedule and ``occasion``.
 
-    ``query`` selects the same report in the console. The entry has no entity, which hides it from users with a scope.
+    ``occasion`` is the report's period, or the id of a request to resend it. ``query`` selects the same report in the
+    web console. The mail names no entity, so users who may see only some entities do not see it in the outbox.
     """
     rule = OUTBOX_PREFIX + schedule_id
     content = {"alarm_id": rule, "entity_id": "", "event_id": occasion, "text": text, "query": query}

@@ -1,11 +1,11 @@
-"""Keeps one document for each day, month and year, which says whether its report totals (sums) are out of date.
+"""Keeps one document for each day, month and year, which says whether its report totals are out of date.
 
-Fields:
-    stale: Present while the sums are out of date. Each invalidation sets a new value, so none is lost.
-    revision: Of a day with open alarms: their number and the sum of their revisions when the day was summed.
-    activity: Of a day: its events, pages and time on call, as encoded sums. These cannot be computed again.
-    since, until: The time that ``activity`` covers. They are written together with it, so nothing counts twice.
-    demo: The activity that ``canopsis demo`` made up.
+Fields (all but ``stale`` apply to days only):
+    stale: Present while the totals are out of date. Each invalidation sets a new value, so none is lost.
+    revision: The number of the day's open alarms and the sum of their revisions, to detect later changes to them.
+    activity: The encoded counts of events, urgent notifications and time on call. These cannot be computed again.
+    since, until: The time span that ``activity`` covers. All three change in one write, so nothing is counted twice.
+    demo: The sample activity that ``canopsis demo`` added.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ class StalePeriod(NamedTuple):
 
     Attributes:
         name: The period, such as ``2026-05-01``, ``2026-05`` or ``2026``.
-        mark: A token that changes with each invalidation, so that one during the recomputation is not lost.
+        mark: A token that each invalidation replaces. If it changes during a recomputation, the period stays stale.
     """
 
     name: str
@@ -69,16 +69,16 @@ def next_stale(db: Store) -> StalePeriod | None:
 
 
 def revisions(db: Store) -> dict[str, str]:
-    """Return, by period, the fingerprint that its open alarms had when its report totals were computed.
+    """Return, by period, a fingerprint of the alarms that were open when its report totals were computed.
 
-    The fingerprint is empty if no alarm was open. Raises StoreError.
+    It is used to detect that those alarms have changed since, and is empty if none was open. Raises StoreError.
     """
     with store_errors("reading the periods of reports"):
         return {each["_id"]: each.get("revision", "") for each in db[COLLECTION].find({}, ["revision"])}
 
 
 def counted_until(db: Store) -> float | None:
-    """Return the time up to which events, pages and on-call time have been counted for reports. Raises StoreError."""
+    """Return up to when reports have counted events, urgent notifications and on-call time. Raises StoreError."""
     with store_errors("reading the periods of reports"):
         newest = db[COLLECTION].find_one({"until": {"$gt": 0}}, ["until"], sort=[("until", DESCENDING)])
     return None if newest is None else float(newest["until"])
@@ -91,9 +91,10 @@ def activity_of(db: Store, day: date) -> SumsBySubject:
 
 
 def add_activity(db: Store, day: date, span: Period, more: Mapping[str, Sums], mark: str = "") -> Operation:
-    """Return the write that adds ``more``, the events, pages and on-call time counted in ``span``, to a day.
+    """Return the write that adds to a day's counts of events, urgent notifications and on-call time.
 
-    A non-empty ``mark`` also flags the day's report totals as out of date. Raises StoreError.
+    ``more`` holds the counts for the time ``span``. A non-empty ``mark``, a new token, also flags the day's report
+    totals as out of date. Raises StoreError.
     """
     with store_errors("reading the periods of reports"):
         found = db[COLLECTION].find_one({"_id": day.isoformat()}) or {}

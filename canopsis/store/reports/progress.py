@@ -68,7 +68,7 @@ def record_period(schedule_id: str, period: str) -> Operation:
 
 
 def request_mail(db: Store, schedule_id: str, request: str) -> None:
-    """Ask the engine to mail a schedule's last report now. ``request`` is a new id. Raises StoreError."""
+    """Request that a schedule's last report be mailed now. ``request`` is a new, unique id. Raises StoreError."""
     with store_errors("requesting a report"):
         db[COLLECTION].update_one({"_id": schedule_key(schedule_id)}, {"$set": {"request": request}}, upsert=True)
 

@@ -61,7 +61,11 @@ def _coverage(db: Store, current_settings: ReportSettings) -> Coverage:
 
 
 def _sla_results(db: Store, request: ReportRequest) -> list[SlaResult]:
-    """Return the SLA figures of the requested business service, of the requested team's, or of all. A site has none."""
+    """Return the SLA figures of the business services that a report covers.
+
+    A report on one service covers that service, a team's report covers the team's services, and the overall report
+    covers all. A report on a site (a location) covers none.
+    """
     kind, name = request.subject
     wanted: list[str] | None = None
     if kind == "business_service":
@@ -83,7 +87,7 @@ def _sla_results(db: Store, request: ReportRequest) -> list[SlaResult]:
 
 
 def workloads(db: Store, request: ReportRequest) -> list[Workload]:
-    """Return the pages and on-call time of each person whom the requested report covers. Raises StoreError."""
+    """Return the urgent notifications and on-call time of each person in the requested report. Raises StoreError."""
     subject, earlier = request.subject, request.period.previous()
 
     def with_on_call(period: CalendarPeriod) -> tuple[Sums, set[str]]:

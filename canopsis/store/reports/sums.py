@@ -1,8 +1,8 @@
 """Stores report totals, such as alarm counts, per day, month and year, so a year is as cheap to read as a month.
 
-``{_id, period, subject, z}``, where ``z`` is a compressed ``Sums``. They can always be computed again: those of a day
-from its alarms and its recorded activity, and those of a month or a year from its parts.
-A subject is what a report is about, such as a team, a site or a business service.
+A document is ``{_id, period, subject, z}``. ``subject`` is what a report is about, such as a team, a site or a business
+service. ``z`` holds the compressed totals. Totals can always be computed again: a day's from its alarms and its stored
+event, notification and on-call counts, a month's from its days, and a year's from its months.
 """
 
 from __future__ import annotations
@@ -35,7 +35,11 @@ _DECODER = msgspec.msgpack.Decoder(dict[str, Sums])
 
 
 def encode(by_subject: Mapping[str, Sums]) -> bytes:
-    """Serialise and compress report totals. If they are too large, the quieter checks are dropped, in place."""
+    """Serialise and compress report totals.
+
+    While the result exceeds ``MAX_BYTES``, the per-entity counts of the entities with the fewest alarms are removed
+    from ``by_subject``, which is modified in place. Overall totals are kept.
+    """
     while len(encoded := compress(msgspec.msgpack.encode(by_subject))) > MAX_BYTES and _has_checks(by_subject):
         for sums in by_subject.values():
             sums.drop_quieter_checks()
