@@ -108,10 +108,10 @@ class _Call(Generic[T, R]):
 
 
 class BatchedFunction(Generic[T, R]):
-    """Lets each thread call a function of many items with one item. ``function`` returns one result for each item.
+    """Combines single-item calls from concurrent threads into one call of ``function``, which maps items to results.
 
-    A StoreError goes to every caller of the batch. If a value is bad, such as one that cannot be encoded, ``function``
-    is called again with each item alone, so that it does not fail the others.
+    A StoreError is raised in every caller of the batch. If an item is invalid, for example cannot be encoded,
+    ``function`` is called again for each item separately, so that only that item's caller gets the error.
     """
 
     def __init__(self, function: Callable[[Sequence[T]], Sequence[R]]) -> None:

@@ -19,9 +19,9 @@ PROVIDERS = ("local", "authkey", "basic", *LOGIN_SETTINGS)
 
 @dataclass(frozen=True, slots=True)
 class WebSettings:
-    """The web application of a site. Times are in seconds.
+    """The settings of the web application. Times are in seconds.
 
-    ``chain`` lists the expected engine processes; if it is empty, the list that the engines stored is used.
+    ``chain`` lists the engine processes that should be running. If it is empty, the list is read from the database.
     """
 
     secret: Annotated[

@@ -47,7 +47,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _time_for_api(given: str | None) -> str | None:
-    """Convert a relative time like ``7d`` to the API's ``-7d``, which argparse would mistake for an option."""
+    """Convert a relative time like ``7d`` to the API's ``-7d``. Users omit the dash, which would start an option."""
     return f"-{given}" if given and has_unit(given) else given
 
 

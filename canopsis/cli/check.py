@@ -69,7 +69,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 
 def event_of(ran: PluginResult, args: argparse.Namespace) -> dict[str, Any]:
-    """Build the event for a plugin run. Performance data is passed on unparsed, so bad data cannot lose the state."""
+    """Build the event for a plugin run. Performance data stays unparsed, so an error in it cannot block the event."""
     printed = plugin_output.parse_output(ran.output)
     notes = [printed.long_output, ran.note if printed.output else ""]
     event = {

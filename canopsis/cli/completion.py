@@ -41,7 +41,7 @@ def complete(summaries: Mapping[str, str], load: Callable[[str], Main]) -> None:
 
 
 def _parser_of(run: Main) -> argparse.ArgumentParser:
-    """Return the parser that a command builds. With ``--help``, the command stops before it does any work."""
+    """Return a command's argument parser, captured by running the command with ``--help``."""
     try:
         with contextlib.redirect_stdout(io.StringIO()):
             run(["--help"])

@@ -56,7 +56,7 @@ def _parse(argv: list[str]) -> tuple[argparse.Namespace, list[str]]:
 def _run(job: Sequence[str]) -> tuple[int, str]:
     """Run a job, and return its exit code and a one-line summary.
 
-    The job inherits stdin and stdout. The plugin runner is not used, because it kills slow or verbose commands.
+    The job inherits stdin and stdout, and has no limit on its run time or output.
     """
     begun = time.monotonic()
     try:

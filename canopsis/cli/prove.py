@@ -148,9 +148,10 @@ def _site(prefix: Prefix, args: argparse.Namespace) -> Site:
 
 
 def delays_of(prefix: Prefix, patience: float) -> Delays:
-    """Read the alarm engine's timer delays from its configuration, or use the defaults if this host has none.
+    """Return how long the fault-injection test must wait for alarms to resolve and for snoozes to end.
 
-    An expired snooze must end on the engine's next periodic run, once the site has recovered from the fault.
+    The delays come from the alarm engine's configuration, or are defaults if this host has none. ``patience`` is the
+    extra seconds that the end of a snooze may take while the installation recovers from a fault.
     """
     try:
         engines = {engine.name: engine for engine in settings.chain(prefix).engines}

@@ -61,7 +61,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def run(prog: str, description: str, examples: str, first: str, argv: Sequence[str] | None) -> int:
-    """Run a command that manages rules, with ``first`` as their default kind. Return the exit code."""
+    """Run a command that manages rules, and return its exit code. ``first`` is the rule kind to use by default."""
     return run_verb(_parse(parser(prog, description, examples), first, argv))
 
 

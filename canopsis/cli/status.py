@@ -64,7 +64,10 @@ def collect_report(prefix: Prefix) -> HealthReport:
 
 
 def _fetch_api_status(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Problem]]:
-    """Return the API's status and a problem for each unreachable web server. Skipped without client.conf."""
+    """Return the response of ``GET /status`` (None on failure), and problems such as unreachable web servers.
+
+    Without a client.conf, return ``(None, [])``.
+    """
     if not prefix.etc("client.conf").exists():
         return None, []
     try:

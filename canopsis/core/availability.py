@@ -1,6 +1,6 @@
 """The arithmetic of availability, shared by hosts, services and business services.
 
-Availability is up / (up + down). Excused time, time without data and time outside service hours are in neither.
+Availability is up / (up + down). Time excused by maintenance, without data or outside service hours is left out.
 """
 
 from __future__ import annotations
@@ -96,7 +96,7 @@ def overlap(periods: Sequence[Period], start: float, stop: float) -> float:
 
 
 def as_percent(share: Fraction | None, target: float | None = None) -> float | None:
-    """Round a share to a percentage with three decimals, but never up to the target or to 100."""
+    """Convert a ratio to a percentage with three decimals. Rounding never makes a missed ``target`` or 100 look met."""
     if share is None:
         return None
     exact = share * 100

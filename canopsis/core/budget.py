@@ -24,7 +24,10 @@ _REMEDY = "fewer events or rules at once, simpler recurrence rules, or a shorter
 
 
 class _BudgetExhaustedError(CanopsisError):
-    """Aborts a request that exceeds its work limit. It is no InputError, which per-item handlers would catch."""
+    """Aborts a request that exceeds its work limit.
+
+    It is not an InputError, because code that skips invalid items catches those and would carry on.
+    """
 
 
 @dataclass(slots=True)

@@ -20,7 +20,7 @@ _MIN_SIMILARITY = 0.6
 
 @dataclass(frozen=True, slots=True)
 class Link:
-    """One engine's settings in the chain: the engines that follow it, its process and its instances per host."""
+    """One engine of the event pipeline: the engines that it feeds, its process name and its instances per host."""
 
     name: str
     next: tuple[str, ...] = ()
@@ -30,7 +30,7 @@ class Link:
 
 @dataclass(frozen=True, slots=True)
 class ChainFault:
-    """An error in the engine chain: the engine and setting (either may be empty), what was found and what is needed."""
+    """A configuration error in the pipeline of engines. ``engine`` and ``key`` locate it, and either may be empty."""
 
     engine: str
     key: str
@@ -42,7 +42,7 @@ class ChainFault:
         return f"{where}{where and ': '}{self.text()}"
 
     def text(self) -> str:
-        """Return the error message without the engine and setting."""
+        """Return what is wrong and what is needed, without the location in the configuration file."""
         return f"{self.found}; needed: {self.needed}"
 
 

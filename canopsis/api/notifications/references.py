@@ -26,7 +26,7 @@ Reference = tuple[str, str]
 
 
 def demand_known(call: Call, addresses: Sequence[str], field: str, *, needs_mail_server: bool = True) -> None:
-    """Raise InputError for the first address that refers to an item that does not exist. Raises StoreError."""
+    """Raise InputError if a recipient address names a missing item, such as a contact. Raises StoreError."""
     for place, text in enumerate(addresses):
         named = _reference_of(text, f"{field}[{place}]")
         if named and (needs_mail_server or named[0] != mail_server.KIND.name):
@@ -73,7 +73,7 @@ def demand_unused(call: Call, kind: str, item_id: str) -> None:
 
 
 def directory(call: Call) -> Directory:
-    """Load the current directory of receivers, contacts and rotas, which resolves addresses. Raises StoreError."""
+    """Load the receivers, contacts and rotas that recipient addresses can refer to. Raises StoreError."""
     return Directory.of(LiveDeclared(KINDS).current(call))
 
 
@@ -82,7 +82,10 @@ def _noun(kind: str) -> str:
 
 
 def _reference_of(text: str, field: str = "to") -> Reference | None:
-    """Return the item that a recipient address depends on, or None if the address comes from the alarm."""
+    """Return the (kind, id) of the stored item that a recipient address needs, such as a contact or the mail server.
+
+    Return None for an address that depends on the alarm, such as the alarm's team.
+    """
     address = address_of(text, field)
     if address.kind == "mail":
         return mail_server.KIND.name, mail_server.DEFAULT

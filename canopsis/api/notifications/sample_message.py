@@ -39,9 +39,9 @@ class QueuedTestMessage(msgspec.Struct, omit_defaults=True):
 def queue_test(
     call: Call, rule: str, receivers: Sequence[str] = ("",), output: str = _SAMPLE.output
 ) -> list[QueuedTestMessage]:
-    """Queue a message about a dummy alarm for each receiver, or by default for the rule's own notifier.
+    """Queue a test message about a dummy alarm for each of ``receivers``. Raises StoreError.
 
-    Raises StoreError.
+    Without ``receivers``, one message goes to the destination that is configured in the notification rule itself.
     """
     now, event_id = call.now, call.backend.new_id()
     facts = {"alarm_id": f"{TEST}-{event_id}", "event_id": event_id, "timestamp": now, "steps": [{"type": TEST}]}

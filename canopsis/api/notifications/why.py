@@ -1,4 +1,4 @@
-"""Implements ``GET /alarms/ID/why``, which explains an alarm's notifications using only indexed, existing data."""
+"""Implements ``GET /alarms/ID/why``, which explains who was notified of an alarm. It uses only indexed queries."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _ALARM = ItemLookup("alarm", "alarm_id", alarms.get_with_steps, entity="entity_i
 
 
 def declare(resource: Resource) -> None:
-    """Add the route to the notifications resource, so that it requires the permission to read notifications."""
+    """Add ``GET /alarms/ID/why`` to the notification routes, so that it needs the permission to read notifications."""
     summary = "Show who was notified of an alarm, who was not and why, who is next, and which rules matched."
     facts = {"segments": _ALARM.segments, "bounded": True, "answer": AlarmExplanation, "answers": {404: _ALARM.none}}
     resource.get("/alarms/<alarm_id>/why", summary, **facts)(why)
@@ -44,9 +44,10 @@ def why(call: Call) -> Response:
 
 
 class _AlarmExplainer:
-    """Loads the data that explains one alarm's notifications.
+    """Loads the data that explains who was notified of an alarm, and why.
 
-    The root cause's notifications are included if the caller may see it, for the rules that grouped the alarm under it.
+    If a rule grouped the alarm under a root cause, that rule's notifications about the root cause are included too,
+    provided that the caller may see the root cause.
     """
 
     def __init__(self, call: Call, alarm: Alarm) -> None:

@@ -29,7 +29,10 @@ def _fill(_call: Call, sent: Mapping[str, Any], found: Document | None) -> Mappi
 
 
 def _with_turns(sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
-    """Fill in a missing ``turns`` setting. A stored rota keeps its value, so saving cannot change who is on call."""
+    """Fill in a submitted rota's missing ``turns``: whether shifts outside its hours advance the rotation.
+
+    An existing rota keeps its stored value, so that saving it does not change who is on call.
+    """
     if sent.get("turns") or not sent.get("hours"):
         return sent
     if found is not None and found.get("hours"):
@@ -38,7 +41,10 @@ def _with_turns(sent: Mapping[str, Any], found: Document | None) -> Mapping[str,
 
 
 def _with_overrides(sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
-    """Add stored overrides to a submitted rota: all if it omits ``overrides``, else only those that users added."""
+    """Return the submitted rota with the overrides that users added to the stored rota, so that saving keeps them.
+
+    If the submitted rota has no ``overrides`` field, all stored overrides are kept.
+    """
     stored = found.get("overrides", []) if found else []
     given = sent.get("overrides", stored)
     if found is None or not isinstance(given, list):
@@ -56,7 +62,10 @@ def _allow(call: Call, sent: Rota | None, found: Document | None) -> None:
 
 
 def _normalize_for_export(rota: Rota) -> Rota:
-    """Normalize a rota for export: drop user-added overrides, and make ``turns`` explicit so that it is portable."""
+    """Return a rota for export, without the overrides that users added on top of its definition.
+
+    ``turns`` (which handovers advance the rotation) is made explicit, so that an import gives the same schedule.
+    """
     overrides = [each for each in rota.overrides if not each.by]
     return structs.replace(rota, overrides=overrides, turns=counting_of(rota) if rota.hours else None)
 

@@ -63,9 +63,10 @@ def _schema_names(document: Document) -> dict[str, str]:
 
 
 def places(document: Document, names: Mapping[str, str]) -> Iterator[tuple[str, str]]:
-    """Yield (location, schema name) for each schema reference in the document. Locations are as in ``SCHEMA_NAMES``.
+    """Yield (location, schema name) for each ``$ref``. A location is like ``POST /path body`` or ``Schema.field``.
 
-    A schema's fields are visited once ``names`` has its public name. The caller may extend ``names`` while iterating.
+    A schema's fields are visited only once ``names`` maps the schema to its public name. The caller may extend
+    ``names`` while iterating.
     """
     for path, operations in document["paths"].items():
         for method, operation in operations.items():

@@ -105,7 +105,10 @@ def _known_subjects(call: Call) -> list[Subject]:
 
 
 def _is_in_scope(subject: Subject, scope: Scope | None, settings: ReportSettings) -> bool:
-    """Return whether ``scope`` covers a report's entire subject, such as a team. Stored totals cannot be filtered."""
+    """Return whether a caller limited to ``scope`` may see every entity of the team or site that a report is about.
+
+    Partial access is not enough, because reports are built from stored totals that cannot be split by entity.
+    """
     field = {"team": "team", "site": f"{INFOS}.{settings.site_info}"}.get(subject.kind)
     if field is None:
         return scope is None

@@ -21,7 +21,7 @@ resource = Resource("report_schedules", service="report_schedules")
 
 
 class RequestedReport(msgspec.Struct):
-    """Confirms that the report will be queued for mailing within seconds, as a notification of this `rule`."""
+    """Confirms that the report will be queued for mailing within seconds. Its notification will have this `rule` id."""
 
     rule: str
 

@@ -115,9 +115,9 @@ def crud_of(kind: ConfigKind[D], masked: MaskedRuleStore[D] | None = None) -> Cr
 
 
 def parse_submitted_rule(kind: ConfigKind[D], sent: Mapping[str, Any]) -> D:
-    """Parse a submitted rule, and check that it is valid, unambiguous and storable in MongoDB.
+    """Parse and validate a submitted rule. Raises InvalidRule, InputError.
 
-    Raises InvalidRule, InputError.
+    Also rejects values that MongoDB cannot store, and durations or patterns that could be read in two ways.
     """
     for name, value in sent.items():
         check_storable(value, name)
@@ -129,12 +129,12 @@ def parse_submitted_rule(kind: ConfigKind[D], sent: Mapping[str, Any]) -> D:
 
 
 def stored_rule(call: Call, kind: str, rule_id: str) -> Document | None:
-    """Return a stored rule or None. During a configuration plan, return the planned version. Raises StoreError."""
+    """Return a rule or None. While ``config plan`` runs, return it as the plan would leave it. Raises StoreError."""
     return call.ask(rules.get, kind, rule_id) if call.foreseen is None else call.foreseen(kind).get(rule_id)
 
 
 def stored_rules(call: Call, *kinds: str) -> dict[str, Sequence[Document]]:
-    """Return stored rules by kind. During a configuration plan, return the planned versions. Raises StoreError."""
+    """Return rules by kind. While ``config plan`` runs, return them as the plan would leave them. Raises StoreError."""
     if call.foreseen is not None:
         return {kind: list(call.foreseen(kind).values()) for kind in kinds}
     found = call.ask(rules.changed, kinds, {})

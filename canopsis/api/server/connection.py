@@ -163,7 +163,7 @@ class RequestBody:
 
 
 def connections_to_drop(connections: Iterable[Connection], count: int) -> list[Connection]:
-    """Choose ``count`` connections to drop, each time the oldest of the IP address that has the most."""
+    """Choose ``count`` connections to drop. Each is the oldest one of the IP address with the most connections left."""
     left = sorted(connections, key=lambda conn: conn.timeout or 0.0 if conn.since == NEVER else conn.since)
     chosen: list[Connection] = []
     while left and len(chosen) < count:

@@ -76,7 +76,10 @@ class FastPath:
         return found if found and time.monotonic() < found.until else None
 
     def publish(self, posts: Sequence[tuple[Post, Admission]]) -> dict[Post, FastPathResponse]:
-        """Publish the POSTs whose events are all valid, and return their responses once the broker has confirmed."""
+        """Publish the events of these POSTs to the broker in one batch, and return the HTTP response for each POST.
+
+        A POST with an invalid event is skipped, and is missing from the result.
+        """
         good = [(post, admitted, found) for post, admitted in posts if (found := _examine_if_valid(post, admitted))]
         try:
             if good:

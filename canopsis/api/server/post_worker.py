@@ -24,7 +24,10 @@ from canopsis.api.server.worker import RESPONSE_TIMEOUT, Application, Start, Wor
 
 
 class PostWorker(Worker):
-    """A worker that queues small POSTs of events. A thread reads those that the event loop cannot (TLS, late body)."""
+    """A gunicorn worker that reads small POSTs of events in its event loop and queues them.
+
+    A POST that uses TLS, or whose body has not arrived yet, is read by a thread and then queued.
+    """
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:  # noqa: ANN401 - gunicorn's
         super().__init__(*args, **kwargs)

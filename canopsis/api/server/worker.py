@@ -1,8 +1,8 @@
 """A threaded gunicorn worker that slow clients cannot block.
 
 A connection gets a thread only once data has arrived, and the rest of the request has a deadline. There are many more
-threads than request slots (see ``limits``), so waiting for slow clients delays nobody else. If all threads are busy
-anyway, the worker drops the longest-waiting connection of the IP address that has the most.
+threads than requests that may run at once, so waiting for slow clients delays nobody else. If all threads are busy
+anyway, the worker finds the IP address with the most waiting connections and drops its oldest one.
 """
 
 from __future__ import annotations
@@ -231,7 +231,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
             conn.abort()
 
     def _close_idle_connection(self) -> None:
-        """Close one idle connection. Recently active ones are spared; new clients wait in the kernel's backlog."""
+        """Close one idle connection to make room for a new client. Recently active connections are never closed."""
         self._lacks_files, before = False, time.monotonic() - GRACE_PERIOD
         idle = [conn for conn in self.pending_conns if conn.timeout - HEADER_TIMEOUT < before]
         idle += [conn for conn in self.keepalived_conns if conn.timeout - self.cfg.keepalive < before]

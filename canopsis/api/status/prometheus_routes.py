@@ -98,7 +98,10 @@ def _partitions(snapshot: Snapshot) -> Iterator[Sample]:
 
 
 def _counter_reader(*fields: str) -> Callable[[Snapshot], Iterator[Sample]]:
-    """Return a function that yields a sample of each counter per process and engine, labelled by name if several."""
+    """Return a function that yields Prometheus samples of the engine counters named in ``fields``.
+
+    The labels are the process, the engine and, if there are several ``fields``, the counter's name.
+    """
 
     def read(snapshot: Snapshot) -> Iterator[Sample]:
         for each in snapshot.instances:

@@ -125,7 +125,7 @@ def status(call: Call) -> Response:
 
 @resource.get("/silent-sources", "List the sources that have stopped sending.", answer=health.SilentSource)
 def silent_sources(call: Call) -> Response:
-    """List silent sources without querying the broker as ``/status`` does, because every open console polls this."""
+    """List the event sources that have stopped sending. Every open browser polls this, so it avoids the broker."""
     return many(call.ask(entities.silent_sources))
 
 

@@ -88,7 +88,10 @@ def _redirect_to_stream_port(call: Call) -> Response:
 
 
 def _access_check(call: Call) -> Callable[[], bool]:
-    """Return a function that checks that the client's access is unchanged. It passes during a database outage."""
+    """Return a function that checks whether a stream's client is still logged in and may see the same entities.
+
+    The function returns True during a database outage.
+    """
     site, right, original_request = call.site, call.endpoint.right, Request(request.environ)
 
     def is_admitted() -> bool:

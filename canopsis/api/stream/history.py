@@ -32,8 +32,8 @@ _IS_ROOT_CAUSE = pattern.compile(alarms.LEADING)
 class View:
     """The filter that selects the alarms for a stream client. Views with an equal ``key`` share encoded messages.
 
-    ``scope`` is the entities that the client may see, or None for all. A grouped view hides the alarms grouped under
-    the root causes in ``causes``, and is valid only until that set changes.
+    ``scope`` is the entities that the client may see, or None for all. ``causes`` has the ids of the root-cause alarms
+    whose grouped alarms are hidden. When that set changes, the view must be rebuilt.
     """
 
     def __init__(self, query: AlarmQuery, scope: Scope | None, causes: frozenset[str] = frozenset()) -> None:
@@ -46,12 +46,15 @@ class View:
         self.meets = alarms.compile_matcher(query, causes)
 
     def is_outdated_by(self, alarm_id: str, alarm: Document | None) -> bool:
-        """Return whether an alarm has become, or has stopped being, a root cause among the alarms of this filter."""
+        """Return whether a changed alarm enters or leaves the set of root-cause alarms that match this filter."""
         is_root_cause = alarm is not None and _IS_ROOT_CAUSE(alarm) and self._is_wanted(alarm) and self.concerns(alarm)
         return is_root_cause != (alarm_id in self._causes)
 
     def concerns(self, alarm: Document) -> bool:
-        """Return whether an alarm is in the client's scope, and matches the filter or may have matched it earlier."""
+        """Return whether the client may see an alarm, and the alarm's immutable fields match the client's filter.
+
+        Other fields are ignored, because a client must also learn that an alarm has stopped matching.
+        """
         return self._may_meet(alarm) and (self.scope is None or self.scope.holds(alarm["entity_id"]))
 
 
@@ -60,7 +63,7 @@ Views = View | tuple[View, ...]
 
 
 def grouped_views(views: Views) -> list[View]:
-    """Return the views that group alarms under their root causes."""
+    """Return those of a client's alarm filters that show a group of alarms as only its root cause."""
     return [view for view in ((views,) if isinstance(views, View) else views) if view.query.fold]
 
 
@@ -104,9 +107,9 @@ class Batch:
         return message(self.position, "views", data) if any(parts) else b""
 
     def changes_grouping(self, views: Views) -> bool:
-        """Return whether these changes add or remove a root cause under one of the alarm filters in ``views``.
+        """Return whether these changes alter the set of root-cause alarms that match any of a client's filters.
 
-        That can show or hide grouped alarms that did not change themselves.
+        Alarms are hidden under their root cause, so this can show or hide alarms that did not change themselves.
         """
         with self._lock:
             return any(

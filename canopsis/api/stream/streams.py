@@ -103,7 +103,7 @@ class Streams:
             position, reason = "", "causes" if batch.whole else "too old"
 
     def _with_causes(self, view: View) -> View:
-        """Return the view with its current root causes loaded, if it groups alarms. Raises StoreError."""
+        """Reload the root-cause alarms that match a client's filter, if the filter groups alarms. Raises StoreError."""
         if not view.query.fold:
             return view
         return View(view.query, view.scope, self._database.ask(alarms.causes, view.query, view.scope))

@@ -17,7 +17,10 @@ from canopsis.store.filters import ANY_INFO, Infos, Owners, Parents, SubjectQuer
 
 
 class CoverageQuery(SubjectQuery, frozen=True):
-    """The alarm filters allowed in ``--where``. It omits flags such as ``snoozed``, which maintenance changes."""
+    """The filters with which ``--where`` selects the targets of a maintenance window.
+
+    Alarm flags such as ``snoozed`` are not allowed, because the maintenance itself changes them.
+    """
 
     PAGED = False
 

@@ -113,11 +113,11 @@ class FlapHistory(msgspec.Struct, frozen=True):
 
 
 class MuteState(msgspec.Struct, frozen=True):
-    """What was last notified about an alarm that is now muted.
+    """What the last notification reported about an alarm that is now muted.
 
     Attributes:
-        state: The last notified state, or null if nobody was notified.
-        status: The status "flapping" or "stealthy" (very short-lived) if that was notified, otherwise 0.
+        state: The state in the last notification, or null if none was sent.
+        status: The status code for flapping or for "stealthy" (very short-lived), if either was reported. Otherwise 0.
     """
 
     state: int | None
@@ -135,12 +135,12 @@ Link = Literal["parent", "host", "cause", "field", "hand"]
 
 
 class Cause(msgspec.Struct, frozen=True):
-    """The root cause that an alarm is grouped under.
+    """The root cause that an alarm is grouped under, directly or through a chain of other alarms.
 
     Attributes:
         name: The host, or host/service, of the root cause.
-        by: The kind of link to the direct cause.
-        detail: The host, rule or person responsible for that link.
+        by: Why the alarm is grouped under its direct cause, such as a failed parent host or a rule.
+        detail: The host, rule or person that ``by`` refers to.
         via: The id of the direct cause: the root cause itself, or another alarm in its group.
     """
 

@@ -53,9 +53,9 @@ class LifecycleRules:
 class Change:
     """The effect of an event on an alarm: the updated alarm, its new history steps and the names of changed fields.
 
-    Two kinds are not written to the database:
-        seen: A check changed nothing. The alarm is only cached, so that late checks can be detected.
-        repeat: The event was already applied. Its original steps are published again.
+    Two values of ``kind`` cause no database write:
+        seen: A check changed nothing. The alarm is only cached, so that out-of-order checks can be detected.
+        repeat: The event was already applied. The history steps that it added then are published again.
     """
 
     kind: ChangeType
@@ -96,7 +96,7 @@ class Draft:
 
     @classmethod
     def going_on(cls, event: Event, change: Change, now: float) -> Draft:
-        """Return a draft that extends an existing change to an alarm, and may replace its new history entries."""
+        """Return a draft that starts from ``change``, so that the caller can add to it or edit its history entries."""
         alarm = change.alarm
         draft = cls(event, alarm, now)
         draft.steps = list(change.steps)
@@ -121,7 +121,8 @@ class Draft:
     def mark(self, name: MutingMark, mark: Mark) -> None:
         """Acknowledge, snooze or cancel the alarm.
 
-        Also record the alarm's current state, and whether the operator acted on a whole group of alarms.
+        Also record the current state, so that a worse state can undo the action, and whether the operator acted on a
+        whole group of alarms.
         """
         others = [each for each in self.alarm.with_cause if each != name]
         self.set(**{name: mark}, with_cause=[*others, name] if self.event.extra.get(WITH_CAUSE) else others)
@@ -181,7 +182,7 @@ class Draft:
             self.end_marks(marks_ended_by(state, alarm))
 
     def end_marks(self, reasons: Mapping[MutingMark, str]) -> None:
-        """Remove acknowledgements, snoozes or cancellations automatically. ``reasons`` has the history messages."""
+        """Remove acknowledgements, snoozes or cancellations. ``reasons`` maps each one to its history message."""
         # The status depends on the cancellation, and its step comes before those of the marks.
         if "cancel" in reasons:
             self.set(cancel=None)

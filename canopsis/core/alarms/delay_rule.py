@@ -12,14 +12,14 @@ from canopsis.errors import InputError
 
 
 class DelayRule(Rule, kw_only=True):
-    """Sets the problem and resolve delays of matching alarms. Each delay comes from the first rule that sets it."""
+    """Delays the notification or the resolution of matching alarms. The first rule that sets a delay applies."""
 
     problem_delay: Annotated[Duration | None, duration("A problem counts and notifies only after this time.")] = None
     resolve_delay: Annotated[Duration | None, duration("An alarm is resolved after it has been OK this long.")] = None
 
 
 class Delays(NamedTuple):
-    """The problem delay and the resolve delay of an alarm, in seconds. None means that no rule sets it."""
+    """The seconds before a problem notifies, and before an OK alarm is resolved. None if no rule sets the delay."""
 
     problem: float | None = None
     resolve: float | None = None
@@ -39,6 +39,9 @@ KIND: RuleKind[DelayRule, Delays] = RuleKind(
 
 
 def delays_of(rules: RuleSet[DelayRule, Delays], alarm: object, now: float) -> Delays:
-    """Return an alarm's problem and resolve delays, each from the first matching rule that sets it."""
+    """Return how long an alarm waits before it notifies, and how long it must be OK before it is resolved.
+
+    Each delay comes from the first matching rule that sets it.
+    """
     found = [each.act for each in rules.matching(alarm, now)]
     return Delays(*(next((each for each in column if each is not None), None) for column in zip(*found, strict=True)))

@@ -37,7 +37,10 @@ def record_transition(
 def unstable_mark(
     mark: UnstableMark | None, swings: FlapHistory, state: int, t: float, limits: FlapThresholds
 ) -> UnstableMark | None:
-    """Return the alarm's flapping or stealthy mark after a state change, or None if the alarm is stable."""
+    """Return a marker that an alarm is flapping or "stealthy" (very short-lived) after a state change.
+
+    ``mark`` is the previous marker. None means that the alarm is stable.
+    """
     already_flapping = mark is not None and mark.status == FLAPPING
     if len(swings.turns) > limits.changes or already_flapping:
         return UnstableMark(FLAPPING, limits.rule, t + limits.within)

@@ -1,7 +1,7 @@
-"""The labels of alerts as Prometheus or Grafana sent them, which Alertmanager silences match.
+"""Stores the labels of Prometheus and Grafana alerts on an alarm, so that Alertmanager silences can match them.
 
-Several alerts can share one alarm, and a silence must not mute an alert that it does not match. So the alarm has the
-labels of all its firing alerts, as texts that a pattern can test:
+Several alerts can share one alarm, and a silence may mute the alarm only if it matches all of them. So the alarm has
+the labels of all its firing alerts, as a list of strings:
 
 - ``name=value`` for each value of a label, where the value is empty for an alert that lacks the label;
 - ``name`` alone if the alerts differ in that label.

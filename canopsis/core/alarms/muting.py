@@ -1,8 +1,8 @@
-"""Decides which history steps of an alarm notify people, and catches up when the alarm is unmuted.
+"""Decides which entries in an alarm's history trigger notifications, and reports what was missed while it was muted.
 
-An alarm is muted during maintenance, during its initial delay, and after one notification that it is unstable. On
-unmuting, one step is added: ``activate`` if the alarm was never notified, or ``resume`` if its state differs from the
-last notified state. The ``counts`` of that step list the step types that it replaces.
+An alarm is muted during maintenance, during its initial delay, and after one notification that it is unstable (such as
+flapping). Unmuting adds one entry: ``activate`` if nobody was notified yet, or ``resume`` if the state differs from the
+one last reported. The ``counts`` field of that entry lists the entry types that it stands in for.
 """
 
 from __future__ import annotations

@@ -35,9 +35,9 @@ class Segment(msgspec.Struct, kw_only=True):
 
 
 def archive_old_steps(alarm: Alarm, fresh: int, name: SegmentIdFactory) -> tuple[Alarm, list[Segment]]:
-    """Archive an alarm's older history entries. Return the trimmed alarm and the archive segments, oldest first.
+    """Archive an alarm's older history entries. Return the trimmed alarm and the archive documents, oldest first.
 
-    ``fresh`` is the number of new steps. If it is zero, nothing is moved.
+    ``fresh`` is the number of entries just added; if it is zero, nothing is moved. ``name`` generates document ids.
     """
     counter, own = split_counter(alarm.steps)
     cut = _count_to_archive(own, min(fresh, MAX_INLINE_STEPS)) if fresh else 0

@@ -11,9 +11,9 @@ STATE_STEPS = frozenset({"stateinc", "statedec", "changestate"})
 
 
 def worst_of(alarm: Mapping[str, Any]) -> tuple[int, str]:
-    """Return the worst state of a stored alarm, and the output with which it first had that state.
+    """Return the worst state that a stored alarm has had, and the check output from when it first reached that state.
 
-    An alarm keeps only counts of its archived steps. If those had the worst state, the initial output is returned.
+    If that state occurs only in archived history, which is not loaded here, the alarm's initial output is returned.
     """
     first_output = alarm.get("initial_output", "")
     seen: list[tuple[int, str]] = []
@@ -27,9 +27,9 @@ def worst_of(alarm: Mapping[str, Any]) -> tuple[int, str]:
 
 
 def needs_older_steps(alarm: Mapping[str, Any]) -> bool:
-    """Return whether an alarm's archived history must be loaded to find the output of its worst state.
+    """Return whether an alarm's archived history must be loaded to find the check output of its worst state.
 
-    That is so if the archive has several non-OK states, because the initial output may belong to a milder one.
+    If the archive has only one non-OK state, the alarm opened in that state, so its initial output is enough.
     """
     counts = [name for step in alarm.get("steps", ()) for name in step.get("counts", {})]
     return sum(f"state{state}" in counts for state in range(1, len(WEIGHTS))) > 1

@@ -29,7 +29,10 @@ def health_of(graph: Graph, node: Node, alarm_ids: Mapping[str, str], limit: int
 
 
 def member_health(graph: Graph, key: str, link: Link, status: Status, *, alarm_id: str = "") -> MemberHealth:
-    """Return the health of a business service's member. ``key`` is an entity id, or a pattern that matches nothing."""
+    """Return the health of one member of a business service.
+
+    ``key`` is the member's entity id. For a member pattern that matches no entity, it is the pattern's text.
+    """
     return MemberHealth(
         **status._asdict(),
         name=_name(graph, key, link, status),

@@ -91,7 +91,7 @@ class SlaFigures(msgspec.Struct, kw_only=True):
 
 
 def figures_of(service_id: str, frame: ReportFrame, totals: Totals, *, revision: int, now: float) -> SlaFigures:
-    """Compute the SLA figures from the measured totals. The budget includes the service hours still to come."""
+    """Compute the SLA figures from measured totals. The error budget covers the whole period, even its future part."""
     terms, remaining = frame.version.terms, frame.remaining
     budget = left = None
     if terms.target is not None:

@@ -41,7 +41,7 @@ class Link:
     matches: int = 0
 
     def counted(self, status: Status) -> Status:
-        """Return a member's effective status, after the overrides in its ``states`` and ``when_missing`` settings."""
+        """Return the status that a member counts as. Its settings can remap states, or treat missing data as OK."""
         if status.no_data:
             is_expected = self.member.when_missing == "ok" and status in (MISSING, _EMPTY)
             return HEALTHY if is_expected else status
@@ -56,9 +56,9 @@ class Node:
     Attributes:
         counts: The total weight of its members by status.
         failing: The members that are not OK. The key is an entity id, or the text of a pattern that matches nothing.
-        causes: The statuses of the members that cause its state.
-        parents: The links of the business services that contain it.
-        level: Higher than that of each business service that it contains.
+        causes: The member statuses that are responsible for the business service's state.
+        parents: The links from the business services that have this one as a member.
+        level: The evaluation order. A business service has a higher level than those that it contains.
     """
 
     definition: BusinessService
@@ -76,7 +76,8 @@ class Node:
 class Membership(NamedTuple):
     """An entity's status, and its links to the business services that contain it.
 
-    An entity counts once in each business service. Further patterns that match it there are listed in ``shadowed``.
+    If several member definitions of one business service match the entity, only one counts and is in ``links``. The
+    others are in ``shadowed``.
     """
 
     links: tuple[Link, ...]
@@ -87,7 +88,7 @@ class Membership(NamedTuple):
 class Graph:
     """Business services and the statuses of their members. Call ``settle`` after changes, and then read ``nodes``.
 
-    ``outside`` has the statuses of contained business services that are not among ``definitions``.
+    ``outside`` gives fixed statuses, by id, for business services that are members but are not in ``definitions``.
     """
 
     def __init__(self, definitions: Iterable[BusinessService], outside: Mapping[str, Status] | None = None) -> None:
@@ -129,7 +130,7 @@ class Graph:
             self._add(link, business_service_entity(name), status)
 
     def put_entity(self, entity_id: str, subject: Mapping[str, Any] | None, status: Status) -> None:
-        """Add or update an entity in the graph. ``subject`` has its fields for matching, or is None if it is gone."""
+        """Add or update an entity. ``subject`` has the fields that member patterns test; None if it does not exist."""
         listed = self.listed.get(entity_id, ())
         by_node = {link.node: link for link in listed}
         shadowed = []

@@ -111,9 +111,10 @@ class Needs:
         return self.amount.kind not in ("exactly one", "none")
 
     def _state(self, known: list[int], needed: int, *, assumed: int, weight: int) -> int:
-        """Return the business service's state before ``warn_below`` and ``cap`` are applied.
+        """Return the state that the members give a business service, if a total weight of ``needed`` must be OK.
 
-        ``known`` has the members' weight by state. Members without data add ``weight`` to the ``assumed`` state.
+        ``known`` is the total member weight in each state. Members without data, whose total weight is ``weight``,
+        are treated as being in the state ``assumed``.
         """
         by_state = known.copy()
         by_state[assumed] += weight

@@ -21,9 +21,10 @@ def transitions_of(timeline: Iterable[Interval]) -> list[Transition]:
 
 
 def replay(graph: Graph, timelines: Mapping[str, Sequence[Transition]]) -> Iterator[tuple[str, Transition]]:
-    """Replay the members' past status changes through a graph of business services. ``timelines`` is by entity id.
+    """Replay past status changes, given by entity id in ``timelines``, through a graph of business services.
 
-    Yield a business service's id with each change that affects its availability. The graph then reflects that moment.
+    Yield (business service id, status change) for each change that affects availability. At each yield, ``graph``
+    holds the statuses as of that change.
     """
     # The sort is stable: of two changes of a member in one second, the later one stays.
     changes = sorted(((key, each) for key, own in timelines.items() for each in own), key=lambda x: x[1].start)

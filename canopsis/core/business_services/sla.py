@@ -65,7 +65,7 @@ class Sla(msgspec.Struct, kw_only=True, frozen=True, forbid_unknown_fields=True,
         return category_of(status.state, excused=status.excused, no_data=no_data, down=down)
 
     def service_hours(self, span: Period) -> list[Period] | None:
-        """Return the periods of service in the days of ``span``, or None if there is service at all times."""
+        """Return the periods in which the SLA applies on the days of ``span``, or None if it applies at all times."""
         if not self.hours and not self.holidays:
             return None
         zone = zone_of(self.timezone)

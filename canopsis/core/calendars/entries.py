@@ -1,4 +1,4 @@
-"""Converts the events of an iCalendar file into entries, which have the same time fields as a Canopsis rule.
+"""Converts the events of an iCalendar file into entries to import as maintenance windows or on-call overrides.
 
 An entry has a single recurrence rule and duration. So an extra date (RDATE) or a moved occurrence (RECURRENCE-ID)
 becomes a separate entry, called a *part*, whose id is derived from the id of its series.
@@ -32,11 +32,11 @@ _MAX_TITLE = 200
 
 @dataclass(frozen=True, slots=True)
 class ImportHooks:
-    """Callbacks and options that adapt calendar parsing to one importer, for maintenance windows or for rotas.
+    """Adapts the iCalendar import to what it creates: maintenance windows or on-call overrides.
 
     Attributes:
-        id_of: Returns the series id for the text of an event.
-        texts: Returns the entry's fields other than times, given the series id and the event. Raises InputError.
+        id_of: Returns the id to import a VEVENT under, given its text. Events with the same id form one series.
+        texts: Returns the fields to import other than times, given that id and the parsed event. Raises InputError.
         more: The additional iCalendar properties that ``texts`` needs.
         own: The property that identifies an event exported by Canopsis.
     """
@@ -53,7 +53,7 @@ class CalendarEntry:
 
     Attributes:
         fields: The times and texts to import. Empty if it is rejected, or the file only changes some occurrences.
-        skips: The occurrences that other events in the file move or cancel, in the format of a rule's exceptions.
+        skips: The ISO dates or local start times of the occurrences that other events in the file move or cancel.
         problem: The reason why the entry is rejected.
         is_ours: Whether Canopsis exported it. The export writes each part as a separate event.
         note: A remark for the user about how the event was interpreted.
@@ -90,20 +90,20 @@ def uid_of(event: str) -> str:
 
 
 def times_in(event: str) -> dict[str, Any]:
-    """Parse a VEVENT that Canopsis exported, and return its times as the fields of a rule."""
+    """Parse a VEVENT that Canopsis exported, and return its times and recurrence in the format that Canopsis stores."""
     [raw] = files.read(f"BEGIN:VCALENDAR\n{event}END:VCALENDAR", "")
     return _time_fields(Event(raw, "").timing(), is_ours=True)
 
 
 @dataclass(slots=True)
 class _Segment:
-    """A run of occurrences with the same title and description: a series, or a piece split off by a change.
+    """Consecutive occurrences of a recurring event: all of them, or those from a "this and future" edit onwards.
 
     Attributes:
         event: The event that supplies the title and description.
         timing: The times of the occurrences, or None if they are cancelled.
         begins: The local time in the original series at which this segment starts.
-        shift: Its time offset from the original series.
+        shift: How far the edit moved the occurrences from their original times.
         skips: The occurrences that are moved or cancelled individually.
     """
 
@@ -114,7 +114,7 @@ class _Segment:
     skips: list[date] = field(default_factory=list)
 
     def moved(self, reference: date) -> date:
-        """Apply the segment's time offset to the day or local start of an occurrence of the original series."""
+        """Convert an occurrence's original day or local start to its new one, after an edit moved the series."""
         if isinstance(reference, datetime):
             return reference + self.shift
         return reference + ((self.begins + self.shift).date() - self.begins.date())
@@ -171,7 +171,7 @@ class _SeriesReader:
         return self._entries
 
     def _add_originals(self, originals: Sequence[Event]) -> None:
-        """Keep the newest version of a calendar event for import, or all of the newest if their starts differ."""
+        """Select the newest version of a calendar event for import. If several tie, keep one for each start time."""
         newest = _newest(originals)
         by_start: dict[datetime, _Segment] = {}
         for event in newest:
@@ -235,7 +235,7 @@ class _SeriesReader:
             self._segments[self._part_id(moment)] = _single_period(event)
 
     def _add_entries(self, entry_id: str, segment: _Segment) -> None:
-        """Add the import entry for a segment of the series, and one more for each of its extra dates (RDATE)."""
+        """Add one import entry for the recurring occurrences in ``segment``, and one for each extra date (RDATE)."""
         spend(_STEPS_PER_ENTRY)
         event, timing = segment.event, segment.timing
         entry = self._entries[entry_id] = CalendarEntry(
@@ -275,7 +275,7 @@ def _newest(versions: Sequence[Event]) -> list[Event]:
 
 
 def _is_really_cancelled(event: Event) -> bool:
-    """Return whether an event is cancelled. Canopsis exports disabled windows as cancelled, so those do not count."""
+    """Return whether an event is cancelled. In a Canopsis export, that status means "disabled" and does not count."""
     return event.is_cancelled and not event.is_ours
 
 

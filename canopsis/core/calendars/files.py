@@ -135,7 +135,10 @@ def _text_to_parse(lines: list[Line], more: Collection[str]) -> str:
 
 
 def _with_plain_zone(text: str) -> str:
-    """Normalise a date property for parsing: rename TZID to X-TZID, upper-case the value and remove its spaces."""
+    """Prepare a date property for the icalendar library: upper-case its value and remove the spaces.
+
+    TZID is renamed to X-TZID, so that the library does not resolve the time zone itself.
+    """
     head, _, value = text.rpartition(":")
     return f"{_ZONE_PARAMETER.sub(f';{ZONE}=', head)}:{value.replace(' ', '').upper()}"
 

@@ -62,7 +62,7 @@ def _joined(line: Line, more_text: list[str]) -> Line:
 
 
 def _continues_text(line: Line, previous: Line) -> bool:
-    """Return whether a line continues the previous free text ("Duration: two hours") or is a new property."""
+    """Return whether an unindented line, such as "Duration: two hours", is more text of the previous property."""
     is_upper_case = line.text.startswith(line.name)
     if line.is_broken:
         # A damaged EXDATE must be reported, and not become part of the description.

@@ -1,4 +1,4 @@
-"""Rewrites recurring calendar events into the form that Canopsis stores: one RRULE that matches its own start."""
+"""Rewrites recurring calendar events for storage as one start time and one recurrence rule (RRULE)."""
 
 from __future__ import annotations
 
@@ -74,7 +74,10 @@ def ended_before(timing: Timing, split: datetime) -> Timing:
 
 
 def moved_from(timing: Timing, split: datetime, changed: Timing) -> Timing:
-    """Return the occurrences of a series from ``split`` on, shifted to begin with ``changed``. Raises InputError."""
+    """Apply a "this and future" edit to a recurring event, and return the moved occurrences. Raises InputError.
+
+    The occurrence at the local time ``split`` gets the times of ``changed``. Later ones move by the same amount.
+    """
     zone = timing.start.tzinfo
     start, stop = changed.start.astimezone(zone), changed.stop.astimezone(zone)
     shift = timing.wall(start) - split
@@ -127,7 +130,7 @@ def _with_one_end(timing: Timing) -> dict[str, str]:
 
 
 def _last_day(until: datetime) -> date:
-    """Convert the UNTIL of an all-day series to a date. Outlook writes the day's first second, and Google its last."""
+    """Convert a recurrence's UNTIL to its last day. Outlook writes the day's first second, and Google its last."""
     is_end_of_day = (until.minute + 1) % 15 == 0
     if is_end_of_day:
         return day_beginning_at(until.astimezone(UTC) + timedelta(minutes=1)) - timedelta(days=1)

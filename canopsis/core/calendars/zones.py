@@ -1,7 +1,7 @@
 """Maps the time zones of an iCalendar file to IANA zones, by name or by VTIMEZONE definition.
 
-A stored rule needs a named zone. So a zone that only the file defines is replaced by a known zone with the same offsets
-and daylight saving changes.
+Canopsis stores only a zone's name. So a zone that only the file defines is replaced by a known zone with the same
+offsets and daylight saving changes.
 """
 
 from __future__ import annotations
@@ -45,14 +45,17 @@ class Observance:
         return [line.value for line in self.lines if line.name == name]
 
     def offset(self, name: str) -> timedelta:
-        """Return TZOFFSETFROM or TZOFFSETTO. Raises ValueError."""
+        """Parse the UTC offset in the property ``name``, which is TZOFFSETFROM or TZOFFSETTO. Raises ValueError."""
         found = _OFFSET.fullmatch("".join(self.values(name)))
         if found is None:
             raise ValueError(name)
         return timedelta(hours=int(found[2]), minutes=int(found[3])) * (-1 if found[1] == "-" else 1)
 
     def onsets(self, years: range) -> Iterator[datetime]:
-        """Yield when this offset takes effect: DTSTART, RDATEs, RRULE in ``years``. Raises ValueError, InputError."""
+        """Yield the UTC times at which this standard or daylight time begins. Raises ValueError, InputError.
+
+        A recurrence rule is expanded only for ``years``.
+        """
         spend(len(self.lines))
         first = _local_time("".join(self.values("DTSTART")))
         walls = [first, *(_local_time(each) for line in self.values("RDATE") for each in line.split(","))]
@@ -129,7 +132,7 @@ def _zone_keys() -> dict[str, str]:
 
 @cache
 def _common_zones() -> list[ZoneInfo]:
-    """Return candidate zones that cover all time zone rules in use. The Windows zone list has one for each."""
+    """Return a short list of IANA zones to compare a VTIMEZONE with, covering every offset and DST rule in use."""
     fixed = [f"Etc/GMT{hours:+}" for hours in range(-14, 13)]
     keys = dict.fromkeys((*_PREFERRED, *fixed, *WINDOWS_TO_OLSON.values()))
     return [zone for zone in map(zone_named, keys) if zone is not None]

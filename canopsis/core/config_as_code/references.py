@@ -1,7 +1,7 @@
 """Resolves references to secrets in configuration items: ``{$env: NAME}`` and ``{$file: PATH}``.
 
-They are resolved only in fields that are declared as secrets. Otherwise any user could put a reference in a shared
-view, and so obtain a local file of the person who applies the export.
+They are resolved only in fields that are declared as secrets. Otherwise a user could save ``{$file: PATH}`` in a field
+that they can read back. An administrator who exports and reapplies the configuration would then upload that file.
 """
 
 from __future__ import annotations
@@ -35,7 +35,10 @@ def _resolved(value: object, field: str, lookup: Lookup) -> object:
 
 
 def reject_references(item: Item) -> None:
-    """Raise InputError if an item has a secret reference. The server never reads its own files or variables for one."""
+    """Raise InputError if a configuration item still has a ``{$env: NAME}`` or ``{$file: PATH}`` placeholder.
+
+    Only the client resolves these, so that a request cannot read the server's files or environment.
+    """
     resolved(item, _refuse)
 
 

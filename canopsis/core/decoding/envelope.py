@@ -46,12 +46,15 @@ class Decision(msgspec.Struct, frozen=True, omit_defaults=True):
 
 @dataclass(slots=True)
 class Envelope:
-    """Metadata about a batch of events. An engine reads the batch's envelope and returns its additions in a new one.
+    """Metadata that accompanies a batch of events through the engines (the stages of the event pipeline).
+
+    An engine reads the batch's envelope, and returns its additions in a new one.
 
     Attributes:
-        entities, suppressed: Attributes and suppressions, by entity id.
-        trail: The decisions of the engines, by event id.
-        alerts: The alert message for the alarm change that each event caused, by event id.
+        entities: The attributes of the events' hosts and services, by entity id.
+        suppressed: The reasons why notifications are suppressed, such as maintenance, by entity id.
+        trail: What the engines decided about each event and why, by event id.
+        alerts: The message that describes how each event changed its alarm, by event id.
         logged: Cached lookups in the event log, by event id (None if not found). They could become stale, so they are
             not sent to other processes.
     """

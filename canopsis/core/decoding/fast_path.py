@@ -57,7 +57,7 @@ def _needs_no_correction(event: Check, now: float) -> bool:
 
 
 def _accept_perf_data(event: Check, raw: dict[str, Any]) -> bool:
-    """Return whether the check's performance data needs no correction. A ``perf_data`` string is parsed into it."""
+    """Parse any ``perf_data`` string into ``event``, and return whether its performance data needs no correction."""
     text = raw.get("perf_data")
     if text is None or text == "":
         return len(event.perf_data_array) <= perfdata.MAX_ITEMS and all(

@@ -153,7 +153,7 @@ def _merge(parsed: list[PerfData], listed: list[PerfData] | None) -> list[PerfDa
 
 
 def _merge_extra(given: object, unknown: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
-    """Merge an event's unknown keys into its existing ``extra`` object, which events from engines already have."""
+    """Return the event's ``extra`` object (``given``) with the event's unknown top-level keys added."""
     if given is None:
         return unknown
     if type(given) is not dict:

@@ -11,9 +11,9 @@ ParentLink = tuple[str, str]
 
 
 def find_cycle_link(parents: Mapping[str, Collection[str]], new: Collection[ParentLink]) -> ParentLink | None:
-    """Return a new parent link that would create a cycle, or None.
+    """Return a (child, parent) link from ``new`` that is part of a cycle in ``parents``, or None.
 
-    Cycles that consist only of existing links are ignored, because events may have created them.
+    Cycles without a new link are ignored: incoming events can create them, and they must not block unrelated edits.
     """
     graph = {child: set(above) for child, above in parents.items()}
     while links := _cycle(graph):

@@ -93,7 +93,10 @@ def host_named(text: str) -> str:
 
 
 def as_parent(name: str) -> str:
-    """Format a host name as a parent reference. A name that looks like an entity id is written as the host's id."""
+    """Format a host name for an entity's ``parents`` list.
+
+    A name that could be mistaken for an entity id, such as ``component:x``, is replaced by the host's full id.
+    """
     return id_of(name) if name.startswith(KINDS) else name
 
 

@@ -1,4 +1,4 @@
-"""Applies an edit to an entity's attributes, tracking which are pinned and which import supplied them."""
+"""Applies an edit to an entity's attributes. Tracks which import set each, and which events must not overwrite."""
 
 from __future__ import annotations
 
@@ -19,7 +19,10 @@ _DEFAULTS: Facts = {"enabled": True}
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """The source of an edit: a named import, or a user (no name). A complete import replaces its earlier values."""
+    """The source of an entity edit: the name of an import, or an empty name for a user.
+
+    With ``whole``, attributes that the same import set earlier but now omits are removed.
+    """
 
     name: str = ""
     whole: bool = False

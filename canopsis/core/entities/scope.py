@@ -59,7 +59,7 @@ class Scope:
         )
 
     def resolved(self, find: Callable[[Selection], Members]) -> Scope:
-        """Return a copy of the scope in which ``find`` has looked up the current members of each selection."""
+        """Return a copy of the scope in which each search, such as ``team:network``, has its results from ``find``."""
         found = ({replace(each, members=find(each)) for each in _selections(side)} for side in self.sides)
         return Scope(tuple(_patterns(side) | own for side, own in zip(self.sides, found, strict=True)))
 
@@ -88,9 +88,9 @@ def intersect_scopes(one: Scope | None, other: Scope | None) -> Scope | None:
 
 
 def covers(one: Scope | None, other: Scope | None) -> bool:
-    """Return whether the first scope includes all of the second. None means unrestricted.
+    """Return whether scope ``one`` allows every entity that ``other`` allows. None means unrestricted.
 
-    A pattern that only several patterns cover together does not count as covered.
+    The test is conservative: each pattern in ``other`` must be covered by a single pattern in ``one``.
     """
     if one is None or other is None:
         return one is None
