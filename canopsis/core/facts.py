@@ -33,11 +33,11 @@ class KnownEntity(msgspec.Struct, frozen=True, omit_defaults=True):
     """The current attributes of an entity.
 
     Attributes:
-        impact: From 1 to 10.
+        impact: How much its failure matters, from 1 to 10.
         parents: The names of the hosts that it depends on. A host needs only one of them to be up.
-        needs: The parents that a service declares itself. It needs all of them.
+        needs: The dependencies set on a service itself, not inherited from its host. All of them must be up.
         business_services: The ids of the business services that contain it, at any depth. They are not inherited.
-        business_impact: The sum of their importance.
+        business_impact: The sum of the importance of those business services.
     """
 
     infos: dict[str, Any] = msgspec.field(default_factory=dict)

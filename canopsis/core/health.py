@@ -101,7 +101,10 @@ class Server:
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """A configured engine process, with its queues and the number of partitions that its instances share (or 0)."""
+    """A configured engine process and its queues.
+
+    ``partitions`` is the number of shards that its instances divide among themselves, or 0 if it is not sharded.
+    """
 
     name: str
     queues: tuple[str, ...] = ()

@@ -62,7 +62,7 @@ class SilenceTimeout(msgspec.Struct, frozen=True):
 
     @property
     def slack(self) -> float:
-        """The minimum seconds between writes of an entity's last event time. An alarm can be late by this much."""
+        """The seconds by which an entity's stored last-event time may lag, to save writes. Alarms can be this late."""
         return min(self.after / 10, _MAX_CRON_SLACK if self.cron else _MAX_SLACK)
 
     def due(self, received_at: float) -> float:
@@ -79,7 +79,7 @@ class SilenceTimeout(msgspec.Struct, frozen=True):
     def deadline_from(self, start: float) -> float:
         """Return the deadline for an entity's next event, if events are expected again from ``start`` on.
 
-        With a cron schedule, a run that is due exactly at ``start`` is expected too.
+        If the entity is a cron job, an execution scheduled exactly at ``start`` must send an event too.
         """
         return self.deadline(start - self.slack - 1 if self.cron else start)
 
@@ -89,7 +89,11 @@ SHORTEST_TIMEOUT = SilenceTimeout(SILENCE_FACTOR * MIN_INTERVAL)
 
 
 class SendingPattern(msgspec.Struct, frozen=True):
-    """A source's sending pattern: its first and last event times, and its longest recent gaps as (seconds, end)."""
+    """The timing of a source's past events, from which Canopsis learns how long the source may be silent.
+
+    - ``since``, ``last``: the times of the first and the latest event.
+    - ``pauses``: the longest recent gaps between events, each as (length in seconds, end time).
+    """
 
     since: float
     last: float
@@ -123,7 +127,8 @@ class SendingPattern(msgspec.Struct, frozen=True):
 def names_of_alarm(entity_id: str, connectors: Sequence[str]) -> dict[str, str | None]:
     """Return the connector, component and resource fields for the "no events" alarm of an entity.
 
-    A connector cannot have an alarm, so its alarm is raised on the host with its name, where it usually runs.
+    A connector (an event source) cannot have an alarm itself. The alarm is raised on the host that has the connector's
+    name, because the connector usually runs there.
     """
     kind, first, second = names_in(entity_id)
     if kind == "connector":
@@ -133,7 +138,7 @@ def names_of_alarm(entity_id: str, connectors: Sequence[str]) -> dict[str, str |
 
 
 def source_of_alarm(entity_id: str) -> str | None:
-    """Return the connector id if this entity holds the "no events" alarm of a connector, otherwise None."""
+    """If this entity's alarm reports that a connector (an event source) is silent, return that connector's id."""
     if not entity_id.endswith(_SOURCE_SUFFIX):
         return None
     kind, host, service = names_in(entity_id)

@@ -28,7 +28,10 @@ class Target:
     __slots__ = ("path", "steps")
 
     def __init__(self, path: object, where: str, *, identity: bool = False) -> None:
-        """Parse a field path. Raises InputError for the field ``where`` if rules may not write to that path."""
+        """Parse the path of a field to write. Raises InputError, located at ``where``, if rules may not write it.
+
+        ``identity`` also allows the fields that identify the entity, such as ``component``.
+        """
         steps = path.split(".") if type(path) is str and len(path) <= _MAX_PATH else [""]
         if steps[0] == "extra" and len(steps) > 1:
             steps = steps[1:]
@@ -74,7 +77,10 @@ class EventDraft:
         return values
 
     def write(self, target: Target, value: object) -> None:
-        """Set a field. Raises RuleFailure if the value is invalid as an entity info, or a parent is not an object."""
+        """Set a field of the event.
+
+        Raises RuleFailure if the value is invalid for a custom attribute, or if the path leads through a non-object.
+        """
         *parents, last = target.steps
         if parents and parents[0] == INFOS:
             value = _validate_info(target, value)

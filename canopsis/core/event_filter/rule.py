@@ -150,7 +150,7 @@ def apply_filters(filters: Filters, event: Event, now: float, known: KnownEntity
     """Apply the matching filter rules to an event, in order. Return None if no rule applies.
 
     Each rule sees the changes of earlier rules, and the ``known`` attributes of the event's original entity. Internal
-    events are never filtered. Events moved from another partition are skipped, because they were filtered there.
+    events are never filtered. An event that a rule has redirected to another entity is not filtered a second time.
     """
     matching = filters.matching(with_facts(event, known), now)
     rule = next(matching, None)

@@ -60,9 +60,10 @@ def _resulting_state(event: Check, alarm: Alarm) -> int:
 
 
 def _merge_with_alerts(event: Check, alarm: Alarm | None) -> tuple[Check, list[Alert]]:
-    """Merge a check with the entity's other firing alerts. Return the check with the worst state, and all alerts.
+    """Combine a check that reports one alert with the other alerts firing on the same entity.
 
-    A check without a fingerprint applies to the whole entity and clears its alerts.
+    Return the check, changed to the worst state among them, and the list of firing alerts. A check without an alert
+    fingerprint describes the whole entity, so it is returned unchanged with an empty list.
     """
     if not event.alert_fingerprint:
         return event, []

@@ -28,7 +28,7 @@ Due = Callable[[Alarm, LifecycleRules], float | None]
 
 
 def never(_alarm: Alarm) -> str:
-    """Return no objection. Use this for operator actions that can be applied to any alarm."""
+    """Return an empty string, meaning "allowed". It is the precondition of actions that apply to any alarm."""
     return ""
 
 
@@ -49,12 +49,12 @@ class EventType:
         required: The required fields, in addition to connector, connector_name and component.
         from_sources: Whether external sources may send it. Otherwise only engines publish it.
         kept: Whether it is stored in the event log.
-        act: Changes the open alarm of the entity.
-        objection: Checks whether the event applies to an alarm. Setting it makes the type an operator action, available
-            in the API (also in bulk) and in ``canopsis act``.
+        act: Returns the change that the event makes to the entity's open alarm.
+        objection: Returns why the event cannot be applied to an alarm, if so. Setting it makes the type an operator
+            action, available in the API (also in bulk) and in ``canopsis act``.
         due: Returns when the alarm engine should publish the event automatically.
         opens: Opens an alarm if the entity has none.
-        overrides: Defines exceptions to ``objection``.
+        overrides: Returns whether an event applies despite ``objection``, such as a second ack that adds something.
     """
 
     struct: type[Event]

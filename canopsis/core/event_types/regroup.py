@@ -19,7 +19,10 @@ class Regroup(Action, tag="regroup"):
 
 
 class GroupMembership(msgspec.Struct, frozen=True, omit_defaults=True):
-    """An alarm's root cause, or a summary of the alarms grouped under it. Applying this sets ``cause.since``."""
+    """An alarm's place in a group: its root cause, or a summary of the alarms grouped under it.
+
+    ``cause.since`` is filled in later, when the membership is stored in the alarm.
+    """
 
     cause: Cause | None = None
     followers: Followers | None = None
@@ -40,7 +43,10 @@ def _regroup(event: Regroup, alarm: Alarm, _rules: LifecycleRules, now: float) -
 
 
 def _end_inherited_marks(draft: Draft) -> None:
-    """End the acknowledgement or snooze inherited from a group: an active alarm that leaves it is a new problem."""
+    """End the acknowledgement or snooze that an active alarm got from its group, as it leaves the group.
+
+    From then on, the alarm counts as a new problem.
+    """
     alarm = draft.alarm
     for name in ("ack", "snooze"):
         if alarm.state and getattr(alarm, name) is not None and name in alarm.with_cause:

@@ -146,7 +146,7 @@ def event_id(value: object, warnings: Warnings) -> str:
 
 
 def alarm_id(value: object, _warnings: Warnings, field: str = "alarm_id") -> str:
-    """Validate an optional alarm id. An invalid id is rejected: without it, another alarm could be affected."""
+    """Validate an optional alarm id. An invalid id raises an error, as ignoring it could affect the wrong alarm."""
     if type(value) is str and (value == "" or EVENT_ID.fullmatch(value)):
         return value
     raise InvalidEvent(field, value, f"the id of an alarm: {EVENT_IDS}")
@@ -209,7 +209,7 @@ def _scale(text: str) -> tuple[int, ...] | None:
 
 
 def is_scale(text: str) -> bool:
-    """Return whether a text is a valid ``state_scale``: a predefined name, or a list of four states."""
+    """Return whether a text is a valid mapping of a source's state numbers: a preset's name, or four state names."""
     return _scale(text) is not None
 
 
@@ -267,7 +267,7 @@ def timestamp(value: object, now: float, warnings: Warnings) -> tuple[float, flo
 
 
 def _report_implausible_time(seconds: float, now: float, warnings: Warnings) -> float | None:
-    """Warn about an implausible timestamp and return it. Return None for zero or slight clock skew."""
+    """Warn about an implausible timestamp and return it. For zero or slight clock skew, silently return None."""
     if seconds == 0 or now < seconds <= now + MAX_CLOCK_SKEW:
         return None
     why = "is ahead of the server's clock"

@@ -74,7 +74,7 @@ _RANGES = "a range: 10, 10:, ~:10, 10:20 or @10:20"
 
 @dataclass(frozen=True, slots=True)
 class Range:
-    """A Nagios threshold: it alerts outside ``start..end``, or inside when ``inside`` (``@``)."""
+    """A Nagios threshold. It alerts on values outside ``start..end``, or within that range if ``inside`` is set."""
 
     start: float
     end: float

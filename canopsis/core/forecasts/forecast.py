@@ -89,7 +89,7 @@ class Forecast(msgspec.Struct, frozen=True):
         return f"{self.kind} {self.name}".strip()
 
     def problem(self) -> Problem:
-        """Convert the forecast to a health problem. It is only a warning, because the site still works."""
+        """Convert the forecast to an entry of the health report. It is only a warning, as nothing has failed yet."""
         return Problem(
             "warning", f"host {self.host}" if self.host else "the broker", self.what, _MESSAGES[self.kind][2]
         )

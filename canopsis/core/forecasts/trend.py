@@ -23,7 +23,7 @@ class Scale:
 
     Attributes:
         hours: The length of one period.
-        recent: The number of periods whose median loss gives the rate. The median ignores a single jump.
+        recent: How many recent periods give the consumption rate. Their median is used, to ignore a single jump.
         season: The number of periods after which normal usage patterns repeat.
         horizon: How many periods ahead to forecast.
         needs_season: Make no forecast until a full season has been recorded.

@@ -11,7 +11,7 @@ from canopsis.core.status import WEIGHTS
 
 
 class Burst(NamedTuple):
-    """An existing group of alarms that share a field: its leader, its active members and a count of inactive ones."""
+    """A group of similar alarms that began together: its head alarm, active members and number of inactive members."""
 
     leader: AlarmNode
     members: list[AlarmNode]
@@ -21,9 +21,10 @@ class Burst(NamedTuple):
 def assign_leaders(
     nodes: Sequence[AlarmNode], existing: Sequence[Burst], within: float, at_least: int
 ) -> dict[str, str]:
-    """Map the id of each alarm in a burst to the id of the alarm that leads the burst.
+    """Group similar alarms into bursts, and map each member's id to the id of the alarm that heads its burst.
 
-    Existing bursts keep their leaders, so that rows do not jump around in the console.
+    A burst is ``at_least`` or more alarms that begin in a span of ``within`` seconds. Existing bursts keep their head
+    alarm, so that rows do not jump around in the console.
     """
     grouped_ids = {each.id for burst in existing for each in (burst.leader, *burst.members)}
     oldest_first = sorted(nodes, key=lambda each: (each.began, each.id))

@@ -58,8 +58,9 @@ class _ParentFailure(NamedTuple):
 class CauseGraph:
     """The graph of open alarms and their causes. Call ``put`` and ``remove``, then ``settle`` to regroup.
 
-    Alarms do not show that a host is up. So before recomputing, look up the newest checks of
-    ``hosts_behind_failed_parents``, and pass those that are OK to ``set_ok_hosts``.
+    A host that is still up must not be grouped under its failed parent hosts, but alarms cannot show that it is up. So
+    before ``settle``, look up the newest checks of ``hosts_behind_failed_parents``, and pass the OK ones to
+    ``set_ok_hosts``.
     """
 
     def __init__(self, rules: Rules) -> None:
@@ -105,7 +106,8 @@ class CauseGraph:
     def hosts_behind_failed_parents(self) -> dict[str, float]:
         """Return the hosts that may be unreachable, each with the time at which its parent hosts failed.
 
-        Such a host has an active alarm and is not down itself. Its newest check decides whether the alarm is grouped.
+        Such a host has an active alarm but is not reported down. The alarm is grouped under the parents' failure,
+        unless the host has had an OK check since.
         """
         self._update_parent_failures(self._changed_alarms())
         return dict(self._parent_failures.values())
@@ -134,7 +136,7 @@ class CauseGraph:
         return self._update_memberships(self._with_descendants(dirty | moved))
 
     def _may_have_links(self, name: str) -> bool:
-        """Return whether an alarm is in a group or could join one. In a storm without a cause, most are neither."""
+        """Return whether an alarm is in a group or could join one. Other alarms need no recomputation."""
         if name in self._edges or name in self.standing or name in self._children or name in self._members:
             return True
         node = self.nodes.get(name)
@@ -207,9 +209,9 @@ class CauseGraph:
         return min(self._open_nodes(self._offers[key]), key=_rank, default=None)
 
     def _retained_edge(self, node: AlarmNode, old: Edge | None, now: float) -> Edge | None:
-        """Return an alarm's previous link to its cause if the link should outlast the recovery of either alarm.
+        """Return the link to keep between an alarm and its previous cause after either has recovered, or None.
 
-        This keeps a group intact while it clears.
+        This keeps a group intact while its alarms clear.
         """
         root = self.standing.get(node.id, UNGROUPED).cause
         ungrouped_by_operator = node.placed is not None and not node.placed.cause
@@ -223,7 +225,7 @@ class CauseGraph:
         return old if old.to in self.nodes else old._replace(to=root.alarm_id)
 
     def _hold_for_grace(self, node: AlarmNode, cause_id: str, now: float) -> bool:
-        """Return whether an alarm may stay under its just-recovered cause. If so, record when that grace ends."""
+        """Return whether an alarm stays grouped for a grace period after its cause recovered. Record the deadline."""
         cause = self.nodes.get(cause_id)
         if cause is None or not links.is_recovering(node, cause, now):
             return False
@@ -274,7 +276,7 @@ class CauseGraph:
         return found
 
     def _update_memberships(self, names: set[str]) -> set[str]:
-        """Update the root cause of these alarms, then the follower counts of their old and new root causes."""
+        """Update the root cause of these alarms, then the group sizes of their old and new root causes."""
         before = {name: self.standing.get(name, UNGROUPED) for name in names}
         roots: dict[str, str] = {}
         for name in names:
@@ -306,7 +308,10 @@ class CauseGraph:
         return old if cause_was_resolved and not self.nodes[name].active else None
 
     def _find_root(self, name: str, roots: dict[str, str]) -> str:
-        """Return the id of the root of an alarm's chain of causes. In a cycle, the best-ranked alarm is the root."""
+        """Follow an alarm's chain of causes and return the id of the last alarm. ``roots`` caches the results.
+
+        In a cycle, host alarms are preferred as the root, then the oldest.
+        """
         path: dict[str, None] = {}
         while name not in roots and name not in path and name in self._edges:
             path[name] = None

@@ -41,7 +41,8 @@ def find_cause_edge(
 
     Args:
         old: The alarm's current link.
-        within: The time window of each grouping rule in seconds, by rule id.
+        best: Returns the likeliest cause among the alarms that have a given lookup key.
+        within: The seconds by which an alarm may precede its cause, by grouping rule id.
         host_is_reachable: The alarm's host reported OK after its parents failed, so they are not the cause.
     """
     for cause, by, detail in _candidates(node, best, host_is_reachable=host_is_reachable):

@@ -68,9 +68,9 @@ def apply(
 
 
 def _with_next_wake(change: Change, rules: LifecycleRules, *, exactly: bool = False) -> Change | None:
-    """Add the time of the alarm's next timer to a change. Return None if nothing changes at all.
+    """Add the time of the alarm's next timer (``wake_at``) to a change. Return None if nothing changes at all.
 
-    Unless ``exactly`` is set, a wake-up that is too early is kept: one needless wake-up costs less than many updates.
+    Unless ``exactly`` is set, an earlier stored time is kept: a timer that fires early is cheaper than frequent writes.
     """
     wake_at, scheduled = next_wake(change.alarm, rules), change.alarm.wake_at
     wakes_early_enough = scheduled is not None and (wake_at is None or scheduled <= wake_at)
@@ -117,7 +117,10 @@ def is_soft(event: Check, rules: LifecycleRules) -> bool:
 
 
 def can_skip_lifecycle(event: Event, alarm: Alarm | None, rules: LifecycleRules, now: float) -> bool:
-    """Return whether an event would change at most the alarm's ``last_event`` time, and is not a redelivery."""
+    """Return whether an event needs no alarm processing, because it changes at most the ``last_event`` time.
+
+    The result is False for a redelivered event that has changed the alarm before.
+    """
     if type(event) is not Check:
         return alarm is None and type(event) is not Resolve and type(event) not in OPENING
     if is_soft(event, rules):

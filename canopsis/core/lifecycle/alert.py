@@ -21,8 +21,8 @@ _FIELD_BY_STEP_TYPE = {kind: name for (name, _), kind in TRANSITION_STEP_TYPES.i
 def alert_body(change: Change, event: Event) -> dict[str, Any]:
     """Build the message that announces an alarm change: the current alarm, the event and the new history steps.
 
-    Its ``kind`` is ``opened``, ``changed`` or ``resolved``, even for a redelivered event. That event gets the state and
-    status that it originally set. Otherwise a rule for a later state would notify a second time.
+    Its ``kind`` is ``opened``, ``changed`` or ``resolved``, even if the event is a redelivery. The message then has the
+    state and status that the event originally set, so that rules for the alarm's newer state do not notify again.
     """
     alarm = change.alarm
     kind = kind_of(change.steps, alarm) if change.kind == "repeat" else change.kind

@@ -108,7 +108,7 @@ def _apply_timing_rules(draft: Draft, alarm: Alarm, state_before: int, around: A
 
 
 def _update_unstable_status(draft: Draft, status_before: int) -> None:
-    """Update an alarm's status when it starts or stops being flapping or stealthy (very short-lived).
+    """Update an alarm's status when it enters or leaves "flapping" or "stealthy" (the problem ended almost at once).
 
     This replaces any status change that the same event has already added to the alarm's history.
     """

@@ -48,7 +48,10 @@ class Interval(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class StateDurations:
-    """The seconds that an entity spent in each state (by state number), in excused maintenance, and without data."""
+    """The seconds that an entity spent in each state, without data, and in maintenance that is excused as planned.
+
+    ``states`` is indexed by state number. Excused maintenance does not count as downtime.
+    """
 
     states: tuple[float, ...]
     maintenance: float

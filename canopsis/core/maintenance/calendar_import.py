@@ -55,9 +55,9 @@ def _texts(window_id: str, event: Component) -> dict[str, Any]:
 def window_of(
     entry: CalendarEntry, stored: Window | None, covers: Mapping[str, Any], *, keep_times: bool = False
 ) -> dict[str, Any] | None:
-    """Merge a calendar entry into the stored maintenance window. Return None if it only cancels an unknown window.
+    """Merge a calendar entry into the stored maintenance window. Return None if the entry cancels an unknown window.
 
-    The hosts, entities and pattern come from the event if it has any, else from ``covers``, else from the stored
+    The hosts, entities and pattern come from the entry if it has any, else from ``covers``, else from the stored
     window. With ``keep_times``, the stored times and the ``enabled`` flag stay as they are.
     """
     fields = {name: value for name, value in entry.fields.items() if not (keep_times and name == "enabled")}
@@ -97,9 +97,9 @@ def _has_same_text(window: Window, fields: Mapping[str, Any], name: str) -> bool
 
 
 def _has_same_times(stored: Window, fields: Mapping[str, Any]) -> bool:
-    """Return whether the imported times equal the stored ones, or what an export would have made of them.
+    """Return whether imported times equal those of the stored window, either as stored or as exported to iCalendar.
 
-    An export expands exceptions and truncates times to seconds.
+    The two forms can differ: an export lists each skipped occurrence and truncates times to seconds.
     """
     zone = zone_of(stored.get("timezone", "UTC"))
     local_times = {

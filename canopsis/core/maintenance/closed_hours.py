@@ -27,9 +27,9 @@ class DeadlineExtension(msgspec.Struct, frozen=True):
 
 
 def end_of_closed_hours(windows: Windows, subject: object, moment: float) -> float | None:
-    """Return when an entity's current closed hours end, or None if it is not closed at ``moment``.
+    """Return when an entity's operating hours resume, or None if ``moment`` is within them.
 
-    Periods that touch or overlap, such as a Friday night and a weekend, count as one.
+    Closed periods that touch or overlap, such as a Friday night and a weekend, count as one.
     """
     schedules = [each.schedule for each in windows.matching_ever(subject) if each.rule.type == "inactive"]
     end = moment

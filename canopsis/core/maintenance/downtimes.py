@@ -15,7 +15,10 @@ ID_PREFIX = "downtime-"
 
 
 def window_id(event: Downtime) -> str:
-    """Return the window id for a downtime. It hashes the source and entity, so senders cannot edit others' windows."""
+    """Return the id of the maintenance window for a downtime event.
+
+    The id is a hash that includes the source and the entity, so one source cannot edit the windows of another.
+    """
     names = f"{connector_id(event.connector, event.connector_name)}\0{event.entity_id}\0{event.downtime_id}"
     return f"{ID_PREFIX}{blake2b(names.encode(), digest_size=12).hexdigest()}"
 
@@ -51,5 +54,5 @@ def _cancelled(window: MaintenanceWindow, at: datetime) -> MaintenanceWindow:
 
 
 def _date(seconds: float) -> datetime:
-    """Truncate to seconds. Otherwise the database would round the time, and a repeated event would look changed."""
+    """Convert a timestamp to a datetime in whole seconds, so that it still compares equal after being stored."""
     return datetime.fromtimestamp(int(seconds), UTC)

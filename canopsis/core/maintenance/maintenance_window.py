@@ -117,10 +117,10 @@ Windows = RuleSet[MaintenanceWindow, None]
 
 
 def find_covering_window(windows: Windows, subject: object, now: float) -> Maintenance | None:
-    """Return the maintenance marker for an alarm or an entity, or None if no window covers it at ``now``.
+    """Return the details of the maintenance that covers an alarm or an entity at ``now``, or None.
 
-    If several windows do, the highest type wins, then the latest end, then the first in rule order. Downtime is
-    excused if any of them excuses it.
+    If windows overlap, the type decides (``pause``, then ``maintenance``, then ``inactive``), then the latest end, then
+    the windows' order. The time is excluded from downtime figures if any of the windows excludes it.
     """
     covering = list(_periods(windows, subject, now))
     if not covering:

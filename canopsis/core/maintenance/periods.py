@@ -100,7 +100,7 @@ def end_current_period(window: Window, now: float) -> list[dict[str, Any]]:
 
 
 def _local_start(window: Window, period: Period) -> datetime:
-    """Return a period's nominal local start, which differs from the real one if a clock change skipped it."""
+    """Return a period's scheduled local start time, even if daylight saving skipped that time on that day."""
     zone = zone_of(window.get("timezone", "UTC"))
     starts = recurrence_of(window).since(local(period.start, zone) - timedelta(days=1))
     return next(each for each in starts if earliest(each, zone) >= period.start)

@@ -72,7 +72,7 @@ class Mapper(Rule, kw_only=True):
     ] = msgspec.field(default_factory=list)
 
     def is_for(self, source: str) -> bool:
-        """Return whether the mapper handles the source name at the end of the webhook URL. An empty name matches."""
+        """Return whether the mapper accepts ``source``, the last part of the webhook URL. All accept an empty one."""
         return not source or not self.sources or source in self.sources
 
 
@@ -200,7 +200,7 @@ def map_payload(mappers: Mappers, payload: object, source: str, now: float) -> I
 
 
 def _split_payload(payload: object) -> list[tuple[str, object]]:
-    """Split a payload that is a list into its items. Each document comes with its name for error messages."""
+    """Return (label for errors, document) pairs: one per item if the payload is a list, else one for the payload."""
     if isinstance(payload, list):
         return [(f"[{index}]", each) for index, each in enumerate(payload)]
     return [("payload", payload)]

@@ -61,7 +61,10 @@ class Index:
 
 
 def _field_tables(keyed: dict[Key, list[int]]) -> list[tuple[Reader, dict[str, Positions], Values]]:
-    """Build each field's reader and its tables from value to pattern positions. Strings get their own table."""
+    """Build lookup tables from a field's value to the positions of the patterns that require that value.
+
+    Each field gives a tuple: a function that reads the field, a table for strings only, and a table for all values.
+    """
     fields: dict[str, Values] = defaultdict(dict)
     for (field, is_bool, value), places in keyed.items():
         fields[field][is_bool, value] = tuple(places)

@@ -35,9 +35,9 @@ def count_keys(patterns: list[Pattern]) -> Counter[Key]:
 
 
 def keys_of(pattern: Pattern, key_counts: Counter[Key]) -> frozenset[Key] | None:
-    """Choose the keys to index a pattern under, preferring rare ones. Every match has at least one of these keys.
+    """Choose the exact field values (keys) to index a pattern under, preferring those that few patterns use.
 
-    Return None if the pattern requires no exact value.
+    Whatever matches the pattern has at least one of them. Return None if the pattern requires no exact value.
     """
     found = list(_key_sets(pattern, key_counts))
     return min(found, key=lambda keys: _weight(keys, key_counts)) if found else None
@@ -48,7 +48,7 @@ def _weight(keys: frozenset[Key], key_counts: Counter[Key]) -> tuple[int, int]:
 
 
 def _key_sets(pattern: Pattern, key_counts: Counter[Key] | None = None) -> Iterator[frozenset[Key]]:
-    """Yield the sets of keys that a pattern could be indexed under. Every match has a key from each set."""
+    """Yield sets of required field values (index keys). Whatever matches the pattern has a value from each set."""
     for field, value in pattern.items():
         if field == "$and":
             for part in value:
@@ -60,7 +60,10 @@ def _key_sets(pattern: Pattern, key_counts: Counter[Key] | None = None) -> Itera
 
 
 def _keys_of_or(parts: list[list[frozenset[Key]]], key_counts: Counter[Key] | None) -> Iterator[frozenset[Key]]:
-    """Yield the index keys of an ``$or``: the union of the rarest key set of each branch."""
+    """Yield one set of index keys (required field values) for an ``$or``, or nothing if a branch has no keys.
+
+    ``parts`` holds each branch's candidate sets. The result is the union of each branch's least used set.
+    """
     if not all(parts):
         return
     if key_counts is None:

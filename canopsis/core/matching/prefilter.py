@@ -28,9 +28,9 @@ class Prefilter:
         self.other_fields: frozenset[str] = frozenset().union(*map(patterns.fields_in, event_patterns))
 
     def concerns_entity(self, subject: object) -> bool:
-        """Return whether the entity satisfies the per-entity conditions of any pattern that has some."""
+        """Return whether some pattern's conditions on the entity's constant fields hold, so its events may match."""
         return any(self._matchers[place](subject) for place in self._entity_index.places(subject))
 
     def concerns_event(self, event: object) -> bool:
-        """Return whether the event may match a pattern that has no per-entity conditions."""
+        """Return whether the event may match one of the patterns that test none of the entity's constant fields."""
         return bool(self._event_index.places(event))

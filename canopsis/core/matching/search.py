@@ -110,9 +110,9 @@ def any_of(field: str, names: Iterable[str]) -> dict[str, Any]:
 
 
 def of_infos(asked: Iterable[tuple[str, str]], stored: Callable[[str], str] = str) -> list[dict[str, Any]]:
-    """Build one pattern per entity info from name and value pairs. Several values for one name are alternatives.
+    """Build one search pattern per custom attribute from (name, value) pairs. Values for one name are ORed.
 
-    ``stored`` converts an info's name to its key in stored documents. Raises InputError.
+    ``stored`` converts an attribute's name to its key in stored documents. Raises InputError.
     """
     choices: dict[str, list[dict[str, Any]]] = {}
     for name, value in asked:
@@ -121,7 +121,7 @@ def of_infos(asked: Iterable[tuple[str, str]], stored: Callable[[str], str] = st
 
 
 def _info_condition(field: str, value: str) -> object:
-    """Build the condition for one entity info. A search is text, so ``3`` also matches 3, and ``yes`` matches true."""
+    """Build the condition for a custom attribute. The text ``3`` also matches the number, and ``yes`` matches true."""
     if value == "*":
         return {"$exists": True}
     if value in _BOOLEANS:

@@ -1,7 +1,7 @@
-"""Acknowledgement links: signed addresses that let the recipient of a message act on its alarm without logging in.
+"""Acknowledgement links: signed URLs that let the recipient of a message act on its alarm without logging in.
 
-A link must fit into an SMS, so its token holds only an id and a signature. The database holds the rest under that id,
-and the signature covers it.
+A link must fit into an SMS, so its token holds only an id and a signature. The other details are stored in the
+database under that id, and the signature covers the alarm and the recipient.
 """
 
 from __future__ import annotations
@@ -40,12 +40,12 @@ class AckLink(msgspec.Struct, frozen=True, kw_only=True):
 
     Attributes:
         id: The first part of the token. It is no secret.
-        alarm_id: The only alarm that the link acts on, together with its followers.
-        destination: Where the message went: the id of a receiver, a mail address, or ``rule:ID`` for the mailing list
-            of a rule with a notifier.
+        alarm_id: The only alarm that the link acts on, together with the alarms grouped under it.
+        destination: Where the message went: the id of a receiver, a mail address, or ``rule:ID`` for the mail
+            addresses in a rule's own settings.
         contact: The id of the contact that the destination belongs to, if any.
         expires: When the link stops working, in seconds since the epoch.
-        used: Set once an action has been queued.
+        used: Who used the link and for which action, or None if it is unused.
     """
 
     id: str = msgspec.field(name="_id")

@@ -15,9 +15,9 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
         state: The alarm's state after the change. None if the record does not come from an event.
         at: When the worker applied the change, in seconds since the epoch.
         alone: Whether a person acted on this one alarm, and not on its whole group.
-        matching: The paging rules whose pattern matches the alarm. None in records of earlier releases.
-        queued: The ids of the problem messages that the worker queued directly, by rule id.
-        from_message: The destination of the message from which a person took this action, if any.
+        matching: The rules that page people and whose pattern matches the alarm. None in records of earlier releases.
+        queued: The ids of the messages about the problem that are already queued, such as webhook calls, by rule id.
+        from_message: If a person acted from within a notification, the destination that it had been sent to.
     """
 
     alarm_id: str

@@ -1,7 +1,7 @@
-"""What the pipeline knows about a message beyond its alarm: why it is sent, to whom, and what comes next.
+"""Details of a notification that are not part of its alarm: why it is sent, to whom, and who is notified next.
 
-The context travels in the outbox, inside the stored alert. It is removed again before templates and webhooks see the
-alert, so their input does not change when a field is added here.
+This context is stored inside the alarm snapshot of the queued message. It is removed before templates and webhooks see
+the snapshot, so adding a field here does not change their input.
 """
 
 from __future__ import annotations
@@ -45,8 +45,8 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
         unreachable: Who should have been notified before, but could not be reached.
         next_at: When the next escalation step is due, in seconds since the epoch.
         next_to: Who is notified at ``next_at``.
-        new_followers: How many grouped alarms the acknowledgement of the cause does not cover.
-        former_cause: The name of the cause whose group the alarm has left.
+        new_followers: How many alarms joined the group, or got worse, after its root cause was acknowledged.
+        former_cause: The name of the root-cause alarm that this alarm is no longer grouped under.
     """
 
     occasion: Occasion = "update"
@@ -67,11 +67,11 @@ NO_CONTEXT = MessageContext()
 
 
 def with_context(alert: Mapping[str, Any], context: MessageContext) -> dict[str, Any]:
-    """Embed a message's context in its alert, for storage in the outbox."""
+    """Return the alarm snapshot ``alert`` with a message's context added, to store with the queued message."""
     return {**alert, CONTEXT_KEY: msgspec.to_builtins(context)}
 
 
 def split_context(stored_alert: Mapping[str, Any]) -> tuple[dict[str, Any], MessageContext]:
-    """Return the alert and the context of an outbox entry."""
+    """Split the alarm snapshot of a queued message into the plain snapshot and the context of why it is sent."""
     alert = dict(stored_alert)
     return alert, msgspec.convert(alert.pop(CONTEXT_KEY, {}), MessageContext)

@@ -32,16 +32,16 @@ _NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
 
 
 class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """What a digest stores about the alarm of one of its messages.
+    """The details of one alarm in a digest, which is a batch of notifications sent as one message.
 
     Attributes:
         status: One of ``STATUSES``.
-        webhook_status: The status that a webhook's subject counts, if it differs.
+        webhook_status: The status to use in the subject sent to webhooks, if it differs from ``status``.
         host: The alarm's component.
         service: The alarm's resource.
         output: The beginning of the check's output.
         parents: The hosts that the alarm's host depends on.
-        is_cause: Whether the alarm leads a group.
+        is_cause: Whether other alarms are grouped under this one.
         is_urgent: Whether somebody still has to act on the alarm.
         is_handover: Whether the message was sent because its recipient came on call.
     """
@@ -87,7 +87,10 @@ def summarize_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: 
 
 
 def digest_subject(folded: Sequence[DigestItem]) -> str:
-    """Return the most unusual problem and a count of the others: ``CRITICAL pay01 api: down (+120 critical)``."""
+    """Return the subject of a batch of messages: its most unusual problem, and a count of the others.
+
+    An example is ``CRITICAL pay01 api: down (+120 critical)``. A batch of handovers gets "You are now on call: …".
+    """
     lines = _summarize(folded)
     handed_over = {message.alarm_id for message in folded if message.alarm and message.alarm.is_handover}
     if all(message.alarm_id in handed_over for message in folded):
@@ -183,7 +186,10 @@ def _merge(
     key_of: Callable[[DigestAlarm], Hashable],
     describe: Callable[[Sequence[DigestAlarm]], str],
 ) -> list[_Line]:
-    """Merge digest lines whose single alarms share a key, if there are enough of them. A falsy key is never merged."""
+    """Merge the single-alarm lines of a digest that have the same ``key_of(alarm)``, if there are enough of them.
+
+    ``describe`` returns the text of a merged line. Alarms with a falsy key are never merged.
+    """
     result: list[_Line] = []
     groups: dict[Hashable, list[_Line]] = defaultdict(list)
     for line in lines:

@@ -118,14 +118,17 @@ class Directory:
 
     @cached_property
     def contact_roles(self) -> frozenset[str]:
-        """The alarm fields that contacts' addresses refer to, such as ``team`` for ``alarm:team``.
+        """The alarm fields that contacts forward to, such as ``team`` if a contact has the address ``alarm:team``.
 
-        Any rule may depend on these fields indirectly, by notifying such a contact.
+        These fields can affect the recipients of any rule that notifies such a contact.
         """
         return alarm_roles(address for person in self.contacts.values() for address in person.to)
 
     def audience(self, addresses: Iterable[str], owners: Collection[str], now: float) -> Audience:
-        """Resolve addresses to the recipients responsible at ``now``. ``owners`` is the result of ``owners_of``."""
+        """Resolve addresses to the recipients responsible at ``now``.
+
+        ``owners`` holds the alarm's team, owner and assignee, such as ``team:dba``, for addresses like ``alarm:team``.
+        """
         audience = Audience()
         queue: deque[tuple[str, Contact | None, bool]] = deque((text, None, False) for text in addresses)
         # Follow each address at most twice, with and without a rota on the way. This also breaks cycles.

@@ -1,8 +1,8 @@
-"""Advances one escalation: pages whoever is responsible now, and moves on if nobody responds or can be reached.
+"""Advances one escalation: pages whoever is responsible, and escalates if they do not respond or are unreachable.
 
-It does not react to events. It compares who should know of the problem now with who is known to have received a
-page, and sends the difference. Handovers, overrides, edited rules and failed deliveries thus need no cases of their
-own, and advancing an escalation twice does no harm.
+The module does not react to events. It compares who should know of the problem now with who has received a page, and
+pages those who are missing. Handovers, overrides, edited rules and failed deliveries thus need no special handling,
+and advancing an escalation twice does no harm.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ class Reach(Enum):
 
 
 def _deadline_of(page: Page) -> float:
-    """Return when an undelivered page counts as reaching nobody."""
+    """Return the time at which a page that is still undelivered times out, so that the escalation moves on."""
     return (page.waiting_since or page.at) + DELIVERY_TIMEOUT
 
 
@@ -96,7 +96,7 @@ class Escalator:
         self._messages: list[OutgoingMessage] = []
 
     def advance(self) -> None:
-        """Page the recipients of the escalation steps that are due, and send due reminders. This omits the fallback."""
+        """Send the pages and reminders that are due. The site's fallback recipients are paged separately."""
         if self.rule.mode is Mode.EVERY_CHANGE:
             audiences = []
             self._follow_private_receiver()
@@ -144,7 +144,7 @@ class Escalator:
             message.context = self._complete_context(message)
 
     def unreported_problems(self) -> list[Problem]:
-        """Return the alarms whose state is worse than any page delivered to the current recipients has reported."""
+        """Return the alarms that are more severe than every page delivered to the current recipients so far."""
         recipients = (self.notice.find_recipient(name) for name in self._responsible)
         delivered = [each.delivered for each in recipients if each and each.is_current and each.delivered]
         reported_severity = max((page.severity for page in delivered), default=0)
@@ -153,7 +153,7 @@ class Escalator:
     # Who needs a page
 
     def _notify_steps(self) -> list[Audience]:
-        """Page the recipients of each escalation step that was reached or is due now. Return them for each step."""
+        """Page the recipients of every escalation step up to the one now due. Return each step's recipients."""
         run = self.run
         last_step = len(self.rule.steps) - 1
         run.step = min(run.step, last_step)  # The rule may have lost steps.
@@ -196,7 +196,7 @@ class Escalator:
         return self._flapping_occasion(page) if self.run.flapping else None
 
     def _flapping_occasion(self, page: Page) -> Occasion | None:
-        """Return why a flapping alarm needs another page: it stayed down, or many more alarms are grouped under it."""
+        """Return why a flapping alarm needs another page (it stayed down, or its group grew a lot), or None."""
         if page.at < self._stayed_down_at <= self._now:
             return "stayed_down"
 
@@ -228,7 +228,7 @@ class Escalator:
                     self._page(destination, audience, occasion="reminder")
 
     def _retry_failed(self) -> None:
-        """Retry the destinations whose delivery failed a while ago, because somebody may have repaired them."""
+        """Page again the destinations whose delivery failed a while ago. The fault may have been fixed since."""
         for destination in self._responsible.values():
             page = self._counting_page(destination.name)
             if page is None or page.result is not DeliveryResult.FAILED:
@@ -281,7 +281,7 @@ class Escalator:
         recipient.page, recipient.is_current = page, True
 
     def _waiting_since(self, recipient: Recipient) -> float | None:
-        """Return since when the recipient has an undelivered page. A new page must not restart that timeout."""
+        """Return when the recipient's oldest pending page was queued, or None. The delivery timeout starts then."""
         earlier = recipient.page
         if earlier is None or earlier.result is not DeliveryResult.PENDING:
             return None
@@ -292,7 +292,7 @@ class Escalator:
         return is_new and page.severity >= self._severity
 
     def _page_of_other_rule(self, name: str, *, is_first: bool) -> Page | None:
-        """Return another rule's page to the destination ``name``, if paging it again would be a duplicate."""
+        """Return a page that another rule sent to the destination ``name``, if a new page would duplicate it."""
         for other in self._situation.notices:
             recipient = None if other is self.notice else other.find_recipient(name)
             page = None if recipient is None else recipient.page
@@ -306,7 +306,7 @@ class Escalator:
         return None
 
     def _words_for(self, occasion: Occasion, recipient: Recipient) -> tuple[tuple[str, ...], str]:
-        """Return the change types that a page reports, such as ``opened``, and the id of their event, if any."""
+        """Return the change types that a page reports, such as ``opened``, and the triggering event's id, if any."""
         if occasion == "escalation":
             return (ESCALATED,), ""
         page = recipient.page
@@ -385,7 +385,7 @@ class Escalator:
         return page.result is DeliveryResult.PENDING and self._now < _deadline_of(page)
 
     def _follow_private_receiver(self) -> None:
-        """Track the delivery of an already queued message, for a rule that has its own notifier and no recipients."""
+        """Track the delivery of an already queued message, for a rule that sends directly, such as to a webhook."""
         page = self.notice.ensure_recipient(PRIVATE_RECEIVER).page
         if page is None or page.result is DeliveryResult.DELIVERED:
             self.reach = Reach.REACHED

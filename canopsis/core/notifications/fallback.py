@@ -57,7 +57,10 @@ def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> di
 
 
 def note_reached_alone(escalators: Sequence[Escalator], situation: Situation) -> None:
-    """Record that somebody was paged about a grouped alarm itself, so its root cause needs no fallback page for it."""
+    """Record that somebody was paged separately about a grouped alarm.
+
+    If the page about the whole group then reaches nobody, this alarm is no reason to page the fallback recipients.
+    """
     if any(each.reach is Reach.REACHED and each.rule.mode is Mode.PAGING for each in escalators):
         for notice in situation.notices:
             if notice.problem is not None:
@@ -67,9 +70,9 @@ def note_reached_alone(escalators: Sequence[Escalator], situation: Situation) ->
 def _uncovered_alarms(
     escalator: Escalator, escalators: Sequence[Escalator], situation: Situation, *, by: Sequence[Reach]
 ) -> set[str]:
-    """Return the ids of an escalation's alarms about which no escalation has reached anybody.
+    """Return the ids of the alarms in ``escalator`` that nobody was notified of, by it or by any other escalation.
 
-    ``by`` lists the delivery states that count as having reached somebody.
+    ``by`` lists the delivery states that count as notified.
     """
     if escalator.reach in by:
         return set()

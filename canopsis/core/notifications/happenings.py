@@ -35,7 +35,7 @@ TEST = "test"
 
 
 def happened(alert: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return the change types of an alert, such as ``opened`` or ``ack``. Muted steps are omitted."""
+    """Return the types of change that an alert reports, such as ``opened`` or ``ack``, except muted changes."""
     steps = [step for step in alert["steps"] if not step.get("muted")]
     words = [OPENED] if alert["kind"] == OPENED and (steps or not alert["steps"]) else []
     for step in steps:

@@ -22,7 +22,10 @@ def check_maintenance(alert: Alert) -> Verdict | None:
 
 
 def check_handled(alert: Alert, *, ignore: Collection[str] = ()) -> Verdict | None:
-    """Suppress notifications for a cancelled, acknowledged or snoozed alarm, except for the actions in ``ignore``."""
+    """Return why a cancelled, acknowledged or snoozed alarm must not notify, or None.
+
+    ``ignore`` names the actions to disregard, such as ``ack``.
+    """
     for name, reason in _OPERATOR_MARKS.items():
         mark = alert.get(name)
         if mark is not None and name not in ignore:
@@ -51,7 +54,7 @@ def check_schedule(rule: ActiveRule, now: float) -> Verdict | None:
 
 
 def explain_silence(rule: ActiveRule, alert: Alert, now: float) -> Verdict | None:
-    """Return why a rule would send nothing about an alarm now, however long the problem has lasted."""
+    """Return what stops a rule from notifying now, such as maintenance, or None. The rule's delay is not checked."""
     # A rule with a notifier also reports acknowledged and cancelled alarms.
     ignored_marks = ("ack", "cancel") if rule.act.private_receiver else ()
     return (

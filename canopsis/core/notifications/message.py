@@ -44,13 +44,13 @@ class Message:
         rule: The id of the notification rule. Empty for a digest, which combines several messages.
         happened: What the message reports, such as ``opened`` or ``ack``.
         body: The result of the rule's body template, or None if the rule has none.
-        alert: A snapshot of the alarm, with its new steps. If it is the cause of a group, ``followers`` summarises the
-            group and ``behind`` lists its first alarms. A digest has the alert of its first message.
+        alert: A snapshot of the alarm, with its new history. If other alarms are grouped under it, the key
+            ``followers`` summarises them and ``behind`` lists the first few. A digest uses its first message's alarm.
         reached: The recipients who got the message in an earlier attempt.
         people: The names of the contacts that the message is for.
         folded: The messages that a digest combines.
         link: The URL of the alarm or the digest in the console.
-        destination: The receiver, or the rule if that has a notifier of its own.
+        destination: Where it goes: ``receiver:ID``, or ``rule:ID`` if the rule has its own delivery settings.
         ticket: The ticket that an earlier message about the alarm created at this destination.
         context: Why the message is sent, and who is notified next.
         ack_link: A URL that acknowledges the alarm without a login. Only the recipient should see it.
@@ -79,12 +79,12 @@ class Message:
 
     @property
     def mark(self) -> str:
-        """A key shared by all messages about one alarm to one destination, used to find their ticket again."""
+        """A key for one alarm and one destination, by which later messages find the ticket that the first created."""
         return "canopsis-" + blake2b(f"{self.alert['alarm_id']} {self.destination}".encode(), digest_size=8).hexdigest()
 
     @property
     def is_end(self) -> bool:
-        """Whether this is the last message about its alarm. The problem may remain, as when it was cancelled."""
+        """Whether the message reports that its alarm has closed. A cancelled alarm closes even if the fault remains."""
         return not self.folded and RESOLVED in self.happened
 
     @property
@@ -102,7 +102,7 @@ class Message:
 
     @property
     def content(self) -> MessageContent:
-        """The body as structured parts, for notifiers with their own layout. A custom body goes into ``output``."""
+        """The body in parts, for notifiers with their own layout. A templated body fills the ``output`` part."""
         if self.body is not None:
             return MessageContent(output=self.body.strip(), runbook=find_runbook(self.alert))
         return self._default_content()

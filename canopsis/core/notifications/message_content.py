@@ -130,7 +130,7 @@ def _output(alert: Mapping[str, Any], subject: str) -> str:
 
 
 def _identity_facts(alert: Mapping[str, Any], subject: str) -> Iterator[Fact]:
-    """Yield the alarm's name and state if the subject lacks them, as a custom one may, and the name of its cause."""
+    """Yield body lines with the alarm's name and state, unless the subject has both, and with its root cause."""
     title = title_of(alert)
     state = STATES[alert.get("state", 0)].upper()
     subject_has_state = state in subject or subject.startswith("Resolved")
@@ -176,7 +176,7 @@ def _owner_facts(alert: Mapping[str, Any], happened: Sequence[str]) -> Iterator[
 
 
 def _lookup(alert: Mapping[str, Any], name: str) -> list[str]:
-    """Return the values of an entity info such as ``site``, or else those of the alert's ``site:…`` tags."""
+    """Return the values of a custom attribute such as ``site``, or else those of the alert's ``site:…`` tags."""
     info = (alert.get("infos") or {}).get(name)
     if info:
         return [str(value) for value in info] if isinstance(info, list) else [str(info)]

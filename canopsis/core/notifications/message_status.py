@@ -21,7 +21,7 @@ _INFORMATIVE_STEPS = frozenset(
 
 
 def count_active_followers(alert: Mapping[str, Any]) -> int:
-    """Return how many alarms in the group of a cause are neither OK nor cancelled."""
+    """Return how many of the alarms grouped under this one are neither OK nor cancelled."""
     group = alert.get("followers")
     return int(group["burning"]) if group else 0
 
@@ -43,9 +43,9 @@ def message_status(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
 
 
 def webhook_status(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
-    """Return the severity label for webhooks, such as ``critical`` or ``resolved``, but never ``closed``.
+    """Return the severity label for webhooks: the alarm's state, such as ``critical``, or ``resolved``.
 
-    The alarms grouped under this one affect the label only in the message about its resolution.
+    If the alarm is resolved while alarms grouped under it are still active, the label is the group's worst state.
     """
     if RESOLVED not in happened:
         return STATES[alert["state"]]

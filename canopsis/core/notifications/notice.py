@@ -44,15 +44,15 @@ class Muting(StrEnum):
 
 
 class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """A summary of an alarm that is due for notification. The escalation of its root cause, if any, reads it.
+    """A summary of an alarm that is due for notification, used to decide whom to page about it or about its group.
 
     Attributes:
         owners: Its team, owner and assignee, as ``directory.owners_of`` returns them.
         severity: The rank of its state. Higher is worse.
         due_at: When the rule's delay (``after``) ran out.
-        changed_at: When it joined its group or last got worse. An earlier acknowledgement does not cover it.
+        changed_at: When it joined its group or last got worse. Only a later acknowledgement of the group covers it.
         muting: Whether it is acknowledged, snoozed or otherwise muted.
-        muted_at: When the sender first saw it muted.
+        muted_at: When the notification pipeline first saw it muted.
         reached_alone: Whether another rule, which escalates this alarm separately, has reached somebody.
     """
 
@@ -75,8 +75,8 @@ class Page(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         step: The highest escalation step that the destination has been paged for. The rule's ``to`` is step 0.
         group_size: How many alarms were grouped under the alarm.
         result: The last known delivery result.
-        shared: Whether another rule sent it, and this rule relies on it to avoid a duplicate.
-        waiting_since: When the oldest undelivered page ahead of this one was queued, if there is one.
+        shared: Whether another rule sent the page, so that this rule sent no duplicate.
+        waiting_since: When the destination's oldest pending page was queued, if any. The delivery timeout starts then.
     """
 
     notification_id: str
@@ -111,20 +111,20 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
 
 
 class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
-    """One pass through a rule's escalation steps, for the alarms of a group that have the same owners.
+    """The progress of one escalation through a rule's steps. Grouped alarms with the same owners share one.
 
     Attributes:
         owners: The team, owner and assignee that decide the recipients. None if migrated from an earlier release.
         escalates: False if its alarms are acknowledged, so that one delivered message is enough.
-        muted_at: When the cause was acknowledged or snoozed, if the run continues for alarms grouped under it.
-        follower_muted_at: When a grouped alarm was last muted while the run continued for other alarms.
+        muted_at: When the root-cause alarm was acknowledged or snoozed, if the escalation continues for its group.
+        follower_muted_at: When a grouped alarm was last muted while the escalation continued for other alarms.
         step: The last escalation step reached.
         step_at: When that step was reached.
         reminded_at: The time from which the next reminder is counted.
         paused_at: When its last alarm cleared. None while one is active.
-        audience: The destinations that were responsible when the run was last processed.
+        audience: The destinations that were responsible when the escalation was last processed.
         obstacles: Why some of the responsible people had not been reached at that time.
-        unreached_since: The time since which no responsible destination has a delivered page.
+        unreached_since: Since when the escalation has been trying to reach somebody without success.
         unnotified: Whether its alarms are marked "nobody notified".
         flapping: Whether the alarm has flapped, and has not settled in a problem state since.
     """
@@ -160,25 +160,25 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     Attributes:
         wake_at: When the next timer is due.
-        armed: Whether the alarm has had a change that the rule pages for.
+        armed: Whether the alarm has had a change that the rule pages for. Until then, the rule does not page.
         since: When the problem began, moved forward by the length of each short recovery.
         break_at: When the alarm turned OK or stopped matching. None once the problem is back.
         observed_at: The time up to which ``since`` and ``break_at`` account for the alarm's changes.
         severity: The rank of the alarm's state when it was last seen. Higher is worse.
         regrouped: When the alarm last joined or left a group.
-        under: The id of the root cause's ``Notice``, while pages about the root cause cover this alarm.
-        problem: The summary of this alarm that the cause's notice reads.
-        cause_name: The name of that cause. It is kept until the alarm has been announced on its own.
+        under: The id of the ``Notice`` of this alarm's root cause, while pages about the root cause cover this alarm.
+        problem: A summary of this alarm, used to decide whom to page about its group.
+        cause_name: The name of the root cause, kept so that a message can say which group the alarm has left.
         runs: The active and paused escalations.
         announced: The team, owner and assignee of each escalation that has reached somebody.
         addresses: The addresses of all escalation steps reached so far. Updates go to whoever is on call for them.
         owners: The owners of all escalations so far, for resolving ``addresses``.
-        has_marks: Whether this notice has caused a "nobody notified" marker that may still be set.
+        has_marks: Whether this rule may have left a "nobody notified" marker on an alarm.
         last_state: The alarm's state in the last message.
-        count: How many messages it has queued. The id of each message derives from its number.
-        events: The last events that it has reported, to recognise a change that arrives twice.
-        log: Its decisions, for ``canopsis why``.
-        sending: Outbox entries that may not have been written yet, because the sender could have crashed.
+        count: How many messages the rule has queued. The id of each message derives from its number.
+        events: The ids of the last events reported, to recognise a change that arrives twice.
+        log: The rule's decisions, for ``canopsis why``.
+        sending: Copies of new outgoing messages, so that they can still be queued after a crash.
     """
 
     id: str = msgspec.field(name="_id")
@@ -228,7 +228,10 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
             self.wake_at = time
 
     def record(self, now: float, *verdicts: Verdict, happened: tuple[str, ...] = ()) -> None:
-        """Append verdicts to the decision log, unless they repeat its last entries and no message was sent."""
+        """Append decisions to the log, skipping a repeat of its last entries unless a message was sent.
+
+        ``happened`` is what that message reported, such as ``opened``.
+        """
         repeats_end = [entry.verdict for entry in self.log[-len(verdicts) :]] == list(verdicts)
         if not verdicts or (repeats_end and not happened):
             return

@@ -23,7 +23,7 @@ class OutgoingMessage:
         id: The id of its outbox entry. Repeating the work after a crash produces the same id.
         destination: The id of a receiver, or a mail address.
         happened: The change types that it reports, such as ``opened``.
-        is_page: Whether the state machine waits for the result of its delivery.
+        is_page: Whether it asks somebody to look at a problem, so that its delivery is tracked.
         people: The display names of the contacts who are addressed together with this destination.
         context: Why it is sent, and who is notified next.
     """
@@ -56,5 +56,5 @@ class OutgoingMessage:
 
 
 def notification_id(*parts: str) -> str:
-    """Return the id of an outbox entry. It depends only on ``parts``, so that writing the entry again is harmless."""
+    """Return the id of an outgoing message. The same ``parts`` give the same id, so a retry queues no duplicate."""
     return blake2b("\0".join(parts).encode(), digest_size=16).hexdigest()

@@ -59,7 +59,7 @@ def _arms(rule: ActiveRule, change: AlarmChange) -> bool:
 
 
 def track_queued_message(notice: Notice, change: AlarmChange) -> None:
-    """Record a message that the worker queued directly for a rule with its own notifier, to track its delivery."""
+    """Start tracking the delivery of a message that was queued without escalation, such as a rule's webhook call."""
     recipient = notice.ensure_recipient(PRIVATE_RECEIVER)
     notification_id = change.queued[notice.rule]
     if recipient.page is None or (recipient.page.at <= change.at and recipient.page.notification_id != notification_id):

@@ -30,13 +30,16 @@ class Records(Protocol):
         """Return the open or resolved alarms with these ids. Unknown ids are ignored."""
 
     def notices(self, alarm_ids: Collection[str]) -> Iterable[Notice]:
-        """Return the notification state of these alarms: one notice for each alarm and rule."""
+        """Return the stored notification state (who was notified, what is due) of these alarms, for each rule."""
 
     def followers(self, notice_ids: Collection[str]) -> Iterable[tuple[str, Problem]]:
-        """Return a summary of each alarm grouped under some root causes, paired with the cause's ``Notice`` id."""
+        """Return the alarms grouped under some root-cause alarms, as pairs of a given id and an alarm summary.
+
+        Each id in ``notice_ids`` identifies one root-cause alarm and one notification rule.
+        """
 
     def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
-        """Return the results of these outbox entries. A message in a digest has the result of the digest."""
+        """Return the delivery result of each message, by id. Messages batched into a digest share its result."""
 
 
 @dataclass(slots=True)
@@ -45,11 +48,11 @@ class RoundResult:
 
     Attributes:
         alarms: The alarms that were read, by id.
-        notices: The changed notices, by id. A notice is the notification state of one rule for one alarm.
-        new_notice_ids: The changed notices that were not stored before.
-        cause_notice_ids: The changed notices that have, or had, alarms grouped under them.
+        notices: The changed ``Notice`` records, by id. Each is the notification state of one rule for one alarm.
+        new_notice_ids: The records that were not stored before.
+        cause_notice_ids: The records of alarms that have, or had, other alarms grouped under them.
         messages: The messages to queue, in order.
-        marks: The current "nobody notified" markers, by the id of the alarm that sets them, then of the marked alarm.
+        marks: The current "nobody notified" markers, as ``{id of the escalating alarm: {id of the marked alarm: …}}``.
     """
 
     alarms: dict[str, Alarm] = field(default_factory=dict)
@@ -199,7 +202,7 @@ class _Round:
         return not was_follower and (alarm is None or alarm.cause is None)
 
     def _advance_alarm(self, alarm_id: str) -> set[str]:
-        """Run each rule's state machine for one alarm. Return the ids of the causes that must be processed after it."""
+        """Run each rule's state machine for one alarm. Return the ids of its root-cause alarms to re-evaluate next."""
         notices = [notice for _, notice in sorted(self._notices[alarm_id].items()) if notice.phase is not Phase.CLOSED]
         former = {notice.under for notice in notices if notice.under}
         for under in former:
@@ -228,7 +231,10 @@ class _Round:
         return {alarm_id_of(name) for name in cause_notice_ids} | self._flapping_causes(alarm)
 
     def _flapping_causes(self, alarm: Alarm | None) -> set[str]:
-        """Return the id of the alarm's cause if that is flapping, since any growth of its group can trigger a page."""
+        """Return the id of the alarm's root cause if the cause is flapping, as a set of at most one id.
+
+        Such a cause must be re-evaluated, because it is paged again when many more alarms are grouped under it.
+        """
         cause = None if alarm is None or alarm.cause is None else self._result.alarms.get(alarm.cause.alarm_id)
         return {cause.id} if cause is not None and cause.unstable is not None else set()
 

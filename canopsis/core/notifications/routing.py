@@ -1,7 +1,7 @@
-"""The first stage of the notification pipeline: matches a change of an alarm against the rules, in the worker.
+"""The first stage of the notification pipeline: matches a change of an alarm against the notification rules.
 
-A rule that names a notifier, such as a webhook, instead of recipients has its message queued in the alarm's
-transaction. For other rules, ``state_machine.py`` later decides whom to page. It tracks deliveries of both kinds.
+If a rule sends directly, such as to a webhook, its message is queued in the transaction that saves the alarm. If a
+rule lists recipients, ``state_machine.py`` later decides whom to page. That module tracks deliveries of both kinds.
 """
 
 from __future__ import annotations
@@ -32,8 +32,8 @@ class Routing:
     """The result of matching one change of an alarm against the notification rules.
 
     Attributes:
-        change: The input for the state machine.
-        send_now: The rules with their own notifier, whose message is queued immediately.
+        change: A record of the change, from which a later stage decides whom to page.
+        send_now: The rules that send directly, such as to a webhook. Their messages are queued immediately.
         triggered: The rules with recipients (``to``) that subscribe to this change.
         held: The rules that match, but send nothing, each with the reason.
     """
@@ -54,7 +54,10 @@ def is_relevant(event: Event, alert: Alert, rules: Rules) -> bool:
 
 
 def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Collection[str], now: float) -> Routing:
-    """Match a change of an alarm against the rules. For a resolution, ``notified_by`` lists the rules that notified."""
+    """Match a change of an alarm against the notification rules.
+
+    ``notified_by`` holds the ids of the rules that sent a message about the alarm earlier, to report its resolution.
+    """
     words = happened(alert)
     words_and_muted = {*words, *(step["type"] for step in alert["steps"] if step.get("muted"))}
     if alert["kind"] == OPENED:

@@ -165,7 +165,7 @@ class CompiledRule:
 
     @cached_property
     def private_receiver(self) -> Receiver | None:
-        """An implicit receiver built from the rule's own ``notifier`` and ``settings``, or None if it has none."""
+        """A delivery target built from the rule's own ``notifier`` and ``settings``. None if it has no notifier."""
         rule = self.rule
         return Receiver(id=rule.id, notifier=rule.notifier, settings=rule.settings) if rule.notifier else None
 
@@ -191,7 +191,10 @@ class CompiledRule:
         )
 
     def tells(self, alert: Mapping[str, Any]) -> tuple[str, ...]:
-        """Return the alert's change types that the rule subscribes to. If there are none (a reminder), return all."""
+        """Return the change types, such as ``ack``, that the rule's message about an alert reports.
+
+        These are the alert's types that the rule subscribes to or, if there are none (as in a reminder), all of them.
+        """
         words = happened(alert)
         if self.rule.writes_back and TEST not in words:
             return ("ack" if wants_acknowledgement(alert) else "ackremove", WRITE_BACK)

@@ -30,8 +30,8 @@ class Situation:
         directory: The receivers, contacts and rotas.
         grouped_until: The time of the oldest change that grouping has not processed yet, if any.
         messages: The messages queued so far while processing this alarm.
-        taken_over: The ids of the acknowledged alarms grouped under this one that need no further page,
-            because their recipients were notified of the group or somebody took it over from them.
+        taken_over: The ids of the acknowledged alarms grouped under this one that need no further page. Their
+            owners were notified of the group already, or also own this alarm, which somebody is handling.
     """
 
     alarm: Alarm

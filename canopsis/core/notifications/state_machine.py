@@ -3,18 +3,19 @@
 =========  ==========================================================  ===================================
 Phase      Entered when                                                Effect on the escalation
 =========  ==========================================================  ===================================
-waiting    The alarm is OK, does not match, or is younger than after.  Paused. It ends after 5 minutes.
-held       The rule is outside its hours, or grouping is behind.       Paused, likewise.
-held       A window or a delay rule applies, the cause pages for the   Ended.
-           alarm, or the rule is gone.
+waiting    The alarm is OK, does not match the rule, or has not yet    Paused. It ends after 5 minutes.
+           lasted for the rule's delay.
+held       The rule is outside its hours, or grouping has a backlog.   Paused, likewise.
+held       Maintenance or a delay rule mutes the alarm, pages about    Ended.
+           its root cause cover it, or the rule is gone.
 handled    Somebody acknowledged, snoozed or cancelled the alarm.      Ended.
-notifying  The alarm, or one of its followers, needs somebody.         Started, or continued.
+notifying  The alarm, or one grouped under it, needs attention.        Started, or continued.
 closed     The alarm is resolved. This phase is final.                 Ended.
 =========  ==========================================================  ===================================
 
-Any phase but ``closed`` can follow any other, because the phase is derived from how the alarm is now. An input (a
-change, a timer, a delivery result, a handover, an edit) only causes that derivation. A late or repeated input is
-therefore harmless. An escalation that has ended starts again from its first step, with a new page.
+Any phase but ``closed`` can follow any other, because the phase is derived from the alarm's current state. An input (a
+change, a timer, a delivery result, a handover, an edit) only triggers a new evaluation, so a late or repeated input is
+harmless. An escalation that has ended starts again from its first step, with a new page.
 """
 
 from __future__ import annotations
@@ -62,12 +63,12 @@ Owners = tuple[str, ...]
 
 @dataclass(slots=True)
 class _Demand:
-    """The alarms of one group that share an escalation, because they have the same team, owner or assignee.
+    """The alarms of one group that share an escalation, because they have the same team, owner and assignee.
 
     Attributes:
         active: The alarms that nobody has muted.
         acknowledged: The grouped alarms that an acknowledgement or a snooze of the root cause covers.
-        follower_muted_at: When somebody last muted a grouped alarm that muting the root cause does not cover.
+        follower_muted_at: When a grouped alarm was last muted, not counting alarms covered by the root cause's mute.
     """
 
     active: list[Problem] = field(default_factory=list)
@@ -111,7 +112,7 @@ def close_notice(notice: Notice) -> None:
 
 
 def release_recipients(notice: Notice) -> None:
-    """Mark recipients who have left all escalations of an alarm, so that they are paged again if they rejoin one."""
+    """Flag the recipients that no escalation of the alarm includes any more, so they are paged again on rejoining."""
     if notice.rule == BY_HAND:
         return
     responsible = {name for run in notice.runs for name in run.audience}
@@ -220,7 +221,7 @@ class _Transition:
 
     @property
     def _muted_at(self) -> float | None:
-        """When the alarm was acknowledged, snoozed or cancelled. None if it is grouped under a cause."""
+        """When the alarm was acknowledged, snoozed or cancelled. None if it was not, or is grouped under another."""
         return _last_mute_time(self._alarm) if self._alarm.cause is None else None
 
     def _has_mute_changed(self, run: EscalationRun) -> bool:
@@ -306,7 +307,7 @@ class _Transition:
     # The alarm as a cause
 
     def _group_hold(self) -> Verdict | None:
-        """Return the reason to send nothing about any alarm grouped under this one, if there is one."""
+        """Return why the alarms grouped under this one must not be paged for now, such as maintenance, or None."""
         return (
             holds.check_maintenance(self._alert)
             or holds.check_pending(self._alert)
@@ -321,7 +322,10 @@ class _Transition:
         return Verdict("recovering", until=until) if not self._alarm.state and self._now < until else None
 
     def _young_cause_hold(self) -> Verdict | None:
-        """Delay pages for a root cause that is younger than the rule's delay. It may yet be grouped under another."""
+        """Delay a group's first page while its root-cause alarm is newer than the rule's delay (``after``).
+
+        In that time, the root-cause alarm may itself be grouped under another alarm.
+        """
         until = self._followers_due_at
         return Verdict("young", until=until) if not self._notice.runs and self._now < until else None
 
@@ -372,9 +376,9 @@ class _Transition:
         return demands
 
     def _relevant_owners(self, owners: Owners) -> Owners:
-        """Keep an alarm's team, owner and assignee only if they affect who is paged.
+        """Filter an alarm's team, owner and assignee down to those that affect who is paged.
 
-        Alarms of a group with the same result share an escalation.
+        Grouped alarms for which this returns the same tuple share one escalation.
         """
         roles = self._rule.act.alarm_roles | self._situation.directory.contact_roles
         return tuple(owner for owner in owners if owner.partition(":")[0] in roles) if roles else ()
@@ -426,9 +430,9 @@ class _Transition:
             _end_runs(self._notice, [run])
 
     def _is_known_to(self, owners: Owners) -> bool:
-        """Whether a team, owner and assignee need no page about alarms whose root cause is acknowledged.
+        """Whether the people in ``owners`` need no page about their alarms, whose root cause is acknowledged.
 
-        That is so if they were already notified, or are responsible for the root cause that somebody is now handling.
+        They need none if they were already notified, or if they also own the root cause, which is being handled.
         """
         if owners in self._notice.announced:
             return True
@@ -474,7 +478,7 @@ class _Transition:
 
 
 def _awaits_return(run: EscalationRun, demand: _Demand) -> bool:
-    """Whether an escalation's last active alarm recovered, as opposed to being muted by somebody."""
+    """Whether an escalation has no active alarms because they recovered, and not because somebody muted them."""
     return run.escalates and demand.follower_muted_at <= run.follower_muted_at
 
 

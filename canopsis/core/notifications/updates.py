@@ -56,7 +56,7 @@ class Updater:
                     self._send((RESOLVED,), [destination])
 
     def _find_subscribers(self) -> dict[str, Destination]:
-        """Return who gets updates: the earlier recipients, with whoever is on call now replacing previous shifts."""
+        """Return who gets updates: the earlier recipients, with the current on-call person replacing earlier ones."""
         notice, directory = self._notice, self._situation.directory
         subscribers = {
             each.name: Destination(each.name, each.name, each.contact, each.via_rota)
@@ -105,7 +105,7 @@ class Updater:
         return not (is_personal and destination.name == change.from_message)
 
     def _forward(self, change: AlarmChange, rule: ActiveRule) -> None:
-        """Send an action immediately, for a rule that reports only actions such as ``ack`` or ``assign``."""
+        """Notify at once of an operator's action, for a rule that reports only actions such as ``ack``."""
         notice, situation = self._notice, self._situation
         words = tuple(word for word in change.words if word in self._on)
         if notice.rule not in change.triggered or not words or not self._remember_event(change):

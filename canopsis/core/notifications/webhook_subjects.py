@@ -37,7 +37,10 @@ def group_subject(alert: Mapping[str, Any], happened: Sequence[str]) -> str:
 
 
 def digest_subject(folded: Sequence[DigestItem]) -> str | None:
-    """Return a digest's subject, such as ``37 messages: 12 critical, 25 resolved``; None if from an older release."""
+    """Return the subject of a batch of messages, such as ``37 messages: 12 critical, 25 resolved``.
+
+    Return None if an older release queued the messages, because it did not store their statuses.
+    """
     counts = Counter(message.alarm.webhook_status or message.alarm.status for message in folded if message.alarm)
     if not counts:
         return None

@@ -106,7 +106,10 @@ def _periods(entry: CalendarEntry, within: Period) -> Iterator[Period]:
 
 
 def _time(given: datetime | str | None, field: str, zone: str) -> datetime:
-    """Return the start or stop of a calendar entry with its time zone. Recurring ones are local. Raises InputError."""
+    """Return the start or stop of a calendar entry as an aware datetime. Raises InputError for ``field``.
+
+    Recurring entries give their times as local text, which is read in ``zone``.
+    """
     found = (
         datetime.fromisoformat(str(with_zone(given, field, zone, recurs=False))) if isinstance(given, str) else given
     )
@@ -124,7 +127,10 @@ def _override(contact: str, period: Period, options: ImportOptions) -> Override:
 
 
 def _id_of(event: str) -> str:
-    """Return an event's series id. Events that share a UID but have no recurrence or version are separate shifts."""
+    """Return an id for a calendar event, shared by all versions and occurrences of the event.
+
+    An event with no recurrence or version number is identified by its full text, as separate shifts may share a UID.
+    """
     return blake2b((uid_of(event) if _VERSIONED.search(event) else event).encode(errors="replace")).hexdigest()[:32]
 
 

@@ -123,7 +123,7 @@ class ContactMatcher:
         return titled & invited or titled | invited
 
     def _by_name(self, mentions: _Mentions, guests: Guests) -> set[str]:
-        """Return the contacts found in both the title and the attendees or, if there are none, in either."""
+        """Return the contacts that both the event's title and its attendees name, or else those that either names."""
         invited = self._guests_among(self._known, guests.invited or guests.organisers)
         if agreed := (mentions.contacts | mentions.doubtful) & invited:
             return agreed
@@ -205,7 +205,7 @@ def _matches(known: Mapping[_Words, set[str]], words: _Words) -> Iterator[tuple[
 
 
 def _neighbours(words: _Words, index: int) -> list[int]:
-    """Return the positions before and after a word, across particles as in "Alice de Souza"."""
+    """Return the positions of the words before and after ``index``. The latter skips name particles such as "de"."""
     after = index + 1
     while after < len(words) and words[after] in _PARTICLES:
         after += 1

@@ -52,7 +52,10 @@ def remove_overrides(overrides: Sequence[Override], to_remove: Sequence[Override
 
 
 def replace_imported(overrides: Sequence[Override], new: Sequence[Override], now: float) -> list[Override]:
-    """Replace the imported overrides for the same on-call position with ``new``. Manual ones keep precedence."""
+    """Replace the overrides from an earlier calendar import with ``new``. Manual overrides keep precedence.
+
+    Only the on-call positions (primary, secondary) that occur in ``new`` are affected.
+    """
     places, new_ids = {each.place for each in new}, set(map(id_of, new))
     others = [each for each in overrides if not each.imported or id_of(each) not in new_ids]
     kept = remove_overrides(
@@ -62,7 +65,10 @@ def replace_imported(overrides: Sequence[Override], new: Sequence[Override], now
 
 
 def prune_overrides(overrides: Sequence[Override], now: float) -> list[Override]:
-    """Drop the expired overrides that users added. Raises InputError if the rota still has too many."""
+    """Drop the overrides that users added and that expired long ago, or all expired ones if the rota has too many.
+
+    Raises InputError if it still has too many.
+    """
     for since in (now - RETENTION, now):
         kept = [each for each in overrides if not each.by or each.stop.timestamp() > since]
         if len(kept) <= MAX_OVERRIDES:

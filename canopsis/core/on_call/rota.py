@@ -92,7 +92,7 @@ class Rota(ConfigObject, kw_only=True):
         return found
 
     def contacts(self, since: float = -inf) -> dict[str, str]:
-        """Map each contact who may be on call after ``since`` to the path of a field that refers to them."""
+        """Map each contact who may be on call after ``since`` to a rota field that lists them, like ``members[0]``."""
         substitutes = {
             each.contact: f"overrides[{index}].contact"
             for index, each in enumerate(self.overrides)
@@ -101,12 +101,12 @@ class Rota(ConfigObject, kw_only=True):
         return substitutes | {member: f"members[{index}]" for index, member in enumerate(self.members)}
 
     def turn_months(self) -> int:
-        """Return the length of a turn in calendar months; 0 if it is a fixed duration."""
+        """Return how many calendar months each member stays on call, or 0 if the rota uses a fixed duration."""
         found = _MONTHS.fullmatch(self.every.strip().lower()) if isinstance(self.every, str) else None
         return int(found[1]) if found else 0
 
     def turn(self) -> timedelta:
-        """Return the length of a fixed (not monthly) turn in wall-clock time. Raises InputError."""
+        """Return how long each member stays on call, in wall-clock time. Not for monthly rotas. Raises InputError."""
         try:
             return timedelta(seconds=round(seconds_of(self.every, "every", _MIN_TURN_SECONDS)))
         except InputError as error:

@@ -88,7 +88,7 @@ def _regular_shift(rota: Rota, now: float) -> Shift:
 
 
 def _apply_overrides(order: list[str], overrides: Sequence[Override]) -> list[str]:
-    """Apply overrides to the on-call order. A replaced contact moves to the end, where escalations still reach."""
+    """Apply overrides to the on-call order. A replaced contact moves to the end, and can still be escalated to."""
     for place, contact in sorted({each.place: each.contact for each in overrides}.items()):
         if contact not in order[:place]:
             later = [each for each in order[place:] if each != contact]

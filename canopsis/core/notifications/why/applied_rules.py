@@ -23,7 +23,10 @@ MAX_EVENTS = 20
 
 
 def alerts_of(alarm: Alarm) -> list[dict[str, Any]]:
-    """Return an alarm as a dict for matching and, if it has cleared, a copy for each past state, oldest first."""
+    """Return the versions of an alarm to match rules against, as dicts.
+
+    The first is the current alarm. If it has cleared, a copy for each past problem state follows, oldest first.
+    """
     alert = snapshot_alert(alarm)
     if alarm.open and alarm.state:
         return [alert]
@@ -43,7 +46,7 @@ def explain_mismatch(rule: Rule, alert: Mapping[str, Any]) -> UnmatchedRule:
 
 
 def events_of(alarm: Alarm) -> list[EventTrail]:
-    """Return the first and the most recent events that changed an alarm. Their processing trails are not loaded."""
+    """Return the first and the most recent events that changed an alarm, without their logged processing decisions."""
     found: dict[str, EventTrail] = {}
     for step in alarm.steps:
         if step.e:
@@ -53,7 +56,7 @@ def events_of(alarm: Alarm) -> list[EventTrail]:
 
 
 def with_trails(events: Sequence[EventTrail], trails: Mapping[str, list[Decision]]) -> list[EventTrail]:
-    """Attach to each event its processing trail from the event log, if there is one."""
+    """Attach to each event the decisions logged while it was processed. ``trails`` holds them by event id."""
     return [EventTrail(each.event_id, each.t, each.steps, trails.get(each.event_id)) for each in events]
 
 

@@ -28,9 +28,9 @@ from canopsis.errors import RuleFailure
 
 
 class StageResult(msgspec.Struct):
-    """Whether an alarm passes one stage of the notification pipeline, regardless of the other stages.
+    """Whether an alarm passes one check of the notification pipeline, such as the rule's schedule, taken by itself.
 
-    The stage ``outbox`` passes if a message would be sent.
+    The last check, ``outbox``, passes if a message would be sent.
     """
 
     stage: Stage
@@ -87,7 +87,7 @@ def dry_run_rules(rules: Sequence[ActiveRule], inputs: DryRunInput) -> Iterator[
 
 
 def _is_forwarding(rule: ActiveRule) -> bool:
-    """Return whether a rule only forwards actions such as ``ack``. It sends them at once, even for a handled alarm."""
+    """Return whether a rule reports only operator actions, such as ``ack``, and never pages about the problem."""
     return rule.act.mode is Mode.FORWARDING
 
 
@@ -97,7 +97,7 @@ def _forwards_single_actions(rule: ActiveRule) -> bool:
 
 
 def _simulated_changes(rules: Collection[ActiveRule], inputs: DryRunInput) -> list[AlarmChange]:
-    """Build the alarm changes for a dry run: the start of the problem, and each action that the rules forward."""
+    """Build the alarm changes for a dry run: the start of the problem, and the operator actions that rules report."""
     alarm, forwarding_rules = inputs.alarm, [each for each in rules if _is_forwarding(each)]
     problem_rule_ids = tuple(each.rule.id for each in rules if not _is_forwarding(each))
     changes = [AlarmChange(alarm.id, "problem", (*PROBLEM_WORDS,), problem_rule_ids, (), alarm.state, inputs.since)]

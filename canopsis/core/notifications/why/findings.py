@@ -18,7 +18,7 @@ class Finding(msgspec.Struct, frozen=True, omit_defaults=True):
     """A past or predicted decision of a notification rule. Times are seconds since the epoch.
 
     Attributes:
-        reason: A stable code for the decision. ``text`` is the same in English.
+        reason: A stable code for the decision. ``text`` describes it in English.
         detail: The person, window, address or alarm that the reason refers to.
         until: When the decision expires. Null if only a change to the alarm can end it.
         happened: What the message reports, if one is sent.
@@ -38,7 +38,7 @@ class Finding(msgspec.Struct, frozen=True, omit_defaults=True):
 
     @property
     def stage(self) -> str:
-        """The pipeline stage that made the decision, or an empty string."""
+        """The part of the notification pipeline that made the decision, such as ``schedule``, or an empty string."""
         return REASONS[self.reason][0] if self.reason in REASONS else ""
 
 
@@ -50,7 +50,7 @@ def finding(rule: str, entry: LogEntry, people: tuple[str, ...] = (), through: s
 
 
 def verdict_at(rule: str, now: float, verdict: Verdict) -> Finding:
-    """Convert a verdict of the notification pipeline into a finding with the time ``now``."""
+    """Convert a rule's decision to notify or not into the form that the API shows, with ``now`` as its time."""
     return finding(rule, LogEntry(now, verdict))
 
 

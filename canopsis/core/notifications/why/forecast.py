@@ -39,7 +39,10 @@ class Scenario:
 
 @dataclass(slots=True)
 class _ForecastRecords:
-    """An in-memory store for the simulation. It assumes that mutes end on time and pending deliveries succeed."""
+    """An in-memory store for simulating future notifications.
+
+    It assumes that snoozes, maintenance and delays end on time, and that pending deliveries succeed.
+    """
 
     scenario: Scenario
     now: float
@@ -120,7 +123,7 @@ def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[Ala
 
 
 def _notices_for(alarm: Alarm, stored: Mapping[str, Notice]) -> Iterator[Notice]:
-    """Yield an alarm's notification state for each rule, and that of a root cause whose pages cover the alarm."""
+    """Yield each rule's notification state for an alarm, and for its root cause if the two are paged as a group."""
     for notice in stored.values():
         if notice.alarm_id == alarm.id:
             yield notice
