@@ -35,11 +35,14 @@ def on_starting(server: _Any) -> None:  # noqa: ANN401 - gunicorn's
 
 
 def post_fork(_server: object, worker: _Any) -> None:  # noqa: ANN401 - gunicorn's
-    """Make a new worker release the memory of large requests, and assign it a slot in the shared counters."""
+    """Tune malloc in a new worker to release large blocks, and assign the worker its slot in the traffic counters."""
     _give_back()
     _TRAFFIC.take(worker.age)
 
 
 def child_exit(_server: object, worker: _Any) -> None:  # noqa: ANN401 - gunicorn's
-    """Clear the connection count of an exited worker, so that the others stop leaving new connections to it."""
+    """Clear the connection count of an exited worker.
+
+    Workers leave new connections to the one that has the fewest, which must not be a dead one.
+    """
     _TRAFFIC.leave(worker.age)

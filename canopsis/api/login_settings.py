@@ -12,7 +12,7 @@ NAME_PLACEHOLDER = "{name}"
 
 
 class LoginSettings(msgspec.Struct, frozen=True, kw_only=True):
-    """Common to all external login methods: the roles that users get."""
+    """The settings that all external login methods share, which determine the roles that users get."""
 
     roles: Annotated[
         tuple[tuple[str, str], ...],

@@ -35,7 +35,7 @@ r"""Matches a local URL path. Browsers treat a leading ``//`` or ``/\`` as the s
 
 
 class LoginMethodInfo(msgspec.Struct):
-    """A login method. For ``redirect``, open ``url`` in a browser. For ``password``, POST the credentials to it."""
+    """A way to log in. If ``kind`` is ``redirect``, open ``url`` in a browser; otherwise POST the credentials there."""
 
     name: str
     kind: Literal["password", "redirect"]
@@ -174,7 +174,10 @@ def single_logout(call: Call) -> Response:
 
 
 def _login_key(provider: RedirectLogin, name: str) -> str:
-    """Return the key that links a session to a login at the single sign-on server, or "" if it has no id."""
+    """Return the key by which a single logout finds the session to end, or "" if ``name`` is empty.
+
+    ``name`` is the identity provider's id for the login, such as a CAS ticket.
+    """
     return f"{provider.source} {name}" if name else ""
 
 

@@ -54,7 +54,10 @@ class Grant:
     alarms: list[Alarm]
 
     def author(self, typed_name: str = "") -> str:
-        """Return the author of an action. A typed name is unverified, so it never appears without the recipient."""
+        """Return the author to record for an action: the link's user, or else the recipient of the link.
+
+        A name typed on the page is unverified, so it is recorded as "NAME (via RECIPIENT)".
+        """
         if self.user is not None:
             return self.user.name
         recipient = recipient_of(self.link)
@@ -110,7 +113,10 @@ def _check_recipient_exists(call: Call, link: AckLink) -> None:
 
 
 def _find_user(call: Call, link: AckLink) -> User | None:
-    """Return the contact's user, or the user with the contact's id, or the only user with the mail address."""
+    """Return the user account of a link's recipient, or None.
+
+    The account is found through the link's contact, or else by mail address if exactly one user has that address.
+    """
     stored = call.ask(rules.get, contact.KIND.name, link.contact) if link.contact else None
     if stored and (user := call.ask(users.get, stored.get("user") or link.contact)):
         return user

@@ -1,4 +1,7 @@
-"""English and French texts of the acknowledgement page. Without scripts, it cannot use the console's translations."""
+"""English and French texts of the page on which a notification's recipient acknowledges an alarm.
+
+The page runs no JavaScript, so it cannot use the translations of the web console.
+"""
 
 # ruff: noqa: RUF001 - French uses the typographic apostrophe
 

@@ -169,9 +169,9 @@ def _declare_lead(resource: Resource, thing: ItemLookup) -> None:
         answers=_RESPONSES,
     )
     def lead(call: Call) -> Response:
-        """Make a grouped alarm the root cause, by grouping the former cause under it.
+        """Make an alarm the root cause of its group, by ungrouping it and grouping the former root cause under it.
 
-        The other alarms of the group move too, because they still point at the former cause.
+        The other alarms stay grouped under the former root cause, so they move along with it.
         """
         given = call.changes["after"] = msgspec.structs.asdict(call.body)
         alarm = convert(thing.find(call), Alarm)
@@ -182,7 +182,11 @@ def _declare_lead(resource: Resource, thing: ItemLookup) -> None:
 
 
 def _publish_events(call: Call, named: Alarm, events: Sequence[dict[str, Any]]) -> Response:
-    """Publish a request's events. Their ids derive from its ``event_id``, so a retry sends the same ids."""
+    """Publish the events of an alarm action and return the 202 response.
+
+    The event for the alarm ``named`` gets the request's ``event_id``. The other event ids are derived from that id, so
+    a retry sends the same ids.
+    """
     own = call.body.event_id or call.backend.new_id()
     ids = {
         each["alarm_id"]: blake2b(f"{own} {each['alarm_id']}".encode(), digest_size=16).hexdigest() for each in events
@@ -219,7 +223,7 @@ def group_rejection_check(
 ) -> Objection:
     """Return a function that takes an alarm and returns why ``action`` cannot apply to it, or "" if it can.
 
-    ``named`` has the alarms that the request selected itself, as opposed to those grouped under them.
+    ``named`` has the ids of the alarms that the user selected directly, rather than through their group.
     """
 
     def find_objection(alarm: Alarm) -> str:

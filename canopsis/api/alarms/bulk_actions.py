@@ -135,7 +135,10 @@ def _start(call: Call) -> Response:
 def _ensure_task(
     call: Call, given: BulkAction, parameters: Mapping[str, Any], cause: Alarm | None
 ) -> tuple[Document, bool]:
-    """Return the task and whether it already existed. A retried task keeps its original list of alarms."""
+    """Find or create the task that tracks a bulk action. Return the task, and whether it already existed.
+
+    A retry with the same ``task_id`` keeps the original list of alarms.
+    """
     before = call.ask(tasks.get, given.task_id) if given.task_id else None
     if before is None:
         new = _new_task(call, given, parameters, cause)
@@ -174,7 +177,7 @@ def _check_same_action(task: Document, given: BulkAction) -> Document:
 
 
 def _may_see(call: Call, task: Document) -> bool:
-    """Return whether the caller may see a bulk action. Another user's can name alarms outside the caller's scope."""
+    """Return whether the caller may see a bulk action. Callers limited to certain entities see only their own."""
     return call.scope is None or task["author"] == call.user
 
 

@@ -69,7 +69,10 @@ def _written(shown: Document) -> Document:
 
 
 def _allow(call: Call, sent: View | None, found: Document | None) -> None:
-    """Raise RequestError (403) if the user may not change another user's view or a role's start page, but tries to."""
+    """Require the right to update roles for changing another user's view, or which roles have it as their start page.
+
+    Raises RequestError (403).
+    """
     belongs_to_another = found is not None and found["owner"] != call.user
     changes_start_page = sent is not None and sent.start != (found or {}).get("start", [])
     if not belongs_to_another and not changes_start_page:

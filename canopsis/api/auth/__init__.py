@@ -39,7 +39,7 @@ class Identity:
         via: The authentication method.
         limit: The role that the caller's API key is restricted to, if any.
         session: The session id, if the caller has logged in.
-        state_scale: The API key's default numbering of states, for events that do not specify one.
+        state_scale: The API key's default for what the states 0 to 3 mean, used for events that do not specify it.
     """
 
     name: str

@@ -52,7 +52,10 @@ class LookupCache(Generic[T]):
             return cached
 
     def has_value(self, key: str) -> bool:
-        """Return whether a usable value is cached. If so, ``get`` refreshes it in the background."""
+        """Return whether a value other than None is cached for ``key`` and is younger than ``STALE_TTL`` seconds.
+
+        If so, ``get`` can fall back on that value instead of waiting for a slow database.
+        """
         loaded_at, cached = self._known.get(key, (float("-inf"), None))
         return cached is not None and self._clock() - loaded_at < STALE_TTL
 

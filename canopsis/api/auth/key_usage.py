@@ -24,7 +24,7 @@ RECORD_INTERVAL = 60.0
 
 
 class KeyUsageRecorder:
-    """Records the use of API keys. If the database is unavailable, the request proceeds and a later use is recorded."""
+    """Records when API keys are used or rejected. A database outage skips the record and does not fail the request."""
 
     def __init__(self, parts: LoginContext) -> None:
         self._ask = parts.database.ask

@@ -66,7 +66,10 @@ def _checkers(logins: Sequence[Login]) -> Sequence[PasswordChecker]:
 def _providers(
     parts: LoginContext, modules: Sequence[ModuleType], passwords: PasswordLogin, sessions: Sessions | None
 ) -> Iterator[Provider]:
-    """Yield the providers in the configured order. The session provider takes the place of the first login method."""
+    """Yield the providers that identify the caller of a request, in the configured order.
+
+    All methods that start a session share one provider, ``sessions``, which is yielded at the position of the first.
+    """
     for module in modules:
         if hasattr(module, "provider"):
             yield module.provider(parts, passwords)

@@ -30,7 +30,10 @@ MEMBERS_TTL = 5.0
 
 
 class Roles:
-    """Resolves roles to rights and scopes. ``lowest`` maps each right to the lowest built-in role that has it."""
+    """Determines which permissions a user's roles give, and on which entities.
+
+    ``lowest`` maps each permission to the least privileged built-in role that has it.
+    """
 
     def __init__(self, database: Database, lowest: Mapping[str, BuiltInRole]) -> None:
         self.lowest = lowest
@@ -55,7 +58,10 @@ class Roles:
         raise RequestError(403, detail, {"field": "facts"})
 
     def reach(self, identity: Identity, *rights: str) -> Scope | None:
-        """Return the scope in which the caller has all ``rights``: None if unlimited, or NOTHING. Raises StoreError."""
+        """Return the entities on which the caller has all of ``rights``, or None for every entity.
+
+        Returns the empty scope ``NOTHING`` if a right is missing. Raises StoreError.
+        """
         try:
             return reduce(intersect_scopes, (self.scope(identity, right) for right in rights))
         except RequestError:
@@ -95,7 +101,11 @@ class Roles:
                 )
 
     def _unresolved_scope(self, identity: Identity, right: str) -> Scope | None:
-        """Return the scope of a right, narrowed by the API key's role: NOTHING if it is not granted, None for all."""
+        """Return the scope in which the caller has ``right``, without looking up the entities that its filters match.
+
+        If the caller's API key is restricted to a role, that role narrows the scope. None means all entities, and
+        ``NOTHING`` means that the right is not granted.
+        """
         found = _union(self._role_scopes(identity.roles, right))
         limit = _union(self._role_scopes([identity.limit], right)) if identity.limit else None
         return NOTHING if NOTHING in (found, limit) else intersect_scopes(found, limit)

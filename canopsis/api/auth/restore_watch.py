@@ -13,7 +13,10 @@ from canopsis.store.mongo import migrations
 
 
 class RestoreWatch:
-    """Checks whether a backup is being restored, before a request is denied. The result is cached for a few seconds."""
+    """Detects an unfinished backup restore, so that a key not yet restored gets a 503 instead of being denied.
+
+    The result is cached for a few seconds.
+    """
 
     def __init__(self, database: Database, clock: Callable[[], float] = time.monotonic) -> None:
         self._unfinished = LookupCache(lambda _key: database.ask(migrations.has_unfinished_restore), clock)

@@ -38,7 +38,11 @@ class Throttle:
             raise _too_many_attempts(longest)
 
     def failed(self, name: str, address: str) -> None:
-        """Count a failed login. Raises RequestError (429) if the attempt was too early, which hides its result."""
+        """Count a failed login.
+
+        Raises RequestError (429) if this account and address were still throttled, so that the client does not learn
+        whether the password was wrong.
+        """
         if not self._ask(login_attempts.failed, _key("pair", name, address), PAIR):
             raise _too_many_attempts(ThrottleState(PAIR.free, 1.0))
         self._ask(login_attempts.failed, _key("account", name), ACCOUNT)

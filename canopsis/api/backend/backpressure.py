@@ -1,6 +1,6 @@
-"""Delay large posts while the engines are behind, so that a bulk load does not hold up other senders.
+"""Delays large POSTs while the event-processing engines have a backlog, so that a bulk load does not hold up others.
 
-The events of an entity must stay in order, so the broker's queues cannot prioritise and are kept short instead.
+Queue priorities are not an option, because they would reorder the events of a host or service.
 """
 
 from __future__ import annotations

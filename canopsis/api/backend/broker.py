@@ -47,9 +47,9 @@ class _Link:
         return self.connection.is_open and self.publisher.is_open
 
     def publish(self, tasks: Sequence[Task[Sequence[Publication]]]) -> None:
-        """Publish the messages of all tasks and wait for the broker's confirms. Raises TransportError.
+        """Publish the messages of several callers and wait for the broker's confirms. Raises TransportError.
 
-        An invalid message fails only its own task.
+        Each task holds one caller's messages. An invalid message fails only its own task.
         """
         # Process pending frames first, to notice a closed or blocked connection.
         self.connection.serve(0.0)
@@ -164,7 +164,7 @@ class AmqpBroker:
                 task.error = task.error or failure
 
     def _try_publish(self, tasks: Sequence[Task[Sequence[Publication]]]) -> TransportError | None:
-        """Publish the tasks once. Return the error, or None on success."""
+        """Make one attempt to publish the messages in ``tasks``. Return the error, or None on success."""
         try:
             self._link = self._open(self._link)
             self._link.publish(tasks)

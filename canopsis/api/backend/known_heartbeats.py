@@ -13,7 +13,10 @@ from canopsis.store import rules
 
 
 class KnownHeartbeats:
-    """Caches all heartbeats at once, because a cache filled per name would always miss for a job that runs daily."""
+    """Caches the definitions of heartbeats (dead man's switches), so that pings are accepted during a database outage.
+
+    All are loaded at once, so that even a job that rarely pings finds its heartbeat in the cache.
+    """
 
     def __init__(self) -> None:
         self._known: tuple[Mapping[str, int], Mapping[str, Heartbeat]] = {}, {}

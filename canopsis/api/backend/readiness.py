@@ -39,7 +39,11 @@ class QueueTracker:
     _lowest: dict[str, tuple[int, float]] = field(default_factory=dict)
 
     def see(self, name: str, depth: QueueDepth | None, now: float) -> Queue:
-        """Record a queue's depth. Return its status, with how long it has had no consumer and has not shrunk."""
+        """Record a queue's depth and return its status.
+
+        The status includes the seconds since the queue last had a consumer, and since it was last empty or at a new
+        low.
+        """
         if depth is None or depth.consumers:
             self._unread.pop(name, None)
         messages = depth.messages if depth is not None else 0
@@ -133,7 +137,10 @@ class Readiness:
             return None, str(error)
 
     def _ask_database(self) -> tuple[HealthFacts, list[Document], str]:
-        """Return the health data in the database, the engine instances' leases, and the error if it is unavailable."""
+        """Return the health data in the database, the lease document of each engine process, and an error message.
+
+        The message is empty unless the database is unavailable.
+        """
         ask = self._backend.database.ask
         try:
             instances = ask(leases.all_instances)
@@ -181,7 +188,10 @@ class Readiness:
             return ["a server is becoming unavailable"]
 
     def _input_queue_status(self) -> tuple[Queue | None, float]:
-        """Return the status of the queue of new events (None if no engine is assigned to it) and its idle seconds."""
+        """Return the status of the queue of new events, and for how many seconds no engine has consumed it.
+
+        The status is None if no engine is configured to consume that queue.
+        """
         owner = next((each for each in self._known_chain() if INPUT_QUEUE in each.queues), None)
         if owner is None:
             return None, 0.0

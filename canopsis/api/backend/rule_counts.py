@@ -26,7 +26,7 @@ class RuleCountBuffer:
         self._timer: threading.Timer | None = None
 
     def add(self, counts: Counts, database: Database) -> None:
-        """Add rule match counts, and schedule a write to the database unless one is already scheduled."""
+        """Add to the counts of how often each rule matched, and schedule a database write unless one is pending."""
         self._counts.add(counts)
         with self._lock:
             if self._timer is None:

@@ -61,7 +61,10 @@ def _cycle_error(path: Sequence[str]) -> InputError:
 
 
 def _cycles(items: Sequence[Mapping[str, Any]]) -> dict[str, InputError]:
-    """Return an error, by id, for each submitted business service that contains itself through the submitted items."""
+    """Return an error, by id, for each business service in ``items`` that contains itself, directly or indirectly.
+
+    Stored business services are not considered.
+    """
     children = {str(each.get("id")): _children(each) for each in items}
     contained = {child for each in children.values() for child in each}
     paths = (find_cycle(name, lambda each: children.get(each, ())) for name in children.keys() & contained)
@@ -69,7 +72,7 @@ def _cycles(items: Sequence[Mapping[str, Any]]) -> dict[str, InputError]:
 
 
 def require_no_scope(call: Call) -> None:
-    """Raise RequestError (403) for a caller with a scope, because patterns reach all entities."""
+    """Raise RequestError (403) if the caller is limited to certain entities: a business service can contain any."""
     if call.scope is not None:
         detail = f"a business service can contain any entity, but the roles of {call.user} have a scope"
         raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{call.endpoint.right} without a scope"})

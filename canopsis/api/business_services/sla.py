@@ -1,4 +1,4 @@
-"""Reports the availability of business services, explains a figure by its outages, and records corrections."""
+"""Reports the availability and outages of business services, and records manual corrections to their SLA figures."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ class SlaReport(SlaFigures, kw_only=True):
 
 
 class NewCorrection(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
-    """An SLA correction to add. It overrides how a past time range counts towards availability, such as "excused"."""
+    """A manual correction to an SLA. It overrides how a past time range counts, for example to excuse an outage."""
 
     start: Annotated[datetime, Meta(tz=True)]
     stop: Annotated[datetime, Meta(tz=True)]

@@ -113,7 +113,7 @@ def what_if(call: Call) -> Response:
 
 
 def evaluate(call: Call, services: Iterable[BusinessService]) -> LiveGraph:
-    """Evaluate business services from the database. Raises InputError if that takes too long; StoreError."""
+    """Compute the current health of business services. Raises InputError if that takes too long, and StoreError."""
     try:
         return call.ask(members.evaluate, services, call.now, TIME_LIMIT)
     except TimeoutError:

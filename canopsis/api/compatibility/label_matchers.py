@@ -149,7 +149,10 @@ def pattern_of(matchers: Sequence[Matcher]) -> Pattern:
 
 
 def derived_pattern_of(matchers: Sequence[Matcher]) -> Pattern:
-    """Convert matchers to the pattern that earlier releases stored, which ignores sent labels. Raises InputError."""
+    """Convert matchers to a pattern on an alarm's own fields, ignoring the labels that its alerts were sent with.
+
+    Earlier releases stored silences in this form. Raises InputError.
+    """
     return _all_of([_derived_clause(each) for each in matchers])
 
 
@@ -158,7 +161,10 @@ def _all_of(clauses: list[Pattern]) -> Pattern:
 
 
 def _clause(matcher: Matcher) -> Pattern:
-    """Convert a matcher to a condition on the label that the source sent, falling back to the derived label."""
+    """Convert a label matcher to a condition on alarms.
+
+    It tests the label that the alarm's alerts were sent with or, if there is none, the equivalent field of the alarm.
+    """
     derived = _derived_clause(matcher)
     prefix = f"{matcher.name}="
     has_label = {"$regex": f"^{re.escape(prefix)}"}
@@ -192,7 +198,10 @@ def _derived_clause(matcher: Matcher) -> Pattern:
 
 
 def _sources(label: str) -> list[tuple[str, str]]:
-    """Return the alarm fields that can supply a label, as (field, value prefix) pairs in order of precedence."""
+    """Return the alarm fields that can supply a label's value, in order of precedence, as (field, prefix) pairs.
+
+    The prefix precedes the value in that field: the label ``env="prod"`` can come from the tag ``env:prod``.
+    """
     if label in _BUILTINS:
         return [(field, "") for field in _BUILTINS[label]]
     return [*([(label, "")] if label in _OWNERSHIP_LABELS else []), (f"{INFOS}.{label}", ""), ("tags", f"{label}:")]

@@ -49,7 +49,10 @@ def metric(found: Document, known: Mapping[str, Document]) -> Document:
 
 
 def _first_connector(entity: Document) -> tuple[str, Document]:
-    """Return an entity's first connector, both as a ``CONNECTOR/NAME`` id fragment and as separate fields."""
+    """Return the first monitoring tool that reports on an entity, in two forms.
+
+    These are the string ``CONNECTOR/NAME``, and a dict with the keys ``connector`` and ``connector_name``.
+    """
     source = (entity.get("connectors") or [_NO_CONNECTOR])[0].partition(":")[2]
     connector, _, connector_name = map(unquote, source.partition("/"))
     return source, {"connector": connector, "connector_name": connector_name}

@@ -145,7 +145,7 @@ class RecordType:
     """A kind of record that the Canopsis 2015 endpoints can list.
 
     Attributes:
-        subject: The subject of the required read permission, such as ``events``.
+        subject: The resource that the caller needs permission to read, such as ``events``.
         convert_records: Converts stored documents to the 2015 format.
         convert_filter: Converts a 2015 filter to current query parameters.
     """

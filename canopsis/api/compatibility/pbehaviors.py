@@ -132,7 +132,10 @@ def _text(value: object, max_length: int = MAX_REASON) -> str:
 
 
 def comment(call: Call, window_id: str, sent: JsonObject) -> None:
-    """Add a comment to a window. The first one also replaces Centreon's default reason, so that alarms show it."""
+    """Add a comment to a maintenance window, unless it is a duplicate.
+
+    If the window still has Centreon's default reason, the comment also becomes the reason, which alarms display.
+    """
     found = windows.find(windows.authorize_call(call, "update"), window_id)
     if found is None:
         raise RequestError(404, f"there is no maintenance window {shorten(window_id)}")

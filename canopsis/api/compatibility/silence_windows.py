@@ -71,7 +71,10 @@ def window_of(wanted: SubmittedSilence, start: float, stop: float, old: Document
 
 
 def _coverage(matchers: Sequence[Matcher]) -> Document:
-    """Convert matchers to a window's coverage fields. Lists are preferred: scoped users cannot save patterns."""
+    """Convert silence matchers to the fields that select what a maintenance window covers.
+
+    A list of hosts or entities is preferred to a pattern, which users limited to certain entities may not save.
+    """
     lists = _lists(matchers)
     # An instance with a port, or a URL, is not the name of a host.
     names_an_endpoint = any(":" in host for host in lists.get("hosts", ()))
@@ -79,7 +82,10 @@ def _coverage(matchers: Sequence[Matcher]) -> Document:
 
 
 def _earlier_coverage(matchers: Sequence[Matcher]) -> Document:
-    """Return the coverage fields that earlier releases, which ignored alert labels, stored for these matchers."""
+    """Return the ``hosts``, ``entities`` or ``pattern`` that earlier releases stored for a silence's matchers.
+
+    Their patterns tested only an alarm's own fields, not the labels of its alerts.
+    """
     return _lists(matchers) or {"pattern": derived_pattern_of(matchers)}
 
 
@@ -99,7 +105,10 @@ def _lists(matchers: Sequence[Matcher]) -> Document:
 
 
 def matchers_of(window: Document) -> list[Matcher]:
-    """Return a window's original matchers, or derive new ones if it has none or its coverage was edited."""
+    """Return the matchers with which to show a maintenance window as a silence.
+
+    If the window was created from a silence and still covers the same alarms, these are the original matchers.
+    """
     covers = {name: window[name] for name in _COVERAGE_FIELDS if window.get(name)}
     with suppress(InputError):
         sent = [read(each) for each in window.get("matchers", ())]

@@ -79,7 +79,10 @@ def _list_silences(call: Call) -> Response:
 
 
 def _matches_filter(matchers: Sequence[Matcher], wanted: Matcher) -> bool:
-    """Return whether a silence's matchers include the filter, or list a literal value that satisfies it."""
+    """Return whether a silence with these ``matchers`` passes the list filter ``wanted``.
+
+    It passes if it has an identical matcher, or if it selects a literal value of that label which ``wanted`` accepts.
+    """
     named = (value for each in matchers if each.name == wanted.name and each.is_equal for value in each.listed() or ())
     return wanted in matchers or any(map(wanted.test(), named))
 

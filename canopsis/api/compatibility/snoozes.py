@@ -22,7 +22,10 @@ def id_of(snooze: SnoozeMark) -> str:
 
 
 def silences(call: Call, wanted: Sequence[Matcher] = ()) -> dict[str, Silence]:
-    """Return, by id, the silences of the snoozed alarms that satisfy all matchers. Raises InputError, StoreError."""
+    """Present the snoozed alarms that satisfy all matchers as Alertmanager silences, keyed by silence id.
+
+    Raises InputError, StoreError.
+    """
     found: dict[str, tuple[SnoozeMark, list[str]]] = {}
     for alarm in firing_alarms(call, wanted):
         if alarm.snooze is not None:

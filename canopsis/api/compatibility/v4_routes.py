@@ -88,7 +88,7 @@ class ResultPage(msgspec.Struct):
 
 
 def _page(*names: str) -> ResultPage:
-    """Return the names as a Canopsis 4 result page. The connector looks up the id of its configured name in it."""
+    """Return a Canopsis 4 result page with one item per name. Each name also serves as the item's id."""
     return ResultPage([{"_id": name, "name": name} for name in names], _SINGLE_PAGE | {"total_count": len(names)})
 
 
@@ -103,7 +103,7 @@ def types(_call: Call) -> Response:
 
 @resource.get("/pbehavior-reasons", "List the reasons of maintenance windows.", own=True, answer=ResultPage, bare=True)
 def reasons(_call: Call) -> Response:
-    """List the connector's default reason, which it would otherwise try to create."""
+    """List the default maintenance reason of Centreon's connector, so that the connector does not try to create it."""
     return bare(_page(pbehaviors.REASON))
 
 
@@ -159,7 +159,10 @@ def comment(call: Call) -> Response:
 
 @resource.post("/pbehavior-reasons", "Accept a reason: its name is its id.", body=_OBJECT, audited=False, **_SINGLE)
 def reason(call: Call) -> Response:
-    """Return a reason's name as its id. Nothing is stored, because a maintenance window's reason is free text."""
+    """Handle a Canopsis 4 request to create a maintenance reason, by returning the submitted name as its id.
+
+    Nothing is stored, because a maintenance window's reason is free text here.
+    """
     sent = _parse_body(call)
     return bare(IdResult(replace_surrogates(str(sent.get("name", ""))) if isinstance(sent, dict) else ""))
 

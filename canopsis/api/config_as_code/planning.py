@@ -95,7 +95,10 @@ class Planner:
         return self._planned[kind]
 
     def _authorize(self, section: Section, method: str) -> Call:
-        """Return a cached Call authorized for this method on the item kind's CRUD route. Raises RequestError."""
+        """Authorize the request as if it sent the HTTP ``method`` to the API route of this kind of item.
+
+        Returns the authorized Call, which is cached. Raises RequestError (403).
+        """
         key = section.name, method
         if key not in self._authorized:
             try:
@@ -191,9 +194,10 @@ class Planner:
 def _in_order(
     kinds: Sequence[str], plan: Callable[[str, Collection[str] | None], Iterator[PlanStep]]
 ) -> Iterator[PlanStep]:
-    """Call ``plan(kind, ids)`` for each item kind and yield the steps. ``ids`` is None for all items.
+    """Plan each kind of configuration item by calling ``plan(kind, ids)``, and yield the steps. None means all ids.
 
-    Some kinds can refer to each other, so their rejected items are retried for as long as other items succeed.
+    An item may be rejected only because it refers to one that is planned later. So for kinds that refer to each other,
+    rejected items are planned again until no more are accepted.
     """
     for is_mutual, group in groupby(kinds, MUTUALLY_REFERRING_KINDS.__contains__):
         steps = [step for kind in group for step in plan(kind, None)]
@@ -219,7 +223,10 @@ def _rejected_step(section: Section, key: str, why: Exception | str) -> PlanStep
 
 
 def _new_item_fields(section: Section, item: Item, form: Document) -> list[Difference]:
-    """List the fields of a new item. Server defaults are omitted, because a start of "now" differs in every plan."""
+    """List the fields of a new item for display in a plan, with secrets masked.
+
+    Fields that the server filled in are omitted, because a default such as the current time differs in every plan.
+    """
     hidden = {"id", *(name for name in section.filled if not item.fields.get(name))}
     return [Difference(name, after=value) for name, value in section.crud.masked(form).items() if name not in hidden]
 

@@ -27,7 +27,12 @@ ORIGIN = "config"
 
 @dataclass(frozen=True)
 class Section:
-    """Reads, parses and authorizes one kind of configuration item. ``ConfigKind`` explains the fields."""
+    """Reads, parses and authorizes one kind of configuration item, such as contacts.
+
+    Attributes:
+        filled: The fields that the server fills in if they are omitted.
+        expires: Whether the items end at some time, as maintenance windows do.
+    """
 
     name: str
     crud: Crud[Any, Any]
@@ -35,9 +40,10 @@ class Section:
     expires: bool = False
 
     def authorize(self, call: Call, method: str) -> Call:
-        """Authorize ``call`` against this item kind's CRUD route and return it with that route's scope.
+        """Check that the caller may send the HTTP ``method`` to the API route for this kind of item.
 
-        Raises RequestError (403, 404).
+        Returns a copy of ``call`` limited to the entities that the caller may access there. Raises RequestError (403,
+        404).
         """
         path = f"{PREFIX}{self.crud.path}/<{self.crud.thing.segment}>"
         endpoint = next(each for each in call.site.endpoints if (each.method, each.path) == (method, path))
@@ -46,7 +52,10 @@ class Section:
         return replace(call, endpoint=endpoint, scope=scope, changes={})
 
     def stored(self, call: Call, since: float, named: Collection[str] = ()) -> dict[str, Document]:
-        """Return the stored items by id, with secrets. Omit those that ended before ``since``, unless in ``named``."""
+        """Return the stored items by id, with their secrets unmasked.
+
+        Maintenance windows that ended before the Unix time ``since`` are omitted, unless their id is in ``named``.
+        """
         return call.ask(rules.of_kind, self.name, since, named)
 
     def is_in_scope(self, call: Call, found: Document) -> bool:
@@ -55,14 +64,17 @@ class Section:
         return call.scope is None or lies_in is None or lies_in(call.scope, found)
 
     def prunable_ids(self, call: Call, ids: Collection[str]) -> set[str]:
-        """Return the ids that pruning may delete by default.
+        """Return those of ``ids`` that may be deleted by default when they are missing from the configuration files.
 
-        This excludes maintenance windows that operators or other tools created, which they do all the time.
+        A maintenance window qualifies only if it came from those files, because operators and tools create windows too.
         """
         return call.ask(rules.of_origin, self.name, ids, ORIGIN) if self.expires else set(ids)
 
     def parsed(self, call: Call, fields: Mapping[str, Any], found: Document | None) -> msgspec.Struct:
-        """Parse a replacement for the stored item ``found``. A masked secret is accepted. Raises InputError."""
+        """Parse an item from a configuration file. ``found`` is its stored version, if any. Raises InputError.
+
+        Masked secrets are accepted and stay masked.
+        """
         if not fields["id"]:
             # Some routes would generate an id, and a different one on every run.
             raise InputError("id", "", "a name of your choice")
@@ -70,7 +82,7 @@ class Section:
         return parsed
 
     def obstacles(self, _call: Call, _new: Sequence[str]) -> dict[str, str]:
-        """Return, by id, the reason why the database would reject a new item. Subclasses override this."""
+        """Return, by id, why any of the new items could not be created. By default, nothing prevents creation."""
         return {}
 
     def form(self, parsed: msgspec.Struct) -> Document:

@@ -22,7 +22,10 @@ def names() -> frozenset[str]:
 
 
 def next_anchor(heading: str, used: Counter[str]) -> str:
-    """Return the anchor that GitHub gives a heading, and count it in ``used``. Repeats on a page get a number."""
+    """Return the anchor that GitHub would give a heading.
+
+    ``used`` counts the page's anchors so far and is updated. A repeated anchor gets a numeric suffix.
+    """
     anchor = re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
     repeats = used[anchor]
     used[anchor] += 1
@@ -30,7 +33,7 @@ def next_anchor(heading: str, used: Counter[str]) -> str:
 
 
 def without_repository_links(name: str, text: str) -> str:
-    """Replace each link to a file outside the manual, such as the README, by its text. A site lacks those files."""
+    """Replace each link to a file outside the manual, such as the README, by its text. Those files are not served."""
     outside = re.escape("../" * (name.count("/") + 1))
     return re.sub(rf"\[([^\]]+)\]\({outside}[^)]*\)", r"\1", text)
 

@@ -124,7 +124,7 @@ def manual_page(call: Call) -> Response:
 
 
 def preloaded(screen: str) -> list[str]:
-    """Return the scripts that a screen needs at once. Other screens load theirs when they are opened."""
+    """Return the JavaScript modules to preload when the web console opens on ``screen``."""
     return sorted(_with_imports("app.js") | _with_imports(_screen_modules().get(screen, _LIST_MODULE)))
 
 

@@ -102,7 +102,7 @@ def change_entity(call: Call) -> Response:
 
 @resource.delete(PATH, "Delete an entity; a host with its services.", role="admin", answer=Deleted, **_ITEM_OPTIONS)
 def delete_entity(call: Call) -> Response:
-    """Delete an entity. Dependent entities are handled first, so that a retry after an outage can finish the job."""
+    """Delete an entity. The entities that depend on it are edited first, so that a failed request can be retried."""
     found = ENTITY.find(call)
     check_preconditions(request, found)
     edit = Edit(found["_id"], "delete")
@@ -113,7 +113,10 @@ def delete_entity(call: Call) -> Response:
 
 
 def _raw_body(call: Call, fields: Sequence[str]) -> dict[str, object]:
-    """Return the raw JSON body, because the Struct cannot distinguish null from an omitted field."""
+    """Return the JSON body as a dict, which distinguishes null from an omitted field.
+
+    Raises InputError for a key that is not in ``fields``.
+    """
     sent = object_in(call.content)
     for name in sent.keys() - fields:
         raise InputError(name, sent[name], f"the fields {', '.join(fields)}; put other values in infos")

@@ -110,7 +110,7 @@ class _BadRows:
 
 
 class _Batches:
-    """Splits entity edits into batches. They are staged in the database only if there is more than one batch."""
+    """Splits the edits of an import into batches. If there are several, they are stored for later requests to apply."""
 
     def __init__(self, call: Call, origin: Origin) -> None:
         self._call = call
@@ -146,7 +146,7 @@ class _Batches:
     **_ROUTE_OPTIONS,
 )
 def import_entities(call: Call) -> Response:
-    """Validate an import file. Apply it at once if it fits in one batch, otherwise stage its batches."""
+    """Validate an import file and apply it. A large file is instead stored in batches, which later requests apply."""
     plan = Plan(call.scope, _origin(call.query))
     batches = _Batches(call, plan.origin)
     call.weigh(2 * PART_BYTES)
@@ -231,7 +231,11 @@ def _number(call: Call, maximum: int) -> int:
 
 
 def _read(call: Call, *, plan: Plan, batches: _Batches, host_column: HostColumn) -> _BadRows:
-    """Parse the import file into the plan and the batches, and return the bad rows. Raises InputError."""
+    """Parse the import file and return its bad rows. Raises InputError.
+
+    Valid rows are added to ``plan``, which validates the import as a whole, and to ``batches``, which are applied
+    later.
+    """
     skips_bad_rows = call.query.skip_bad_rows
     bad_rows = _BadRows()
 

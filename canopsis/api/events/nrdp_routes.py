@@ -1,4 +1,7 @@
-"""Accepts passive checks in the format of NRDP. The user of the API key is the `connector_name`."""
+"""Accepts passive check results in the format of NRDP (Nagios Remote Data Processor).
+
+The `connector_name` of the resulting events is the name of the user who owns the API key.
+"""
 
 from __future__ import annotations
 

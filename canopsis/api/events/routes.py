@@ -118,7 +118,10 @@ resource.listing("/events", "List events, latest received first.", events.listin
 
 
 def intake_options_of(call: Call) -> IntakeOptions:
-    """Return the request's event options. The API key's state scale is used if the query specifies none."""
+    """Return the query options of a request that sends events.
+
+    ``state_scale`` defines what the states 0 to 3 mean. If the query omits it, the API key's default is used.
+    """
     options: IntakeOptions = call.query
     if options.state_scale is None and call.identity is not None:
         return structs.replace(options, state_scale=call.identity.state_scale)

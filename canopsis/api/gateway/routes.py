@@ -46,7 +46,10 @@ class GatewayMessage(msgspec.Struct):
 
 
 class GatewayReceipt(msgspec.Struct):
-    """The messages are safe. Each became events, or is counted among the unmatched messages."""
+    """Confirms that a gateway's messages were accepted.
+
+    ``events`` counts the events queued, and ``unmatched`` counts the messages that produced no valid event.
+    """
 
     events: int
     unmatched: int

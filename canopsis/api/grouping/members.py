@@ -23,10 +23,10 @@ WithFollowers = Annotated[
 
 
 def expand_with_followers(call: Call, named: Sequence[Alarm], rejection_reason: Objection) -> list[Alarm]:
-    """Expand the named alarms with the alarms grouped under them, keeping those that the action applies to.
+    """Return the alarms to act on: those that the user selected (``named``), and those grouped under them.
 
-    If it applies to no member of a group, the named alarm is kept so that the caller can report the rejection. Raises
-    InputError, StoreError.
+    Alarms for which ``rejection_reason`` returns a reason are left out. If that would leave out an entire group, the
+    selected alarm is kept, so that the caller can report why. Raises InputError, StoreError.
     """
     groups = {each.id: [each] for each in named}
     for follower in call.ask(alarms.followers, list(groups), call.scope, MAX_ALARMS_PER_ACTION + 1):
@@ -45,7 +45,10 @@ def expand_with_followers(call: Call, named: Sequence[Alarm], rejection_reason: 
 
 
 def indirect_action_fields(alarm: Alarm, named: Collection[str]) -> dict[str, bool]:
-    """Return the event field that marks an indirect action: the alarm is in a group and was not named itself."""
+    """Return the event field which records that an action reached this alarm only through its group.
+
+    The result is empty if the alarm is not grouped, or if its id is in ``named``, the alarms selected directly.
+    """
     return {WITH_CAUSE: True} if alarm.cause is not None and alarm.id not in named else {}
 
 

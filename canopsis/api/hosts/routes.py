@@ -107,7 +107,10 @@ def host_timeline(call: Call) -> Response:
 
 
 def _scope(call: Call) -> Scope | None:
-    """Return the entities whose alarms the caller may read too. Raises RequestError (403) without that right."""
+    """Return the entities for which the caller may use this route and also read alarms; None for all.
+
+    Raises RequestError (403) if the caller may not read alarms at all.
+    """
     return intersect_scopes(call.scope, call.site.roles.scope(cast(Identity, call.identity), "alarms:read"))
 
 

@@ -86,7 +86,8 @@ def read(
 ) -> Any:  # noqa: ANN401 - of that kind
     """Parse query parameters into the struct ``kind``; return None if the endpoint declares no struct.
 
-    ``within`` limits a list to a scope. Raises InputError for an unknown, repeated or invalid parameter.
+    For a list query, ``within`` restricts the results to certain entities, and ``weigh`` reserves memory for them.
+    Raises InputError for an unknown, repeated or invalid parameter.
     """
     parameters = parameters_of(kind)
     known = {each.name: field for field, each in parameters.items()}
@@ -134,7 +135,10 @@ def _pairs(parameter: Parameter, name: str, texts: Sequence[str], now: float) ->
 
 
 def _excluded(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any]:
-    """Yield the parsed query for the search text of an exclusion filter, unless it is empty. Raises InputError."""
+    """Parse the search text of a ``not`` parameter, and yield the query whose matches are to be excluded.
+
+    Yields nothing if the text has no terms. Raises InputError.
+    """
     # ``show`` and ``fold`` select the kind of list, so they cannot be negated.
     names = {
         name: each for name, each in search_filters(kind).items() if name not in (search.NOT_PARAMETER, "show", "fold")
@@ -147,9 +151,10 @@ def _excluded(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any
 def _expand_search(
     kind: type[msgspec.Struct], given: MultiDict[str, str], now: float
 ) -> tuple[MultiDict[str, str], dict[str, Any]]:
-    """Expand the search parameter ``q`` into the individual filter parameters. Raises InputError.
+    """Expand the search parameter ``q``, such as ``state:critical disk``, into individual query parameters.
 
-    Also returns the fields of the query that only ``q`` can set.
+    Returns the parameters, and extra struct fields for the terms that may mean either a filter or a tag. Raises
+    InputError.
     """
     text = _value(_TEXT, given.getlist(_TEXT.name), now)
     tag_terms: dict[str, list[str]] = {}

@@ -66,7 +66,10 @@ def logged_in(call: Call, name: str) -> None:
 
 
 def note(call: Call, user: str, deed: str, status: int = HTTPStatus.OK, reason: str = "") -> None:
-    """Write an audit entry with an explicit user name, for requests such as a login. Raises StoreError."""
+    """Write an audit entry for a login or logout, whose ``user`` may not be the request's authenticated caller.
+
+    ``deed`` names the action that is recorded. Raises StoreError.
+    """
     entry = _entry(call)
     entry.user, entry.right, entry.status, entry.reason = user, deed, int(status), bounded(reason)
     call.ask(audit.add, entry)

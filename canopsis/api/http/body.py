@@ -105,7 +105,10 @@ def body_of(
 
 
 def _bytes_of(kind: type[msgspec.Struct]) -> int:
-    """Return the largest JSON size of a struct of bounded strings and booleans, or the default limit for others."""
+    """Return the largest possible size in bytes of a struct as JSON.
+
+    If a field is neither a boolean nor a string with a maximum length, return the default body limit instead.
+    """
     size = 0
     for each in inspected(kind).fields:
         found = each.type.type if isinstance(each.type, msgspec.inspect.Metadata) else each.type

@@ -56,7 +56,10 @@ _VERBS: Mapping[str, Verb] = {
 
 @dataclass(frozen=True, slots=True)
 class Site:
-    """The state that all requests to one Flask application share. ``streams`` is set only in the webstream process."""
+    """The state that all requests to one Flask application share.
+
+    ``streams`` is set only in the process that serves the live alarm stream.
+    """
 
     settings: WebSettings
     backend: Backend
@@ -114,7 +117,10 @@ class Call:
         return self.backend.database.ask(function, *args, **kwargs)
 
     def handle(self) -> Response:
-        """Run the endpoint's handler. Raises InputError if it expands too many dates of calendars or schedules."""
+        """Run the endpoint's handler with a limit on the work spent calculating the dates of recurring schedules.
+
+        Raises InputError if the limit is exceeded.
+        """
         with budget.limited():
             return self.endpoint.handler(self)
 
@@ -123,7 +129,7 @@ class Call:
         return self.site.rules.current(kind, self)
 
     def count(self, counts: Counts) -> None:
-        """Add rule match counts. They are written to the database later, and are lost if the process exits first."""
+        """Record how often each rule matched. The counts are stored later, and lost if the process exits first."""
         self.site.counting.add(counts, self.backend.database)
 
     @property
@@ -165,26 +171,27 @@ class Endpoint:
     """The declaration of one API operation, used for routing, access checks and the OpenAPI document.
 
     Attributes:
-        role: The lowest built-in role that may call it; None makes it public.
-        service: Its name in ``[webservices]``. Without a service or subject, any authenticated user may call it.
-        subject: The first half of the required right, ``SUBJECT:VERB``. Defaults to the service.
+        role: The least privileged built-in role that may call it; None makes it public.
+        service: The name under which the ``[webservices]`` configuration section enables it.
+        subject: The first half of the required right, such as ``alarms`` in ``alarms:act``. Defaults to ``service``.
+            If both are empty, any authenticated user may call it.
         verb: The second half of the right. Defaults to the verb for the HTTP method.
         own: It concerns only the caller's own data, so it needs no right.
-        bounded: It respects the caller's scope. If false, callers with a scope are denied.
+        bounded: It supports callers who are limited to certain entities. If false, such callers are denied.
         audited: Writes are recorded in the audit trail.
         shown_once: The response contains a secret and must not be stored.
-        light: It needs no request slot, so it responds even under overload.
+        light: It skips authentication and the limit on concurrent requests, so it responds even under overload.
         takes_events: It receives events. Small POSTs are queued; large ones are delayed during a backlog.
         query: The struct of its query parameters.
         answers: Descriptions of its status codes, in addition to the common ones.
         answer: The type of the items in ``data``, or of the entire response if ``bare`` is set.
         media: The media type of a text response that is not JSON.
         shown: The documented path, if it differs from the route.
-        own_query: The query string is meant for the returned page, so it is not validated.
+        own_query: The query string is read by the returned HTML page, so the server does not validate it.
         plain_errors: Errors are plain strings, as the clients of another product expect.
         bad_request: The JSON schema of a 400 response, if the clients of another product expect their own.
         own_errors: The handler renders its own errors, in ``media``.
-        key_in_body: Returns the API key in a body, for the clients of a product that expects it there.
+        key_in_body: Extracts the API key from a request body, for clients that send it there.
     """
 
     method: str
@@ -221,7 +228,10 @@ class Endpoint:
 
     @property
     def deed(self) -> str:
-        """The action as ``SUBJECT:VERB``, such as ``alarms:act``; empty if the endpoint is public or has no subject."""
+        """The name of the operation in permissions and audit entries, such as ``alarms:act``.
+
+        It is empty if the endpoint is public, or declares neither ``subject`` nor ``service``.
+        """
         subject = self.subject or self.service
         return f"{subject}:{self.verb or _VERBS[self.method]}" if subject and self.role else ""
 

@@ -79,20 +79,20 @@ def _no_conflicts(_items: Sequence[Mapping[str, Any]]) -> Mapping[str, InputErro
 
 @dataclass(frozen=True, slots=True)
 class Crud(Generic[S, Q]):
-    """The declaration from which the CRUD endpoints of a resource are built. Stored items have a ``rev``, from 1 up.
+    """The declaration from which the CRUD endpoints of a resource are built. A stored item's revision is ``rev``.
 
     Attributes:
         kind: The struct of a request body, including its ``id``.
         answer: The type of an item in responses.
         put: Stores an item, given its author and the revision to replace (None for any, 0 for a new item). Returns the
-            stored document, or None if the revision does not match.
+            stored document, or None if the revision does not match. Revisions start at 1.
         delete: Deletes an item, given its id and the expected revision.
         written: Converts a stored document back to a request body.
         parse: Parses a body that needs more validation than its types give. Raises InputError.
         role: The lowest built-in role that may write.
         reading: The lowest built-in role that may read.
         limit: The maximum body size in bytes.
-        bounded: Callers with a scope may use these endpoints too.
+        bounded: Callers who are limited to certain entities may use these endpoints too.
         put_all: Stores several items regardless of revision. Returns the old and new document of each.
         allow: An extra permission check on the call, the new item (None to delete) and the stored document. Raises
             RequestError (403).
@@ -104,7 +104,7 @@ class Crud(Generic[S, Q]):
         delete_all: Deletes several items. This and the following fields are for configuration as code.
         masked: Hides the secrets in a document.
         restored: Replaces masks with the stored secrets. Raises InputError.
-        normal: Removes default values that the struct does not declare.
+        normal: Normalizes an item for comparison and export, for example by removing nested default values.
     """
 
     path: str
@@ -232,7 +232,10 @@ class Crud(Generic[S, Q]):
         return one(Deleted(key))
 
     def read(self, call: Call, sent: Mapping[str, Any], found: Document | None) -> S:
-        """Validate a request body, completed from defaults or from the stored item ``found``. Raises InputError."""
+        """Fill in the omitted fields of a request body, then parse it. Raises InputError.
+
+        ``found`` is the stored item that the body replaces, if any.
+        """
         filled = self.fill(call, sent, found)
         return self.parse(filled) if self.parse is not None else read_struct(filled, self.kind)
 

@@ -57,7 +57,11 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
 
 
 def _read_body_with_key(endpoint: Endpoint, site: Site, address: str) -> Content | None:
-    """Read the body before authentication if the API key is expected in it. Such endpoints have a small size limit."""
+    """Read the body before authentication, for an endpoint that accepts the API key in the body.
+
+    Returns None if the endpoint does not, or if the request has a key elsewhere. These endpoints have a small size
+    limit.
+    """
     if endpoint.key_in_body is None or endpoint.body is None or given_key(request) is not None:
         return None
     lease = Lease(site.memory, address)

@@ -41,7 +41,7 @@ class ItemLookup:
     Attributes:
         segment: The name of the path parameter that holds the id.
         get: The store function that reads an item by id.
-        weighed: Pass the request's memory accounting callback to ``get``.
+        weighed: Pass ``get`` a callback with which it reserves memory before it reads a large item.
         entity: The field with the item's entity id. The item is hidden if that entity is outside the caller's scope.
         personal: Pass the caller's name to ``get``, because the result depends on the user.
         lies_in: For an item about several entities, returns whether a scope contains them all.

@@ -96,7 +96,7 @@ def page_of(page: Page, data: Sequence[Any] | None = None) -> Response:
 
 
 def part_of(data: Sequence[Any], total: int, older: str | None) -> Response:
-    """Return one page of a list that is read backwards. ``older`` is the cursor of the previous page, if any."""
+    """Return one page of a list that is read from newest to oldest. ``older`` is the next page's cursor, if any."""
     body = {"total": total, "success": True, "data": data, "older": older}
     return Response(_ENCODER.encode(body), content_type="application/json")
 

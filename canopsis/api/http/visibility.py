@@ -1,8 +1,8 @@
 """The last step of every request: removes from the response what the caller may not see.
 
-Scopes are enforced in three places. A route that does not declare ``bounded`` is closed to callers with a scope.
-Lists and lookups read only what is in the scope, which keeps totals and pages right. This module then checks the
-response itself, so an object about an out-of-scope entity stays hidden even if it is nested or a handler overlooked it.
+A role can limit a caller to a set of entities, called a scope. Such callers may use only the routes that declare
+``bounded=True``, and those query only what is in the scope, which keeps totals and pages right. As a last safeguard,
+this module checks the response for objects about out-of-scope entities, which may be nested or overlooked by a handler.
 """
 
 from __future__ import annotations

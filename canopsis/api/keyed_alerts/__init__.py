@@ -1,1 +1,4 @@
-"""Routes that accept PagerDuty, Opsgenie and Zabbix alerts, whose recoveries name an alert key instead of a host."""
+"""Routes that accept alerts in the formats of PagerDuty, Opsgenie and Zabbix.
+
+In these formats, a recovery identifies its alert by a key instead of by host and service.
+"""

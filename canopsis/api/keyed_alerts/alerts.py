@@ -23,7 +23,10 @@ class _Change(NamedTuple):
 
 
 class KeyedAlerts:
-    """Turns one request's alert changes into events. Call ``load`` first and ``send`` last; both raise StoreError."""
+    """Converts the alerts that one request opens, updates or closes into Canopsis events.
+
+    Call ``load`` first and ``send`` last; both raise StoreError.
+    """
 
     def __init__(self, call: Call, connector: str, connector_name: str) -> None:
         self._call = call
@@ -40,7 +43,7 @@ class KeyedAlerts:
         self._known = self._call.ask(keyed_alerts.get_all, set(alert_ids))
 
     def get(self, alert_id: str) -> KeyedAlert | None:
-        """Return an alert, unless it is of another source or outside the caller's scope."""
+        """Return a loaded alert; None if it is unknown, from another tool, or about an entity the caller cannot see."""
         found = self._known.get(alert_id)
         if found is None or found.check is None:
             return found
@@ -54,14 +57,14 @@ class KeyedAlerts:
         return found.check if found and found.is_open else None
 
     def open(self, alert_id: str, check: Raw) -> None:
-        """Open or update an alert. An open alert keeps its host and service, even if ``check`` names others."""
+        """Open or update an alert from the event ``check``. An already open alert keeps its host and service."""
         before = self.open_check(alert_id) or check
         entity = {"component": before["component"], "resource": before["resource"]}
         check = check | entity | self._source | {"alert_fingerprint": alert_id}
         self._change(alert_id, KeyedAlert(check, is_open=True), check)
 
     def close(self, alert_id: str) -> None:
-        """Close an alert. An OK check is sent even for a closed alert, because the earlier send may have failed."""
+        """Close an alert with an OK event, even if it is already closed: the earlier event may have been lost."""
         found = self.get(alert_id)
         if found and found.check:
             self._change(alert_id, KeyedAlert(found.check, is_open=False), found.check | {"state": 0})
@@ -69,7 +72,10 @@ class KeyedAlerts:
             self._change(alert_id, KeyedAlert(None, is_open=False), None)
 
     def act(self, alert_id: str, event_type: str, **fields: object) -> None:
-        """Add an action, such as an ack, on an alert's alarm. Skip a closed alert: its entity may have a new alarm."""
+        """Add an event that acts on an alert's alarm, such as an acknowledgement.
+
+        A closed alert is skipped, because its host or service may by now have a different alarm.
+        """
         if check := self.open_check(alert_id):
             names = {name: check[name] for name in ("connector", "connector_name", "component", "resource")}
             self._changes.append(_Change(names | fields | {"event_type": event_type}, {}))
@@ -84,7 +90,7 @@ class KeyedAlerts:
         return intake.send(validated, self._call.backend) if events else validated
 
     def store(self) -> tuple[list[Raw], ValidatedBatch]:
-        """Store the alerts whose events are valid. Return the unpublished events and the result of validating them."""
+        """Store the alerts whose events are valid. Return all events, not yet published, and the validation results."""
         call = self._call
         events = [each.event for each in self._changes if each.event is not None]
         validated = intake.validate_events(events, call.backend, sender=intake.sender_of(call))

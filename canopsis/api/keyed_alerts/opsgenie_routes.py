@@ -1,4 +1,7 @@
-"""Accepts what tools send to Opsgenie's Alert API v2. The user of the API key is the `connector_name`."""
+"""Accepts alerts in the format of Opsgenie's Alert API v2.
+
+The `connector_name` of the resulting events is the name of the user who owns the API key.
+"""
 
 from __future__ import annotations
 
@@ -42,7 +45,7 @@ class OpsgenieResult(msgspec.Struct, rename="camel"):
 
 
 class OpsgenieRequestStatus(msgspec.Struct, rename="camel"):
-    """Opsgenie's request status response. It confirms that the alert which an earlier request named exists."""
+    """The status of an earlier request, in Opsgenie's format. It reports success if that request's alert exists."""
 
     request_id: str
     data: dict[str, Any]

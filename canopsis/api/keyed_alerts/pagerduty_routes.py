@@ -1,4 +1,7 @@
-"""Accepts what tools send to PagerDuty's Events API v2. The user of the API key is the `connector_name`."""
+"""Accepts alerts in the format of PagerDuty's Events API v2.
+
+The `connector_name` of the resulting events is the name of the user who owns the API key.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +32,7 @@ _MAX_BYTES = 1 << 20
 
 
 class PagerDutyResult(msgspec.Struct):
-    """The event is safely queued. `dedup_key` is a new one if the event had none."""
+    """Confirms that the event is queued. `dedup_key` identifies the alert, and is generated if the event had none."""
 
     dedup_key: str
     status: str = "success"
@@ -37,7 +40,7 @@ class PagerDutyResult(msgspec.Struct):
 
 
 class PagerDutyError(msgspec.Struct):
-    """The event is invalid. The response also has the other members of a problem document."""
+    """The response to an invalid event, in PagerDuty's format. It also has the other fields of an RFC 9457 error."""
 
     errors: list[str]
     status: str = "invalid event"
@@ -46,7 +49,10 @@ class PagerDutyError(msgspec.Struct):
 
 @resource.blueprint.after_request
 def _add_error_members(response: Response) -> Response:
-    """Add PagerDuty's fields to a 400 response, unless the client wants a problem document with a numeric `status`."""
+    """Add PagerDuty's error fields to a 400 response.
+
+    A client that asks for problem+json is exempt, because PagerDuty's text `status` would replace the numeric one.
+    """
     if response.status_code == HTTPStatus.BAD_REQUEST and not asks_for_document():
         document = msgspec.json.decode(response.data)
         return bare(document | msgspec.to_builtins(PagerDutyError([document["detail"]])), response.status_code)

@@ -64,9 +64,9 @@ def receive(call: Call) -> Response:
 
 
 def store_polled(call: Call, changes: Sequence[zabbix.PolledChange]) -> list[Raw]:
-    """Store the problem changes that a gateway polled from Zabbix, and return the events to publish.
+    """Store the changes to Zabbix problems that a Canopsis gateway has polled, and return the events to publish.
 
-    Polled and pushed problems share the same stored alerts.
+    A problem is stored as the same alert whether it was polled or Zabbix pushed it over HTTP.
     """
     events = []
     for server in {each.server for each in changes}:

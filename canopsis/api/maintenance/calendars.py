@@ -122,7 +122,11 @@ class _Result:
 
 
 def _compare_with_stored(call: Call, entries: Mapping[str, CalendarEntry]) -> list[_Item]:
-    """Pair each calendar entry with its stored data. Add entries that disable parts removed from a recurring event."""
+    """Pair each calendar entry with its stored maintenance window and the record of its last import.
+
+    An imported recurring event can be split into several windows. For each such window that the changed event no longer
+    has, an extra entry is added that disables it.
+    """
     stored = call.ask(get_all, list(entries))
     # Ignore the records of deleted windows: users delete a window to import it again from scratch.
     records = {
@@ -194,7 +198,10 @@ def _plan_window(call: Call, item: _Item, covers: Mapping[str, Any]) -> _Result:
 
 
 def _new_record(item: _Item, *, has_window: bool) -> ImportRecord | None:
-    """Return the import record to store for a calendar entry, or None if it is unchanged or not needed."""
+    """Return a record of the calendar entry's version, with which later imports detect unchanged or outdated entries.
+
+    Returns None if the same record is already stored, or if none is needed.
+    """
     record = ImportRecord(item.entry.version, digest_of(item.entry), has_window)
     may_have_older_version = record.version.sequence > 0
     is_needed = bool(item.entry.fields) and (has_window or may_have_older_version)

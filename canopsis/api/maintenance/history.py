@@ -1,4 +1,4 @@
-"""Loads the alarms, maintenance periods and silent sources of an entity, for its availability and its timeline."""
+"""Loads an entity's alarms, maintenance periods and gaps in monitoring, for its availability and its timeline."""
 
 from __future__ import annotations
 
@@ -68,7 +68,10 @@ def known_since(entity: Document, alarms: list[AlarmHistory], requested: Period)
 
 
 def _silent_periods(call: Call, source_id: str, span: Period, seconds: float) -> tuple[list[Period], float]:
-    """Return the periods of a source's "no events" alarm, and the time from which that list is complete."""
+    """Return the periods in which a monitoring tool sent no events, and the time from which that list is complete.
+
+    That time is later than the start of ``span`` if reading takes more than ``seconds``.
+    """
     alarms, complete = call.ask(histories.of_entity, alarm_entity_of_source(source_id), *span, seconds)
     return [Period(each.start, each.stop) for each in intervals(span, alarms, ()) if each.state], complete
 

@@ -94,7 +94,10 @@ WINDOWS = replace(
 
 
 def authorize_call(call: Call, verb: Verb) -> Call:
-    """Return ``call`` with the user's scope for this operation on maintenance windows. Raises RequestError (403)."""
+    """Check that the user may perform ``verb``, such as "create", on maintenance windows. Raises RequestError (403).
+
+    Returns a copy of ``call`` that is limited to the entities on which the user has that permission.
+    """
     return replace(call, scope=call.site.roles.scope(cast(Identity, call.identity), f"{SERVICE}:{verb}"))
 
 
@@ -109,12 +112,15 @@ def find(call: Call, window_id: str) -> Document | None:
 
 
 def scope_of(call: Call, *verbs: Verb) -> Scope | None:
-    """Return the entities for which the user has all these permissions on windows. None means every entity."""
+    """Return the entities on whose maintenance windows the user may perform all ``verbs``; None for every entity."""
     return call.site.roles.reach(cast(Identity, call.identity), *(f"{SERVICE}:{verb}" for verb in verbs))
 
 
 def readable(call: Call, window_id: str) -> Document | None:
-    """Return a maintenance window if the user may read it, otherwise None. Works on any route. Raises StoreError."""
+    """Return a maintenance window if the user may read it, otherwise None. Raises StoreError.
+
+    It checks the read permission itself, so handlers of unrelated routes can call it.
+    """
     return find(replace(call, scope=scope_of(call, "read")), window_id)
 
 
@@ -154,10 +160,11 @@ def end(call: Call, found: Document) -> Document:
 
 
 def withdraw(call: Call, found: Document, *, permanently: bool = False) -> None:
-    """Cancel a maintenance window returned by ``find``, on behalf of another tool. Past periods are kept.
+    """Cancel a maintenance window returned by ``find``, at the request of an external tool. Past periods are kept.
 
-    A running period ends now. A future window is disabled, but a recurring one only if ``permanently`` is set. Raises
-    RequestError (403; 409 for a recurring window that is not running), InputError, StoreError.
+    A running period ends now, and a one-off window that has not started is disabled. A recurring window is disabled
+    only if ``permanently`` is set. Without that flag, RequestError (409) is raised if it is between two periods.
+    Also raises RequestError (403), InputError, StoreError.
     """
     recurs = bool(found.get("rrule"))
     if found["active"] or (found["next"] and recurs and not permanently):

@@ -49,7 +49,7 @@ for _name, _why in notifiers().broken.items():
 
 
 def _allow(call: Call, rule: NotificationRule | None, _found: Document | None) -> None:
-    """Raise InputError if an enabled rule refers to a missing recipient or mail server. Disabling always works."""
+    """Raise InputError if a rule refers to a missing recipient or mail server. A disabled rule is not checked."""
     if rule is None or not rule.enabled:
         return
     demand_complete(call, rule)

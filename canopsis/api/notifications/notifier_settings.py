@@ -1,4 +1,7 @@
-"""CRUD routes for receivers and notification rules, whose notifier validates the settings and masks the secrets."""
+"""Builds the CRUD routes for receivers and notification rules.
+
+Both have settings for a notifier, such as mail or a webhook, which validates those settings and masks their secrets.
+"""
 
 from __future__ import annotations
 

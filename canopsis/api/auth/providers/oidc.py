@@ -141,7 +141,10 @@ def _verified_mail(claims: Claims) -> str:
 
 
 def _groups(claims: Claims, path: str) -> frozenset[str]:
-    """Return the groups in the claim ``path``. If that claim is ``email``, an unverified address is ignored."""
+    """Return the user's groups from the claim ``path``.
+
+    With the claim ``email``, the address itself serves as the group, unless the issuer marks it as unverified.
+    """
     found = _verified_mail(claims) if path == "email" else _claim(claims, path)
     return frozenset(string_values(found))
 
