@@ -1,7 +1,7 @@
-"""Declares a setting of a configuration file: ``name: Annotated[type, setting(…)] = default``.
+"""Helpers to declare the settings of configuration files, as ``name: Annotated[type, setting(…)] = default``.
 
-The field is the only declaration. ``ops.config_files`` reads, checks, explains and documents the files from it.
-A module that declares settings imports no client library, so that ``service`` starts fast.
+``ops.config_files`` parses, validates and documents the files from these declarations alone. A module that declares
+settings must not import a client library, so that the ``service`` command starts fast.
 """
 
 from __future__ import annotations

@@ -46,7 +46,8 @@ class Stage:
     Attributes:
         local: The next engines in this process.
         remote: The next engines in other processes.
-        moves: Whether an event whose entity changed is requeued to its new partition. If not, it is forwarded.
+        moves: Whether an event that the engine reassigns to another entity is requeued to that entity's partition.
+            If False, it goes straight to the next engines.
     """
 
     engine: Engine
@@ -203,7 +204,7 @@ def _first_poison(retry: Callable[[Sequence[Unit]], Effects | Exception], units:
 
 
 def _retry(stage: Stage, envelope: Envelope, ctx: Context, units: Sequence[Unit]) -> Effects | Exception:
-    """Clear the engine's cache, then process part of a batch again."""
+    """Clear the engine's cache and run it on ``units``, a part of a failed batch. Return its effects or its error."""
     stage.engine.forget(None)
     if not units:
         return Effects()

@@ -55,7 +55,7 @@ _MAX_RECONNECT_PAUSE = 10.0
 
 @dataclass(frozen=True, slots=True)
 class ProcessedBatch:
-    """A batch that has passed the engines: its number of messages, their content, and the results."""
+    """A batch of messages that the engines have processed, with its results and the database writes to apply."""
 
     messages: int
     taken: ReceivedBatch
@@ -143,8 +143,8 @@ class Runner:
     ) -> list[ProcessedBatch]:
         """Run messages through the engines, then write and publish the results. The caller acknowledges them.
 
-        A backlog is split into batches of different partitions, and each is processed while the previous one is being
-        written. Raises Fenced, TransportError, StoppingError.
+        A backlog is split into batches that share no partition, so that one can be processed while the previous one is
+        being written. Raises Fenced, TransportError, StoppingError.
         """
         parts = self.intake.split(deliveries) if self.overlaps_writes else [deliveries]
         batches: list[ProcessedBatch] = []
@@ -183,7 +183,7 @@ class Runner:
     def _publish(
         self, batch: ProcessedBatch, rejected: Rejections, outbox: Outbox, alive: Callable[[], object]
     ) -> None:
-        """Publish a batch's output after its writes. Rejected writes and messages are stored as dead letters."""
+        """Publish the output of a written batch. Store what the database or the publisher rejected as dead letters."""
         rejected = rejected + outbox.publish(batch.outcome)
         if rejected:
             self._pipeline.forget(None)
@@ -254,9 +254,10 @@ class Runner:
             _LOG.debug("%s dropped %s by rule %s: %s", engine, drop.event_id, drop.rule, drop.reason)
 
     def record_marks(self, passed: Sequence[tuple[str, str]], alive: Callable[[], object]) -> None:
-        """Record that these sentinel messages, and so all earlier messages in their queues, have been processed.
+        """Record that marker messages have been processed, and with them all earlier messages in their queues.
 
-        ``passed`` has (sentinel id, queue) pairs. A lost sentinel is sent again.
+        ``passed`` has (marker id, queue) pairs. A backup sends the markers and waits for them, and resends any that is
+        lost.
         """
         if passed:
             self._store.write(marks.passed(passed), alive)
@@ -405,7 +406,7 @@ class _Session:
             self._runner.unmark_suspect(key)
 
     def _handle(self, deliveries: Sequence[Delivery]) -> bool:
-        """Process a group of messages. Returns False if the messages after them must not be processed now."""
+        """Process a group of messages. Returns False to skip the rest: the process is stopping or lost a partition."""
         try:
             batches = self._runner.handle(deliveries, self._outbox, self._alive)
         except StoppingError:

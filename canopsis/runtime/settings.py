@@ -75,7 +75,7 @@ class ChainSettings:
     def entries(self, process: str, registry: Registry) -> tuple[str, ...]:
         """Return the engines of a process that need queues, because their input comes from outside the process.
 
-        In a partitioned process, an engine that moves events between partitions needs queues too.
+        If the process reads partitioned queues, this includes any engine that can requeue events to other partitions.
         """
         fed = {name for engine in self.engines if engine.process != process for name in engine.next}
         own = [engine.name for engine in self.of_process(process)]
@@ -121,7 +121,7 @@ class ChainSettings:
             registry[engine.name].check(registry[engine.name].read(engine.options))
 
     def links(self) -> list[Link]:
-        """Convert the engines to the ``Link`` objects that chain validation takes."""
+        """Return each engine's name, next engines, process and instance count, for validating the engine chain."""
         return [Link(engine.name, engine.next, engine.process, engine.instances) for engine in self.engines]
 
 

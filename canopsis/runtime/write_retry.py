@@ -48,9 +48,9 @@ class RetryingStore:
     def write(self, writes: Writes, alive: Callable[[], object], claim: Claim = UNFENCED) -> Rejections | None:
         """Apply a batch's writes. Return rejected documents as dead letters, or None if the process is stopping.
 
-        Guarded (fenced) writes go first, because their failure cancels the rest. Others are retried until they succeed.
-        Raises Fenced if a partition was lost, or if a database failure left the result of the guarded writes unknown.
-        The batch must then be redelivered; whatever was already written is recognised as a duplicate.
+        The writes that need a transaction go first, and the others are then retried until they succeed. Raises Fenced
+        if another instance has taken over a partition of ``claim``, or if the transaction's result is unknown. The
+        batch must then be redelivered; whatever was already written is recognised as a duplicate.
         """
         guarded, left = write.split(writes)
         try:

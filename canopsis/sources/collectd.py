@@ -38,7 +38,10 @@ Value = int | float | None
 
 @dataclass(frozen=True, slots=True)
 class ValueList:
-    """A collectd value list: the values of one identifier at one time. Without ``sources``, types.db is used."""
+    """A collectd value list: the values of one identifier at one time.
+
+    ``sources`` gives the name and type of each value. If it is None, they are looked up in collectd's types.db.
+    """
 
     host: str
     plugin: str

@@ -27,8 +27,8 @@ class WebhookRequest:
         now: The time of receipt, in seconds since the epoch.
         labels: The labels that distinguish alerts with the same name. Empty means the source's default.
         name: The last segment of the URL path.
-        rules: The active rules of the kind that the source declares.
-        component: The labels that can name the component, in order of preference. Empty means the default.
+        rules: The active user-written rules that convert the payload, if this webhook source uses any.
+        component: The labels that can name the component (host), in order of preference. Empty means the default.
     """
 
     now: float
@@ -60,7 +60,7 @@ class Source:
     Attributes:
         kind: Its name in the URL, and the ``connector`` of its events.
         suffixes: Paths that the sending tool appends to the URL by itself.
-        rules: The kind of rules that it uses, if any. See ``webhooks/generic.py``.
+        rules: The kind of user-written rules that convert its payloads to events, if it uses any.
         decode: Decodes the request body.
     """
 

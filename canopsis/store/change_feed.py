@@ -1,7 +1,8 @@
 """A change feed from the event workers to the periodic jobs, written in the transaction that changes the alarms.
 
-Each batch is one document per topic, ``{_id, topic, at, created, items}``, where ``items`` is a JSON list in bytes. A
-job deletes the entries that it has processed, so it never has to scan the open alarms to find the few that changed.
+It saves the jobs from scanning the open alarms to find the few that changed. Each job, such as grouping, reads its own
+``topic`` and deletes the entries that it has processed. A batch of events adds one entry per topic,
+``{_id, topic, at, created, items}``, where ``items`` is a JSON list in bytes.
 
 If the items are alarm ids, the entry also has ``alarms``: a snapshot of each, with the values of its ``fields``.
 """
@@ -58,7 +59,7 @@ def insert_entry(topic: str, items: Sequence[object], new_id: str, now: float) -
 
 
 def insert_alarms(topic: str, alarms: Sequence[Alarm], fields: Collection[str], new_id: str, now: float) -> Insert:
-    """Return the insert that adds a snapshot of each alarm to the change feed. It holds only ``fields``."""
+    """Return the insert that adds these alarms to the change feed, with their ``fields``, ``rev`` and ``open``."""
     names = sorted({"rev", "open", *fields}.intersection(Alarm.__struct_fields__))
     entry = insert_entry(topic, [alarm.id for alarm in alarms], new_id, now)
     entry.document.update(fields=names, alarms=msgspec.json.encode(list(map(attrgetter(*names), alarms))))
@@ -83,7 +84,10 @@ class ChangedAlarms:
 
 
 def unread_alarms(db: Store, topic: str, fields: Collection[str], enough: int) -> ChangedAlarms:
-    """Return the oldest unprocessed alarm changes of a topic, stopping after about ``enough``. Raises StoreError."""
+    """Return the oldest unprocessed alarm changes for one reader (``topic``) of the change feed. Raises StoreError.
+
+    Reading stops after about ``enough`` changes. ``fields`` names the alarm fields that the reader needs.
+    """
     needed = set(fields).intersection(Alarm.__struct_fields__)
     changed, count = ChangedAlarms(), 0
     with store_errors("reading the change feed"), _entries(db, topic) as entries:
@@ -151,12 +155,12 @@ def is_subscribed(db: Store, now: float) -> bool:
 
 
 def pending_since_update(since: float | None) -> Operation:
-    """Return the write that records since when a regrouping of alarms has been pending. None clears it."""
+    """Return the write that records since when alarms have been waiting to move to their new group. None clears it."""
     return Delete(_UNSETTLED) if since is None else Upsert(_UNSETTLED, {"$set": {"topic": _UNSETTLED, "at": since}})
 
 
 def grouped_until(db: Store) -> float | None:
-    """Return the time of the oldest alarm change that grouping has not processed yet, if any. Raises StoreError."""
+    """Return the time up to which alarms are grouped by root cause, or None if none is waiting. Raises StoreError."""
     topics = [GROUPING, _UNSETTLED]
     with store_errors("reading the change feed"):
         found = db[COLLECTION].find_one({"topic": {"$in": topics}}, ["at"], sort=[("at", ASCENDING)])

@@ -25,7 +25,10 @@ TIME_LIMIT = 4.0
 
 
 def evaluate(db: Store, metric: ComputedMetric, now: float) -> ComputedValue:
-    """Return a computed metric's current result, which has no value if inputs were cut short. Raises StoreError."""
+    """Compute a metric from its stored input metrics. Raises StoreError.
+
+    If the inputs are too large or too slow to read in full, the result has a reason instead of a value.
+    """
     since, deadline = now - seconds_of(metric.window, "window"), monotonic() + TIME_LIMIT
     try:
         values = {each.name: _values(db, metric, each, (since, now), deadline) for each in metric.inputs}

@@ -76,7 +76,7 @@ def add_history(db: Store, resolved: Sequence[Alarm], entity_ids: Collection[str
 
 
 def add_metrics(db: Store, series: Mapping[tuple[str, str, str], Sequence[Value]]) -> None:
-    """Store past values by entity id, metric name and unit. Raises StoreError."""
+    """Store the demo's past metric values. ``series`` is keyed by (entity id, metric, unit). Raises StoreError."""
     names, hours = [], []
     for (entity_id, metric, unit), values in series.items():
         key = metrics.name(entity_id, metric).document["_id"]
@@ -116,7 +116,7 @@ def add_report_activity(db: Store, by_day: Mapping[date, Mapping[str, Sums]], si
 def remove_from_reports(db: Store, record: DemoRecord, now: float) -> None:
     """Trigger a rebuild of the report totals without the demo's data. Raises StoreError.
 
-    Events, pages and on-call time since the demo was added are recounted, except on days whose data has expired.
+    Events, notifications and on-call time are recounted from when the demo was added, except where they have expired.
     """
     with store_errors("removing the demo"):
         events_kept = db[event_log.COLLECTION].index_information().get(expiry.INDEX, {}).get("expireAfterSeconds", inf)
@@ -130,7 +130,10 @@ def remove_from_reports(db: Store, record: DemoRecord, now: float) -> None:
 
 
 def unused_own_hosts(db: Store) -> list[str]:
-    """Return the ids of the virtual hosts for business services and computed metrics that have no services left."""
+    """Return the ids of the built-in hosts that no longer have any service.
+
+    Business services and computed metrics are each stored as the services of one such host.
+    """
     with store_errors("reading the demo"):
         names = (business_service.SOURCE["component"], computed_metric.SOURCE["component"])
         return [id_of(each) for each in names if not db[entities.COLLECTION].find_one({"parents": id_of(each)})]

@@ -30,7 +30,7 @@ ANY_INFO = INFOS + ANY_KEY
 
 
 def of_facts(team: Teams, owner: Owners, parent: Parents, infos: Infos) -> list[Condition]:
-    """Return the patterns that filter alarm documents by team, owner, parent and infos. Raises InputError."""
+    """Return the patterns that filter alarms by team, owner, parent and custom attributes. Raises InputError."""
     by_field = {"team": team, "owner": owner, "parents": parent}
     return [any_of(field, names) for field, names in by_field.items() if names] + of_infos(infos)
 
@@ -47,7 +47,7 @@ class FactQuery(Query, frozen=True):
     infos: Infos = msgspec.field(name=ANY_INFO, default=())
 
     def selection(self) -> Selection:
-        """Return these filters as an entity selection. An empty selection matches all entities. Raises InputError."""
+        """Return these filters as a list of conditions on entities. If empty, it matches all. Raises InputError."""
         return selection_of(self._facts())
 
     def _facts(self) -> list[tuple[str, str]]:
@@ -77,7 +77,10 @@ class SubjectQuery(FactQuery, frozen=True):
     literal: Literally = False
 
     def pattern(self, words: str, searched: Sequence[str]) -> Condition:
-        """Return the match pattern for these filters plus a text search in ``searched``. Raises InputError."""
+        """Return a pattern for these filters, plus a search for ``words`` in the fields ``searched``.
+
+        Raises InputError.
+        """
         every = [named({"tags": each}, literal=self.literal) for each in self.tag or ()]
         every += all_words(words, searched, literal=self.literal).get("$and", [])
         found = named(names_of(self), literal=self.literal) | given(state=self.state, entity_id=self.entity_id)

@@ -1,4 +1,7 @@
-"""Stores each host's latest forecast of when it will hit a limit, such as a full disk. Times are the database's."""
+"""Stores each host's latest forecast of when it will hit a limit, such as a full disk.
+
+Reports are dated by the database's clock.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,10 @@ MAX_HOSTS = 100
 
 
 def put(db: Store, host: str, limits: Sequence[Limit]) -> None:
-    """Replace the resource limits that ``host`` last reported. Raises StoreError."""
+    """Store a host's forecasts of when it will hit limits, such as a full disk, replacing its previous ones.
+
+    Raises StoreError.
+    """
     change = {"$set": {"limits": msgspec.to_builtins(limits)}, "$currentDate": {"at": True}}
     with store_errors("saving forecasts"):
         db[COLLECTION].update_one({"_id": host}, change, upsert=True)

@@ -98,7 +98,7 @@ def listing(db: Store, query: HostQuery, scope: Scope | None) -> Page:
 
 
 def _weights(db: Store, scope: Scope | None) -> dict[str, int]:
-    """Return how bad the worst alarm of each host is. Hosts without a problem are omitted."""
+    """Return a sort weight for each host with a problem; higher is worse. Its own alarm outranks its services'."""
     weight = {"$arrayElemAt": [list(WEIGHTS), "$state"]}
     own_bonus = {"$cond": [{"$gt": ["$resource", ""]}, 0, _HOST_WEIGHT]}
     stages: list[Document] = [

@@ -1,4 +1,7 @@
-"""Stores the last check event of each alert whose recovery will name only an alert key. All web servers share it."""
+"""Stores the last check event of each alert that its sender identifies by a key, such as PagerDuty's ``dedup_key``.
+
+A request to close the alert has only that key and may reach any web server, which looks up the host and service here.
+"""
 
 from __future__ import annotations
 

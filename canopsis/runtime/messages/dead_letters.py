@@ -100,7 +100,10 @@ def _body(body: bytes) -> Document:
 
 
 def _counted(document: Document, before: Upsert | None) -> Upsert:
-    """Return an upsert that inserts or counts a dead letter. ``before`` is this batch's upsert for the same id."""
+    """Return an upsert that stores a dead letter, or increments its count if it is already stored.
+
+    ``before`` is an earlier upsert for the same id in this batch, if any. The result includes and replaces it.
+    """
     change = (
         {"$inc": {"count": 1}, "$min": {"first": document["first"]}, "$max": {}} if before is None else before.change
     )

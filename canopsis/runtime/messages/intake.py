@@ -85,7 +85,7 @@ class ReceivedBatch:
             outcome.tallies.setdefault(engine, Tally()).add(Tally(1, 0, 0, 1))
 
     def time_in(self, outcome: BatchResult, now: float) -> None:
-        """Record each engine's latency in ``outcome``: the age of its oldest message."""
+        """Record each engine's latency in ``outcome``: the time since its oldest message in this batch was queued."""
         for engine, received in self.oldest.items():
             outcome.tallies.setdefault(engine, Tally()).latency = max(0.0, now - received)
 
@@ -140,7 +140,7 @@ class Intake:
                 consumer.remove(queue_name(name, number))
 
     def split(self, deliveries: Sequence[Delivery]) -> list[Sequence[Delivery]]:
-        """Split a backlog into batches of different partitions, where possible. Each queue keeps its order."""
+        """Split a backlog of messages into batches that, where possible, share no partition. Queue order is kept."""
         largest = self.pace.messages()
         smallest = min(largest, self.pace.messages_in(MIN_BATCH_SECONDS))
         if len(deliveries) < 2 * smallest:

@@ -19,10 +19,10 @@ DEFAULT_EXCHANGE = ""
 
 
 class Outbox:
-    """Publishes the results of batches to the broker.
+    """Publishes the output of the engines to the broker.
 
-    If ``holds`` is true, events for partition queues are buffered. Call ``release`` to send them before acknowledging
-    the messages that they came from.
+    If ``holds`` is true, events for partitioned queues are buffered, to be sent in larger messages. Call ``release`` to
+    send them before acknowledging the input messages that they came from.
     """
 
     def __init__(
@@ -52,7 +52,7 @@ class Outbox:
         return dead
 
     def hurry(self, entities: Iterable[str]) -> None:
-        """Flush the partitions of the given entities, without waiting for confirms. Raises TransportError."""
+        """Send the events buffered for these entities' partitions; do not await confirms. Raises TransportError."""
         urgent = {partition_of(entity, self._partitions) for entity in entities}
         for message in self._take([key for key in self._held if key[1] in urgent]):
             self._send(message)

@@ -19,7 +19,7 @@ class Health:
         self.state = "starting"
 
     def say(self, state: str) -> bool:
-        """Set the process state. If the part before the colon has changed, log the state and return True."""
+        """Set the process state, ``summary`` or ``summary: detail``. If the summary changed, log it and return True."""
         with self._lock:
             changed = state.partition(":")[0] != self.state.partition(":")[0]
             self.state = state[:_LENGTH]

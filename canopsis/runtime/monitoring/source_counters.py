@@ -58,7 +58,7 @@ def add(counts: Counts, more: Mapping[tuple[str, CounterName], int]) -> None:
 
 
 class SourceCounts:
-    """The per-source event counts of a process since it started. Thread-safe."""
+    """Counts rejected, late and duplicate events, and warnings, per source since the process started. Thread-safe."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -84,7 +84,7 @@ class SourceCounts:
             self._published |= counts
 
     def documents(self) -> list[Document]:
-        """Return the top sources in the format of the database and the API: ``{source, <kind>: n}``."""
+        """Return the sources with the highest counts, each as ``{source, <counter name>: n}``, to store or show."""
         with self._lock:
             ranked = sorted(self._counts.items(), key=lambda item: (-sum(item[1].values()), item[0]))
             return [

@@ -92,7 +92,10 @@ class Lease:
         self._changed.set()
 
     def end(self, failure: str = "") -> None:
-        """Release the lease so that others take over at once. A ``failure`` stays in the status. Never raises."""
+        """Release the lease so that other instances take over at once. Never raises.
+
+        ``failure`` is the error that ends this instance, if any. It is stored for the operator to see.
+        """
         self._failure = failure
         self._stop.set()
         self._changed.set()

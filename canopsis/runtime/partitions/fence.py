@@ -33,7 +33,7 @@ class Fence:
         return replace(self._me, names=names)
 
     def lose(self, partitions: Collection[int] | None = None) -> None:
-        """Mark partitions (all if None) as not held, so that their next batch acquires the fence again.
+        """Mark partitions (all if None) as not owned, so that the next batch acquires the right to write to them again.
 
         The caller must also clear their cached state, because another instance may own them in the meantime.
         """

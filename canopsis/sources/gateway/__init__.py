@@ -1,7 +1,7 @@
-"""Decodes the protocols that the gateway receives into messages. Nothing here opens a socket.
+"""Decodes the protocols that the gateway receives, such as SNMP and syslog. Nothing here opens a socket.
 
-A message is a JSON object. The gateway adds ``kind``, ``id``, ``received`` and ``sender``; mappers on the site turn it
-into events.
+Each input becomes a message, a JSON object. The gateway adds ``kind``, ``id``, ``received`` and ``sender`` and forwards
+it to Canopsis, where mapping rules turn it into events.
 """
 
 from typing import Any

@@ -37,10 +37,10 @@ class Downtime(NamedTuple):
 
 
 class IcingaState(msgspec.Struct):
-    """The open problems, acknowledgements and downtimes of Icinga, as last sent to the site.
+    """The open problems, acknowledgements and downtimes of Icinga, as last forwarded to Canopsis.
 
-    After a reconnect, those that have vanished are ended. A checkable is Icinga's term for a host or service, and is
-    named ``HOST`` or ``HOST!SERVICE``.
+    It shows what has ended in Icinga while the connection was down. A checkable is Icinga's term for a host or service,
+    and is named ``HOST`` or ``HOST!SERVICE``.
 
     Attributes:
         problems: The hard state of each checkable that is not OK.
@@ -54,10 +54,10 @@ class IcingaState(msgspec.Struct):
 
 
 class IcingaTracker:
-    """Converts the data of one Icinga connection to events. Call the ``compare_`` methods first, then ``apply``.
+    """Converts the data of one Icinga connection to events, and keeps ``state`` up to date as they are yielded.
 
-    The methods are generators that update ``state``. Objects are the ``results`` of Icinga's API. ``parents`` has
-    the parents of each entity by its id.
+    First pass Icinga's current objects (the ``results`` of its API) to the ``compare_`` methods. Then pass each line of
+    its event stream to ``apply``. ``parents`` maps an entity id to the parents to include in its events.
     """
 
     def __init__(self, name: str, state: IcingaState) -> None:

@@ -34,7 +34,7 @@ _DAEMON = re.compile(r"mailer-daemon(@|$)", re.IGNORECASE)
 class _BoundedHeaders(Compat32):
     """An email policy that truncates header values and removes NUL characters.
 
-    Python's header parsers raise on NUL and take minutes on long values, above all those of its default policy.
+    Python's header parsers, especially in ``email.policy.default``, raise on NUL and take minutes on long values.
     """
 
     def header_source_parse(self, sourcelines: list[str]) -> tuple[str, str]:

@@ -28,9 +28,9 @@ class Mapped(NamedTuple):
 
 
 def with_names(trap: Message, names: Mapping[str, str]) -> Message:
-    """Return the trap with added fields: its ``name``, its variables by name and by position, and their ``index``.
+    """Return an SNMP trap with the fields ``name``, ``vars`` (by name), ``values`` (by position) and ``index`` added.
 
-    The index is what follows the name in the OID of the first variable that has one, such as the 7 of ifDescr.7.
+    ``names`` maps OIDs to names. ``index`` is the first instance suffix among the variables: the 7 of ifDescr.7.
     """
     varbinds = [each for each in trap.get("varbinds") or () if isinstance(each, dict)]
     variables: dict[str, Any] = {}

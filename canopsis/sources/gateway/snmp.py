@@ -131,7 +131,7 @@ class Decoder:
         return encode(SEQUENCE, context, encode(_REPORT, encode_integer(request_id), _NO_ERROR, varbinds))
 
     def _packet(self, message_id: int, scoped_pdu: bytes, now: float, *, name: bytes, level: int) -> bytes:
-        """Build a v3 packet from our engine. With a ``level``, it is signed or also encrypted as the user ``name``."""
+        """Build an outgoing SNMPv3 packet. The ``level`` flags say whether to sign and encrypt it as user ``name``."""
         engine_id, clock, salt = self._engine.id, self._engine.clock(now), b""
         if level & _ENCRYPTED:
             salt, encrypted = self._users[name].encrypt(engine_id, clock, scoped_pdu)

@@ -142,7 +142,7 @@ class StreamSplitter:
         return bytes(self._buffer[counted.end() if counted else 0 :]).strip()
 
     def _skip(self) -> bool:
-        """Drop what is left of a truncated line. Return whether the next line can begin."""
+        """Discard the buffered remainder of a line that was too long. Return whether its end has been reached."""
         if self._bytes_to_skip:
             count = min(self._bytes_to_skip, len(self._buffer))
             self._bytes_to_skip -= count

@@ -37,7 +37,7 @@ def _regex(text: object) -> str:
 
 
 def draft_mapper(example: Message) -> dict[str, Any]:
-    """Return a mapper that opens a warning for messages like the example, with the example as its test."""
+    """Draft a mapping rule that opens a warning for messages like ``example``, and has the example as a test case."""
     kind = example["kind"]
     conditions: dict[str, Any]
     fields: dict[str, Any]

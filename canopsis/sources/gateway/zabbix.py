@@ -1,4 +1,4 @@
-"""Compares the problems in Zabbix's API with those that the site has received."""
+"""Polls Zabbix's API for problems, and finds what has changed since they were last forwarded to Canopsis."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class ZabbixState(msgspec.Struct):
     """The Zabbix problems that the gateway has already forwarded.
 
     Attributes:
-        problems: For the id of each open problem, the id of its last acknowledgement or removal of one, or else 0.
+        problems: Maps each open problem's id to the id of its last acknowledge or unacknowledge action, or to 0.
         last_event: The highest id of a problem, open or not. It is None before the first poll.
     """
 
@@ -82,7 +82,7 @@ def _recent_problem_ids(api: ZabbixApi, last_event: int | None) -> set[str]:
 def _recoveries(api: ZabbixApi, problem_ids: Collection[str]) -> dict[str, Json]:
     """Return the recovery event of each resolved problem in ``problem_ids``, by problem id.
 
-    A problem that has vanished may still be open: the API user may have lost access to its host.
+    A problem that Zabbix no longer returns is not counted as resolved: the API user may have lost access to its host.
     """
     if not problem_ids:
         return {}
@@ -95,7 +95,10 @@ def _recoveries(api: ZabbixApi, problem_ids: Collection[str]) -> dict[str, Json]
 
 
 def _problem_events(api: ZabbixApi, problems: Collection[Json]) -> Iterator[Json]:
-    """Yield problems in the format of a Zabbix connector. Skip disabled triggers and hosts, which never recover."""
+    """Yield problems in the format that Zabbix's streaming connectors send.
+
+    Problems of disabled triggers and hosts are skipped, because they never recover.
+    """
     if not problems:
         return
     is_renamed = api.version >= _FIRST_WITH_HOST_GROUPS

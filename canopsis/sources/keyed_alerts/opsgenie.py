@@ -30,7 +30,7 @@ class OpsgenieAlert(msgspec.Struct, kw_only=True):
 
 
 class OpsgenieAction(msgspec.Struct, kw_only=True):
-    """Who acts on an alert, and why."""
+    """The body of an Opsgenie request that acts on an alert, such as closing it: who acts, and why."""
 
     user: str | None = None
     source: str | None = None

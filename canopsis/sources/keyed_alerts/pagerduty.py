@@ -15,7 +15,7 @@ _STATES = {"critical": 2, "error": 2, "warning": 1, "info": 1}
 
 
 class PagerDutyPayload(msgspec.Struct, kw_only=True):
-    """What happened. Only a trigger needs a summary."""
+    """The details of a PagerDuty event. `summary` is required only to trigger an alert."""
 
     summary: str = ""
     source: str | None = None

@@ -46,8 +46,8 @@ class PolledChange(msgspec.Struct, kw_only=True):
     """A change that a gateway has found in the API of Zabbix.
 
     Attributes:
-        server: The `connector_name`.
-        event: A problem or a recovery. With an action, it only names the problem.
+        server: The name of the Zabbix server, used as the `connector_name` of the events.
+        event: A problem or a recovery. If `action` is set, it only identifies the problem acted on.
     """
 
     server: str

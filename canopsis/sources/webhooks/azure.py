@@ -63,7 +63,8 @@ def _is_resolved(alert: Mapping[str, Any], context: Mapping[str, Any]) -> bool:
 def _identity_fields(alert: Mapping[str, Any], context: Mapping[str, Any], now: float) -> Raw:
     """Return the event fields for an Azure alert's fingerprint and expiry.
 
-    Health alerts get none: Azure sends each update as a new alert, and the newest must replace the earlier ones.
+    Health alerts get neither. Azure sends each of their updates as a new alert, and distinct fingerprints would keep
+    the newest from replacing the earlier ones.
     """
     about = _object(context.get("properties"))
     if about.get("currentHealthStatus") or about.get("incidentType"):

@@ -76,7 +76,10 @@ def add(db: Store, entry: Entry) -> None:
 
 
 def conclude(db: Store, entry_id: str, status: int, reason: str, facts: Mapping[str, Any]) -> None:
-    """Add the outcome to an audit entry. ``facts`` may hold its ``before`` and ``after`` values. Raises StoreError."""
+    """Add a request's HTTP status and rejection reason to its audit entry. Raises StoreError.
+
+    ``facts`` may hold the changed object's old and new value, as ``before`` and ``after``.
+    """
     with store_errors("writing the audit trail"):
         outcome: Document = {"status": status, "reason": reason} | _encode_values(facts)
         db[COLLECTION].update_one({"_id": entry_id, "status": None}, {"$set": outcome})

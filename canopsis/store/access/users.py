@@ -59,7 +59,7 @@ class AuthKey(msgspec.Struct, frozen=True):
     Attributes:
         role: If set, limits the key to this role's permissions.
         until: The Unix time when it expires, or None for never.
-        state_scale: The default state scale for events sent with this key.
+        state_scale: The default meaning of the state numbers 0 to 3 in events sent with this key.
     """
 
     id: str
@@ -186,7 +186,7 @@ def read(document: Document) -> User:
 
 
 def revision(document: Document | None) -> int:
-    """Return a user document's revision: 0 if there is no document, and 1 if an earlier release stored it."""
+    """Return a user document's revision: 0 if there is no document, and 1 if it predates the ``rev`` field."""
     return int(document.get("rev", 1)) if document else 0
 
 

@@ -195,10 +195,10 @@ class OpenAlarmCount:
 
 
 def listing(db: Store, query: AlarmQuery) -> Page:
-    """Return a page of alarms. The default order is newest first, or most recently resolved first.
+    """Return a page of alarms, by default the newest first (resolved ones: by time of resolution).
 
-    With ``query.fold``, alarms grouped under a root cause are hidden, and count only in ``counts["alarms"]``. Raises
-    InputError, StoreError.
+    With ``query.fold``, alarms grouped under a root cause are left out of the page and its total, but included in
+    ``counts["alarms"]``. Raises InputError, StoreError.
     """
     default = "-resolved" if query.show == "resolved" else _LIST.default_sort
     # The sort indexes begin with ``open``, so the query must constrain that field even to list all alarms.
@@ -215,7 +215,10 @@ def listing(db: Store, query: AlarmQuery) -> Page:
 
 
 def _as_listed(db: Store, alarm: Document) -> Document:
-    """Return an alarm without ``steps``. Pass a resolved alarm with its steps: its worst state is derived from them."""
+    """Return an alarm as lists show it: without its history (``steps``), and with its worst state if it is resolved.
+
+    A resolved alarm must be passed with its ``steps``, from which the worst state is computed.
+    """
     if not alarm["open"]:
         alarm = alarm | _worst_state(_with_older_steps(db, alarm) if needs_older_steps(alarm) else alarm)
     return {name: value for name, value in alarm.items() if name != "steps"}
@@ -227,7 +230,10 @@ def _worst_state(alarm: Document) -> Document:
 
 
 def causes(db: Store, query: AlarmQuery, within: Scope | None) -> frozenset[str]:
-    """Return the ids of the root causes whose grouped alarms this query hides. Raises InputError, StoreError."""
+    """Return the ids of the root cause alarms that match ``query``, so that a list can hide the alarms under them.
+
+    The result is empty unless ``query.fold`` is set. Raises InputError, StoreError.
+    """
     if not query.fold:
         return frozenset()
     wanted = restrict_to_scope(_LIST, {"$and": [LEADING, condition(query)]}, within)
@@ -287,7 +293,7 @@ def listed(db: Store, alarm_ids: Sequence[str], session: ClientSession | None = 
 
 
 def get_with_steps(db: Store, alarm_id: str) -> Document | None:
-    """Return an alarm with its recent history, including steps stored in separate segments. Raises StoreError."""
+    """Return an alarm with its recent history, including entries archived in other documents. Raises StoreError."""
     alarm = get(db, alarm_id)
     if alarm is None:
         return None
@@ -328,7 +334,10 @@ def followers_of(db: Store, cause_id: str) -> list[tuple[str, str]]:
 
 
 def summaries_by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
-    """Return the alarms with these ids, without their steps, output texts and infos. Raises StoreError."""
+    """Return the alarms with these ids, without their history, output texts and custom attributes.
+
+    Raises StoreError.
+    """
     with store_errors("reading alarms"):
         found = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}, _WITHOUT_LARGE_FIELDS))
     return [msgspec.convert(document, Alarm) for document in found]
@@ -344,7 +353,7 @@ def latest(db: Store, entity_ids: Sequence[str], count: int = 5) -> list[Alarm]:
 
 
 def due(db: Store, now: float, limit: int = 1000, but: Collection[tuple[str, float]] = ()) -> list[Alarm]:
-    """Return the alarms whose timer is due at ``now``, earliest first, without their steps, texts and infos.
+    """Return the alarms whose timer is due at ``now``, earliest first, without large fields such as the history.
 
     ``but`` lists (id, ``wake_at``) pairs to skip, which still count towards ``limit``. A document that is not a valid
     alarm is logged and skipped. Raises StoreError.
@@ -376,8 +385,8 @@ def coverable(
 ) -> list[Document]:
     """Return the open alarms that maintenance windows may affect, with only some of their fields.
 
-    An alarm is included if it may match one of ``patterns``, or is already under one of ``windows`` (None: any). It has
-    the names of its entity, ``maintenance`` and ``fields``. Raises StoreError.
+    An alarm is included if it may match one of ``patterns``, or is already under one of ``windows`` (None: any). Only
+    its entity's names, its ``maintenance`` field and the given ``fields`` are read. Raises StoreError.
     """
     choices = [narrowed(each, stored_field) for each in patterns]
     choices.append({"maintenance.window": {"$gt": ""} if windows is None else {"$in": list(windows)}})
@@ -411,7 +420,7 @@ def first_followers(db: Store, alarm_id: str, most: int) -> list[Document]:
 
 
 def stored_field(name: str) -> str | None:
-    """Return the alarm document's field for a field of a rule pattern, or None if MongoDB cannot filter on it."""
+    """Return ``name``, a field used in a rule's pattern, if MongoDB can filter alarms on it, and otherwise None."""
     first, *rest = name.split(".")
     is_info = first == "infos" and len(rest) == 1 and rest[0][:1] not in "$"
     plain = (*subject.NAMES, "entity_id", "tags", "team", "owner", "parents", "business_services")
@@ -421,7 +430,7 @@ def stored_field(name: str) -> str | None:
 def with_timers(db: Store, limit: int = 1000) -> list[Alarm]:
     """Return the open alarms whose timers may need recomputing, because the configured delays may have changed.
 
-    This includes alarms without a timer that an engine of the previous release changed after the migration. It scans
+    This includes OK or cancelled alarms that lack a timer, which an older release can write during an upgrade. It scans
     the open alarms, so call it only when an engine starts. Raises StoreError.
     """
     untimed: Document = {"wake_at": None, "$or": _AWAITING_RESOLUTION}
@@ -432,9 +441,9 @@ def with_timers(db: Store, limit: int = 1000) -> list[Alarm]:
 
 
 def set_wake_at(db: Store) -> None:
-    """Migration: set a timer on open alarms that are OK or cancelled and were stored without ``wake_at``.
+    """Migration: give open alarms that are OK or cancelled the timer (``wake_at``) that will resolve them.
 
-    The engine reschedules a timer that fires too early. It is safe to run again. Raises StoreError.
+    The timer is due at once, and the engine reschedules it if that is too early. Safe to run again. Raises StoreError.
     """
     with store_errors("timing alarms"):
         old: Document = {"open": True, "wake_at": {"$exists": False}, "$or": _AWAITING_RESOLUTION}
@@ -556,7 +565,7 @@ def compile_matcher(query: AlarmQuery, folded: Collection[str] | None = None) ->
 
 
 def compile_immutable_matcher(query: AlarmQuery) -> Matcher:
-    """Return a predicate for whether an alarm could ever have matched ``query``, using only its immutable fields."""
+    """Return a predicate for whether an alarm could ever have matched ``query``, judged by fields that never change."""
     return pattern.compile({name: wanted for name, wanted in _pattern(query).items() if name in _IMMUTABLE_FIELDS})
 
 

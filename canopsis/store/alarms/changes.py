@@ -85,7 +85,7 @@ def _open_stream(db: Store, position: str, session: ClientSession) -> ChangeStre
 def _read_batch(stream: ChangeStream[Document], position: str) -> tuple[str, Sequence[str]]:
     """Read the next batch from the change stream, and return the new position and the ids of the changed alarms.
 
-    The batch ends after ``BATCH_SECONDS``, or earlier if it has a change and no other follows immediately.
+    The batch ends after ``BATCH_SECONDS``, when it is full, or as soon as it is not empty and the stream is idle.
     """
     end = time.monotonic() + BATCH_SECONDS
     changed: dict[str, None] = {}

@@ -88,7 +88,10 @@ def listing(db: Store, query: GroupQuery) -> Page:
 
 
 def _grouping(query: GroupQuery) -> list[Document]:
-    """Return the aggregation stages that count alarms. Arrays are unwound after a first grouping, which is cheaper."""
+    """Return the aggregation stages that count alarms by the values of the field ``query.by``.
+
+    Array values, such as tags, are unwound only after a first grouping, when there are fewer documents.
+    """
     unmarked = [{"$lte": [f"${name}", None]} for name in HANDLED_BY]
     is_unhandled = {"$cond": [{"$and": [{"$gt": ["$state", 0]}, *unmarked]}, 1, 0]}
     # When grouped alarms are hidden, their cause takes the worst state among them.

@@ -19,9 +19,10 @@ def grouped_under_pattern(causes: Collection[str]) -> Condition:
 
 
 def without_followers(wanted: Condition, causes: Collection[str]) -> Condition:
-    """Return the pattern ``wanted``, excluding alarms grouped under ``causes``, which must be in the same result.
+    """Extend the alarm filter ``wanted`` to exclude the alarms grouped under ``causes``, the root causes it matches.
 
-    An unfiltered list also hides grouped alarms that are OK or cancelled. A filter may be looking for exactly those.
+    If ``wanted`` just selects all open alarms, grouped alarms that are OK or cancelled are excluded too, whatever their
+    cause. Other filters keep them, because the user may be searching for them.
     """
     hidden = [*([grouped_under_pattern(causes)] if causes else []), *([_INACTIVE_FOLLOWERS] if wanted == _OPEN else [])]
     return {"$and": [wanted, {"$nor": hidden}]} if hidden else wanted

@@ -40,7 +40,7 @@ class UnhandledProblem(msgspec.Struct, kw_only=True):
     - ``state``: the worst state among the unhandled alarms.
     - ``unhandled``: their number.
     - ``since``: when the oldest of them opened, in Unix seconds.
-    - ``is_handled``: whether the cause itself is handled, so that the alarms grouped under it are new.
+    - ``is_handled``: whether the cause itself is handled, for example acknowledged, and only alarms under it are not.
     - ``output``, ``team``: those of the cause; empty if it is outside the caller's scope.
     """
 

@@ -2,9 +2,9 @@
 
 ``{_id, segments: [{alarm_id, older: id of the previous segment or "", steps: oldest first}]}``
 
-All segments of one batch share a document, because the overhead per document outweighs its content. It is written
-before the alarms that point to it, in the same transaction. A segment id is the document id plus an index. In documents
-of earlier releases, the document itself is the only segment.
+Segments are small, so all those from one batch of events share a document, to save MongoDB's overhead per document.
+That document is written before the alarms that point to it, in the same transaction. A segment id is the document id
+plus an index. In documents of earlier releases, the document itself is the only segment.
 """
 
 from __future__ import annotations
@@ -36,7 +36,10 @@ def document_of(segment: str) -> str:
 
 
 def insert(document: str, segments: Sequence[Segment]) -> Insert:
-    """Return the insert that stores ``segments`` as one document, in the same transaction as their alarms."""
+    """Return the insert that archives chunks of alarm history (``segments``) in one document with the id ``document``.
+
+    It runs in the same transaction as the changes to their alarms.
+    """
     found = [msgspec.to_builtins(segment) for segment in segments]
     for each in found:
         del each["_id"]
@@ -44,7 +47,7 @@ def insert(document: str, segments: Sequence[Segment]) -> Insert:
 
 
 def erase(db: Store, alarm_ids: Sequence[str]) -> None:
-    """Delete the older steps of these alarms. It scans the collection. Raises StoreError."""
+    """Delete the archived history entries of these alarms. It scans the collection. Raises StoreError."""
     own: Document = {"$in": list(alarm_ids)}
     # A segment's id contains its array index. Blank it instead of removing it, so that the others keep their ids.
     empty = {"alarm_id": "", "older": "", "steps": []}
@@ -98,10 +101,11 @@ def read_older_steps(db: Store, alarm_id: str, newest: str, most: int) -> tuple[
 
 
 def steps_of_events(db: Store, searches: Mapping[str, Collection[str]]) -> dict[str, list[Step]]:
-    """Return the archived history steps that some events created, by alarm id, oldest first. Raises StoreError.
+    """Return the archived history entries (steps) that given events created, by alarm id, oldest first.
 
-    ``searches`` maps the id of each alarm's newest segment to event ids. A search goes backwards, and stops at the
-    first segment without such a step. All alarms share each query, because a crash in a storm redelivers thousands.
+    ``searches`` maps the id of an alarm's newest archived chunk (segment) to the event ids to look for. Each search
+    goes backwards, and stops at the first chunk without a match. The searches share their queries, because thousands of
+    events can be redelivered after a crash. Raises StoreError.
     """
     found: dict[str, list[Step]] = {}
     while searches:

@@ -74,7 +74,7 @@ def _with_retries(step: Callable[[], T]) -> T:
 
 
 class _BackupRun:
-    """Takes one backup. Reads share a causally consistent session, so they see every change tracked so far."""
+    """Takes one backup. Its reads use a causally consistent session, so they never lag behind its change stream."""
 
     def __init__(self, db: Store, session: ClientSession, put: Callable[[Part], None]) -> None:
         self._db = db

@@ -41,9 +41,10 @@ _OPLOG_GAP = (
 
 @dataclass(frozen=True, slots=True)
 class Position:
-    """A backup's position in the oplog: after the timestamp ``since``, and before the marker write ``mark``.
+    """The point in the oplog from which a point-in-time restore replays the changes made after a backup.
 
-    The backup may already include some of the changes in between. Replaying them is harmless.
+    Replay starts after the timestamp ``since``. ``mark`` is a random value that the backup wrote later, and that
+    identifies this oplog. The backup may already include some changes between the two; replaying them is harmless.
     """
 
     since: tuple[int, int]

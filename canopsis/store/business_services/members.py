@@ -34,7 +34,7 @@ class Candidate(NamedTuple):
     Attributes:
         subject: The fields that member patterns are matched against. None if the entity is deleted or disabled.
         sources: The ids of the sources that report on it.
-        recorded: The memberships stored in its document. None if there is no document.
+        recorded: The business services that its stored document lists. None if it is not stored.
     """
 
     entity_id: str
@@ -79,7 +79,7 @@ def silent_sources(db: Store) -> frozenset[str]:
 
 
 def container_updates(changes: Mapping[str, Containers]) -> list[Operation]:
-    """Return the writes that store each entity's business services. The context engine then updates their alarms."""
+    """Return the writes that store each entity's business services, and flag it so that its alarm is updated too."""
     groups: dict[Containers, list[str]] = {}
     for entity_id, containers in changes.items():
         groups.setdefault(containers, []).append(entity_id)
@@ -127,9 +127,9 @@ def evaluate(db: Store, definitions: Iterable[BusinessService], now: float, seco
 
 
 def failing_with(db: Store, host: str) -> dict[str, list[str]]:
-    """Return the entities that fail with a host, each with the ids of its business services. Raises StoreError.
+    """Return the entities that would fail if ``host`` did, each with its business service ids. Raises StoreError.
 
-    These are the host, the hosts whose parents all fail, and the services that run on or depend on those hosts.
+    These are the host, the hosts whose parents would all fail, and the services that run on or depend on those hosts.
     """
     found = db[entities.COLLECTION]
     with store_errors("reading entities"):

@@ -28,7 +28,7 @@ _GRACE_SECONDS = 1.0
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """An engine instance's right to write to partitions: its fencing token (``holder``) and their fence ``names``."""
+    """An engine instance's right to write to partitions: its fencing token (``holder``) and the locks' ``names``."""
 
     holder: str
     names: tuple[str, ...]
@@ -47,7 +47,7 @@ def new_holder(db: Store) -> Claim:
 
 
 def names_of(process: str, partitions: Collection[int]) -> tuple[str, ...]:
-    """Return the fence names for a process: one per partition, or a single one if it reads no partitions."""
+    """Return the names of a process's write locks (fences): one per partition, or just one if it has no partitions."""
     return tuple(f"{process}:{number:02d}" for number in sorted(partitions)) or (f"{process}:all",)
 
 
@@ -74,7 +74,7 @@ def _take(db: Store, claim: Claim) -> None:
 
 
 def _end_sessions(db: Store, claim: Claim) -> None:
-    """Kill the sessions of the fences' current holders, which may have crashed and left their locks behind."""
+    """Kill the MongoDB sessions of other holders of these fences. A crashed holder's transaction keeps them locked."""
     others = {"_id": {"$in": list(claim.names)}, "holder": {"$ne": claim.holder}}
     holders = db[COLLECTION].distinct("holder", others)
     sessions = [{"id": Binary(bytes.fromhex(each), UUID_SUBTYPE)} for each in holders]

@@ -28,7 +28,10 @@ def instance_id(process: str, host: str, number: int) -> str:
 
 
 def begin(db: Store, process: str, host: str, number: int) -> None:
-    """Record an instance's start, keeping the recent starts since its last clean shutdown. Raises StoreError."""
+    """Record that an engine instance starts. The times of its recent starts are kept until it shuts down cleanly.
+
+    Raises StoreError.
+    """
     starts = {"$slice": [{"$concatArrays": [{"$ifNull": ["$starts", []]}, ["$$NOW"]]}, -STARTS_KEPT]}
     fields: Document = {"process": {"$literal": process}, "host": {"$literal": host}, "n": number, "seen": "$$NOW"}
     fields |= {"starts": starts, "ended": False, "partitions": [], "state": "starting"}
@@ -40,7 +43,7 @@ def begin(db: Store, process: str, host: str, number: int) -> None:
 def announce(db: Store, process: str, host: str, number: int, facts: Document) -> None:
     """Record an instance's heartbeat, with its current ``facts`` (pid, engines, partitions, counters and so on).
 
-    These replace the previous facts, but its start times and last error are kept. Raises StoreError.
+    They replace the instance's stored record, except for its start times and last error. Raises StoreError.
     """
     fields: Document = {name: {"$literal": value} for name, value in facts.items()}
     fields |= {"process": {"$literal": process}, "host": {"$literal": host}, "n": number, "seen": "$$NOW"}
@@ -106,7 +109,10 @@ def forget_host(db: Store, host: str) -> int:
 
 
 def note_chain(db: Store, processes: Document) -> None:
-    """Store the engines' queues and partitions, for hosts that lack that configuration file. Raises StoreError."""
+    """Store each engine process's queues and partitions, for hosts that lack ``amqp2engines.conf``.
+
+    Raises StoreError.
+    """
     with store_errors("saving the chain"):
         db[COLLECTION].update_one({"_id": CHAIN}, {"$set": {"processes": processes}}, upsert=True)
 

@@ -13,18 +13,18 @@ BODY = b"[]"
 
 
 def expect(db: Store, host: str, mark: str, queues: Iterable[str]) -> None:
-    """Record that a backup on ``host`` sends a sentinel message to see when ``queues`` have drained."""
+    """Record that ``host`` awaits the marker message ``mark`` in ``queues``, to see when they have drained."""
     with store_errors("setting a mark"):
         db[COLLECTION].replace_one({"_id": f"mark:{host}"}, {"mark": mark, "queues": list(queues)}, upsert=True)
 
 
 def waiting(db: Store, host: str) -> list[str]:
-    """Return the queues in which the host's marker message has not been processed yet. Raises StoreError."""
+    """Return the queues that have not drained yet up to the marker message that ``host`` sent. Raises StoreError."""
     with store_errors("looking for a mark"):
         found = db[COLLECTION].find_one({"_id": f"mark:{host}"})
     return list(found["queues"]) if found else []
 
 
 def passed(marks: Iterable[tuple[str, str]]) -> Writes:
-    """Return the writes that record marker messages as processed, given (marker id, queue) pairs."""
+    """Return the writes that record which queues have drained up to a marker message, from (marker id, queue) pairs."""
     return {COLLECTION: [Update({"mark": mark}, {"$pull": {"queues": queue}}) for mark, queue in marks]}

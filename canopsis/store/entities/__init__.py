@@ -1,8 +1,8 @@
-"""Stores entities (hosts, services and event sources) and their facts, such as team, tags and infos.
+"""Stores entities (hosts, services and event sources) and their attributes, such as team and tags.
 
-Keys of ``infos`` are stored escaped (``mongo/field_names.py``). ``pinned`` lists the facts that a person or an import
-set, which events and rules do not overwrite. A write that changes a fact must also set ``CHANGED`` and increment
-``rev``, so that the context engine's periodic job announces it (``entities/timers.py``). To delete an entity, also set
+Custom attributes are in ``infos``, with escaped keys. ``pinned`` lists the attributes that a person or an import set,
+which events and rules do not overwrite. A write that changes an attribute must also set the fields in ``CHANGED`` and
+increment ``rev``, so that a periodic job publishes the change (``entities/timers.py``). To delete an entity, also set
 ``deleted``; that job then removes the document.
 """
 
@@ -115,7 +115,7 @@ _SHOWN = frozenset(each.encode_name for each in msgspec.structs.fields(Entity))
 
 
 class EntityQuery(TaggedQuery, frozen=True):
-    """Filters for the list of entities. A service also matches on the facts that it inherits from its host."""
+    """Filters for the list of entities. A service also matches on the attributes that it inherits from its host."""
 
     LIST = _LIST
 
@@ -190,7 +190,7 @@ def _to_api(document: Document, documents: Mapping[str, Document]) -> Document:
 
 
 def _inherited_only(own: KnownEntity, combined: KnownEntity) -> Document:
-    """Return the facts that a service inherits and does not have itself, in the format of ``ShownFacts``."""
+    """Return the attributes, such as team and tags, that a service has only by inheriting them from its host."""
     found = {
         "team": not own.team and combined.team,
         "owner": not own.owner and combined.owner,
@@ -245,7 +245,7 @@ _unescape_cached = lru_cache(10_000)(unescape)
 
 
 def facts_of(entity_id: str, documents: Mapping[str, Document]) -> KnownEntity:
-    """Return an entity's facts, including those inherited from its host. Both are looked up in ``documents``."""
+    """Return an entity's attributes, such as team and tags, merged with its host's. ``documents`` holds both by id."""
     return inherited(own_facts(documents.get(entity_id)), own_facts(documents.get(host_of(entity_id) or "")))
 
 

@@ -1,6 +1,6 @@
 """Applies edits from users and imports to stored entities.
 
-An entity's ``origins`` names the imports that list it, and ``imported`` records which facts each import set.
+An entity's ``origins`` names the imports that list it, and ``imported`` records which attributes each import set.
 """
 
 from __future__ import annotations
@@ -60,10 +60,10 @@ class EntityOutcome(msgspec.Struct, omit_defaults=True):
 def apply(
     db: Store, edits: Sequence[Edit], terms: EditOptions, weigh: SizeCheck = allow_any_size
 ) -> list[EntityOutcome]:
-    """Apply ``edits`` and return the outcome for each entity, skipping any that is not at ``terms.rev``.
+    """Apply ``edits`` and return the outcome for each entity. Raises StoreError.
 
-    Each write requires the revision that was read. After a conflict all edits are recomputed, and those that were
-    already written have no further effect. Raises StoreError.
+    If ``terms.rev`` is set, only an entity at that revision is edited. If an entity changes between the read and the
+    write, all edits are computed again; those already written have no further effect.
     """
     wanted: dict[str, list[Edit]] = {}
     for edit in edits:
@@ -131,7 +131,10 @@ def _outcome(entity_id: str, before: Record | None, after: Record | None) -> Ent
 
 
 def _fields(entity_id: str, record: Record | None) -> Document:
-    """Return the fields to store for an entity. A deleted entity keeps no facts, in case an event restores it."""
+    """Return the fields to store for an entity. ``record`` is None for a deleted entity.
+
+    Its attributes are then cleared, so that they do not come back if a new event restores the entity.
+    """
     own = record or Record()
     found = nested(own.facts)
     parents = [*filter(None, [host_of(entity_id)]), *map(id_of, found.get("parents", ()))]

@@ -1,4 +1,4 @@
-"""Reads entities for an export, in the format that an import accepts and without inherited facts."""
+"""Reads entities for an export, in the format that an import accepts, without attributes inherited from a host."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ def info_names(db: Store, condition: Condition) -> list[str]:
 
 
 def pages(db: Store, condition: Condition) -> Iterator[list[dict[str, Any]]]:
-    """Yield pages of export rows, sorted by entity id. Sources without metadata are omitted. Raises StoreError."""
+    """Yield pages of entities to export, sorted by id. Raises StoreError.
+
+    Event sources (connectors) are omitted unless they have attributes, such as a team or tags.
+    """
     for page in entities.pages(db, condition, EDITABLE_FIELDS, _PAGE):
         yield [found for each in page if (found := _exported(each))]
 

@@ -1,4 +1,4 @@
-"""Finds the entities with a given team, owner, tag, parent or info, for access scopes and list filters.
+"""Finds the entities with a given team, owner, tag, parent or custom attribute, for access scopes and list filters.
 
 A service inherits from its host, so the result lists hosts, plus only the services that differ from their host.
 """
@@ -52,9 +52,10 @@ def find(db: Store, selection: Selection) -> Members:
 
 
 def narrowed(db: Store, query: FactQuery) -> Paging:
-    """Return the query's paging options, restricted to the entities that pass its team, owner and other filters.
+    """Return the query's paging options, with their access scope narrowed to the entities that pass its filters.
 
-    Raises InputError, StoreError.
+    This lets a list filter on team, owner and so on when its documents lack those fields. Raises InputError,
+    StoreError.
     """
     selection = query.selection()
     if not selection.terms:
@@ -73,9 +74,9 @@ def _lookup(db: Store, kind: str, condition: Condition, field: str, term: Term) 
 
 
 def _services_of(meeting: Mapping[Term, list[str]]) -> Condition:
-    """Return the filter for services that meet at least one condition themselves, and the rest through their host.
+    """Return the filter for services that meet all conditions, at least one of them without inheriting it from a host.
 
-    ``meeting`` maps each condition, such as a team, to the hosts that meet it.
+    ``meeting`` maps each condition, such as having a given team, to the hosts that meet it.
     """
     own = {term: _of_service(term) for term in meeting}
     every = [{"$or": [own[term], _inherits(term, hosts)]} for term, hosts in meeting.items()] if len(own) > 1 else []

@@ -144,7 +144,7 @@ def warn_of_case_conflicts(db: Store, plan: Plan) -> None:
 
 
 def _check_services(db: Store, plan: Plan, entity_ids: Iterable[str]) -> None:
-    """Reject changes to a host with a service outside the user's scope, since they would affect that service too."""
+    """Reject an edit of a host if any of its services is outside the user's scope, since services inherit from it."""
     services = _services_of(db, filter(plan.reaches, entity_ids))
     for host in sorted({each["component"] for each in services if not plan.reaches(each["_id"])}):
         plan.refuse_at(id_of(host), "the services of", host, IN_SCOPE)
@@ -171,7 +171,7 @@ def _ancestor_graph(db: Store, plan: Plan, hosts: set[str]) -> dict[str, list[st
 
 
 def _hosts(plan: Plan) -> dict[str, str]:
-    """Map the host of each service that the plan keeps to one of those services."""
+    """Return the hosts of the services that the import creates or updates, each mapped to one of those services."""
     return {host: each for each in plan.places if each not in plan.deleted and (host := host_of(each))}
 
 
@@ -193,7 +193,10 @@ def _missing(db: Store, plan: Plan, needed: Mapping[str, str]) -> Iterator[Edit]
 
 
 def _dropped(db: Store, plan: Plan, needed: Collection[str]) -> tuple[set[str], set[str]]:
-    """Return the entities that this import no longer lists: those to delete, and those to keep as still in use."""
+    """Return two sets of entities that an earlier run of this import listed and this one does not.
+
+    The first is to be deleted. The second stays, for example because another import or a service still needs them.
+    """
     deleted, released = set[str](), set[str]()
     for page in entities.pages(db, {"origins": plan.origin.name}, ("origins",), 5 * _BATCH_SIZE):
         for each in page:

@@ -34,10 +34,10 @@ class SilenceJobProgress:
     """The progress of the periodic job that detects entities which have stopped sending events.
 
     Attributes:
-        since: The Unix time since which the site has run without an outage.
-        rules: A fingerprint of the silence rules that are being applied to the entities.
-        after: The id of the last entity that they were applied to, or None if all are done.
-        heartbeats: The version of the heartbeat definitions whose entities have been created.
+        since: The Unix time since which Canopsis itself has run without an outage.
+        rules: A hash of the rules being applied, which say how often each entity must send events.
+        after: The id of the last entity that these rules were applied to, or None if all are done.
+        heartbeats: The version of the configured heartbeat checks for which entities were last created.
     """
 
     since: float
@@ -65,7 +65,7 @@ def progress(db: Store, now: float, *, renew: bool) -> SilenceJobProgress:
 
 
 def progress_update(fields: Document) -> Writes:
-    """Return the write that saves these ``SilenceJobProgress`` fields, or no write if there are none."""
+    """Return the write that saves the progress of the job that detects overdue events. Empty ``fields`` give none."""
     return {PROGRESS: [Upsert(_JOB_ID, {"$set": fields})]} if fields else {}
 
 
@@ -93,7 +93,7 @@ def inheriting_entities(db: Store, hosts: Sequence[str]) -> list[Document]:
 def record_event(entity_ids: Collection[str], now: float, *, polled: bool = False) -> Update:
     """Return the write that sets these entities' last-seen time to ``now``, so that they are no longer overdue.
 
-    With ``polled`` (they send regularly), it also expires their timers, so that their usual interval is learned.
+    ``polled`` means that they send regularly. A periodic job then examines them at once, to learn their usual interval.
     """
     is_silent = {"$gt": ["$silent_since", None]}
     fields: Document = {"heard": {"$max": ["$heard", now]}, "announce": {"$cond": [is_silent, True, "$announce"]}}
@@ -103,7 +103,7 @@ def record_event(entity_ids: Collection[str], now: float, *, polled: bool = Fals
 
 
 def wake_connector_entities(connector: str) -> Update:
-    """Return the write that schedules an immediate check for overdue events on all entities of a connector."""
+    """Return the write that makes a periodic job check at once whether a source's entities have stopped sending."""
     return Update({"connectors": connector}, {"$set": {"wake_at": DUE_NOW}, "$inc": {"rev": 1}})
 
 
@@ -114,7 +114,7 @@ def wake_watched_services(hosts: Sequence[str]) -> Update:
 
 
 def deletion(entity_ids: Collection[str]) -> Update:
-    """Return the write that marks entities as deleted. The periodic job resolves their alarms and removes them."""
+    """Return the write that marks entities as deleted. A periodic job later resolves their alarms and removes them."""
     return Update({"_id": {"$in": sorted(entity_ids)}}, {"$set": {"deleted": True} | CHANGED, "$inc": {"rev": 1}})
 
 
@@ -142,7 +142,7 @@ def _change(fields: Document) -> Document:
 
 
 def announce_infos(db: Store) -> None:
-    """Migration: mark entities with infos as changed, so that their alarms receive the infos. Raises StoreError."""
+    """Migration: flag entities so that their custom attributes are copied to their alarms. Raises StoreError."""
     _announce(db, {"infos": {"$exists": True}})
 
 

@@ -50,7 +50,10 @@ def inserts(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], re
 
 
 def contents(db: Store, named: Iterable[EventRef]) -> dict[str, Content]:
-    """Return the content of each of these events that is already logged, to detect duplicates. Raises StoreError."""
+    """Look up (event id, timestamp) pairs in the log, to detect duplicates. Raises StoreError.
+
+    Returns the content of each event that is found, by event id.
+    """
     wanted: dict[str, tuple[int, ...]] = {}
     for event_id, timestamp in named:
         wanted[event_id] = segments.hours_of_id(event_id, timestamp)
@@ -127,7 +130,7 @@ class Progress(NamedTuple):
 
     Attributes:
         segment: The id of the last log document that is fully processed.
-        part: The number of write batches already completed for the documents after it.
+        part: How many of its write batches the job has completed for the next documents, so that it can resume there.
     """
 
     segment: int = 0
@@ -168,7 +171,10 @@ def segments_after(db: Store, done: int, before: int, most: int) -> list[Documen
 
 
 def values_after(db: Store, done: int, before: int, most: int) -> list[Document]:
-    """Return the metric values of up to ``most`` log documents with ``done < id < before``. Raises StoreError."""
+    """Return up to ``most`` event log documents with ``done < id < before``. Raises StoreError.
+
+    Only their metric values and their number of events are read.
+    """
     condition: Document = {"_id": {"$gt": done, "$lt": before}}
     with store_errors("reading metrics"):
         return list(db[COLLECTION].find(condition, {"v": 1, "n": 1}).sort("_id", ASCENDING).limit(most))
@@ -256,10 +262,10 @@ def newest_checks(db: Store, since: Mapping[str, float], now: float) -> dict[str
 
 
 def recent_check_results(db: Store, since: Mapping[str, float], now: float) -> dict[str, CheckResult]:
-    """Return each entity's newest check result, searching from its time in ``since``. Raises StoreError.
+    """Return the newest check result of each entity in ``since``, which maps it to the time to search from.
 
-    The result may include older checks. Segments from before the earliest of these times are not read, so repeated
-    calls stay cheap.
+    An entity's result can be older than that time. To keep repeated calls cheap, nothing that was logged before the
+    earliest time in ``since`` is read. Raises StoreError.
     """
     earliest = min(since.values(), default=now)
     return _newest_results(db, since, now, first_segment=segments.position(earliest - _CLOCK_SKEW))
@@ -282,9 +288,9 @@ def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_
 def _newest_of(
     db: Store, since: Mapping[str, float], now: float, *, depth: int, first_segment: int
 ) -> Iterator[Document]:
-    """Yield the ``depth`` newest event log documents of each entity in ``since``, once each and oldest first.
+    """Yield the event log documents that are among the ``depth`` newest of any entity, oldest first.
 
-    Documents with an id below ``first_segment`` are skipped.
+    ``since`` maps each entity to the time to search from. Documents with an id below ``first_segment`` are skipped.
     """
     last = segments.hour_of(now)
     keys = [
@@ -312,5 +318,5 @@ def _newest_with(db: Store, keys: Sequence[Document], depth: int) -> set[int]:
 
 
 def entity_keys(entity_id: str, hours: Iterable[int]) -> list[int]:
-    """Return the index keys that find the segments with an entity's events in these hours."""
+    """Return the index keys that find the event log documents with an entity's events in these hours."""
     return [key for hour in hours for key in segments.entity_keys(hour, entity_id)]

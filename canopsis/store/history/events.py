@@ -191,7 +191,7 @@ class _Scan:
         return moment >= after.time if self.newest_first else moment <= after.time
 
     def rest(self, found: Iterable[_Candidate]) -> Iterator[_Candidate]:
-        """Skip the events up to and including the cursor. ``found`` is sorted, and starts at the cursor's time."""
+        """Yield the events of ``found`` that follow the pagination cursor. ``found`` must be sorted in scan order."""
         skipping = self.after is not None
         for each in found:
             if skipping and self.after is not None and each.cursor.time == self.after.time:
@@ -238,7 +238,7 @@ def _parse_cursor(text: str) -> _Cursor | None:
 def _page(found: Iterator[_Candidate | _Cursor], scan: _Scan, matches: Matcher) -> Page:
     """Collect the matching events into a page, until the size or time limit. A limit of 0 only counts them.
 
-    ``found`` also yields cursors between the events, at which the page can end.
+    Between events, ``found`` yields pagination cursors: points at which the search can stop and later resume.
     """
     limit = scan.query.paging.limit
     data: list[Document] = []
@@ -264,7 +264,7 @@ def _page(found: Iterator[_Candidate | _Cursor], scan: _Scan, matches: Matcher) 
 
 
 def _as_received(db: Store, scan: _Scan) -> Iterator[_Candidate | _Cursor]:
-    """Yield events in order of arrival, from one end of the log or from the cursor, with a cursor after each batch."""
+    """Yield logged events by arrival time, in the scan's direction, and a pagination cursor after each batch."""
     scan.query.paging.weigh(segments.MAX_SEGMENT_BYTES)
     condition = scan.condition() | _segment_bounds(db, scan)
     order = DESCENDING if scan.newest_first else ASCENDING
@@ -285,7 +285,7 @@ def _of_group(group: RawGroup, scan: _Scan, needle: bytes) -> Iterator[_Candidat
 
 
 def _segment_bounds(db: Store, scan: _Scan) -> Document:
-    """Return the filter on event log document ids that applies a search's pagination cursor and start time."""
+    """Return an ``_id`` filter that skips the log documents of earlier pages and those before the query's ``since``."""
     bounds: Document = {}
     after, since = scan.after, scan.query.since
     if after is not None and not scan.newest_first:
@@ -318,7 +318,7 @@ def _end_of(hour: int, scan: _Scan) -> _Cursor:
 
 
 def _hour_ranges(db: Store, scan: _Scan) -> Iterator[range]:
-    """Yield, in scan order, the ranges of hours that may contain events of the entity."""
+    """Yield the ranges of hours since the epoch that a search still has to read, skipping gaps in the event log."""
     query, after = scan.query, scan.after
     low, high = query.since or 0.0, query.until or inf
     if after is not None:
@@ -342,7 +342,7 @@ def _hours_with_events(db: Store, entity: str, hours: Sequence[int]) -> set[int]
 
 
 def _of_hour(db: Store, scan: _Scan, hour: int) -> Iterator[_Candidate]:
-    """Yield an entity's events of one hour in timestamp order, reading segments only as they are needed."""
+    """Yield an entity's events of one hour in timestamp order, reading log documents only as they are needed."""
     entity = scan.entity or ""
     condition = scan.condition() | {"entities": {"$in": segments.entity_keys(hour, entity)}}
     spans = [*db[COLLECTION].find(condition, {"t0": 1, "t1": 1})]

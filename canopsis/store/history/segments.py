@@ -91,9 +91,9 @@ def _hash(text: str, bits: int) -> int:
 
 
 def id_key(hour: int, event_id: str) -> int:
-    """Return the index key of an event id in an hour since the epoch. Keys of UUIDv7 ids sort by time.
+    """Return the integer under which an event id is indexed. ``hour``, counted from the epoch, is in its high bits.
 
-    The keys of one batch are then adjacent at the end of the index, so each index page is written only once.
+    Keys of UUIDv7 ids sort by time, so that a batch of inserts touches only the last pages of the index.
     """
     inside = time_in(event_id)
     if inside is None:
@@ -113,7 +113,7 @@ def _slot_of(moment: float) -> int:
 
 
 def first_key(hour: int) -> int:
-    """Return the lowest index key of an hour, for both event ids and entities."""
+    """Return the lowest key that an hour (since the epoch) can have in the event id index or the entity index."""
     return hour << _HASH_BITS
 
 
@@ -133,10 +133,10 @@ def time_in(event_id: str) -> float | None:
 
 
 def hours_of_id(event_id: str, timestamp: float) -> tuple[int, ...]:
-    """Return the hours to search for an event id. A new event is indexed under the first of them.
+    """Return the hours (since the epoch) under which an event id may be indexed. A new event uses the first.
 
-    The hour comes from the time in the id, or else from the timestamp. A source may resend an event with a new
-    timestamp, so the previous hour is also searched early in an hour.
+    If the id contains a time, that decides the hour. Otherwise ``timestamp`` does, and early in an hour the previous
+    hour is included too, because a source may have resent the event with a newer timestamp.
     """
     inside = time_in(event_id)
     if inside is not None:
@@ -146,7 +146,7 @@ def hours_of_id(event_id: str, timestamp: float) -> tuple[int, ...]:
 
 
 def position(received: float, low: int = 0) -> int:
-    """Return the segment id for an arrival time. ``low`` distinguishes segments of the same millisecond."""
+    """Return the event log document id for an arrival time. ``low`` distinguishes ids of the same millisecond."""
     return int(received * 1000) << RANDOM_BITS | low
 
 
@@ -280,7 +280,10 @@ def series_of(packed: Iterable[bytes]) -> dict[str, list[Value]]:
 
 
 def merged(parts: Sequence[Mapping[str, Any]], *, values: bool = True) -> Document:
-    """Merge consecutive event log documents. ``values=False`` drops their metric values, once stored elsewhere."""
+    """Merge consecutive event log documents into one.
+
+    Pass ``values=False`` to drop their metric values, if these have already been copied to the metrics collection.
+    """
     payload = b"[" + b",".join(decompress(part["z"])[1:-1] for part in parts) + b"]"
     packed: dict[str, list[bytes]] = {}
     for part in parts:

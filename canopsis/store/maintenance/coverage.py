@@ -97,7 +97,7 @@ def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Ala
 
 
 def matching_entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[str]:
-    """Yield the ids of the entities that match a pattern, taking inherited facts into account.
+    """Yield the ids of the entities that match a pattern, including by attributes inherited from their host.
 
     Raises TimeoutError at the monotonic time ``until``.
     """
@@ -117,9 +117,10 @@ def matching_entities(db: Store, pattern: Mapping[str, Any], until: float) -> It
 
 
 def _by_facts(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Condition]:
-    """Yield a prefilter for each team, owner or info in a pattern: the entity or its host must have the value.
+    """Yield MongoDB filters that narrow the candidates for a pattern, one per team, owner or custom attribute it tests.
 
-    Tags and parents are combined with the host's, so they give no prefilter.
+    Each requires that the entity or its host has the value. Tags and parents get no filter: a service's lists are
+    merged with its host's, so the pattern can match the merged list without matching either one.
     """
     for name in dict.fromkeys(_tested_fields(pattern)):
         if (name in ("team", "owner") or _info_in(name)) and (own := narrowed(pattern, {name: _stored(name)[0]}.get)):

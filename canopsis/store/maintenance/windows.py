@@ -111,10 +111,10 @@ class WindowVersion(NamedTuple):
 
 
 def perhaps_covering(db: Store, entity_id: str, business_services: Sequence[str], span: Period) -> list[WindowVersion]:
-    """Return the past and present versions of the windows that may have covered an entity. Raises StoreError.
+    """Return the past and present versions of the maintenance windows that may have covered an entity in ``span``.
 
-    Each has its schedule, and either ``listed`` (it names the entity, its host or one of its ``business_services``) or
-    a ``pattern`` to evaluate.
+    Each has its schedule. A window that names the entity, its host or one of its ``business_services`` is marked
+    ``listed``. Any other has a ``pattern``, which the caller must test against the entity. Raises StoreError.
     """
     kind, host, service = names_in(entity_id)
     listed: list[Condition] = [{"rule.entities": entity_id}]
@@ -141,7 +141,10 @@ def _versions(db: Store, condition: Condition, fields: Sequence[str], extra: Doc
 
 
 def planned_for(db: Store, service_ids: Sequence[str], since: float, until: float) -> list[Document]:
-    """Return the schedules of planned work on these business services that may overlap a range. Raises StoreError."""
+    """Return the maintenance schedules that excuse these business services' downtime and may overlap a time range.
+
+    Raises StoreError.
+    """
     is_planned_work = {"rule.type": {"$in": [None, DEFAULT_TYPE]}, "rule.excuses_downtime": {"$ne": False}}
     wanted = _during(since, until) | is_planned_work | {"rule.business_services": {"$in": list(service_ids)}}
     return _read(db, wanted, (*TIME_FIELDS, "business_services"))
