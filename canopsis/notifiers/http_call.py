@@ -38,8 +38,9 @@ _TOKEN = re.compile(r"[\x21-\x7e]{1,4000}")
 _RESERVED = frozenset({"content-length", "transfer-encoding", "host", "connection"})
 
 
+# With kw_only, these fields are listed after a notifier's own.
 class HttpSettings(Settings, frozen=True, kw_only=True):
-    """The settings that all HTTP notifiers share. They are listed after a notifier's own fields."""
+    """The timeout, TLS and proxy settings that all HTTP notifiers share."""
 
     timeout: Annotated[float, setting("Seconds before an attempt fails.", ge=0.1, le=30)] = 10.0
     verify: Annotated[bool, setting("Refuse a server whose certificate is not trusted.")] = True
@@ -157,7 +158,10 @@ def basic(user: str, password: str) -> dict[str, str]:
 
 
 def check_url(url: str, field: str = "url", credentials: str = "") -> None:
-    """Raise InputError unless ``url`` is a valid HTTP(S) URL without a login. ``credentials`` is a hint for users."""
+    """Raise InputError unless ``url`` is a valid HTTP(S) URL without a user name or password.
+
+    ``credentials`` is added to the error message, to say where a login belongs instead.
+    """
     allowed = f"http:// or https:// with a host, without credentials{credentials and f' ({credentials})'}"
     try:
         parts = urlsplit(url)

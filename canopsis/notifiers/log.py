@@ -1,4 +1,4 @@
-"""Writes a message to the sender's log instead of sending it. It is for trying out rules, and for the demo."""
+"""A notifier that logs each message instead of sending it. It is for trying out rules, and for the demo."""
 
 from __future__ import annotations
 

@@ -191,7 +191,7 @@ def _server(settings: MailSettings) -> Iterator[smtplib.SMTP]:
 def _send(smtp: smtplib.SMTP, settings: MailSettings, mail: EmailMessage, reached: Collection[str]) -> Receipt:
     """Send the mail to the recipients that are not in ``reached``, and return the reply. Raises DeliveryError.
 
-    A server may accept some recipients and defer others (greylisting). Only the others are then retried.
+    If the server defers some recipients (greylisting), the error lists the accepted ones, so that a retry skips them.
     """
     _require_accepted(smtp.mail(parseaddr(settings.sender)[1]), "the sender")
     replies = {to: smtp.rcpt(to) for to in settings.to if to not in reached}

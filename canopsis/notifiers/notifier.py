@@ -76,11 +76,12 @@ class Notifier:
     """Declares a way to deliver notifications, such as mail or Slack.
 
     Attributes:
-        deliver: Sends a message, or raises DeliveryError. Must be thread-safe. Later messages wait for it, so it may
-            take the settings' ``timeout``, and at most a minute.
-        tracks: Whether it opens and closes an item per alarm, like a pager or a ticket system. It then gets no digests.
-        repeats: Whether it rings until cancelled. It then gets every acknowledgement and snooze of an alarm that it
-            paged for, regardless of the rule's ``on``.
+        deliver: Sends a message, or raises DeliveryError. Must be thread-safe. It delays later messages, so it should
+            return within the settings' ``timeout``, and must return within a minute.
+        tracks: Whether it opens and closes an item per alarm, like a pager or a ticket system. Such a notifier gets
+            no digests (summaries of several alarms).
+        repeats: Whether its pages ring until cancelled. So that it can cancel them, it gets every acknowledgement and
+            snooze of an alarm that it paged for, even if the notification rule does not ask for those changes.
     """
 
     kind: str
@@ -91,13 +92,14 @@ class Notifier:
     repeats: bool = False
 
     def __post_init__(self) -> None:
-        """Initialise the settings struct now, before several threads use it at once."""
+        """Build msgspec's type information for the settings class now, because building it is not thread-safe."""
         prepare(self.settings)
 
     def read(self, given: Mapping[str, Any], *, masked: bool = False) -> Settings:
         """Parse and validate the notifier's settings. Raises InputError, which never contains a secret.
 
-        With ``masked``, validation stops at a masked secret. Validate again after calling ``restored``.
+        With ``masked``, a secret may be the placeholder that the API shows instead of its value. The checks after that
+        secret are then skipped, so validate again once ``restored`` has put the real value back.
         """
         try:
             found = msgspec.convert(given, self.settings)
@@ -184,7 +186,10 @@ def _secret_texts(settings: Settings) -> Iterator[str]:
 
 
 def unmasked(given: object, shown: object, stored: object, field: str) -> object:
-    """Return the submitted secret, or the stored one if the client sent the mask back. Raises InputError."""
+    """Return the submitted secret ``given``, or the ``stored`` one if the client left the masked value unchanged.
+
+    ``shown`` is the stored secret as the API displays it. Raises InputError if ``given`` is any other masked value.
+    """
     if isinstance(given, dict):
         before = stored if isinstance(stored, dict) else {}
         masked = dict.fromkeys(before, MASK)

@@ -1,6 +1,6 @@
 """Logs in to an SMTP server, with a password or with OAuth 2 (client credentials and XOAUTH2).
 
-``smtplib`` encodes every login as ASCII, so this module runs the other exchanges itself.
+``smtplib`` handles only logins with an ASCII user and password. For all others, this module sends the AUTH commands.
 """
 
 from __future__ import annotations

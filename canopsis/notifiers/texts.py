@@ -27,12 +27,18 @@ _MENTION = re.compile(r"(?<![A-Za-z0-9])@(?=\w)|<(?=[!@#])")
 
 
 def tone_of(message: Message) -> str:
-    """Return the name of the worst state in the alarm's group, such as ``critical``, or ``digest`` for a digest."""
+    """Return the name of the worst state, such as ``critical``, of the alarm and the alarms grouped under it.
+
+    For a digest (a summary of several alarms), return ``digest``.
+    """
     return "digest" if message.folded else STATES[worst_state(message.alert)]
 
 
 def severity_of(message: Message) -> str:
-    """Like ``tone_of``, but for a digest, return the worst state that still needs action, if there is one."""
+    """Return the name of the worst state, such as ``critical``, among the alarms that the message reports.
+
+    A digest (a summary of several alarms) counts only alarms that still need action, and gives ``digest`` if none does.
+    """
     urgent = urgent_statuses(message.folded)
     return next((status for status in ACTIVE_STATUSES if status in urgent), tone_of(message))
 
@@ -74,9 +80,9 @@ def fitted(text: str, limit: int, size: Callable[[str], int] = len) -> str:
 
 
 def fit_content(content: MessageContent, limit: int, size: Callable[[str], int] = len) -> MessageContent:
-    """Shorten the parts of a body until their sizes add up to at most ``limit``.
+    """Shorten the parts of a message body until their sizes add up to at most ``limit``.
 
-    Each part has its share, so that a long output does not push out the facts or the next step.
+    Each part has its own share of the limit, so that a long check output does not push out the other parts.
     """
     reason = fitted(content.reason, limit // 6, size)
     next_step = fitted(content.next_step, limit // 12, size)

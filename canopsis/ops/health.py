@@ -34,7 +34,7 @@ class HealthReport:
 
     @property
     def ahead(self) -> list[Problem]:
-        """Warnings about resources that will run out, soonest first. Unlike ``problems``, they never fail a deploy."""
+        """Warnings about resources that will run out, soonest first. They never make the site count as unhealthy."""
         return [each.problem() for each in self.forecasts if each.state != "ok"]
 
     @property
@@ -95,7 +95,8 @@ def site_problems(status: Facts) -> list[Problem]:
 def stuck_queue_problems(queues: Sequence[Facts]) -> Iterator[Problem]:
     """Yield a problem for each RabbitMQ queue with messages that are neither ready nor unacknowledged.
 
-    This means that dead-lettering has stalled, so those messages and the queue's log are kept forever.
+    RabbitMQ has failed to move such messages to the dead-letter queue. It keeps them, and cannot truncate the queue's
+    Raft log, which then grows forever.
     """
     for queue in queues:
         ready, unacknowledged = _number(queue, "messages_ready"), _number(queue, "messages_unacknowledged")

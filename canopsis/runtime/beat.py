@@ -51,11 +51,11 @@ class BeatTask:
     """The schedule and retry state of one engine's periodic task.
 
     Attributes:
-        queues: Returns the engine's queues that this instance currently consumes.
-        beats: Whether to call ``Engine.beat``.
-        measured: Whether to publish the engine's metrics.
+        queues: Returns the names of the engine's queues that this process consumes, for its queue length metric.
+        beats: Whether the task calls ``Engine.beat``, the engine's periodic work.
+        measured: Whether the task publishes the engine's metrics.
         unsent: Messages that the broker has not confirmed yet.
-        unwritten: Writes to apply once those messages are confirmed.
+        unwritten: Database writes to apply once those messages are confirmed.
     """
 
     engine: Engine
@@ -213,7 +213,10 @@ class BeatScheduler:
         return ""
 
     def _renew_lease(self, task: BeatTask) -> bool:
-        """Acquire or renew a task's lease. If another instance has it, drop the pending output and return False."""
+        """Acquire or renew the lease that lets only this process run ``task``, and return whether that succeeded.
+
+        If another process holds the lease, discard the task's unsent messages and pending writes.
+        """
         name, holder = task.engine.name, self._instance.id
         if leases.take_beat(self._db, name, holder, max(2 * task.interval, 10.0)):
             return True
@@ -233,7 +236,10 @@ class BeatScheduler:
             more = self._write(task, effects, ctx.now) and self._send(task, now) and effects.more
 
     def _write(self, task: BeatTask, effects: Effects, now: float) -> bool:
-        """Apply a task's writes and queue its messages. Returns False if another instance has the lease."""
+        """Apply the database writes of a periodic task's run, and queue its messages for publishing.
+
+        Return False, and do neither, if another process has taken over the task.
+        """
         if not self._renew_lease(task):
             return False
         dead = dead_letter_writes([(task.engine.name, dead) for dead in effects.dead], now)
@@ -245,7 +251,10 @@ class BeatScheduler:
         return True
 
     def _send(self, task: BeatTask, now: float) -> bool:
-        """Publish a task's pending messages, then apply its deferred writes. Returns False if the lease is lost."""
+        """Publish a periodic task's pending messages, then apply the database writes that had to wait for them.
+
+        Return False, and do neither, if another process has taken over the task.
+        """
         if not self._renew_lease(task):
             return False
         if task.unsent:

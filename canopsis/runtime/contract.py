@@ -129,13 +129,14 @@ class Effects:
     """An engine's output for one batch. Every input event must be forwarded, moved, dropped or dead-lettered.
 
     Attributes:
-        move: Events whose entity changed. They are requeued to this engine, in the new entity's partition.
+        move: Events that now belong to another entity. They return to this engine, through that entity's queue.
         rules: Match statistics per rule, recorded once the batch is done.
-        incoming: The number of events in the input messages. Only engines with raw input set it.
-        more: Set by ``beat`` to be called again immediately.
-        counts: Statistics per source, such as late events. A counted event must still be accounted for as above.
-        envelope: Information for later engines, as in ``envelope.note(event, Decision("tally", "counted"))``.
-        afterwards: Writes of ``beat`` to apply once the broker has confirmed ``publish``, to mark that work as done.
+        incoming: The number of events in the input messages. Only engines that decode raw messages set it.
+        more: Set by the periodic task (``Engine.beat``) if work remains, so that it runs again immediately.
+        counts: Statistics per event source, such as late events. Counting does not replace forwarding or dropping.
+        envelope: Information about the events for later engines, such as what this engine decided for each.
+        afterwards: The periodic task's database writes that must wait until the broker has confirmed the messages in
+            ``publish``, because they mark that work as done.
     """
 
     forward: list[Event] = field(default_factory=list)
@@ -152,7 +153,7 @@ class Effects:
     afterwards: Writes = field(default_factory=no_writes)
 
     def count(self, source: str, kind: CounterName) -> None:
-        """Increment a per-source counter. ``source`` is a name from ``source_counters.source_of``."""
+        """Increment the counter ``kind`` of an event source. ``source`` has the form ``connector/connector_name``."""
         key = (source, kind)
         self.counts[key] = self.counts.get(key, 0) + 1
 
@@ -174,29 +175,33 @@ class Context(Protocol):
 class Engine:
     """The base class of engines, the stages of the event processing chain. By default it forwards every event.
 
-    One thread calls ``process`` and ``forget``. ``beat`` runs concurrently in another thread, on one instance of the
-    site at a time, and must share only constructor arguments and the database with ``process``. ``name`` comes from the
-    manifest, and names the engine's section in ``etc/amqp2engines.conf``.
+    One thread calls ``process`` and ``forget``. The periodic task, ``beat``, runs concurrently in another thread, in
+    only one of the site's processes at a time. It must share only constructor arguments and the database with
+    ``process``.
 
-    Set ``partitioned`` if the engine works with several instances: a batch never depends on what a batch of another
-    partition has just written. If all its engines set it, a process handles one batch while it writes another.
+    Attributes:
+        name: The engine's name, which is also that of its section in ``etc/amqp2engines.conf``.
+        partitioned: Whether the events can be split by entity into partitions that are processed in parallel. A batch
+            must then never depend on what another partition's batch has just written. If all engines of a process
+            set this, the process handles the next batch while it writes the previous one.
     """
 
     name: str = ""
     partitioned: bool = False
 
     def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - overrides use it
-        """Return the effects of a batch. The default implementation forwards every event.
+        """Return the writes and messages that a batch of events results in. By default, every event is forwarded.
 
-        Report bad data in ``Effects.dead``; do not raise. On StoreError, cache nothing from the batch.
+        Report bad data as dead letters in ``Effects.dead``; do not raise. If a database read raises StoreError, cache
+        nothing from the batch.
         """
         return Effects(forward=list(batch.events))
 
     def beat(self, now: float, ctx: Context) -> Effects:  # noqa: ARG002 - overrides use it
-        """Do periodic work. Called every ``beat_interval`` seconds if the manifest sets ``beats``.
+        """Do the engine's periodic work. It is called only if the engine's manifest sets ``beats``.
 
-        Publishing is retried until the broker confirms. Work that must survive a restart belongs in the database, as
-        documents with a ``wake_at`` time.
+        The returned messages are retried until the broker confirms them, but are held only in memory. Store work that
+        must survive a restart in the database, with the time when it is due (``wake_at``).
         """
         return Effects()
 
@@ -215,7 +220,8 @@ def encode(event: Event) -> bytes:
 def to_the_chain(events: Sequence[Event]) -> list[Publication]:
     """Return the broker messages that feed internally generated events into the engine chain, in order.
 
-    Logged event types get one message each, with the routing key that subscribers expect. Others are sent in bulk.
+    An event of a type that is kept in the event log gets its own message, so that subscribers can select it by routing
+    key. Other events are packed several to a message.
     """
     messages: list[Publication] = []
     for is_kept, run in groupby(events, lambda event: type(event) in LOGGED_EVENTS):
@@ -227,7 +233,10 @@ def to_the_chain(events: Sequence[Event]) -> list[Publication]:
 
 
 def _as_from_a_source(event: Event) -> bytes:
-    """Encode an event as a monitoring tool would: an OK check keeps ``state``, which input validation requires."""
+    """Encode an event as JSON that passes the validation of incoming events.
+
+    The normal encoding omits a check's ``state`` if it is 0 (OK), but validation requires that field.
+    """
     if type(event) is Check and not event.state:
         return _ENCODER.encode(msgspec.to_builtins(event) | {"state": 0})
     return encode(event)

@@ -1,6 +1,7 @@
-"""Engine manifests: each engine's module declares its name, input, options and position in the chain.
+"""Engine manifests: each engine's module declares its name, input, options and position in the processing chain.
 
-The registry, the configuration model, the Ansible roles' default chain and the reference are built from them.
+The list of available engines, the configuration schema, the default order of engines in the Ansible roles and the
+reference documentation are all built from the manifests.
 """
 
 from __future__ import annotations
@@ -46,19 +47,19 @@ def count(low: int, high: int, doc: str) -> Meta:
 
 
 def paths(doc: str) -> Meta:
-    """Return the annotation for an option that lists file paths. Without it, ``tuple[str, ...]`` is a list of names."""
+    """Return the annotation that marks a ``tuple[str, ...]`` option as a list of file paths, rather than of names."""
     return Meta(description=doc, extra={"kind": "files"})
 
 
 @dataclass(frozen=True, slots=True)
 class ChainPosition:
-    """An engine's position in the default chain.
+    """An engine's position in the default chain, the sequence of engines that every event passes through.
 
     Attributes:
-        after: Engines that must come earlier in the main sequence.
-        before: Engines that must come later in the main sequence.
-        next: If set, the engine is outside the main sequence, and sends its output to these engines.
-        beat_interval: Seconds between periodic runs, or None for the default.
+        after: Engines that must come earlier in the sequence.
+        before: Engines that must come later in the sequence.
+        next: If set, the engine is not part of the sequence, and sends its output to these engines.
+        beat_interval: Seconds between runs of the engine's periodic task, or None for the default.
     """
 
     process: str = WORKER
@@ -70,17 +71,18 @@ class ChainPosition:
 
 @dataclass(frozen=True, slots=True)
 class Manifest:
-    """Declares an engine.
+    """Declares an engine, a stage of the event processing chain.
 
     Attributes:
-        make: Creates the engine from its options and the number of partitions.
-        binding: The exchange and routing key from which it receives external messages.
-        place: Its position in the default chain. If None, it runs only where the inventory lists it.
-        beats: Whether it implements ``beat``.
-        moves: Whether it can change an event's entity. It then gets its own queues in a partitioned process.
+        make: Creates the engine from its options and the number of partitions into which events are split.
+        binding: The exchange and routing key from which the engine receives external messages.
+        place: Its position in the default chain. If None, it runs only where the Ansible inventory lists it.
+        beats: Whether it has a periodic task (``Engine.beat``).
+        moves: Whether it can assign an event to another entity. If events are partitioned by entity, the engine then
+            gets its own queues, through which such events reach their new partition.
         check: Raises ConfigError for options that pass type validation but cannot work.
-        timers: Whether ``beat`` runs every ``timer_interval``, in a thread that long tasks do not block.
-        timer_interval: In seconds.
+        timers: Whether the periodic task is time-critical, and runs in a thread that long tasks do not block.
+        timer_interval: Seconds between the runs of a time-critical task.
     """
 
     name: str

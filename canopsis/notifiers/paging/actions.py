@@ -22,7 +22,10 @@ _ASK_FOR_ATTENTION = frozenset({OPENED, _STATE_UP, ESCALATED, REPEATED})
 
 
 def state_of(message: Message) -> int:
-    """Return the alarm state that sets the urgency: the worst in its group for a root cause, and 0 for a test."""
+    """Return the state that sets a page's urgency: the worst of the alarm and the alarms grouped under it.
+
+    A test notification has state 0 (OK).
+    """
     states: tuple[int, int] = message.alert["state"], (message.alert.get("followers") or {}).get("state", 0)
     return 0 if message.is_test else max(states, key=WEIGHTS.__getitem__)
 
@@ -51,7 +54,10 @@ def _turned_critical(message: Message) -> bool:
 
 
 def page(message: Message, act: Callable[[Action], Receipt]) -> Receipt:
-    """Call ``act`` for each paging action that the message requires. All are idempotent. Raises DeliveryError."""
+    """Call ``act`` for each action (such as open or close) that the message requires of the paging service.
+
+    Every action is safe to repeat. Raises DeliveryError.
+    """
     receipts = [f"{action}: {act(action)}" for action in _actions(message)]
     return "; ".join(receipts) or "nothing to page: the alarm is OK, and the alert closes when it is resolved"
 

@@ -24,7 +24,7 @@ _MAX_TAGS, _MAX_TAG = 20, 50
 
 
 class JsmSettings(HttpSettings, frozen=True):
-    """The API integration that receives the alerts. Its team is paged."""
+    """The key and URL of a team's API integration in Jira Service Management. Alerts page that team."""
 
     key: Annotated[str, secret("The API key of a team's API integration.")]
     url: Annotated[str, setting("The URL of the API; for Opsgenie: https://api.opsgenie.com.")] = (

@@ -33,7 +33,7 @@ class Priority(IntEnum):
 
 
 class PushoverSettings(HttpSettings, frozen=True):
-    """The application that sends, the recipient, and how a critical page repeats."""
+    """The Pushover application token, the recipient, and how often and how long a critical page repeats."""
 
     token: Annotated[str, secret("The API token of your Pushover application.")]
     user_key: Annotated[str, secret("The key of a Pushover user or delivery group.")]
@@ -107,7 +107,10 @@ def _push(message: Message, settings: PushoverSettings, priority: Priority) -> N
 
 
 def _link_fields(message: Message) -> dict[str, str]:
-    """Return the best link that fits. Pushover rejects a message whose URL is too long."""
+    """Return the request fields for the acknowledgement link, or else for the link to the alarm.
+
+    A link that is too long is skipped, because Pushover would reject the message.
+    """
     for url, title in ((message.ack_link, "Acknowledge or snooze"), (message.link, OPEN)):
         if 0 < len(url) <= MAX_URL:
             return {"url": url, "url_title": title}

@@ -93,7 +93,10 @@ def deliver(message: Message, settings: SmsSettings) -> Receipt:
 
 
 def _outcome(sent: Mapping[str, Receipt], failed: Mapping[str, DeliveryError], left: int, any_reached: bool) -> Receipt:
-    """Summarise the results per phone number. Raises DeliveryError if some need a retry, or if none was reached."""
+    """Summarise the results per phone number. Raises DeliveryError if some need a retry, or if none was reached.
+
+    ``left`` counts the numbers that have not been tried yet.
+    """
     parts = [f"not for {number}: {error}" for number, error in failed.items()]
     parts += [f"{number}: {receipt}" for number, receipt in sent.items()]
     summary = bounded("; ".join([*parts, f"{left} not tried yet"] if left else parts)) or "already sent to every number"

@@ -69,7 +69,10 @@ class PhoneCall(msgspec.Struct, frozen=True):
 
 
 def deliver(message: Message, settings: TwilioVoiceSettings) -> Receipt:
-    """Place a call if the message is a page, and wait until somebody answers. Raises DeliveryError if nobody does."""
+    """Call the phone if the message needs somebody's attention, and wait for an answer.
+
+    Raises DeliveryError if nobody answers, or if a machine does.
+    """
     if not _deserves_call(message):
         return "no call was made: this receiver calls only for pages"
     deadline = time.monotonic() + MAX_WAIT

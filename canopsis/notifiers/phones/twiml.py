@@ -24,10 +24,10 @@ def speak(text: str, language: Language, *, repeat: bool = False) -> str:
 
 
 def ask_for_acknowledgement(text: str, language: Language, ack_link: str = "") -> str:
-    """Return a document that speaks ``text`` and waits for one key.
+    """Return TwiML that speaks ``text`` and waits for a key press that acknowledges the alarm.
 
-    Twilio posts the key to the voice endpoint of ``ack_link``. Without a link, it posts to the URL that returned
-    this document.
+    Twilio posts the pressed key to ``ACK_LINK/voice/LANGUAGE``. Without ``ack_link``, Twilio posts it to the URL from
+    which it fetched this TwiML.
     """
     response = Element("Response")
     gather = SubElement(response, "Gather", input="dtmf", numDigits="1", method="POST", timeout=str(_KEY_WAIT_SECONDS))

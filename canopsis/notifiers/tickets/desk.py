@@ -1,4 +1,4 @@
-"""The ticket lifecycle for systems in which a ticket can be found by a marker that identifies its alarm."""
+"""Creates, comments on and closes an alarm's ticket, in ticket systems that can be searched for an alarm's key."""
 
 from __future__ import annotations
 
@@ -12,18 +12,18 @@ from canopsis.notifiers.texts import content_of
 
 
 class TicketClient(Protocol):
-    """The interface of a ticket system. Every method except ``filed`` raises DeliveryError."""
+    """The interface of a ticket system. Methods that make a request raise DeliveryError if it fails."""
 
     def filed(self, number: str, handle: str = "") -> FiledTicket:
         """Build a reference to a ticket, including its URL, without making a request."""
         ...
 
     def find(self, mark: str) -> FiledTicket | None:
-        """Search for the ticket, open or closed, that carries an alarm's marker (``Message.mark``)."""
+        """Search for the ticket, open or closed, that contains ``mark``, the key that identifies its alarm."""
         ...
 
     def create(self, message: Message) -> FiledTicket:
-        """Create a ticket that carries ``message.mark``, so that ``find`` can locate it later."""
+        """Create a ticket that contains the alarm's key (``message.mark``), so that the ticket can be found again."""
         ...
 
     def is_open(self, ticket: FiledTicket) -> bool:
@@ -101,7 +101,10 @@ def _close_test_ticket(desk: TicketClient, ticket: FiledTicket, message: Message
 
 
 def text_of(message: Message) -> str:
-    """Return the text of a ticket or comment, without the link. It repeats the subject, which a title may truncate."""
+    """Return the subject and body of the message, without the link, as the text of a ticket or comment.
+
+    The subject is included because the ticket's title may hold only a truncated copy.
+    """
     return "\n\n".join(filter(None, (message.subject, content_of(message)))) or message.rule
 
 

@@ -176,7 +176,10 @@ class _Jira:
         return min(found, key=lambda each: _rank(each.to))
 
     def _resolved(self, screen: _Screen) -> dict[str, Any]:
-        """Return the resolution to send with a transition. Jira rejects one if the transition's screen lacks it."""
+        """Return the request fields that set an issue's resolution, such as Done, during a workflow transition.
+
+        They are empty if the transition's form (``screen``) has no resolution field, because Jira would reject them.
+        """
         if screen.resolution is None:
             return {}
         best = min(screen.resolution.allowed_values, key=_rank, default=_Named(name="Done"))

@@ -1,6 +1,6 @@
 """Connects any ticket system through a webhook that returns the ticket number.
 
-The webhook must deduplicate by ``mark``, a key that all messages about one alarm share.
+All requests about one alarm have the same ``mark`` field. The webhook must use it to avoid creating duplicate tickets.
 """
 
 from __future__ import annotations
@@ -79,7 +79,7 @@ def _ticket_in(response: HttpResponse, settings: TicketWebhookSettings) -> Filed
 
 
 def _link(url: object) -> str:
-    """Return ``url`` if it is an HTTP(S) URL without credentials, else an empty string. Every user can see it."""
+    """Return ``url`` if it is safe to show to all users (HTTP or HTTPS, no credentials), else an empty string."""
     with suppress(InputError):
         if isinstance(url, str) and len(url) <= _MAX_URL:
             check_url(url)

@@ -1,6 +1,7 @@
 """Writes acknowledgements and downtimes to Nagios 4, through the CGIs of its web interface.
 
-Unlike the command file and NRDP, they can also read the state, which is how a later problem is recognised.
+Unlike the command file and NRDP, the CGIs can also read a check's state. That is needed to avoid acknowledging a new
+problem that began after the acknowledged one ended.
 """
 
 from __future__ import annotations
@@ -62,7 +63,10 @@ class NagiosSettings(HttpSettings, frozen=True):
 
 
 class _RecentWrites:
-    """Remembers our commands, because the CGIs show their effect only after Nagios has rewritten its status file."""
+    """Records when commands were sent to Nagios, to detect status responses that do not reflect them yet.
+
+    Nagios's CGIs show a command's effect only after Nagios has rewritten its status file.
+    """
 
     def __init__(self) -> None:
         self._times: dict[tuple[str, str], float] = {}

@@ -1,7 +1,7 @@
 """Shared code of the notifiers that write acknowledgements and downtimes back to a monitoring tool.
 
-Each reads the tool's state before it writes, so a repeated delivery changes nothing. All that it creates has a marker
-in its comment, and it removes only what has that marker.
+Each notifier reads the tool's state before it writes, so a repeated delivery changes nothing. It puts a marker text in
+the comment of everything that it creates, and never removes anything that lacks the marker.
 """
 
 from __future__ import annotations

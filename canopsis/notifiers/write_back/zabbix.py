@@ -125,9 +125,10 @@ class Zabbix:
 
 
 def _belongs_to(found: dict[str, Any], problem: Problem) -> bool:
-    """Return whether a Zabbix problem corresponds to the alarm.
+    """Return whether the Zabbix problem ``found`` is the one behind the alarm that ``problem`` describes.
 
-    Alarms from a Zabbix connector match by problem name, and those from a webhook by trigger id.
+    The alarm's service name must be the Zabbix problem's name (if the alarm came from a Zabbix connector), or end in
+    the trigger id (if it came from a webhook).
     """
     name = " ".join(found["name"].split())
     # The connector shortens a long name, but keeps all of it as the output.

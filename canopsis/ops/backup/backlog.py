@@ -27,7 +27,10 @@ _RESEND_SECONDS = 10.0
 
 
 def marker_obstacle(db: Store) -> str:
-    """Return why the engines cannot process marker messages, or an empty string if they can. Raises StoreError."""
+    """Return why a backup cannot wait for queued events, or an empty string if it can. Raises StoreError.
+
+    The backup waits by sending a marker message through the queues, so engines must be running and support markers.
+    """
     running = leases.instances(db, leases.ALIVE_SECONDS)
     if not running:
         return "no engine runs"
@@ -49,7 +52,10 @@ def stages(chain: ChainSettings, registry: Registry) -> list[list[str]]:
 
 
 def await_stored(db: Store, amqp: AmqpSettings, queues: Sequence[Sequence[str]], seconds: float) -> str:
-    """Send a marker message through each group of queues in turn. Return an error text on timeout, else ""."""
+    """Wait until the events now in ``queues`` are processed. Return an error text after ``seconds``, else "".
+
+    ``queues`` has one group per engine. A marker message is sent through each group in turn, behind the waiting events.
+    """
     end = time.monotonic() + seconds
     for stage in queues:
         if why := _await_stage(db, amqp, stage, end):

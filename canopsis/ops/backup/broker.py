@@ -1,4 +1,7 @@
-"""Restores manually created RabbitMQ definitions. The deployment and the engines recreate all others."""
+"""Restores the RabbitMQ users, queues and other definitions that an administrator created by hand.
+
+The standard definitions need no restore, because the deployment and the engines recreate them.
+"""
 
 from __future__ import annotations
 

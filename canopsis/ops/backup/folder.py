@@ -78,7 +78,10 @@ def archive_name(origin: Origin, passphrase: bytes) -> str:
 
 
 def outdated(names: Iterable[str], origin: Origin, keep: int, new: str) -> list[str]:
-    """Return this site's archives beyond the newest ``keep``. ``new`` is always kept, even if the clock is wrong."""
+    """Return the names of this site's archives to delete, so that only the newest ``keep`` remain (0 keeps all).
+
+    ``new``, the archive just written, is always kept, even if a wrong clock makes it look old.
+    """
     own = [name for name in names if name != new and (found := NAME.fullmatch(name)) and found[1] == origin.site[:8]]
     return sorted(own, reverse=True)[keep - 1 :] if keep else []
 

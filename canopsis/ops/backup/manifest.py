@@ -19,7 +19,7 @@ class Origin(msgspec.Struct, frozen=True, kw_only=True):
     Attributes:
         schema: The database schema version.
         moment: The time of the database snapshot.
-        began: The start of the backup. Events confirmed before this time are included.
+        began: The start of the backup. It includes the events that RabbitMQ had accepted by this time.
         doubt: Why some of those events may be missing, or an empty string.
     """
 

@@ -21,7 +21,7 @@ class BackupRecord:
     Attributes:
         archive: The location of the last successful backup.
         failure: The error of a later attempt, if one failed.
-        doubt: Why the archive may be missing confirmed events, if it may.
+        doubt: Why the archive may lack events that were still queued when the backup began, or an empty string.
     """
 
     archive: str = ""
@@ -43,9 +43,9 @@ class BackupRecord:
         return f"{minutes // 60} h" if minutes < 48 * 60 else f"{minutes // 1440} days"
 
     def problems(self, every: float, now: float) -> Iterator[Problem]:
-        """Yield a warning for a failed, overdue or incomplete backup.
+        """Yield a warning if the last backup failed, is overdue or is incomplete. ``every`` is the backup interval.
 
-        It is only a warning, because an error would block the deployment that fixes the backup.
+        An error would fail the health check of a deployment, including the deployment that fixes the backup.
         """
         if self.failure:
             yield Problem("warning", "backup", f"the last one failed: {self.failure}", "then run: canopsis backup")

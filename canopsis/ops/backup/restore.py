@@ -33,7 +33,10 @@ _WRITERS = (programs.ENGINES, "webserver")
 
 
 def check(db: Store, manifest: Manifest, consent: Collection[str]) -> None:
-    """Raise SiteError unless the backup may replace the database. ``consent`` lists the override flags given."""
+    """Raise SiteError unless the backup may replace the database.
+
+    ``consent`` holds the command-line flags by which the user agreed to delete data or to use another site's backup.
+    """
     origin = manifest.origin
     if not any(member.kind == "shape" for member in manifest.members):
         raise SiteError("this file holds only the changes after a backup: restore that backup, with --until")
@@ -66,9 +69,10 @@ def check_can_finish(db: Store, archive: Archive) -> None:
 
 
 def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, passphrase: bytes) -> Path:
-    """Save the oplog entries between the backup and ``until`` to a file, and return its path. Raises CanopsisError.
+    """Save MongoDB's oplog entries from the backup's time up to ``until`` to a file, and return its path.
 
-    The restore's own writes overwrite the oplog, so the file is written first and is reused by a retry.
+    Call this before restoring, because the restore's writes push old entries out of the oplog. A repeated restore
+    reuses the file. Raises CanopsisError.
     """
     if until < origin.moment:
         allowed = f"a time after this backup, {origin.moment.isoformat()}; or use an older backup"
@@ -88,7 +92,10 @@ def save_changes(prefix: Prefix, db: Store, origin: Origin, until: datetime, pas
 
 
 def restore(prefix: Prefix, db: Store, archive: Archive, changes: Archive | None, say: ProgressCallback) -> list[str]:
-    """Stop the engines and web server, restore the backup, and return the changed files. Raises CanopsisError."""
+    """Stop the engines and the web server, and restore the backup. Return the changed configuration files' names.
+
+    ``changes`` holds later database writes to replay on top of the backup. Raises CanopsisError.
+    """
     _require_no_remote_engines(db)
     files, origin, retention = archive.files(), archive.manifest.origin, settings.retention(prefix)
     # Restore the broker first: if that fails, the site is still running and its data is intact.

@@ -25,7 +25,10 @@ _HOST_VARIABLES = ("canopsis_", "mongodb_", "rabbitmq_", "tls_", "preflight_", "
 
 
 def read(folder: Path, name: str, exclude: Path) -> Iterator[tuple[str, bytes]]:
-    """Yield the archive path (under ``name/``) and content of each file. Skip dotfiles, virtualenvs and ``exclude``."""
+    """Yield (``name/RELATIVE_PATH``, content) for each file in ``folder``, to add to a backup archive.
+
+    Dotfiles, virtualenvs and the folder ``exclude`` are skipped.
+    """
     for parent, folders, files in os.walk(folder, onerror=_raise_unreadable, followlinks=True):
         here = Path(parent)
         folders[:] = sorted(each for each in folders if _is_wanted(here / each, exclude))
@@ -66,8 +69,8 @@ def is_local(prefix: Prefix) -> bool:
 def restore_files(prefix: Prefix, files: Mapping[str, bytes], aside: Path) -> list[str]:
     """Restore deployment variables, custom packages and login secrets, and return the names of the changed files.
 
-    This applies only if neither the site nor the backup's source is deployed from an Ansible controller. Replaced files
-    are saved in ``aside``. Raises SiteError.
+    Does nothing if this site, or the site that was backed up, is deployed from a separate Ansible control machine.
+    Replaced files are saved in the folder ``aside``. Raises SiteError.
     """
     if not is_local(prefix) or _SECRETS not in files:
         return []

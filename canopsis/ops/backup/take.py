@@ -52,7 +52,10 @@ def database(prefix: Prefix) -> Iterator[client.Store]:
 
 
 def configured_access(prefix: Prefix, passphrase: bytes | None, credentials: Path | None) -> ArchiveAccess:
-    """Return the backup credentials, using etc/backup.conf for None arguments. Raises ConfigError and InputError."""
+    """Return the passphrase and remote credentials for backups. Raises ConfigError and InputError.
+
+    An argument that is None is taken from etc/backup.conf.
+    """
     config = files.backup(prefix)
     if passphrase is None:
         passphrase = cipher.read_passphrase(prefix.path / config.passphrase_file) if config.passphrase_file else b""
@@ -88,7 +91,11 @@ def take_as_configured(
 
 
 def copy(source: Archive, address: str, keep: int, access: ArchiveAccess, controller: Path | None) -> WrittenArchive:
-    """Copy a backup, replacing its Ansible controller files with those in ``controller``. Raises CanopsisError."""
+    """Copy the backup ``source`` to the folder or URL ``address``. Raises CanopsisError.
+
+    The copy includes the files of ``controller``, a folder on the Ansible control machine, instead of any such files
+    in ``source``.
+    """
 
     def fill(writer: Writer) -> Origin:
         for name, data in site_files.read(controller, CONTROLLER, Path(address)) if controller else ():

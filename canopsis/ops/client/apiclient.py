@@ -109,7 +109,10 @@ class Api:
         return found
 
     def _ask(self, method: str, target: str, body: bytes | None, headers: Mapping[str, str]) -> ApiResponse:
-        """Send a request with failover. Once a server has received it, do not retry: it may have been executed."""
+        """Send a request to the first web server that can be reached.
+
+        A request that fails after it was sent is not tried on another server, because it may have been executed.
+        """
         failures = {}
         for url in tuple(self._urls):
             parts = urlsplit(url)

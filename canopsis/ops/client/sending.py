@@ -37,8 +37,8 @@ class SendResult:
         error: Empty if the event was accepted.
         field: The event field that caused the error.
         warnings: The parts of the event that the API dropped or corrected.
-        unread: The request failed before the event was validated, for example for lack of permission.
-        spooled: The event was saved on disk to be sent later.
+        unread: Whether the API rejected the request without looking at the event, for example for lack of permission.
+        spooled: Whether the event was saved on disk to be sent later.
     """
 
     event_id: str

@@ -44,9 +44,10 @@ class Spool:
         self._permanent_error = ""
 
     def send(self, events: Sequence[Mapping[str, Any]]) -> list[SendResult]:
-        """Send the events, or spool them on failure. A spooled event's result has an error if retrying cannot help.
+        """Send the events, and keep them on disk for a later attempt if that fails. Return a result for each.
 
-        Raises SiteError if the events can be neither spooled nor sent.
+        A kept event's result has an error only if the failure will not pass by itself, such as a rejected API key.
+        Raises SiteError if the events can be neither kept nor sent.
         """
         now = time.time()
         ready = [with_defaults(event, timestamp=now) for event in events]

@@ -156,7 +156,10 @@ def _fill(values: ParsedFile, raw: Mapping[str, Mapping[str, str]], shown: str) 
 
 
 def _ambiguous_secrets(file: File, raw: Mapping[str, Mapping[str, str]], shown: str) -> list[ConfigProblem]:
-    """Report quoted secrets if non-secret values are quoted too. Secrets are read literally, with their quotes."""
+    """Report each quoted secret, if the file also quotes values that are not secrets.
+
+    Quotes are stripped from other values but kept as part of a secret, which the file's author probably did not intend.
+    """
     quoted = [
         (name, key)
         for name, given in raw.items()

@@ -85,7 +85,7 @@ def entity_ids() -> list[str]:
 
 
 def sample_alarms(now: float) -> Iterator[Alarm]:
-    """Yield the alarms that the business services and the computed metric can have."""
+    """Yield an example alarm in each non-OK state for each of the demo's business services and its computed metric."""
     names = [(business_service.SOURCE, each.id, each.team) for each in SERVICES]
     for source, name, team in [*names, (computed_metric.SOURCE, METRIC, "")]:
         for state in (1, 2, 3):

@@ -100,7 +100,10 @@ SOURCE_IDS = [connector_id(CONNECTOR, f"demo-{site}") for site in SITES]
 
 
 def entity_ids() -> list[str]:
-    """Return the entity ids of the demo's hosts, services and event sources, and of its "silent source" alarms."""
+    """Return the entity ids of the demo's hosts, services and event sources.
+
+    This includes the entities that get an alarm when one of those sources stops sending events.
+    """
     checked = [id_of(host.name, service.name or None) for host, service in CHECKS]
     return [*checked, *SOURCE_IDS, *map(alarm_entity_of_source, SOURCE_IDS)]
 

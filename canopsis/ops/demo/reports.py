@@ -1,4 +1,4 @@
-"""The events, pages and time on call that go with the demo's past alarms, for its reports."""
+"""Generates the demo's past event counts, pages and on-call time, so that its reports have data to show."""
 
 from __future__ import annotations
 
@@ -27,7 +27,10 @@ _CRITICAL = 2
 
 
 def past_activity(alarms: Sequence[Alarm], span: Period, settings: ReportSettings) -> dict[date, SumsBySubject]:
-    """Return the activity of each day: every check reports regularly, and a critical alarm pages whoever is on call."""
+    """Return the demo's daily totals of events, pages and on-call time, for its reports.
+
+    They assume that every check runs regularly, and that each critical alarm pages whoever is on call.
+    """
     rotas, contacts = _configured("rota", Rota, span.stop), _configured("contact", Contact, span.stop)
     pages = list(_pages(alarms, rotas))
     membership = business_services.membership()

@@ -137,7 +137,7 @@ def past_metrics(now: float) -> dict[tuple[str, str, str], list[tuple[int, float
 
 
 def ordinary_day(now: float) -> list[Document]:
-    """Return the current result of every check, and an acknowledgement."""
+    """Return the events that set up the demo's present state: a result for every check, and one acknowledgement."""
     failing = {(HOSTS[host], service): (state, now - age * MINUTE) for host, service, state, age in _TODAY}
     events = []
     for host, service in CHECKS:
@@ -148,7 +148,7 @@ def ordinary_day(now: float) -> list[Document]:
 
 
 def storm() -> list[list[Document]]:
-    """Return the waves of a storm: a switch fails, then the hosts behind it, then their slower services."""
+    """Return the events of the demo's alarm storm, in waves: a switch fails, then its hosts, then their services."""
     behind = [host for host in HOSTS.values() if host.parent == company.STORM_SWITCH]
     services = [host.check(each, 2, output="Connection timed out") for host in behind for each in host.services]
     hosts = [host.check(PING, 2) for host in behind]

@@ -1,4 +1,4 @@
-"""Stores this host's capacity measurements in a file of bounded size, which is readable while servers are down."""
+"""Stores this host's capacity measurements in a size-limited file, so that they do not depend on the database."""
 
 from __future__ import annotations
 

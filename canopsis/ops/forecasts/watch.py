@@ -48,9 +48,10 @@ def fetch_status(prefix: Prefix) -> dict[str, Any] | None:
 
 
 def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now: float) -> list[str]:
-    """Send the forecasts to the API, and return the resources that now have an alarm.
+    """Send the forecasts to the API, and return the resources (such as disks) that now have a forecast alarm.
 
-    Events are sent only to raise or clear an alarm, so a healthy site gets no forecast entities.
+    ``raised`` is the previous result. Events are sent only for resources that have or had an alarm, because each event
+    creates a monitored entity, which would clutter a healthy site.
     """
     api, host = Api(client(prefix)), socket.gethostname()
     api.data("PUT", f"{PREFIX}/forecasts/{quote(host, safe='')}", msgspec.json.encode({"limits": limits}))
@@ -61,7 +62,11 @@ def _report(prefix: Prefix, limits: Sequence[Limit], raised: Sequence[str], now:
 
 
 def _event(found: Forecast, host: str, now: float) -> dict[str, object]:
-    """Build a forecast's alert event. The alarm expires unless renewed, and the source is never reported as silent."""
+    """Build the event that raises, renews or clears a forecast's alarm.
+
+    Like a Prometheus alert, the alarm expires unless it is renewed. Canopsis does not raise its usual alarm for a
+    source that has stopped sending when these events pause.
+    """
     return {
         "connector": "canopsis",
         "connector_name": "forecasts",

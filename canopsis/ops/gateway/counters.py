@@ -21,7 +21,12 @@ _LOG = logging.getLogger(__name__)
 
 
 class Drops(msgspec.Struct):
-    """The messages that were dropped for one reason. ``senders`` counts those of the most recent senders."""
+    """Counts the messages that were dropped for one reason.
+
+    Attributes:
+        last: The Unix time of the latest drop.
+        senders: The number of dropped messages per sender, for the most recent senders only.
+    """
 
     count: int = 0
     last: float = 0.0

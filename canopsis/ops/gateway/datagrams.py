@@ -79,7 +79,7 @@ class DatagramListener:
                     self._intake.drop(self._kind, "socket_overflow", count=new)
 
     def stop(self) -> None:
-        """Take the packets that have already arrived, and no more. Responses can still be sent."""
+        """Process the packets that have already arrived, then stop reading. The socket stays open to send responses."""
         asyncio.get_running_loop().remove_reader(self._socket)
         self._read(100 * _PACKETS_PER_TURN)
         self.count_overflows()

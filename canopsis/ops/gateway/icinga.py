@@ -58,7 +58,7 @@ def read(name: str, settings: IcingaSettings, session: ReaderSession) -> None:
 
 @contextmanager
 def _receiving(connection: socket.socket, response: HTTPResponse, lines: deque[bytes]) -> Iterator[threading.Thread]:
-    """Append the stream's lines to ``lines`` in a thread, which ends with the stream."""
+    """Start and yield a thread that appends each line of Icinga's event stream to ``lines``. Stop it on exit."""
 
     def receive() -> None:
         with suppress(OSError, HTTPException):

@@ -25,11 +25,11 @@ _LOG = logging.getLogger(__name__)
 
 
 class MailboxState(msgspec.Struct):
-    """The position in a mailbox.
+    """The state that is saved between polls of an IMAP mailbox, such as the UID of the last mail read.
 
     Attributes:
-        uid_validity: The server changes it when it renumbers the mails. It is None before the first poll.
-        refresh_tokens: The token that the provider issued last, keyed by the hash of the configured one.
+        uid_validity: IMAP's UIDVALIDITY, which changes when the server renumbers the mails. None before the first poll.
+        refresh_tokens: The latest OAuth 2 refresh token, keyed by the hash of the configured token that it replaces.
     """
 
     uid_validity: int | None = None

@@ -62,7 +62,10 @@ class Intake:
         self._identify = lru_cache(10_000)(self._identify_uncached)
 
     def admit(self, kind: str, address: str) -> str | None:
-        """Return a sender's normalised IP address. Outside the allowed networks, count a drop and return None."""
+        """Return a sender's normalised IP address if it is in an allowed network.
+
+        Otherwise count a dropped message of this ``kind`` (such as syslog), and return None.
+        """
         sender, is_accepted = self._identify(address)
         if not is_accepted:
             self.drop(kind, "foreign_network", sender)
@@ -116,7 +119,10 @@ class Intake:
             self._has_flushed.set()
 
     async def flush(self) -> None:
-        """Write the batches that are queued now. Later messages wait, so that a steady stream makes large files."""
+        """Write the batches that are queued now to disk.
+
+        Batches that start meanwhile wait for the next call, so that a steady stream does not produce many tiny files.
+        """
         async with self._writing:
             for _ in range(len(self._batches)):
                 batch = self._batches.popleft()

@@ -185,7 +185,7 @@ def _tls_context(settings: GatewaySettings) -> ssl.SSLContext | None:
 def _start_engine(folder: Path) -> snmp.Engine:
     """Load or create the gateway's SNMPv3 engine id, increment the stored boot count, and return the engine.
 
-    Senders of informs remember the id, and expect the boot count to rise.
+    Both are kept on disk, because devices that send SNMP informs remember the id and expect the boot count to rise.
     """
     path = folder / "snmp-engine"
     try:

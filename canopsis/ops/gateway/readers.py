@@ -42,11 +42,11 @@ class ReaderError(CanopsisError):
 
 @dataclass(kw_only=True, eq=False)
 class ReaderSession:
-    """Connects the thread of one reader to the spool.
+    """Runs a reader, which pulls messages from a source such as Icinga or IMAP, and queues its messages on disk.
 
     Attributes:
-        section: The section of gateway.conf, such as ``icinga:paris``.
-        host: The source's host, which is the ``sender`` of its messages.
+        section: The source's section of gateway.conf, such as ``icinga:paris``.
+        host: The source's host name, which is recorded as the sender of each message.
         gateway: The gateway's name.
     """
 
@@ -98,7 +98,7 @@ class ReaderSession:
             self._saved = encoded
 
     def store(self, kind: str, messages: Sequence[Message], state: msgspec.Struct) -> None:
-        """Write messages to the spool, then save the reader's new ``state``, and mark the source as healthy."""
+        """Queue messages on disk, then save ``state``, the reader's new position, and report the source as healthy."""
         for start in range(0, len(messages), MAX_BATCH_MESSAGES):
             self._require_room()
             if not self._spool(kind, messages[start : start + MAX_BATCH_MESSAGES]):

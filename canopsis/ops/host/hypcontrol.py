@@ -60,8 +60,8 @@ def backwards(steps: Sequence[ServiceGroup]) -> list[ServiceGroup]:
 def sections_of_host(prefix: Prefix) -> list[tuple[str, tuple[str, ...]]]:
     """Return each section of hypcontrol.conf with the services to run. Raises ConfigError and SiteError.
 
-    ``backup`` is included only if its supervisord file exists: an interrupted deploy can leave the two files out of
-    sync.
+    The ``backup`` service is included if it has a supervisord program file, whatever hypcontrol.conf says, because an
+    interrupted deployment may have updated only one of the two.
     """
     found = {name: tuple(each for each in names if each != _BACKUP) for name, names in files.sections_of_host(prefix)}
     if _BACKUP in services.known(prefix):
@@ -91,7 +91,7 @@ def stop(prefix: Prefix, say: ProgressCallback) -> bool:
 
 
 def run(step: ServiceGroup, work: Work) -> Iterator[ServiceResult]:
-    """Call ``work`` for each service of the group in parallel, and yield the results in order."""
+    """Call ``work`` for each service of the group ``step`` in parallel, and yield the results in the group's order."""
     with ThreadPoolExecutor(max_workers=len(step.services)) as pool:
         yield from pool.map(partial(_result, work), step.services)
 

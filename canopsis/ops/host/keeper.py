@@ -45,8 +45,8 @@ def supervise(prefix: Prefix, say: ProgressCallback, pause: float = PAUSE) -> No
 def measure(prefix: Prefix, say: ProgressCallback, stop: threading.Event, every: float = MEASUREMENT_INTERVAL) -> None:
     """Run ``canopsis forecast --record`` periodically until ``stop`` is set. Log a failure when its reason changes.
 
-    The watchdog does this because it runs on every host. It uses a subprocess because it keeps running across upgrades
-    and must not crash.
+    This runs in supervisord's watchdog process, which every host has. Measuring is left to a subprocess, because the
+    watchdog must not crash, and still runs its old code after an upgrade.
     """
     last_error = ""
     while not stop.wait(every):
@@ -69,7 +69,10 @@ def _record(prefix: Prefix) -> str:
 
 
 def _await_exit(prefix: Prefix) -> float:
-    """Wait for supervisord to exit, retrying programs in BACKOFF meanwhile. Return the seconds waited."""
+    """Wait for supervisord to exit, and return the seconds waited.
+
+    Meanwhile, restart the programs that failed to start (state BACKOFF) if supervisord delays its retry for too long.
+    """
     begin, running = time.monotonic(), daemon.running(prefix)
     while running is not None and not processes.await_end(running.pid, _POLL_SECONDS):
         with suppress(SiteError, Fault):

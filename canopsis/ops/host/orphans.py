@@ -31,10 +31,10 @@ def find(prefix: Prefix) -> dict[int, Process]:
 
 
 def main_processes(found: Mapping[int, Process]) -> list[Process]:
-    """Return the processes that supervisord started directly, excluding their children.
+    """Return the processes in ``found`` that supervisord started directly, excluding their children.
 
     Each leads a process group inside supervisord's session. A daemonized helper, such as RabbitMQ's epmd, has its own
-    session and is excluded, because it must not be stopped before its program.
+    session and is excluded, because the helper must keep running until the program that uses it has stopped.
     """
     return [p for p in found.values() if p.parent not in found and p.group == p.pid != p.session]
 

@@ -132,12 +132,13 @@ class Supervisor:
     def hurry(self, waited: float) -> None:
         """Immediately retry each program in BACKOFF whose last start was at least ``waited`` seconds ago."""
         for program in self.programs():
+            # Without its executable, the start would fail and leave the program stopped, which is never retried.
             if program.state == "BACKOFF" and program.now - program.start >= waited and self._has_command(program):
                 self.stop(program.full_name)
                 self.start(program.full_name)
 
     def _has_command(self, program: Program) -> bool:
-        """Return whether the program's executable exists. Without it, a stopped program would never be retried."""
+        """Return whether the program's executable exists."""
         own = (each for each in self.call("getAllConfigInfo") if each["name"] == program.name)
         return any(shutil.which(shlex.split(each["command"])[0]) for each in own)
 
@@ -192,7 +193,7 @@ class Supervisor:
 
 
 class _Connection(http.client.HTTPConnection):
-    """An HTTP connection over a Unix socket with a timeout, which supervisor's own class lacks."""
+    """An HTTP connection over a Unix socket. Unlike the one in the ``supervisor`` package, it has a timeout."""
 
     def __init__(self, path: Path, timeout: float) -> None:
         super().__init__("localhost", timeout=timeout)

@@ -1,4 +1,7 @@
-"""Delegates to the operating system's ``service`` command, which ours shadows when it comes first in PATH."""
+"""Passes requests for system services on to the operating system's ``service`` command.
+
+Canopsis has its own ``service`` command, which hides the system's when it comes first in PATH.
+"""
 
 from __future__ import annotations
 

@@ -25,7 +25,7 @@ class AccessDeniedError(SiteError):
 
 @dataclass(frozen=True)
 class ServiceClient:
-    """Sends GET requests below ``url``. ``report`` receives progress messages."""
+    """Sends GET requests to an on-call service's API at the base ``url``. ``report`` receives progress messages."""
 
     url: str
     headers: Mapping[str, str] = field(repr=False)

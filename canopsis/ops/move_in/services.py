@@ -1,7 +1,7 @@
-"""The requests that read an account from each service.
+"""Fetches an account's configuration from the APIs of Opsgenie, PagerDuty and Grafana OnCall.
 
-Pages are requested by number or offset. The links in responses are never followed, so the token goes only to the
-address that the user gave.
+Result pages are requested by number or offset. The links in responses are never followed, so the API token goes only
+to the address that the user gave.
 """
 
 from __future__ import annotations
@@ -27,7 +27,10 @@ _MARGIN = timedelta(days=2)
 
 @dataclass(frozen=True, kw_only=True)
 class OnCallService:
-    """How to read one service. ``auth_prefix`` precedes the token in the Authorization header."""
+    """How to import an account from an on-call service, such as PagerDuty.
+
+    ``auth_prefix`` precedes the API token in the Authorization header.
+    """
 
     default_url: str
     auth_prefix: str

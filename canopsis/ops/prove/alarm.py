@@ -57,7 +57,10 @@ class Ticket(NamedTuple):
 
 
 class Count(NamedTuple):
-    """The expected range of an alarm's event count. It is inexact, because crashes can lose or repeat increments."""
+    """The range in which an alarm's number of events should lie.
+
+    The exact number is unknown, because a crash can make the site miss an event in its count, or count one twice.
+    """
 
     least: int = 0
     most: int = 0

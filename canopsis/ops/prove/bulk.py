@@ -33,9 +33,9 @@ class BulkRequest:
     """A request for one action on many alarms, and the API's reply to it.
 
     Attributes:
-        ids: The target alarm ids, keyed by the index of each entity's test script.
+        ids: The ids of the target alarms, keyed by the index of their test entity.
         author: The author that the API recorded. Empty until the request is accepted.
-        refused: The ids of alarms for which the API generated no event.
+        refused: The ids of the alarms for which the API rejected the action.
     """
 
     wanted: BulkAction
@@ -44,9 +44,10 @@ class BulkRequest:
     refused: set[str] = field(default_factory=set)
 
     def events(self) -> Iterator[tuple[int, Event]]:
-        """Yield the script index and expected event for each alarm, without the timestamp that the API assigns.
+        """Yield (test entity index, event) for each event that the API should create for this bulk action.
 
-        Events for rejected alarms are marked ``optional``, because an earlier attempt may still have created them.
+        The events lack the timestamp, which the API assigns. If the API rejected the action for an alarm, that event is
+        marked ``optional``, because an earlier attempt may still have created it.
         """
         rest = {name: value for name, value in self.wanted.parameters.items() if name != "message"}
         rest["output"] = self.wanted.parameters.get("message", "")
@@ -90,7 +91,10 @@ def submit(call: Caller, asked: BulkRequest) -> str:
 
 
 def complete(events: Sequence[Event], logged: Sequence[Fields]) -> list[Event]:
-    """Fill in missing event timestamps from the event log, and drop optional events that were never logged."""
+    """Return the expected ``events``, with missing timestamps copied from the site's event log (``logged``).
+
+    An event that is marked ``optional`` is left out if the site never logged it.
+    """
     times = {str(each["_id"]): each["timestamp"] for each in logged}
     stamped = [{"timestamp": times.get(each["event_id"]), **each} for each in events]
     return [each for each in stamped if each["timestamp"] is not None or not each.get("optional")]

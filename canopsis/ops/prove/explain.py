@@ -73,7 +73,10 @@ def _matches(each: Entity, seen: Sequence[Alarm]) -> bool:
 
 
 def _with_timer_steps(candidates: Iterable[Entity], steps: Sequence[tuple[int, Step]], delays: Delays) -> list[Entity]:
-    """Return the candidate histories, plus each one extended by the automatic steps that were observed next."""
+    """Return the ``candidates`` (possible states of one entity), plus the states that follow from them by timers.
+
+    A timer resolves an alarm or ends a snooze. It is applied only if it is next in the observed history, ``steps``.
+    """
     found = []
     for each in candidates:
         after: Entity | None = each

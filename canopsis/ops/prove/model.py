@@ -108,7 +108,11 @@ def _update_alarm(alarm: Alarm, event: Fields) -> Alarm:
 
 
 def _worsening_message(alarm: Alarm, state: int, mark: str, participle: str) -> str:
-    """Return the message for ending an ack, snooze or cancel because the state got worse, else an empty string."""
+    """Return the history message for ending an acknowledgement, snooze or cancellation because the state got worse.
+
+    ``mark`` says which of the three, and ``participle`` is its word in the message, such as "snoozed". Return an empty
+    string if ``state`` is unchanged, or no worse than when the operator acted.
+    """
     marked_at = alarm.marked_at[mark]
     if state == alarm.state or _BEST_TO_WORST.index(state) <= _BEST_TO_WORST.index(marked_at):
         return ""

@@ -183,7 +183,10 @@ def validate_kinds(kinds: Sequence[str]) -> None:
 
 
 def program_strikes(kinds: Sequence[str], supervisor: Supervisor) -> list[Strike]:
-    """Return the kill and freeze faults that ``kinds`` selects among local programs. Raises InputError, SiteError."""
+    """Return the faults that kill or freeze this host's programs. Raises InputError and SiteError.
+
+    ``kinds`` holds the values of the ``--strikes`` option, which select the programs and the types of fault.
+    """
     validate_kinds(kinds)
     here = {program.name for program in supervisor.programs()}
     wanted = [KINDS[kind] for kind in kinds if kind != FREEZE] or list(KINDS.values())
@@ -211,7 +214,10 @@ class StrikeGroup:
 
 
 def plan_strike_groups(rng: Random, strikes: Sequence[Strike], number: int, freeze: float) -> list[StrikeGroup]:
-    """Choose the faults for test round ``number`` (from 0): at first one fault per round, then random mixes."""
+    """Choose the faults to inject in test round ``number`` (from 0). ``freeze`` scales their timing, in seconds.
+
+    The first rounds each inject one of the faults in ``strikes``. Later rounds inject random combinations.
+    """
     if number < len(strikes):
         return [StrikeGroup((strikes[number],), rng.uniform(0.05, 0.2) * freeze, rng.uniform(0.25, 1.0) * freeze)]
     return [_random_group(rng, strikes, freeze) for _ in range(rng.randint(1, _MAX_GROUPS_PER_ROUND))]

@@ -90,7 +90,7 @@ def scripts(rng: Random, name: str, events: int, entities: int) -> list[Script]:
 
 
 def lanes(rng: Random, name: str, found: Sequence[Script], count: int) -> list[list[Request]]:
-    """Split the planned events into requests for ``count`` parallel senders.
+    """Split the planned events in ``found`` among up to ``count`` parallel senders, and return each one's requests.
 
     Each entity belongs to one sender, and has at most one event in a request.
     """

@@ -96,7 +96,7 @@ class _RoundData:
 
 @dataclass(slots=True)
 class _MismatchTimer:
-    """Decides when to stop waiting for the site: missing data may still arrive, but surplus data never disappears."""
+    """Times a mismatch that waiting cannot fix, such as a duplicate event, so that the test can stop waiting early."""
 
     index: int = -1
     since: float = 0.0
@@ -180,7 +180,10 @@ class Proof:
     def _send_during_faults(
         self, round_data: _RoundData, lanes: Sequence[Sequence[Request]], volleys: Sequence[StrikeGroup]
     ) -> tuple[str, Differences]:
-        """Send a round's events while injecting faults. Return a description of the faults, and any send failures."""
+        """Send a round's events while injecting faults. Return a description of the faults, and any send failures.
+
+        ``lanes`` holds the requests of each sender thread, and ``volleys`` the groups of faults to inject in turn.
+        """
         seconds = self._options.events / self._options.rate
         with ThreadPoolExecutor(len(lanes)) as pool, _stop_on_error(self._stop):
             work = [pool.submit(self._send, *pair, seconds) for pair in zip(round_data.senders, lanes, strict=True)]

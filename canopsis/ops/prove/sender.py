@@ -30,7 +30,8 @@ class Tally:
     """The results of one sender thread.
 
     Attributes:
-        accepted: The accepted events by script index, in order, including resent ones and those of bulk actions.
+        accepted: The events that the API accepted, in order, keyed by the index of their test entity. This includes
+            resent events and those of bulk actions.
         asked: The accepted bulk actions.
         outage: The longest wait, in seconds, for a request to be accepted.
     """
@@ -153,7 +154,10 @@ class Sender:
             raise SiteError("the sending was stopped")
 
     def _stamp(self, script: int, turn: PlannedEvent) -> Event:
-        """Add a timestamp to a planned event. Timestamps increase per entity, except for late and resent events."""
+        """Return the planned event ``turn`` with a timestamp. ``script`` is the index of its test entity.
+
+        An entity's timestamps increase, except for events that are planned to be out of order or duplicates.
+        """
         if turn.how == "again":
             return self._stamped[turn.event["event_id"]]
         if turn.how == "late":

@@ -87,7 +87,10 @@ def _host(prefix: Prefix) -> dict[str, object]:
 
 
 def _configuration(prefix: Prefix) -> Iterator[tuple[str, object]]:
-    """Yield the configuration files for the bundle: parsed values for ours, and text without comments for servers'."""
+    """Yield (file name, content) for the configuration in a support bundle.
+
+    Canopsis's own files are given as parsed values, and those of servers such as MongoDB as text without comments.
+    """
     ours = (file for file in FILES.values() if prefix.etc(file.name).exists())
     yield "configuration.json", {file.name: explain.effective(files.load_unchecked(prefix, file)) for file in ours}
     for pattern in _SERVER_CONFIG_FILES:

@@ -23,7 +23,10 @@ LOOKBACK_SECONDS = 86_400
 
 
 def problems(prefix: Prefix, now: float) -> list[Problem]:
-    """Return the problems of mail servers and receivers. Only hosts that run the engines send notifications."""
+    """Return the problems of mail servers and notification receivers.
+
+    The list is empty on a host that does not run the engines, because such a host sends no notifications.
+    """
     if account(prefix) != "engines":
         return []
     try:

@@ -58,10 +58,11 @@ def ordered(
     states: Sequence[ProgramState],
     host: str,
 ) -> list[Finding]:
-    """Group problems by root cause and sort them by severity.
+    """Group problems under their root causes, and sort them by severity.
 
-    Faults in ``first`` (full disks, invalid files) come first, because they prevent any start. A server that denies a
-    login counts as down. An unfinished restore explains why the engines and the web server are stopped.
+    Errors in ``first`` (full disks, invalid files) lead the list, because they keep every service from starting. Root
+    causes are a service that is down, a server that denies a login, and an unfinished restore, which leaves the engines
+    and the web server stopped.
     """
     broken = [(each, _services_down(each, states)) for each in others if _COMMAND_MARKER in each.todo]
     causes = [(Finding(each), [_RESTORE, ENGINES, "webserver"]) for each in servers.unfinished_restore]

@@ -102,7 +102,10 @@ def _texts(value: object) -> Iterator[str]:
 
 
 def _without_host(text: str) -> list[str]:
-    """Split a secret into the strings to mask: its lines, or a URL's parts except the host, which logs need."""
+    """Split a secret into the strings to mask: its lines or, for a URL, its credentials, path, query and fragment.
+
+    A URL's host stays visible, because logs are hard to diagnose without it.
+    """
     with suppress(ValueError):
         parts = urlsplit(text)
         if parts.scheme in ("http", "https") and parts.hostname:

@@ -41,7 +41,10 @@ Definitions = Mapping[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """The RabbitMQ migration steps for one host. ``settings`` must point to a single node, but needs no login."""
+    """The steps that migrate one host from the old RabbitMQ cluster to the new one.
+
+    ``settings`` must name a single RabbitMQ node. It needs no credentials, because the steps create a temporary user.
+    """
 
     prefix: Prefix
     settings: AmqpSettings
@@ -52,7 +55,7 @@ class Move:
 
     @contextmanager
     def alone(self) -> Iterator[None]:
-        """Hold this host's migration lock, first waiting for any step that an interrupted run left running."""
+        """Hold this host's migration lock, so that only one migration step runs at a time. Waits until it is free."""
         with (self.prefix.run / "moving.lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield
@@ -73,7 +76,10 @@ class Move:
         return ["open the new cluster"]
 
     def close(self) -> list[str]:
-        """Delete the old cluster's users, so that clients switch over. The engines go last, to keep events in order."""
+        """Delete the old RabbitMQ cluster's users, which makes their clients reconnect to the new cluster.
+
+        The engines' users are deleted last, once the engines have drained the old queues, so that events stay in order.
+        """
         users = [each["name"] for each in rabbitmqctl.export_definitions(self.prefix)["users"]]
         engines = [name for name in users if name.startswith(_ENGINE_USER_PREFIX)]
         for name in sorted(set(users) - set(engines), reverse=True):
@@ -94,7 +100,7 @@ class Move:
             return [f"take {sum(counts)} messages out of the old cluster"]
 
     def retire(self) -> list[str]:
-        """Move the old broker's data to var/backups. The broker must be stopped, and ``pack`` must have run."""
+        """Move the old broker's data to var/backups. First save its messages with ``pack``, and stop the broker."""
         data = self.prefix.path / "var/lib/rabbitmq/mnesia"
         if not data.exists():
             return []

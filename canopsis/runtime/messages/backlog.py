@@ -1,4 +1,4 @@
-"""Estimates how long a process needs for the messages that it has received."""
+"""Estimates how long an engine process will take to work through the messages that it has received."""
 
 from __future__ import annotations
 

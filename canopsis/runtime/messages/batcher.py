@@ -1,6 +1,7 @@
-"""Decides how long to buffer events under load. Events that may change an alarm are sent early.
+"""Decides how long to buffer events under load before they are published to the next engine.
 
-The broker, the worker and the database have a cost per message and per batch, and most checks change nothing.
+Large batches are cheaper for the broker, the engines and the database, and most check results change nothing, so they
+can wait. Events that may change an alarm are sent early.
 """
 
 from __future__ import annotations
@@ -25,7 +26,10 @@ _MAX_PROBLEMS = 200_000
 
 
 class Batcher:
-    """Decides when to flush buffered events. It guesses which are urgent; a wrong guess only causes a short delay."""
+    """Decides when to publish buffered events. Those that may change an alarm are due sooner.
+
+    It only guesses which events those are. A wrong guess causes no more than a short delay.
+    """
 
     def __init__(self, clock: Callable[[], float] = monotonic) -> None:
         self._clock = clock
@@ -35,7 +39,10 @@ class Batcher:
         self._urgent: set[str] = set()
 
     def see(self, messages: int, events: Iterable[Event]) -> None:
-        """Record newly buffered events: update the message rate, and flag those that may change an alarm."""
+        """Record newly buffered ``events``, and flag the entities whose alarm they may change as urgent.
+
+        ``messages`` is the number of broker messages that the events came in. It updates the measured message rate.
+        """
         now, problems = self._clock(), self._problems
         self._rate, self._counted = self._rate * exp(self._counted - now) + messages, now
         if len(problems) > _MAX_PROBLEMS:

@@ -30,7 +30,10 @@ class Sftp:
         return self._run("list", f"cd {self._quoted('.')}", "ls -1").splitlines()
 
     def put(self, name: str, file: IO[bytes]) -> str:  # noqa: ARG002 - required by the protocol
-        """Upload ``file`` under a temporary name. It is fixed per host, so a killed run's leftover is replaced."""
+        """Upload ``file`` under a temporary name, and return that name.
+
+        Each host always uses the same name, so the next backup replaces the file that an interrupted one left behind.
+        """
         stored = f".unfinished-{socket.gethostname()}"
         folders = [f'-mkdir "{folder}"' for folder in reversed((self._path, *self._path.parents))]
         # Remove the old file first, because the sftp process of a killed run may still be writing to it.
