@@ -17,7 +17,8 @@ _RECHECK_SECONDS = 0.05
 def socket_deadline(seconds: float, sock_of: Callable[[], socket.socket | None]) -> Iterator[threading.Event]:
     """Shut down a socket if the block takes longer than ``seconds``, and raise the resulting error as TimeoutError.
 
-    A reader may mistake the shutdown for the end of the data, so the yielded event is set when the time runs out.
+    Yields a ``threading.Event`` that is set on timeout. Check it after reading, because a shutdown can look like the
+    normal end of the data.
     """
     finished, expired = threading.Event(), threading.Event()
 

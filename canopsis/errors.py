@@ -47,7 +47,7 @@ class InvalidRule(InputError):  # noqa: N818 - public name
 
 
 class UndecodableError(CanopsisError):
-    """The gateway drops a packet or a mail. ``reason`` is the name under which that is counted."""
+    """An incoming packet or mail cannot be decoded, and is dropped. ``reason`` labels the counter of such drops."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(reason)
@@ -96,7 +96,10 @@ class StoreError(CanopsisError):
 
 
 class Fenced(StoreError):  # noqa: N818 - public name
-    """A database write was rejected because another instance now owns the partition, or its outcome is unknown."""
+    """A database write was rejected because another instance has taken over this share (partition) of the events.
+
+    It is also raised when it is unknown whether the write was applied.
+    """
 
 
 class LoginServerError(CanopsisError):

@@ -46,8 +46,8 @@ def in_package(package: str, attribute: str, kind: type[T]) -> Iterator[T]:
 def load_entry_points(group: str, kind: type[T], taken: dict[str, T], name: str) -> LoadedExtensions[T]:
     """Load the extensions in an entry point group, and return them together with the built-in ones (``taken``).
 
-    An entry point's name must equal the attribute of its object that ``name`` specifies. A package that fails to load
-    does not affect the others.
+    ``name`` is the attribute in which an extension holds its own name; the entry point must have the same name. A
+    package that fails to load does not affect the others.
     """
     found: LoadedExtensions[T] = LoadedExtensions(dict(taken))
     for point in sorted(entry_points(group=group), key=lambda point: (point.name, point.value)):

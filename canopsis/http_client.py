@@ -159,7 +159,7 @@ class Client:
             return self._send_over(self.connect(url), url, request)
 
     def _send_over(self, connection: HTTPConnection, url: str, request: _Request) -> Response:
-        """Exchange a request within the timeout. Then close the connection, or keep it for the next request."""
+        """Send a request and read its response within the timeout. Then close the connection, or keep it for reuse."""
         # The connection drops its reference to the socket when the response says "Connection: close".
         sock = connection.sock
         deadline = nullcontext() if self.streaming else socket_deadline(self.timeout, lambda: sock)
@@ -176,7 +176,7 @@ class Client:
         return response
 
     def _pool_key(self, url: str) -> Hashable:
-        """Return what two requests must have in common to share a connection: the server, the trust and the proxy."""
+        """Return what two requests must have in common to share a connection: server, TLS settings and proxy."""
         return urlsplit(url).scheme, host_of(url), self.ca_file, self.verify, self.pinned, self.proxy
 
     def _exchange(self, connection: HTTPConnection, request: _Request) -> tuple[Response, bool]:
@@ -244,9 +244,10 @@ def tls_context(ca_file: str, verify: bool, pinned: bool = False) -> ssl.SSLCont
 
 
 def shared_tls_context(protocol: str, ca_file: str, verify: bool, pinned: bool = False) -> ssl.SSLContext:
-    """Like ``tls_context``, but reuse the context until its file changes: the system's certificates take 40 ms to load.
+    """Return a cached TLS client context, because loading the system's certificates takes 40 ms. Raises ssl.SSLError.
 
-    Each ``protocol`` has its own, because urllib3 sets options on it. Raises ssl.SSLError.
+    It is rebuilt when the CA file changes. Each ``protocol`` gets a separate context, because urllib3 modifies the one
+    that it is given.
     """
     try:
         stat = Path(ca_file or ssl.get_default_verify_paths().cafile or "").stat()

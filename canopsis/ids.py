@@ -18,7 +18,7 @@ def new_id(moment: float | None = None) -> str:
 
 
 def derived_id(moment: float, digest: bytes) -> str:
-    """Return the UUIDv7 of something that has a time and a hash of at least 10 bytes. It is the same every time."""
+    """Return a deterministic UUIDv7 made of a time (epoch seconds) and a hash of at least 10 bytes."""
     return _uuid7(moment, int.from_bytes(digest[:2]) >> 4, int.from_bytes(digest[2:10]) >> 2)
 
 

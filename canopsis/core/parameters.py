@@ -62,7 +62,10 @@ class Parameter:
 
 
 def declared_name(given: str, names: Collection[str]) -> str | None:
-    """Return the declared parameter that a name in a request matches, such as ``infos.NAME``, or None."""
+    """Return the entry of ``names`` that a query parameter's name matches, or None.
+
+    A dotted name such as ``infos.site`` matches the placeholder entry ``infos.NAME``.
+    """
     family, dot, _ = given.partition(".")
     name = family + ANY_KEY if dot else given
     return name if name in names else None
@@ -132,7 +135,7 @@ def choice(description: str, names: Sequence[str]) -> Parameter:
 def several(description: str, values: Sequence[str | int], names: Iterable[str] = ()) -> Parameter:
     """Declare a query parameter that takes several of the given values, comma-separated or repeated.
 
-    ``names`` are the aliases of those values in searches.
+    ``names`` has a label for each value, such as ``critical`` for a state number. It is shown in the help text.
     """
     known = {str(each): each for each in values}
     kind = "integer" if isinstance(values[0], int) else "string"

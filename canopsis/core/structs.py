@@ -148,7 +148,7 @@ def _names(struct: type[msgspec.Struct], path: str) -> dict[str, None]:
 
 
 def _extra(struct: type[msgspec.Struct], path: str) -> Mapping[str, Any]:
-    """Return the ``extra`` metadata (``allowed`` and ``secret``) of the struct field at ``path``."""
+    """Return the msgspec ``extra`` metadata of the field at ``path``: its allowed values, and whether it is secret."""
     *before, (last, _) = STEPS.findall(path) or [("", "")]
     for kind in _kinds_at(struct, before):
         for each in kind.fields if isinstance(kind, inspect.StructType) else ():

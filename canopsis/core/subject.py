@@ -57,7 +57,10 @@ def source_type_of(resource: str | None) -> SourceType:
 
 
 def names_in(entity_id: str) -> tuple[str, str, str | None]:
-    """Split an entity id into its type and names: component and resource, or connector and connector name."""
+    """Split an entity id into (type, first name, second name or None).
+
+    The names are those of a host and its service, or a connector's type and instance name.
+    """
     kind, _, names = entity_id.partition(":")
     first, slash, second = names.partition("/")
     return kind, unquote(first), unquote(second) if slash else None

@@ -75,7 +75,10 @@ def init(home: Path, folder: Path, sample: str, user: str = "") -> InitResult:
 
 
 def _check_user(sample: Path, folder: Path, user: str) -> None:
-    """Raise InputError unless the SSH user name is valid and ``init`` will write the file that sets it."""
+    """Validate the ``--user`` option of ``canopsis-deploy init``, an SSH user name. Raises InputError.
+
+    It is also rejected if it would have no effect: the sample uses no SSH, or the folder already has an inventory.
+    """
     if not re.fullmatch(r"[a-z_][a-z0-9_.-]*", user):
         raise InputError("--user", user, "a user name: lower-case letters, digits, _ . and -")
     if not _LOGIN.search((sample / VARIABLES).read_text(encoding="utf-8")):

@@ -30,12 +30,12 @@ _STOPPED = (
 
 @dataclass(frozen=True, slots=True)
 class RotationReport:
-    """The report that the rotation playbook writes.
+    """The report that the playbook for rotating secrets writes.
 
     Attributes:
-        lacking: The digests of the secrets that still need a new value, by name.
-        left: The remaining steps.
-        file: The secrets file of a local site, or empty.
+        lacking: The secrets that still need a new value: the digest of the deployed value, by name.
+        left: The names of the rotation steps that remain to be done.
+        file: The path of the secrets file if the host generates its own secrets, otherwise empty.
     """
 
     lacking: Mapping[str, str]
@@ -104,9 +104,10 @@ class Rotation:
 
 
 def renewed(planner: Planner, secrets: Mapping[str, str], lacking: Mapping[str, str], file: Path) -> dict[str, str]:
-    """Return the secrets with new values for those in ``lacking``. The old values are kept under prefixed names.
+    """Return the secrets, with new values for those named in ``lacking``. Old values are kept under prefixed names.
 
-    ``lacking`` holds the digests of the deployed values. Raises SiteError if they do not match the secrets file.
+    ``lacking`` maps each name to the digest of the value that is deployed now. Raises SiteError if ``secrets`` has a
+    different value, which means that the deployment does not take that secret from ``file``.
     """
     foreign = [name for name, digest in lacking.items() if planner.digest(name, secrets.get(name, "")) != digest]
     if foreign:

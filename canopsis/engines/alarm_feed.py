@@ -21,9 +21,9 @@ class AlarmFeed:
         """The revisions of the alarms that the last reads found."""
 
     def read(self, fields: Collection[str], ctx: Context) -> ChangedAlarms:
-        """Return the unread alarm changes, skipping snapshots older than one already returned. Raises StoreError.
+        """Return the unread alarm changes, except copies of an alarm older than one seen before. Raises StoreError.
 
-        An old entry can appear late: it was committed while the feed was being read, or deleting it failed.
+        An old copy can appear late, if it was committed during an earlier read or could not be deleted afterwards.
         """
         changed = ctx.ask(change_feed.unread_alarms, self._topic, fields, MAX_CHANGES)
         seen = self._revisions

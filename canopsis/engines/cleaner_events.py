@@ -61,9 +61,10 @@ class _IdGenerator:
         self._base_digest: Any = None
 
     def derive(self, index: int, *, has_time: bool) -> str:
-        """Return an id for the event at ``index`` in the message.
+        """Return an id for the event at ``index`` in the message, as a hash of the message.
 
-        The id is random if there is neither a timestamp nor a message id, since a new event could look like an old one.
+        If the event has no timestamp and the message no id, a random id is returned. A hash would make a new event with
+        the same content look like a redelivery.
         """
         if not self._stable and not has_time:
             return self._ctx.new_id()

@@ -26,10 +26,11 @@ class CollectdOptions(Options, frozen=True):
 
 
 class CollectdGateway(Engine):
-    """Converts raw messages from collectd's AMQP plugin into ``perf`` events.
+    """Converts raw messages from collectd's AMQP plugin into ``perf`` events, which carry metric values.
 
-    The last value of each counter is kept in memory to compute rates. It survives partition changes, because no other
-    instance updates it. ``own_types`` are additional types.db files; an unreadable or invalid one raises ConfigError.
+    The last value of each counter is kept in memory to compute rates. It is kept when partitions are reassigned,
+    because no other instance updates it. ``own_types`` are additional types.db files; an unreadable or invalid one
+    raises ConfigError.
     """
 
     def __init__(self, own_types: Iterable[str] = ()) -> None:

@@ -33,7 +33,10 @@ class EventFilter(Engine):
         """Caches whether any rule can match an entity, along with the metadata that the result was computed from."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
-        """Forward, move or drop each event. Raises StoreError when the rules cannot be read."""
+        """Apply the filter rules to each event. Raises StoreError when the rules cannot be read.
+
+        An event is passed on or dropped. If a rule changes its entity to one in another partition, it is requeued.
+        """
         filters = self._rules.current(ctx)
         if filters is not self._filters:
             self._filters, self._prefilter, self._concerned = filters, _prefilter_of(filters), {}
@@ -88,9 +91,9 @@ class EventFilter(Engine):
 
 
 def _prefilter_of(filters: Filters) -> Prefilter | None:
-    """Build a quick test that skips events which no rule can match, before their entity metadata is merged in.
+    """Build a quick test for events that no rule can match, to save merging their entity's metadata into them.
 
-    Returns None if no rule uses entity metadata, or if some rule needs it for every event.
+    Returns None if the test would not help: no rule uses that metadata, or the test itself would need it.
     """
     if not filters.fields.intersection(FACTS):
         return None

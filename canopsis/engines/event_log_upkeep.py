@@ -1,4 +1,4 @@
-"""Upkeep of the event log: merges small segments, and imports the events of the legacy log."""
+"""Upkeep of the event log: merges small segments (documents that hold a batch of events), and imports legacy events."""
 
 from __future__ import annotations
 
@@ -22,9 +22,9 @@ MOVED_AT_ONCE = 1000
 
 
 def merge(now: float, ctx: Context) -> Effects:
-    """Return the writes that merge the next chunk of small event log segments from past hours.
+    """Return the writes that merge the next few small event log documents of past hours into larger ones.
 
-    Metric values that were already compacted into hourly documents are dropped. Raises StoreError.
+    Metric values are left out if they were already copied to the hourly metric documents. Raises StoreError.
     """
     before = segments.position((now - QUIET_SECONDS) // segments.HOUR * segments.HOUR)
     done = ctx.ask(event_log.progress, MERGED).segment
@@ -42,7 +42,7 @@ def merge(now: float, ctx: Context) -> Effects:
 
 
 def _runs(found: Sequence[Document]) -> Iterator[list[Document]]:
-    """Yield groups of adjacent segments to merge. Each group is within one hour and within the size limits."""
+    """Yield groups of adjacent event log documents to merge. Each group is within one hour and the size limits."""
     run: list[Document] = []
     for segment in found:
         if run and not _fits(run, segment):

@@ -22,7 +22,10 @@ class EventStore(Engine):
     partitioned = True
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
-        """Forward every event, and log those of stored types with the decisions made about them. Raises StoreError."""
+        """Write the events to the event log, each with a record of what the engines did with it. Raises StoreError.
+
+        Some event types are not logged. All events are passed on to the next engine.
+        """
         effects = Effects(forward=list(batch.events))
         kept = [event for event in batch.events if type(event) in LOGGED_EVENTS]
         inserts = event_log.inserts(_new_events(kept, batch.envelope.logged, ctx), batch.envelope.trail, ctx.now)
@@ -31,7 +34,7 @@ class EventStore(Engine):
         return effects
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Run one step of log maintenance: import legacy events, or merge small segments. Raises StoreError."""
+        """Do one step of event log upkeep: import legacy events, or merge small documents. Raises StoreError."""
         moving = event_log_upkeep.move(ctx)
         effects = moving if moving.more else event_log_upkeep.merge(now, ctx)
         # New events need the same database, and this can wait for the next beat.
@@ -40,9 +43,9 @@ class EventStore(Engine):
 
 
 def _new_events(events: Sequence[Event], logged: Mapping[str, Content | None], ctx: Context) -> list[Event]:
-    """Return the events that are not in the log yet. An event that reuses another event's id gets a derived id.
+    """Return the events that are not in the log yet. An event that reuses a different event's id gets a new id.
 
-    ``logged`` holds lookups that an earlier engine already made, which are not repeated.
+    ``logged`` caches an earlier engine's lookups in the log: the content under each id, or None if there is none.
     """
     stored = _stored(events, logged, ctx)
     new: dict[str, Event] = {}

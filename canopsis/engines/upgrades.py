@@ -9,5 +9,5 @@ from canopsis.store.mongo import migrations
 
 
 def is_upgrading(ctx: Context) -> bool:
-    """Return whether an older release is still running. It would reject a batch that contains a new event type."""
+    """Return whether an instance of an older release is still running, which could reject newer event types."""
     return bool(ctx.ask(leases.hosts_before, migrations.VERSION, LIFE_SECONDS))

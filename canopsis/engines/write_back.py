@@ -109,7 +109,10 @@ def _can_be_sent(window: MaintenanceWindow) -> bool:
 
 
 def _downtime_of(db: Store, key: PeriodKey, period: _DuePeriod) -> RemoteDowntime | None:
-    """Return the downtime to set in a monitoring tool, or None if finding its entities times out. Raises StoreError."""
+    """Build the downtime that mirrors a maintenance period in a monitoring tool such as Icinga. Raises StoreError.
+
+    Returns None if the search for the hosts and services under maintenance times out.
+    """
     window = period.window
     deadline = monotonic() + SEARCH_SECONDS
 

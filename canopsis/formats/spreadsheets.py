@@ -105,7 +105,10 @@ def fits(header: Header, cells: Sequence[str]) -> bool:
 
 
 def find_header(lines: Iterable[str], is_header: IsHeader) -> Header | None:
-    """Return the first row that ``is_header`` accepts, or None if it looks like data. Later lines are not read."""
+    """Return the first CSV row that ``is_header`` accepts. Later lines are not read.
+
+    Returns None if there is no such row, or if that row looks like data, for example because it holds an IP address.
+    """
     above: list[str] = []
     separators: Sequence[str] = SEPARATORS
     for number, text in _top_rows(lines):
@@ -131,7 +134,10 @@ def likely_columns(lines: Sequence[str]) -> list[str]:
 
 
 def _continues_table(text: str, above: Sequence[str], separators: Sequence[str]) -> bool:
-    """Return whether an earlier line fills most of this row's columns, so the table began above this row."""
+    """Return whether the CSV row ``text`` lies inside a table, and so cannot be its header.
+
+    It does if a line in ``above``, other than a note, has more than half as many filled cells.
+    """
     splitting = [each for each in separators if len(_split(text, each)) > 1]
     for separator in splitting or separators:
         width = sum(map(bool, _split(text, separator)))
@@ -145,7 +151,7 @@ def _continues_table(text: str, above: Sequence[str], separators: Sequence[str])
 
 
 def _top_rows(lines: Iterable[str]) -> Iterator[tuple[int, str]]:
-    """Yield the last line number and text of each row that could be the header. A quoted cell can span lines."""
+    """Yield (line number, text) for the first rows of a CSV file. A multi-line row has the number of its last line."""
     text = ""
     for number, line in enumerate(islice(lines, MAX_HEADER_LINES), 1):
         text += line

@@ -33,7 +33,7 @@ _PLAIN = "plain"
 
 
 class _Loader(_Base):
-    """A loader that marks untagged nodes as plain, so that explicit tags such as ``!!str`` can be recognized."""
+    """A YAML loader that guesses no types: nodes without an explicit tag such as ``!!str`` all get one marker tag."""
 
     def resolve(self, _kind: type[yaml.Node], _value: str, _implicit: tuple[bool, bool]) -> str:
         return _PLAIN

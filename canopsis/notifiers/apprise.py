@@ -61,7 +61,10 @@ def deliver(message: Message, settings: AppriseSettings) -> Receipt:
 
 
 def _body(message: Message, title: str, service: Any) -> str:  # noqa: ANN401
-    """Return the body with the console link. It is truncated here, because Apprise would cut off the link."""
+    """Return the message text, shortened to fit the service's limit, followed by the link to the web console.
+
+    Apprise's own truncation would cut off the link.
+    """
     room = max(service.body_maxlen - len(f"{title}\r\n\n\n{message.link}"), _MIN_TEXT)
     text = fitted(without_mentions(content_of(message)) or title, room)
     return "\n\n".join(filter(None, (text, message.link)))

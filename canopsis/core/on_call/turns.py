@@ -1,4 +1,4 @@
-"""Counts the turns of a rota. A handover keeps its local time, so all arithmetic here is on local times."""
+"""Counts the shifts ("turns") of an on-call rota. It computes in local time, so daylight saving moves no handover."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _MAX_TURNS_INSPECTED = 10_000
 
 
 def turn_at(rota: Rota, start: float, now: float) -> tuple[int, float]:
-    """Return how many turns of a rota were completed from ``start`` to ``now``, and when the current turn ends."""
+    """Return how many on-call shifts of a rota ended between ``start`` and ``now``, and when the current one ends."""
     zone = zone_of(rota.timezone)
     first, wall = local(start, zone), local(now, zone)
     months = rota.turn_months()
@@ -43,10 +43,11 @@ def turn_at(rota: Rota, start: float, now: float) -> tuple[int, float]:
 
 
 def counting_of(rota: Rota) -> TurnCounting:
-    """Return whether the rotation advances on ``all`` turns, or only on turns that its hours cover (``covered``).
+    """Return when the rota moves on to its next member: at ``all`` handovers, or only after a ``covered`` shift.
 
-    A rota saved before the ``turns`` field existed counted all turns. It still does, because its members have planned
-    around that, unless a member would never get a shift.
+    A shift is covered if part of it lies within the rota's hours, such as Mon-Fri. Rotas saved before this setting
+    (``turns``) existed keep ``all``, because their members have planned around it, unless a member would then never be
+    on call.
     """
     if rota.turns is not None:
         return rota.turns
@@ -73,7 +74,10 @@ class _OffHours:
         return index >= 0 and start + self.length <= self.spans[index][1]
 
     def idle_turns_in(self, week: int, before_turn: float = float("inf")) -> int:
-        """Count the turns that lie outside the rota's hours in one week. Week 0 begins at the first handover."""
+        """Count the shifts of one week that lie entirely outside the rota's hours, such as a Sunday in a Mon-Fri rota.
+
+        Week 0 begins at the first handover. Only shifts with a number below ``before_turn`` count.
+        """
         spend(len(self.spans))
         count = 0
         for start, stop in self.spans:
@@ -84,7 +88,7 @@ class _OffHours:
 
 
 def _off_hours_of(rota: Rota) -> _OffHours | None:
-    """Return the gaps in a rota's hours that can hold a complete turn, or None if there are none."""
+    """Return the weekly gaps in a rota's hours, such as weekends, that are long enough for a full shift, or None."""
     if not rota.hours or rota.start is None or rota.turn_months():
         return None
     first = local(rota.start.timestamp(), zone_of(rota.timezone))
@@ -126,7 +130,7 @@ def _idle_turns_in_weeks(off_hours: _OffHours, weeks: int) -> int:
 
 @lru_cache(maxsize=1000)
 def _leaves_out_member(off_hours: _OffHours, members: Sequence[str]) -> bool:
-    """Return whether a member would never be on call if the rotation also advanced outside the rota's hours."""
+    """Return whether a member would get only shifts outside the rota's hours, if those shifts were not skipped."""
     turns_per_cycle = WEEK // gcd(off_hours.length, WEEK)
     inspected = min(lcm(turns_per_cycle, len(members)), _MAX_TURNS_INSPECTED)
     spend(inspected)

@@ -33,8 +33,8 @@ class Page:
     """A delivered notification that asked its recipient to act on an alarm.
 
     Attributes:
-        destination: The id of a receiver, or a mail address. Empty for a rule with a notifier of its own.
-        contact: The contact that the rule addressed, if any.
+        destination: The id of a receiver, or a mail address. Empty if the rule has its own delivery settings instead.
+        contact: The contact that the notification rule addressed, if any.
         alerts: The alarms that it is about. Only a digest has several.
     """
 
@@ -60,7 +60,8 @@ def sum_pages(
 ) -> SumsBySubject:
     """Count the pages sent from ``since`` on, overall and per team, site and business service.
 
-    Pages in quick succession count as one interruption of a person. Pages before ``since`` serve only to detect that.
+    It also counts how often each person was interrupted, where pages in quick succession are one interruption. Pages
+    before ``since`` are not counted; they only show whether an interruption had already begun.
     """
     by_subject: SumsBySubject = defaultdict(Sums)
     owners = _owners(contacts)
@@ -112,7 +113,7 @@ def _add_interruption(sums: Sums, contact: str, moment: datetime) -> None:
 
 
 def sum_on_call(rotas: Iterable[Rota], span: Period) -> Sums:
-    """Sum the seconds in which each contact was first on call. Time in several rotas at once counts once."""
+    """Sum the seconds in which each contact was primary on call. Time in several rotas at once counts once."""
     own_shifts = defaultdict(list)
     for rota in rotas:
         for shift in shifts.between(rota, span.start, span.stop):
@@ -130,7 +131,8 @@ def sum_on_call(rotas: Iterable[Rota], span: Period) -> Sums:
 def sum_events(counts: Mapping[str, int], entities: Mapping[str, Mapping[str, Any]], site_info: str) -> SumsBySubject:
     """Total the event counts of entities, overall and per team, site and business service.
 
-    Both mappings are keyed by entity id. ``entities`` has the current fields of each entity.
+    ``counts`` and ``entities`` (their current fields) are keyed by entity id. ``site_info`` is the name of the custom
+    attribute that holds an entity's site.
     """
     by_subject: SumsBySubject = defaultdict(Sums)
     for entity_id, count in counts.items():

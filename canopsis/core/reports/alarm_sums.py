@@ -121,7 +121,7 @@ def recovery_time(alarm: StoredAlarm) -> float | None:
 
 
 def needs_older_steps(alarm: StoredAlarm) -> bool:
-    """Return whether an alarm's first acknowledgement or its return to OK can only be found in archived steps."""
+    """Return whether the alarm's archived history must be loaded to find its first acknowledgement or return to OK."""
     steps = alarm["steps"]
     archived = steps[0].get("counts", {}) if steps and steps[0]["type"] == "statecounter" else {}
     all_steps = count_steps(steps)

@@ -119,7 +119,7 @@ class Workload(msgspec.Struct):
 
 
 class Coverage(msgspec.Struct, frozen=True, kw_only=True):
-    """The time range for which report statistics exist. ``PeriodReport`` describes the fields."""
+    """The Unix times between which report statistics exist: one end, and a start each for alarms, events and pages."""
 
     counted_until: float | None = None
     history_since: float | None = None

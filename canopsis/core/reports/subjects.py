@@ -46,7 +46,10 @@ ON_CALL = "on-call:"
 
 
 def keys_of(fields: Mapping[str, Any], site_info: str) -> list[str]:
-    """Return the keys of the reports that an alarm, an alert or an entity counts in, such as ``team:network``."""
+    """Return the keys of the reports that an alarm or an entity counts in, such as ``team:network``.
+
+    ``site_info`` is the name of the custom attribute that holds its site.
+    """
     keys = [EVERYTHING]
     if team := fields.get("team"):
         keys.append(f"team:{team}")

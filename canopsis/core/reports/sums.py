@@ -21,8 +21,8 @@ class Durations(msgspec.Struct, omit_defaults=True):
     """A histogram of durations.
 
     Attributes:
-        counts: The number of durations by their seconds, rounded to three significant digits. That bounds its size.
-        total: The sum of the seconds before that rounding.
+        counts: How often each duration occurred. Keys are seconds, rounded to three significant digits to save space.
+        total: The sum of the durations in seconds, before that rounding.
     """
 
     counts: dict[int, int] = field(default_factory=dict)
@@ -69,7 +69,7 @@ class PersonSums(msgspec.Struct, omit_defaults=True):
 
     Attributes:
         counts: ``pages``, ``on_call`` (seconds), and the interruptions by time of day.
-        nights: The dates of the evenings before an interruption of sleep.
+        nights: The nights in which a page woke the contact, each given as the date on which that night began.
     """
 
     counts: dict[str, int] = field(default_factory=dict)
@@ -80,11 +80,12 @@ class Sums(msgspec.Struct, omit_defaults=True):
     """The alarm and paging statistics over some days, for one team, site or business service, or for everything.
 
     Attributes:
-        counts: The plain totals, by their names in ``report.ReportFigures``.
-        incidents_by_day: Keyed by date.
-        alarms_by_check, healed_by_check, pages_by_check: Keyed by entity id.
-        outages: The longest that have ended, and the oldest that have not.
-        people: Keyed by contact id.
+        counts: Totals such as ``pages`` and ``events``, by name.
+        incidents_by_day: The number of incidents, by date.
+        alarms_by_check, healed_by_check, pages_by_check: The number of alarms, of alarms that cleared by themselves,
+            and of pages, by the id of the host or service.
+        outages: The longest outages that have ended, and the oldest that have not.
+        people: The on-call workload, by contact id.
     """
 
     counts: dict[str, int] = field(default_factory=dict)

@@ -118,10 +118,10 @@ class ConfigKind(Generic[D]):
         name: The name of the kind in configuration files.
         noun: Its name in messages to users.
         columns: The fields that a listing shows in addition to the common ones.
-        tried_on: The input of a dry run, such as ``event``.
+        tried_on: What a user supplies to test such an object in a dry run, such as ``event``.
         filled: The fields that the server fills in if they are omitted.
-        computed: The fields that responses add. They are ignored when they are sent back.
-        expires: Whether engines stop loading an object after its last period, because old ones accumulate.
+        computed: Read-only fields that the API adds to responses, and ignores in requests.
+        expires: Whether engines stop loading an object once its schedule has ended, because old ones accumulate.
         secrets: The fields that may hold a secret. In a file, they can refer to a variable or another file.
     """
 
@@ -144,7 +144,10 @@ class ConfigKind(Generic[D]):
         return self.name if self.name.endswith("s") else f"{self.name}s"
 
     def demand_good(self, rule: D, *, proven: bool = True) -> None:
-        """Hook for validation after parsing. Raises InvalidRule. ``proven`` adds the checks that run only on saving."""
+        """Validate a parsed object; subclasses override this. Raises InvalidRule.
+
+        With ``proven``, also run the checks meant only for saving, such as a rule's own test cases.
+        """
 
 
 def parse(struct: type[D], document: object, where: str = "") -> D:

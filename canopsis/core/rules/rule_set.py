@@ -27,7 +27,8 @@ class RuleKind(ConfigKind[R], Generic[R, A]):
 
     Attributes:
         ready: Compiles a rule and the lookup tables into the action to run on a match. Raises InputError.
-        prove: Runs the rule's own tests. Raises InputError. Loading skips it, so that a stored rule stays active.
+        prove: Runs the test cases that the user wrote in the rule. Raises InputError. It is not called when rules are
+            loaded, so a failing test never disables a stored rule.
     """
 
     ready: Callable[[R, Tables], A]
@@ -77,7 +78,7 @@ class RuleSet(Generic[R, A]):
                 yield rule
 
     def matching_ever(self, subject: object) -> Iterator[LoadedRule[R, A]]:
-        """Yield the rules that match ``subject``, in order, ignoring their schedules."""
+        """Yield the rules that match an event or alarm, in order, even those whose schedule is not active now."""
         for place in self._index.places(subject) if self.rules else ():
             if self.rules[place].matches(subject):
                 yield self.rules[place]

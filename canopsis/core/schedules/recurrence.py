@@ -82,7 +82,7 @@ class Recurrence:
 
     @property
     def is_counted(self) -> bool:
-        """Whether the rule has a COUNT. Then ``since`` cannot skip ahead, but counts from the start."""
+        """Whether the RRULE has a COUNT. Such a rule must always be iterated from its first occurrence."""
         return self._count is not None
 
     def since(self, wall: datetime) -> Iterator[datetime]:
@@ -159,7 +159,10 @@ class _Pattern:
                     yield day
 
     def _period_number(self, day: date) -> int:
-        """Return the ordinal of the year, month, week or day that contains ``day``. Hourly rules get 0."""
+        """Return a serial number for the year, month, week or day (by the rule's FREQ) that contains ``day``.
+
+        It is used to apply INTERVAL. Hourly rules always get 0.
+        """
         match self._frequency:
             case "YEARLY":
                 return day.year
@@ -216,8 +219,8 @@ def _until(text: str, zone: ZoneInfo) -> datetime:
 def _in_reference_year(first: datetime) -> datetime:
     """Move a date to a year from 1944 to 1971 in which it falls on the same weekday.
 
-    Earlier releases validated recurrence rules from such a year. The few rules that only match from there must still
-    load.
+    Earlier releases checked that a recurrence rule ever matches by starting it in such a year. A few stored rules pass
+    that check only from there, and must still be accepted.
     """
     calendar = _calendar(first.year)[:2]
     return first.replace(year=next(year for year in range(1944, 1972) if _calendar(year)[:2] == calendar))

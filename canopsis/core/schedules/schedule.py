@@ -143,12 +143,15 @@ def without_recurrence(rule: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def derived_id(rule_id: str, suffix: str) -> str:
-    """Append a suffix to a rule id, truncating the id to fit. Used for a rule split off from a recurring one."""
+    """Append a suffix to a rule id, truncating the id so that the result stays within the maximum length."""
     return rule_id[: _MAX_ID_LENGTH - len(suffix)] + suffix
 
 
 def skipped_starts(text: str, field: str, zone: ZoneInfo) -> tuple[datetime, datetime]:
-    """Parse a schedule exception into the first and last local start time that it excludes. Raises InputError."""
+    """Parse a time, a date or a ``FIRST/LAST`` date range at which a recurring schedule is skipped.
+
+    Returns the first and the last local time that it covers. Raises InputError.
+    """
     try:
         if ":" in text:
             given = datetime.fromisoformat(text)

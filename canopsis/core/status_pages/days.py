@@ -45,7 +45,7 @@ def day_spans(timezone: str, now: float) -> dict[date, Period]:
 def summarise(history: History, day: date, span: Period) -> Day:
     """Return a business service's condition, such as ``outage``, and its availability totals for one day.
 
-    Service hours do not apply: readers also notice an outage at night.
+    All hours count, even those outside the SLA's service hours, because the public also notices an outage at night.
     """
     pieces = list(history.pieces(span)) if history.versions else []
     totals = add_up(CountedTime(*each[:3]) for each in pieces)

@@ -141,7 +141,10 @@ def _followed(evidence: Evidence) -> str:
 
 
 def _evidence(cause: str, followers: Iterable[str], found: Sequence[AlarmSequence], *, same_host: bool) -> Evidence:
-    """Summarise how often other kinds of alarm began soon after ``cause``. The lowest of their counts is reported."""
+    """Summarise how often the alarm kinds in ``followers`` began soon after ``cause``, to justify a suggestion.
+
+    ``found`` has the statistics of each such pair. The summary uses their lowest count and their median delay.
+    """
     return Evidence(
         subject=cause,
         followers=sorted(followers),
@@ -168,7 +171,11 @@ def _on_the_same_host(alarms: _Alarms) -> Iterator[Suggestion]:
 
 
 def _is_explained(cause: PastAlarm, follower: PastAlarm, parents: _Parents) -> bool:
-    """Return whether two alarms are already related: they share a host, or ``cause`` is an upstream host's alarm."""
+    """Return whether the topology already links two alarms.
+
+    It does if they are on the same host, or if ``cause`` is the alarm of a host that is an ancestor of the other's
+    host.
+    """
     upstream = [follower.host]
     for host in upstream if cause.service is None else ():
         upstream += [each for each in parents.get(host, ()) if each not in upstream]

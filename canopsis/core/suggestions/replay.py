@@ -70,7 +70,10 @@ def fields_needed(rule: Rule) -> set[str]:
 
 
 def replay(rule: Rule, alarms: Sequence[PastAlarm]) -> Replay:
-    """Replay a valid rule of one of ``KINDS``, as if it were enabled and the only one of its kind."""
+    """Return what a delay rule, grouping rule or maintenance window would have done to past alarms.
+
+    The rule must be valid. It is treated as enabled, and other rules of its kind are ignored.
+    """
     noisy = [each for each in alarms if not each.was_quiet]
     if isinstance(rule, GroupingRule):
         return _summarise(_grouped_by_rule(_rule_set(grouping_rule.KIND, rule), noisy))
@@ -123,14 +126,17 @@ def _grouped_by_rule(rules: Rules, alarms: Sequence[PastAlarm]) -> Iterator[_Out
 
 
 def _newly_grouped(rules: Rules, changed: Mapping[PastAlarm, Mapping[str, Any]]) -> Iterator[_Outcome]:
-    """Yield the alarms that are grouped under a cause only because of ``rules`` or the ``changed`` fields."""
+    """Yield the past alarms that would be grouped under a root cause with a proposed change, but not without it.
+
+    The change consists of grouping ``rules`` and of ``changed``, which maps each alarm to its proposed fields.
+    """
     anyway = _play(RuleSet(), {each: node_of(each.fields, RuleSet()) for each in changed})
     outcomes = _play(rules, {each: node_of(fields, rules) for each, fields in changed.items()})
     return (each for each in outcomes.items() if each[0] not in anyway)
 
 
 def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
-    """Return the alarms that overlap in time with a possible cause or follower. Only these need replaying."""
+    """Return the alarms that were open at the same time as one they could be grouped with. Others need no replay."""
     offered = {key for node in nodes.values() for key in (*node.offers, *node.shares)}
     by_key: dict[GroupingKey, list[PastAlarm]] = defaultdict(list)
     for alarm in sorted(nodes, key=lambda each: each.opened):
@@ -158,7 +164,10 @@ def _overlapping(alarms: Sequence[PastAlarm]) -> list[list[PastAlarm]]:
 
 
 def _play(rules: Rules, nodes: Mapping[PastAlarm, AlarmNode]) -> dict[PastAlarm, bool]:
-    """Replay the grouping of past alarms. Map each alarm that was grouped on opening to whether it stayed grouped."""
+    """Simulate the grouping of past alarms under root causes.
+
+    Returns the alarms that were grouped as soon as they opened, each with whether it stayed grouped while active.
+    """
     graph, by_id = CauseGraph(rules), {each.id: each for each in _able_to_group(nodes)}
     followers: dict[PastAlarm, bool] = {}
 

@@ -30,11 +30,11 @@ _SHIFTS = ((-3, -2, -1, 1, 2, 3), (-14, -7, 7, 14))
 
 
 class Onset(NamedTuple):
-    """The beginning of an alarm.
+    """The beginning of an alarm, used to find alarms that regularly follow one another.
 
     Attributes:
         kind: What failed: a service name or an entity id.
-        place: Only alarms with the same value, such as a host name, are compared.
+        place: Where it failed, such as a host name. Only alarms in the same place are compared with each other.
     """
 
     at: float

@@ -55,7 +55,7 @@ class Suggestion(msgspec.Struct, kw_only=True):
 
 
 def suggestion_id(kind: SuggestionKind, subject: str, key: str) -> str:
-    """Return a valid rule id that a person can recognise. ``key`` tells apart the suggestions of one kind."""
+    """Return a readable id for a suggested rule, made of ``kind``, the words of ``subject`` and a hash of ``key``."""
     words = re.sub(r"[^A-Za-z0-9]+", "-", subject)[:40].strip("-")
     digest = blake2b(key.encode(errors="replace"), digest_size=4).hexdigest()
     return "-".join(filter(None, (kind, words, digest)))

@@ -61,9 +61,9 @@ class _CachedEntity:
     """The cached alarm state of one entity.
 
     Attributes:
-        newest: The timestamp of its newest known check.
-        since: ``newest`` may overlook checks from before this Unix time. 0 once the event log has been queried.
-        unwritten: The number of checks received since the alarm last changed.
+        newest: The timestamp of its newest known check result, used to detect results that arrive out of order.
+        since: ``newest`` may miss results received before this Unix time. 0 once they were read from the event log.
+        unwritten: The number of check results received since the alarm was last written to the database.
         swings: The flapping history of its last resolved alarm, or UNSET until it is loaded.
     """
 
@@ -81,7 +81,10 @@ class _CachedEntity:
             self.newest = min(timestamp, now)
 
     def current(self, now: float) -> Alarm | None:
-        """Return the alarm with up-to-date ``last_event`` and ``events_count``, which repeated checks do not write."""
+        """Return the alarm with current ``last_event`` and ``events_count``.
+
+        Check results that change nothing else are only counted in memory, so the stored values can lag behind.
+        """
         alarm, newest = self.alarm, self.newest
         if alarm is None or newest is None:
             return alarm
@@ -149,7 +152,10 @@ class AlarmEngine(Engine):
         return effects
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Publish the periodic events: new ticket numbers, timers, maintenance windows, grouping. Raises StoreError."""
+        """Return the internal events that update alarms in the background. Raises StoreError.
+
+        They report new ticket numbers, expired timers, changed maintenance windows and changed alarm groups.
+        """
         effects = ticket_numbers.announced(now, ctx)
         regroup_events, writes = self._grouping.beat(now, ctx)
         timed = [*self._timers.events(now, ctx), *self._sweep.events(now, ctx)]
@@ -240,7 +246,7 @@ class AlarmEngine(Engine):
 
 
 def _record_change(change: Change, before: Alarm | None, event: Event, work: _BatchState) -> Alarm | None:
-    """Queue the write and the alert for a change. Return the updated alarm, or None if it is now resolved."""
+    """Queue an alarm change to be stored and published. Return the updated alarm, or None if it is now resolved."""
     after = change.alarm
     if change.kind != "seen":
         needs_alert = change.steps or not change.fields <= UNPUBLISHED_FIELDS
@@ -251,7 +257,7 @@ def _record_change(change: Change, before: Alarm | None, event: Event, work: _Ba
 
 
 def _pass_through(event: Event, known: _CachedEntity, effects: Effects, now: float) -> Event:
-    """Record an event that cannot change the alarm, and return the event to forward."""
+    """Handle an event that cannot change the alarm, and return the event to pass to the next engine."""
     if type(event) is not Check:
         return _with_outcome(event, known.alarm, None)
     known.unwritten += 1
@@ -259,7 +265,7 @@ def _pass_through(event: Event, known: _CachedEntity, effects: Effects, now: flo
 
 
 def _with_outcome(event: Event, alarm: Alarm | None, change: Change | None) -> Event:
-    """Set the ``outcome`` of an action, such as an acknowledgement. Other events are returned unchanged."""
+    """Record on a user's action, such as an acknowledgement, whether it took effect. Other events are unchanged."""
     if not isinstance(event, Action):
         return event
     return structs.replace(event, outcome=outcome_of(event, alarm, change))
@@ -275,7 +281,7 @@ def _record_check(event: Check, known: _CachedEntity, effects: Effects, now: flo
 
 
 def _publish_alert(change: Change, event: Event, effects: Effects) -> None:
-    """Publish an alert about an alarm change, and add it to the envelope for the engines that follow."""
+    """Queue a message about an alarm change for the broker, and attach it to the batch for the later engines."""
     body = alert_body(change, event)
     effects.envelope.alerts[event.event_id] = body
     if (mark := change.alarm.maintenance) is not None:

@@ -64,7 +64,11 @@ class AlarmGrouper:
         self._stored_pending_since: float | None = None
 
     def beat(self, now: float, ctx: Context) -> tuple[list[Event], Writes]:
-        """Update the groups. Return the ``regroup`` events to publish and the change feed writes. Raises StoreError."""
+        """Regroup the open alarms by root cause. Raises StoreError.
+
+        Returns the ``regroup`` events that apply the result to the alarms, and the writes that record this task's
+        progress.
+        """
         rules = self._live.current(ctx)
         ran_recently = 0 <= now - self._last_run < MAX_BEAT_GAP
         reload_all = not ran_recently or rules is not self._rules
@@ -114,9 +118,10 @@ class AlarmGrouper:
                 self._retries[name] = _RegroupRetry(now) if retry is None or name in changed else retry
 
     def _events(self, now: float) -> list[Event]:
-        """Return the due ``regroup`` events, which update the group of an alarm.
+        """Return the due ``regroup`` events, each of which updates the group of one alarm.
 
-        Root causes come last, so that the alarms which they count are already grouped under them.
+        Events for root causes come last. A root cause stores how many alarms are grouped under it, so those are updated
+        first.
         """
         due = [name for name, each in self._retries.items() if now >= each.at + each.pause]
         for name in due:

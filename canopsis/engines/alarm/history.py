@@ -52,12 +52,12 @@ class ProcessedEvents:
         return own, is_duplicate
 
     def is_written(self, event: Event, alarm: Alarm | None) -> bool:
-        """Return whether a stored alarm records this event, in ``written_by`` or in one of its steps."""
+        """Return whether a stored alarm has this event's id, in its history or in its list of processed events."""
         candidates = self._alarms(event, alarm)
         return any(event.event_id in each.written_by or self._steps_of(event, each) for each in candidates)
 
     def repeat_change(self, event: Event, alarm: Alarm | None) -> Change | None:
-        """Rebuild the alarm change that a redelivered event caused the first time. None if no step records it."""
+        """Rebuild the change that a redelivered event first caused, from the alarm's history. None if not found."""
         for found in self._alarms(event, alarm):
             made = self._steps_of(event, found)
             if made:
@@ -75,7 +75,7 @@ class ProcessedEvents:
     def _load_archived_steps(
         self, events: Sequence[Event], alarms: Mapping[str, Alarm | None], ctx: Context
     ) -> dict[tuple[str, str], list[Step]]:
-        """Load the archived alarm steps that redelivered events created, keyed by alarm id and event id."""
+        """Load the archived history entries from an earlier delivery of these events, by (alarm id, event id)."""
         known: dict[str, tuple[Alarm, set[str]]] = {}
         for event in events:
             for alarm in self._alarms(event, alarms[event.entity_id]):
@@ -100,9 +100,9 @@ class ProcessedEvents:
 
 
 def _logged(events: Sequence[Event], ctx: Context) -> dict[str, Content | None]:
-    """Return what the event log holds under each event's id, or None for an id that is not logged.
+    """Return the content that the event log holds under each event's id, or None for an id that is not logged.
 
-    An event that reused another event's id is also looked up under its replacement id (``derived_id``).
+    If two different events share an id, the later one is logged under a replacement id, which is looked up too.
     """
     events = [event for event in events if type(event) in LOGGED_EVENTS]
     named = [(event.event_id, event.timestamp) for event in events]
@@ -119,7 +119,11 @@ def _logged(events: Sequence[Event], ctx: Context) -> dict[str, Content | None]:
 
 
 def _ids(event: Event, log: Mapping[str, Content]) -> tuple[str, ...]:
-    """Return the ids that an event may be logged under: its own, plus its replacement id if its own is taken."""
+    """Return the ids that an event may be logged under.
+
+    These are its own id and, if the log already has that id, the one that it gets when two different events share an
+    id.
+    """
     if event.event_id not in log:
         return (event.event_id,)
     return event.event_id, derived_id(event.event_id, content_of(event))
@@ -133,9 +137,10 @@ def _may_have_resolved(alarm: Alarm | None, event: Resolve) -> bool:
 def _resolved_alarms(
     events: Sequence[Event], alarms: Mapping[str, Alarm | None], log: Mapping[str, Content], ctx: Context
 ) -> dict[str, list[Alarm]]:
-    """Load the resolved alarms that these events may already have opened or resolved, keyed by entity id.
+    """Load the resolved alarms that these events may have opened or resolved on an earlier delivery, by entity id.
 
-    A redelivered event needs them if its alert may not have been published, or if it has left the event log.
+    They are needed to recognise a redelivered event that has expired from the event log, and to publish an alarm change
+    again if a crash may have prevented that.
     """
     resolving = [event for event in events if type(event) is Resolve]
     resolved = {event.entity_id for event in resolving}

@@ -14,9 +14,9 @@ from canopsis.store.notifications.tickets import TicketAnnouncement
 
 
 def announced(now: float, ctx: Context) -> Effects:
-    """Return effects that publish an event linking each new ticket to its alarm, and then mark the ticket as done.
+    """Return an event for each newly created ticket, to link it to its alarm. Raises StoreError.
 
-    Raises StoreError.
+    The result also has a write, applied after publishing, that marks those tickets as announced.
     """
     if not (news := ctx.ask(tickets.unannounced)):
         return Effects()

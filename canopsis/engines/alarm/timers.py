@@ -16,7 +16,10 @@ FIRST_PAUSE, MAX_PAUSE = 5.0, 300.0
 
 
 class AlarmTimers:
-    """Fires expired alarm timers, and backs off while an earlier event is pending. Runs in the periodic thread."""
+    """Emits an event for each alarm whose timer has expired. Runs in the periodic thread.
+
+    The event is repeated, with exponential backoff, until the alarm's timer changes.
+    """
 
     def __init__(self, rules: LifecycleRules) -> None:
         self._rules = rules

@@ -16,11 +16,11 @@ from canopsis.store.live_rules import POLL_SECONDS, LiveRules
 
 
 class FeedTopic(NamedTuple):
-    """A topic of the change feed, through which a periodic task learns of alarm changes.
+    """A named queue in the database, from which one periodic task reads the alarm changes that concern it.
 
     Attributes:
-        triggers: An alarm is added to the topic when one of these fields changes.
-        fields: The alarm fields that are copied into the feed.
+        triggers: An alarm is queued when one of these fields changes.
+        fields: The alarm fields that are copied into the queue entry.
     """
 
     name: str
@@ -39,7 +39,10 @@ class FeedTopics:
         self._polled = -inf
 
     def current(self, ctx: Context) -> list[FeedTopic]:
-        """Return the change feed topics to write: grouping, and business services if subscribed. Raises StoreError."""
+        """Return the queues that alarm changes must be copied to. Raises StoreError.
+
+        Alarm grouping always has one. The business service engine has one only while it is subscribed.
+        """
         if not 0 <= ctx.now - self._polled < POLL_SECONDS:
             self._is_subscribed, self._polled = ctx.ask(change_feed.is_subscribed, ctx.now), ctx.now
         grouping = FeedTopic(change_feed.GROUPING, _GROUPING_TRIGGERS, fields_needed(self._grouping_rules.current(ctx)))

@@ -61,7 +61,10 @@ class WindowSweep:
         self._sweeps: list[_Sweep] = []
 
     def events(self, now: float, ctx: Context) -> list[Event]:
-        """Return a ``wake`` event for each alarm whose ``maintenance`` field is out of date. Raises StoreError."""
+        """Return a ``wake`` event for each alarm that must enter, leave or update its maintenance. Raises StoreError.
+
+        That event makes the alarm engine re-evaluate the alarm.
+        """
         windows = self._live.current(ctx, fresh=True)
         from_scratch = not 0 <= now - self._last_run < MAX_BEAT_GAP
         were_edited = windows is not self._windows

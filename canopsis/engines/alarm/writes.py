@@ -37,7 +37,7 @@ class _PendingWrite:
 
 
 class _StepArchive:
-    """Archives the older timeline steps of a batch's alarms in segments, several of which share one document."""
+    """Moves the older history entries of a batch's alarms to an archive. Several alarms share one archive document."""
 
     def __init__(self, new_id: Callable[[], str]) -> None:
         self._new_id = new_id
@@ -88,9 +88,10 @@ class AlarmWrites:
     def writes(
         self, events: Sequence[Event], after: Sequence[Event], now: float, topics: Sequence[FeedTopic]
     ) -> Writes:
-        """Return the batch's database writes, with archived steps before the alarms that refer to them.
+        """Return the batch's database writes. Archived history entries come before the alarms that refer to them.
 
-        ``events`` are the alarm-related events as received; ``after`` are the same events as forwarded.
+        ``events`` are the events as this engine received them, and ``after`` as it forwards them, possibly with new
+        ids.
         """
         works = list(self._pending.values())
         if not works:
@@ -108,10 +109,11 @@ class AlarmWrites:
         return writes
 
     def _record_event_ids(self, events: Sequence[Event], after: Sequence[Event]) -> None:
-        """Store the ids of all the entity's events in each alarm's ``written_by``, to recognise a redelivery.
+        """Store in each changed alarm (``written_by``) the ids of its entity's events, to recognise a redelivery.
 
-        Events without effect are included: an acknowledgement that preceded the alarm would take effect on redelivery.
-        An event whose id was replaced is stored under both ids, because it is redelivered with the original.
+        This includes events that had no effect. Otherwise an acknowledgement that arrived before the alarm opened would
+        be applied when it is redelivered. An event that was given a new id is stored under both ids, because a
+        redelivery has the original one.
         """
         works = self._pending.values()
         ids: dict[str, dict[str, None]] = {work.alarm.entity_id: {} for work in works}

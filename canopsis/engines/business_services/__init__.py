@@ -41,8 +41,8 @@ class _Evaluation:
     def is_current(self, definitions: Mapping[str, BusinessService], stored: Progress | None, now: float) -> bool:
         """Return whether the business service states in memory are still valid.
 
-        They are if the definitions are unchanged, this instance wrote the ``stored`` progress, and evaluation has not
-        paused for long.
+        They are not if a definition has changed, or evaluation has paused for long. Nor are they if ``stored``, the
+        checkpoint in the database, differs from the one that this instance last wrote.
         """
         has_paused = self._recorder is not None and stored is not None and stored.gap_start(now) is not None
         return definitions is self._definitions and stored == self._progress and not has_paused

@@ -42,7 +42,7 @@ class _Record:
 
     Attributes:
         interval: Its last status change that affects availability.
-        alarm_state: The state last sent to its alarm.
+        alarm_state: The state last sent to the alarm engine, which opens an alarm when the business service is not OK.
         written: The Unix time when ``health`` was stored.
     """
 
@@ -59,7 +59,10 @@ def check_event(service: BusinessService, state: int, output: str, now: float, *
 
 
 class Recorder:
-    """Compares each business service's computed and stored state, and buffers writes and events until ``take``."""
+    """Compares the computed state of each business service with the stored one.
+
+    It buffers the resulting database writes and events, which the caller collects with ``take()``.
+    """
 
     def __init__(self, tracker: MemberTracker, ctx: Context) -> None:
         self._tracker, self._nodes = tracker, tracker.graph.nodes
@@ -95,7 +98,10 @@ class Recorder:
                     self._records[name].interval = gap
 
     def record_definitions(self, second: int, ctx: Context) -> None:
-        """Record the definitions that are new or changed, and retire the business services that were deleted."""
+        """Add new and edited business service definitions to their version history, and clean up after deleted ones.
+
+        ``second`` is the Unix time at which the changes take effect.
+        """
         recorded = ctx.ask(history.fingerprints)
         current = {name: node.definition.fingerprint for name, node in self._nodes.items()}
         changed = [name for name in current if current[name] != recorded.get(name)]
@@ -116,7 +122,10 @@ class Recorder:
             self._write(history.VERSIONS, history.version_write(name, last))
 
     def record_changes(self, changed: Iterable[str], second: int, now: float) -> None:
-        """Queue history writes and check events for the ``changed`` business services, at the Unix time ``second``."""
+        """Queue the writes that store the new state of the ``changed`` business services, and events for their alarms.
+
+        ``second`` is the Unix time under which the changes appear in the history.
+        """
         is_first_run = self._resent == -inf
         for name in changed:
             record = self._records[name]

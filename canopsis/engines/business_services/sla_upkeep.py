@@ -32,8 +32,9 @@ class SlaUpkeep:
         self._summed_until: dict[str, int] = {}
 
     def run(self, recorded_until: int, now: float, ctx: Context) -> tuple[list[Operation], list[Event]]:
-        """Return the daily uptime writes and the error budget events for the next batch of business services.
+        """Process the SLAs of the next few business services.
 
+        Returns the writes of their daily uptime totals, and the events that report the state of their error budgets.
         ``recorded_until`` is the Unix time before which their stored history no longer changes.
         """
         nodes = self._tracker.graph.nodes

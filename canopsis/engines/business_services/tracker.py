@@ -114,9 +114,9 @@ class MemberTracker:
                 self._unrecorded[entity_id] = containers
 
     def _containers(self, entity_id: str) -> Containers:
-        """Return the business services that contain an entity, and their total importance.
+        """Return the business services that contain an entity, and the sum of their configured ``importance`` values.
 
-        If the entity itself represents a business service, the total includes that service's importance.
+        If the entity itself represents a business service, the sum includes that service too.
         """
         own, membership = self._node_of_entity.get(entity_id), self.graph.members.get(entity_id)
         direct = [own] if own else [link.node for link in membership.links] if membership else []
@@ -149,7 +149,7 @@ class MemberTracker:
         return status_of_entity(self.alarm_statuses.get(entity_id), self._sources.get(entity_id, ()), self._silent)
 
     def _apply_windows(self, windows: Windows, now: float) -> None:
-        """Flag the business services under a maintenance window, which applies even while they have no alarm."""
+        """Record which business services are under a maintenance window, including those that have no alarm."""
         periods = filter(None, (each.schedule.next(now) for each in windows.rules))
         self._windows_valid_until = min(
             (each.start if each.start > now else each.stop for each in periods), default=inf

@@ -116,7 +116,7 @@ class ContextEngine(Engine):
         return stored
 
     def _learn(self, batch: Batch, from_sources: Sequence[Event], writes: EntityWrites, effects: Effects) -> None:
-        """Update entity metadata from the events' extra fields, and from infos that earlier engines added."""
+        """Update entity metadata from the events' extra fields, and from custom attributes that earlier engines set."""
         noted = batch.envelope.entities
         for event in from_sources:
             if event.extra and not learning.KEYS.isdisjoint(event.extra):
@@ -155,7 +155,10 @@ def _registers(event: Event) -> bool:
 
 
 def _to_alarm_event(event: Event, not_just_seen: Mapping[str, Document], *, is_enabled: bool) -> Event:
-    """Convert an entity event (updated, deleted or silent) into the event that the alarm engine should apply."""
+    """Convert an event about an entity (updated, deleted, or no longer reporting) into one for the alarm engine.
+
+    ``not_just_seen`` has the stored documents of entities, by id, to verify that one is still not reporting.
+    """
     common = {name: getattr(event, name) for name in Event.__struct_fields__}
     if type(event) is EntityDeleted or not is_enabled:
         return Resolve(**common | {"output": DISABLED if type(event) is not EntityDeleted else DELETED}, at_once=True)

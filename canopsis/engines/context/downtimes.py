@@ -30,7 +30,7 @@ class Downtimes:
         self._stored = ctx.ask(rules.get_all, KIND.name, sorted(self._ids)) if self._ids else {}
 
     def add_to(self, effects: Effects, now: float) -> None:
-        """Add a maintenance window write to ``effects`` for each ``downtime`` event that it forwards."""
+        """For each ``downtime`` event in ``effects.forward``, add a write that saves its maintenance window."""
         if not self._ids:
             return
         usable = {name: each for name, each in self._stored.items() if "unusable" not in each}

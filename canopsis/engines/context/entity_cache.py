@@ -52,7 +52,10 @@ class KnownEntities:
             self.take(stale, wanted, ctx.ask(entities.known, sorted(wanted)))
 
     def to_read(self, stale: Iterable[Event]) -> set[str]:
-        """Return the entity ids to load for these events. A cached service is not reloaded if only its host changed."""
+        """Return the ids to load from the database for events whose entity is uncached or out of date.
+
+        They include each entity's host. A cached service itself is left out if only its host has changed.
+        """
         wanted: set[str | None] = set()
         for event in stale:
             name = event.entity_id

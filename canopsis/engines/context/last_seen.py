@@ -26,7 +26,7 @@ class LastSeenRecorder:
         self._entities: dict[str, float] = {}
 
     def sources_due(self, events: Sequence[Event], now: float) -> dict[str, Event]:
-        """Return the sources whose last-seen time needs a write, as a map of source id to its latest event."""
+        """Return the monitoring sources whose stored last-seen time is due for an update: their latest event, by id."""
         last = {(event.connector, event.connector_name): event for event in events}
         spans = ((source, self._sources.get(source, (0.0, 0.0))) for source in last)
         return {connector_id(*source): last[source] for source, (at, until) in spans if not at <= now < until}
@@ -57,6 +57,9 @@ class LastSeenRecorder:
 
 
 def _is_polled(event: Event) -> bool:
-    """Return whether the event's source sends at regular intervals. An alerting tool is quiet while all is healthy."""
+    """Return whether the event's source sends at regular intervals, so that silence from it indicates a failure.
+
+    This excludes alerting tools, which send nothing while all is healthy, and Canopsis's internal sources.
+    """
     is_own = event.connector in _OWN_CONNECTORS and (event.connector, event.connector_name) != _CHECK_COMMAND
     return not is_own and not getattr(event, "alert_fingerprint", "")

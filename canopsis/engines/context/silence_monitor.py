@@ -62,7 +62,7 @@ class SilenceMonitor:
 
     @property
     def gives_teams_to_services(self) -> bool:
-        """Whether any silence rule assigns a team to services. It applies if their host has no team."""
+        """Whether any silence rule (which detects missing events) assigns a team to services whose host has none."""
         return any(each.rule.watch == "service" and each.rule.team for each in self._rules.rules)
 
     def refresh(self, ctx: Context) -> None:
@@ -78,16 +78,20 @@ class SilenceMonitor:
                 self._heartbeats[each.entity_id] = each
 
     def fingerprint(self, now: float) -> str:
-        """Return a fingerprint of the active silence rules, or an empty string if no rule has ever existed."""
+        """Return a string that changes whenever the active silence rules (which detect missing events) do.
+
+        It is empty if no such rule has ever existed.
+        """
         inactive = " ".join(each.rule.id for each in self._rules.rules if not each.is_active(now))
         return f"{self._versions[_RULES]}/{crc32(inactive.encode())}" if self._versions[_RULES] else ""
 
     def check_entity(
         self, document: Document, stored: Mapping[str, Document], *, now: float, awake_since: float, ctx: Context
     ) -> Document:
-        """Check whether an entity's events are overdue, and return the entity fields to update.
+        """Check whether an entity's expected events are overdue, and return the fields to update. Raises StoreError.
 
-        A value of None removes the field. ``stored`` must contain the entity's host. Raises StoreError.
+        A returned value of None removes the field. ``stored`` has entity documents by id, including this entity's host.
+        ``awake_since`` is the Unix time since which Canopsis has been running without an outage.
         """
 
         def closed_until(moment: float) -> float | None:
@@ -118,7 +122,11 @@ class SilenceMonitor:
     def _watch_and_team(
         self, document: Document, stored: Mapping[str, Document], habit: SendingPattern | None, now: float
     ) -> tuple[SilenceTimeout | None, str]:
-        """Return how often the entity must send events, and the team that its heartbeat or silence rule assigns."""
+        """Return how often the entity must send events (None if it need not), and the team to assign to it, or "".
+
+        Both come from its heartbeat or the first matching silence rule (which detects missing events). Otherwise the
+        frequency comes from ``habit``, the entity's observed rate of events.
+        """
         name = document["_id"]
         learnt = habit.watch() if habit is not None else None
         if not self.has_rules:
@@ -174,7 +182,11 @@ def _silence(
     awake_since: float,
     closed_until: ClosedUntil,
 ) -> Document:
-    """Compute the entity fields that record whether it is silent, and when to check it next."""
+    """Compute the entity fields that record whether its expected events are overdue, and when to check that again.
+
+    ``watch`` says how often events are expected; None means that they are not. ``awake_since`` is the Unix time since
+    which Canopsis has been running without an outage.
+    """
     is_source = document.get("type") == "connector"
     if watch is None:
         removed = ("watched_since", "silent_since", "wake_at", "excuse")

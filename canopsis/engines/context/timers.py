@@ -78,9 +78,10 @@ class EntityTimers:
         return effects
 
     def _due(self, now: float, ctx: Context) -> tuple[list[Document], list[Document]]:
-        """Load the entities whose timer has expired, and the services of the changed hosts among them.
+        """Load the entities that are due to be processed. Also return the services of those that are edited hosts.
 
-        The number is capped, so that the workers keep up with the resulting events.
+        Services inherit metadata from their host, so they need an update too. The number is capped, so that the workers
+        keep up with the resulting events.
         """
         found = ctx.ask(entity_timers.due, now, self._limit)
         hosts = {each["_id"]: names_in(each["_id"])[1] for each in found if _is_changed_host(each)}
@@ -122,7 +123,10 @@ class EntityTimers:
         return operations + [entity_timers.removed(each) for each in documents if each.get("deleted")]
 
     def _heartbeat_writes(self, now: float, ctx: Context) -> list[Operation]:
-        """Return the writes that create each heartbeat's entity before its first ping, and schedule silence checks."""
+        """Return the writes that create an entity for each heartbeat, and schedule a check for overdue pings.
+
+        This detects a job that never sends its first ping.
+        """
         source = {"connector": heartbeat.CONNECTOR, "connector_name": heartbeat.CONNECTOR_NAME}
         names = (source | {"component": each.component, "resource": each.id} for each in self._monitor.heartbeats)
         facts = [fact for each in names for fact in entities_of(internal_event(Check, each, now))]

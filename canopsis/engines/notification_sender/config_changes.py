@@ -69,7 +69,7 @@ class ConfigWatcher:
 
 
 def _match_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, ctx: Context) -> list[Operation]:
-    """Return the change feed entries that apply the edited rules to the open problems that they match."""
+    """Return the writes that queue open alarms for re-evaluation, if they are not OK and match an edited rule."""
     if not edited:
         return []
     patterns = [rule.rule.selector() for rule in edited]

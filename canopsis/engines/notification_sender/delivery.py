@@ -183,7 +183,10 @@ class DeliveryTurn:
         return self._ask(rules.get_all, kind, [name]).get(name)
 
     def _receiver(self) -> Receiver:
-        """Return the receiver to deliver to. A rule with its own notifier has a private one. Raises DeliveryError."""
+        """Return the receiver (a notifier and its settings) of this message queue. Raises DeliveryError.
+
+        It is a named receiver, or is built from a report schedule or from a rule that has its own notifier settings.
+        """
         name = self.lane.name
         if self.lane.field == "receiver":
             if (found := self._snapshot.receiver(name)) is None:
@@ -234,7 +237,11 @@ class DeliveryTurn:
         self.resume_at = self._snapshot.now + min(max(2.0 ** min(self.failures, 10), retry_after), MAX_BACKOFF)
 
     def _claim(self, allowance: int | None) -> ClaimedNotification | None:
-        """Claim the next message or digest. If more than ``allowance`` messages are pending, create a digest first."""
+        """Reserve the next message or digest for delivery, or return None.
+
+        If more messages are pending than ``allowance``, the rest of the rate limit, they are first combined into a
+        digest.
+        """
         now = self._snapshot.now
         digest = self._digests.claim(inf if self._has_recovered else now, now + CLAIM_SECONDS)
         if digest is None and allowance is not None and self._digests.fold(allowance, now):

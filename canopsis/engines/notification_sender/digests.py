@@ -36,7 +36,10 @@ class Digests:
         return {alarm for each in self._waiting() for alarm in each.alarms}
 
     def claim(self, due: float, until: float) -> ClaimedNotification | None:
-        """Claim a due digest until the given time. It is skipped if an earlier digest covers one of its alarms."""
+        """Reserve, until the time ``until``, the first digest that is to be sent by the time ``due``. None if none is.
+
+        A digest is skipped while an earlier unsent one covers any of its alarms, so that messages stay in order.
+        """
         earlier: set[str] = set()
         for each in self._waiting():
             if each.wake_at <= due and earlier.isdisjoint(each.alarms):
@@ -46,9 +49,10 @@ class Digests:
         return None
 
     def fold(self, allowance: int, now: float) -> bool:
-        """Combine pending messages into a digest, and return whether one was created.
+        """Combine the receiver's pending messages into one digest, and return whether one was created.
 
-        It covers the messages of an on-call handover, or all messages if more than ``allowance`` are pending.
+        All of them are combined if they exceed ``allowance``, the number that the rate limit still permits. After an
+        on-call handover, the messages about the alarms that are handed over get a digest of their own.
         """
         # Counting takes as long as the backlog is. Far from the limit, it is enough to count now and then.
         has_just_counted = self._counted_at is not None and self._counted_at - allowance < _RECOUNT_EVERY

@@ -31,7 +31,10 @@ MAX_INPUTS = 2000
 
 
 class Dispatcher:
-    """Turns alarm changes and timers into outbox messages. Runs in the periodic thread, and caches the database."""
+    """Turns alarm changes and expired timers into queued notifications. Runs in the periodic thread.
+
+    Its in-memory state is only a cache of the database.
+    """
 
     def __init__(self, rules: LiveRules[NotificationRule, CompiledRule], declared: LiveDeclared) -> None:
         self._rules = rules

@@ -34,7 +34,7 @@ class LinkBuilder:
         return console_url.rstrip("/").removesuffix("/console")
 
     def console_link(self, **query: str) -> str:
-        """Return the URL of a screen, or an empty string if the address of the console is not known."""
+        """Return the URL of the web console with these query parameters, or "" if its address is not known."""
         return self._site_url and f"{self._site_url}/console?{urlencode(query)}"
 
     def add_links(self, message: Message, destination: str, now: float) -> Message:
@@ -56,7 +56,11 @@ class LinkBuilder:
         return replace(message, ack_link=f"{self._site_url}{PATH}/{self._issue_token(message, destination, now)}")
 
     def _find_mail_destination(self, rule_id: str) -> str:
-        """Return the recipient of a rule's own mail notifier. Other notifiers may feed programs, and get no link."""
+        """Return the recipient to name in the acknowledgement link of a rule that has its own mail settings.
+
+        Several recipients are named ``rule:ID``. A rule that does not send mail gets "", and so no link, because a
+        program may be reading its messages.
+        """
         stored_rule = self.ctx.ask(rules.get_all, rule.KIND.name, [rule_id]).get(rule_id)
         if stored_rule is None or stored_rule.get("notifier") != mail.NOTIFIER.kind:
             return ""

@@ -32,10 +32,11 @@ class TurnRequest:
 
 @dataclass(slots=True)
 class TurnStart:
-    """The lock on a receiver's queue, which lets one thread deliver its messages.
+    """The result of locking a receiver's message queue, so that only one thread delivers from it.
 
     Attributes:
-        only_message: The claimed outbox entry, if the queue had just one pending message and it can be sent now.
+        only_message: If the queue had just one pending message and it can be sent now, that message, already
+            reserved for this thread. This saves a database call.
     """
 
     lock: LaneLock
@@ -51,7 +52,7 @@ class TurnProgress:
 
 
 class BatchedOutbox:
-    """Batches the database calls of the delivery threads. Each blocks until it is written, and raises StoreError.
+    """Batches the database calls of the delivery threads. A call blocks until its batch is done, or raises StoreError.
 
     Attributes:
         start: Locks a receiver's queue. Returns None if another sender holds the lock.

@@ -70,7 +70,10 @@ class DeliveryPool:
             self._lock.wait_for(lambda: not self._running, TURN_SECONDS + 1)
 
     def _start(self) -> None:
-        """Start deliveries on free threads. Does nothing with a stale snapshot: another instance may be sending."""
+        """Start deliveries on free threads, unless the periodic task has not refreshed ``_snapshot`` recently.
+
+        In that case another instance may have taken over the sending.
+        """
         while len(self._running) < self._size and self._snapshot and self._snapshot.age < TURN_SECONDS:
             threads_by_class = Counter(self._running.values())
             mail_threads = sum(count for each, count in threads_by_class.items() if each.is_mail)

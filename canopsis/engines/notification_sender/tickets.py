@@ -19,7 +19,10 @@ from canopsis.store.notifications.tickets import TicketAnnouncement, TicketState
 
 
 def deliver(message: Message, lane: Lane, notifier: Notifier, settings: Settings, ctx: Context) -> Receipt:
-    """Deliver a message with its alarm's ticket attached, and store a new ticket. Raises DeliveryError, StoreError."""
+    """Deliver a message, passing the notifier the ticket that it opened earlier for this alarm, if any.
+
+    A ticket that the notifier creates is stored for later messages. Raises DeliveryError and StoreError.
+    """
     message = replace(message, destination=f"{lane.field}:{lane.name}")
     known = ctx.ask(tickets.get, message.mark) if notifier.tracks else TicketState()
     if known.ended is not None:

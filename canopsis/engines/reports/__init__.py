@@ -22,7 +22,10 @@ class ReportEngine(Engine):
         self._deadline: float | None = None
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Update some report totals or queue a due report. Request another call if time is left. Raises StoreError."""
+        """Update some report totals, or queue the mail of a due report. Raises StoreError.
+
+        After doing work, it asks to be called again at once, for up to ``RUN_SECONDS`` in a row.
+        """
         deadline, self._deadline = self._deadline or monotonic() + RUN_SECONDS, None
         declared = self._declared.current(ctx)
         settings = declared[report_settings.KIND.name].get(report_settings.DEFAULT, report_settings.DEFAULT_SETTINGS)

@@ -80,7 +80,11 @@ class Summing:
         return Effects(write={progress.COLLECTION: [finished]})
 
     def _record_activity(self, left: Period, settings: ReportSettings, done: Progress, ctx: Context) -> Effects:
-        """Count events, pages and on-call time from the start of the uncounted range ``left``, at most to midnight."""
+        """Return the write that adds events, pages and on-call time to one day's report totals.
+
+        ``left`` is the time range that is not counted yet. Counting begins at its start, and stops by the next
+        midnight.
+        """
         day = local(left.start, settings.zone).date()
         end = min(left.stop, midnight(day + DAY, settings.zone))
         checks, stop = ctx.ask(activity.count_checks, Period(left.start, end))

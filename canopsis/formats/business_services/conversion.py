@@ -44,7 +44,10 @@ class Conversion(msgspec.Struct):
 
 
 def id_from(name: str) -> str:
-    """Return a valid id for a name. A checksum is added if more than blanks and accents had to change."""
+    """Convert a name to a valid id: spaces become hyphens, and accents are removed.
+
+    If anything else has to change, a checksum of the name is appended to keep different names apart.
+    """
     unaccented = "".join(each for each in unicodedata.normalize("NFKD", name) if not unicodedata.combining(each))
     spaced = "-".join(unaccented.split())
     valid = re.sub(r"[^A-Za-z0-9_.-]+", "-", spaced)

@@ -39,7 +39,7 @@ class _Node:
 
 
 def read(file_name: str, text: str, found: Conversion) -> None:
-    """Add the nodes of one file to ``found``. Raises InputError."""
+    """Convert an Icinga Business Process file to business services, and add them to ``found``. Raises InputError."""
     process = PurePosixPath(file_name.replace("\\", "/")).stem
     nodes: dict[str, _Node] = {}
     statements: list[tuple[str, str, str]] = []

@@ -70,7 +70,7 @@ class _StatusRule(msgspec.Struct):
         return self.type >= 4
 
     def needed(self, total: int) -> int:
-        """Return the number or weight of child services, out of ``total``, that must be OK to avoid this status."""
+        """Return the number or weight of child services, out of ``total``, that must be OK for the rule not to fire."""
         # Zabbix rounds a percentage down, so the limit is reached at the next whole number.
         limit = -(-self.limit_value * total // 100) if self.type % 2 else self.limit_value
         counts_problems = self.type % 4 < 2
@@ -119,7 +119,7 @@ class _Export(msgspec.Struct):
 
 
 def read(file_name: str, text: str, found: Conversion) -> None:
-    """Add the services in ``text`` to ``found``. Raises InputError."""
+    """Convert a JSON export of Zabbix services to business services, and add them to ``found``. Raises InputError."""
     export = _decode(file_name, text)
     by_id = {each.serviceid: each for each in export.services}
     uses = Counter(id_from(each.name) for each in export.services)

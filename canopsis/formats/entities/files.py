@@ -47,7 +47,7 @@ _COLOUR_CODE = re.compile(r"\x1b\[[0-9;]*m")
 
 
 def read(parts: Iterable[bytes], host_column: HostColumn | None = None) -> Iterator[ParseResult]:
-    """Yield an edit, an error or a warning for each row or item of an entity import file.
+    """Yield an entity update, an error or a warning for each row or item of an entity import file.
 
     ``parts`` are the file's bytes, split anywhere. ``host_column`` is for CSV only. Raises InputError on a fatal error.
     """

@@ -95,7 +95,10 @@ def _parents(group: Sequence[_Dependency]) -> frozenset[str]:
 
 
 def _usable_dependencies(group: _Group, result: links.Links) -> _Group:
-    """Return the dependencies of a group that can become parents, and record the others as skipped."""
+    """Return the dependencies of an Icinga redundancy group that can be imported as parents.
+
+    The others are reported to ``result`` as skipped. If leaving them out would change the group's meaning, all are.
+    """
     usable = [each for each in group if not each.skip_reason]
     skipped = [each for each in group if each.skip_reason]
     for each in skipped:
@@ -130,7 +133,7 @@ def _skip_reason(attributes: Mapping[str, object]) -> str:
 
 
 def read(lines: Iterable[str]) -> Iterator[ParseResult]:
-    """Yield parent edits and warnings from the output of ``icinga2 object list``. Raises InputError."""
+    """Parse ``icinga2 object list`` output. Yield warnings, and updates that set entity parents. Raises InputError."""
     dependencies = Dependencies()
     for place, result in _parse_listing(lines):
         dependencies.add(place, result)

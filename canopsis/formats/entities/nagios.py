@@ -36,7 +36,7 @@ _USE_OBJECTS_CACHE = "import objects.cache, which has everything"
 
 
 def read(lines: Iterable[str]) -> Iterator[ParseResult]:
-    """Yield parent edits and warnings from Nagios object definitions. Raises InputError."""
+    """Parse Nagios object definitions. Yield warnings, and updates that set the parents of hosts. Raises InputError."""
     links = Links()
     kept = _host_definitions(lines, links)
     templates = Templates(kept)

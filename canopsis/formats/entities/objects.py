@@ -29,7 +29,7 @@ _CI_INFO_FIELDS = ("category", "impact_level")
 
 
 def read(chunks: Iterator[str]) -> Iterator[ParseResult]:
-    """Yield an edit, an error or a warning for each item of a JSON file. Raises InputError for invalid JSON."""
+    """Yield an entity update, an error or a warning for each item of a JSON file. Raises InputError for bad JSON."""
     links, dependencies = 0, icinga.Dependencies()
     for number, item in enumerate(json_items.items(chunks, ("entities", "cis", "links", "results")), 1):
         if item.within == "links":

@@ -24,7 +24,7 @@ _LIST_FIELDS = ("tags", "parents")
 
 
 def read(lines: Iterable[str], host_column: HostColumn) -> Iterator[ParseResult]:
-    """Yield an edit, an error or a warning for each CSV row. Raises InputError for a bad header or broken quoting."""
+    """Yield an entity update, an error or a warning for each CSV row. Raises InputError for a bad header or quoting."""
     remaining = iter(lines)
     top_lines = list(islice(remaining, spreadsheets.MAX_HEADER_LINES))
     layout = find_layout(top_lines, host_column)

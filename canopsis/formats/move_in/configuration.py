@@ -150,7 +150,10 @@ class _AccountConverter:
         return [f"contact:{self._contacts[source_id]}"] if source_id in self._contacts else []
 
     def _add(self, kind: str, name: str, fields: Document, *, where: str) -> str | None:
-        """Add an item and return its id, which is unique. An item that Canopsis would reject becomes a note."""
+        """Add a configuration item under a unique id, and return that id.
+
+        If the item is invalid, add a note for the user instead, and return None.
+        """
         item_id, number = id_from(name.lower()), 1
         while item_id in self._used_ids[kind]:
             number += 1

@@ -96,7 +96,10 @@ def _owner_of(document: Document) -> str:
 
 
 def _user_of(participant: Document) -> str:
-    """Return a user's id. A team, an escalation or "none" gets a label that matches no user."""
+    """Return the user id of an Opsgenie rotation participant.
+
+    A participant that is not a user, such as a team, gets a descriptive text that matches no user id.
+    """
     if participant["type"] == "user":
         return str(participant["id"])
     return f"{participant['type']} {participant.get('name', '')}".strip()

@@ -23,9 +23,9 @@ class Conversion(NamedTuple):
 
 
 def numbered_values(values: Sequence[object]) -> dict[str, dict[str, Any]]:
-    """Return the fields ``texts`` and ``numbers`` of a trap, which have its values under the keys "1", "2" and so on.
+    """Return a trap's values keyed by position ("1", "2", ...): all in ``texts``, and the integers in ``numbers``.
 
-    Patterns need them because they cannot select an item of a list, and do not convert between text and numbers.
+    Rule patterns match on these two fields, because a pattern can neither index a list nor convert text to a number.
     """
     texts = {str(number): "" if value is None else str(value) for number, value in enumerate(values, 1)}
     return {"texts": texts, "numbers": {key: int(text) for key, text in texts.items() if _INTEGER.fullmatch(text)}}

@@ -174,7 +174,7 @@ def _read_imports(text: str) -> dict[str, str]:
 
 
 def _read_place(value: str) -> tuple[str, list[int]] | None:
-    """Split a value such as ``{ iso org(3) 6 }`` into the parent and the numbers. Return None if it is invalid."""
+    """Split an OID value such as ``{ iso org(3) 6 }`` into ``("iso", [3, 6])``. Return None if it is invalid."""
     words = re.findall(r"[^\s{}.,]+", _LABELLED_NUMBER.sub(r" \1 ", value))
     parent = words.pop(0) if words and not words[0].isdecimal() else ""
     if not (parent or words) or not all(word.isdecimal() and len(word) <= _MAX_DIGITS for word in words):

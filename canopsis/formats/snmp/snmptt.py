@@ -76,9 +76,10 @@ class _Event:
 
 
 def convert_snmptt(files: Mapping[str, str], standard_oids: Collection[str], expiry: Mapping[str, Any]) -> Conversion:
-    """Convert SNMPTT files, given as text by file name, to mappers that pass their tests.
+    """Convert SNMPTT files, given as text by file name, to mappers (rules that turn traps into events).
 
-    ``standard_oids`` have built-in mappers. ``expiry`` holds the event fields that expire alarms that no trap clears.
+    ``standard_oids`` are the traps that built-in mappers already handle. ``expiry`` has event fields that make an alarm
+    close after a time; they are added where an EVENT's severity sets the alarm's state.
     """
     result = Conversion([], [])
     ids: Counter[str] = Counter()
@@ -209,7 +210,10 @@ def _add_conditions(event: _Event, pattern: dict[str, Any]) -> list[Condition]:
 
 
 def _find_example(mapper: Mapping[str, Any], trap: Mapping[str, Any], conditions: list[Condition]) -> dict[str, Any]:
-    """Return an example trap that matches the mapper and has every variable that the mapper uses. Raises InputError."""
+    """Build a sample trap for the test case of a converted rule (``mapper``). Raises InputError if none is found.
+
+    The trap matches the rule's pattern, and has every variable that the rule uses.
+    """
     matches = patterns.compile(mapper["pattern"])
     candidates: dict[str, list[Any]] = defaultdict(list)
     for each in conditions:
@@ -258,7 +262,10 @@ def _literal(text: str) -> str:
 
 
 def _template(event: _Event, text: str, output: str = "") -> str:
-    """Convert a text with the variables of SNMPTT to a template. ``output`` is the converted FORMAT, for ``$Fz``."""
+    """Convert a text with SNMPTT variables such as ``$1`` to a Jinja template.
+
+    ``output`` replaces ``$Fz``, SNMPTT's variable for the text of the FORMAT line.
+    """
     constants = {"N": event.name, "c": event.category, "s": event.severity, "i": event.oid, "$": "$"}
     known = _TEMPLATES | {name: _literal(value) for name, value in constants.items()} | {"Fz": output}
     parts = _VARIABLE.split(text)

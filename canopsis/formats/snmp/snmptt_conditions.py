@@ -1,4 +1,4 @@
-"""Converts the MATCH and NODES lines of SNMPTT to patterns, with values to try in the mapper's test."""
+"""Converts the MATCH and NODES lines of SNMPTT to match conditions, with sample values for building a test trap."""
 
 from __future__ import annotations
 
