@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from types import UnionType
-from typing import Any, Literal, get_args
+from typing import Any, Literal
 
 import msgspec
 
@@ -282,24 +280,6 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     steps: list[Step] = msgspec.field(default_factory=list)
     older: str = ""
     written_by: list[str] = msgspec.field(default_factory=list)
-
-
-def _is_plain(kind: object) -> bool:
-    return kind in (str, int, float, bool, type(None)) or (
-        isinstance(kind, UnionType) and all(map(_is_plain, get_args(kind)))
-    )
-
-
-_NESTED = frozenset(each.name for each in msgspec.structs.fields(Alarm) if not _is_plain(each.type))
-"""The alarm fields that hold a struct or a container instead of a scalar."""
-
-
-def builtins_of(alarm: Alarm, names: Iterable[str]) -> dict[str, Any]:
-    found = {name: getattr(alarm, name) for name in names}
-    for name in found.keys() & _NESTED:
-        if found[name] is not None:
-            found[name] = msgspec.to_builtins(found[name])
-    return found
 
 
 def status_of(state: int, cancelled: bool, silent: bool = False, unstable: UnstableMark | None = None) -> int:

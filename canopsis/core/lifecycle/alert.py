@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from operator import attrgetter
 from typing import Any
 
-from msgspec import to_builtins
+from msgspec import defstruct, to_builtins
 
-from canopsis.core.alarms.alarm import Alarm, builtins_of
+from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change
 from canopsis.core.events.event import Event, event_type, routing_key
 from canopsis.core.lifecycle import kind_of
@@ -17,6 +18,13 @@ _OMITTED |= {"mark_states", "ack_until_ok", "alert_labels"}
 _PUBLISHED_FIELDS = tuple(name for name in Alarm.__struct_fields__ if name not in _OMITTED)
 _FIELD_BY_STEP_TYPE = {kind: name for (name, _), kind in TRANSITION_STEP_TYPES.items()}
 
+_published_values = attrgetter(*_PUBLISHED_FIELDS)
+
+# msgspec converts a struct to a dict in one call, which is several times faster than a loop over the fields.
+_AlertBody = defstruct(
+    "_AlertBody", ["kind", "alarm_id", "event_id", "event_type", "timestamp", *_PUBLISHED_FIELDS, "steps"]
+)
+
 
 def alert_body(change: Change, event: Event) -> dict[str, Any]:
     """Build the message that announces an alarm change: the current alarm, the event and the new history steps.
@@ -26,13 +34,10 @@ def alert_body(change: Change, event: Event) -> dict[str, Any]:
     """
     alarm = change.alarm
     kind = kind_of(change.steps, alarm) if change.kind == "repeat" else change.kind
-    body: dict[str, Any] = {"kind": kind, "alarm_id": alarm.id, "event_id": event.event_id}
-    body["event_type"] = event_type(event)
-    body["timestamp"] = event.timestamp
-    body |= published_fields(alarm)
+    header = kind, alarm.id, event.event_id, event_type(event), event.timestamp
+    body: dict[str, Any] = to_builtins(_AlertBody(*header, *_published_values(alarm), list(change.steps)))
     if change.kind == "repeat":
         body |= _values_set_by_steps(change)
-    body["steps"] = to_builtins(list(change.steps))
     return body
 
 
@@ -46,7 +51,8 @@ def _values_set_by_steps(change: Change) -> dict[str, Any]:
 
 
 def published_fields(alarm: Alarm) -> dict[str, Any]:
-    return builtins_of(alarm, _PUBLISHED_FIELDS)
+    found: dict[str, Any] = to_builtins(dict(zip(_PUBLISHED_FIELDS, _published_values(alarm), strict=True)))
+    return found
 
 
 def snapshot_alert(alarm: Alarm) -> dict[str, Any]:

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 
 import msgspec
 
-from canopsis.core.alarms.alarm import Alarm, Step, builtins_of
+from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import Change
 from canopsis.core.alarms.steps import Segment, archive_old_steps
 from canopsis.core.events.event import Event
@@ -32,8 +32,8 @@ class _PendingWrite:
     is_new: bool
     rev: int
     alarm: Alarm
-    fields: set[str] = field(default_factory=set)
-    steps: list[Step] = field(default_factory=list)
+    fields: frozenset[str]
+    new_steps: int
 
 
 class _StepArchive:
@@ -78,11 +78,12 @@ class AlarmWrites:
         work = self._pending.get(alarm.id)
         if work is None:
             rev = 1 if before is None else before.rev + 1
-            work = self._pending[alarm.id] = _PendingWrite(is_new=before is None, rev=rev, alarm=alarm)
+            work = self._pending[alarm.id] = _PendingWrite(before is None, rev, alarm, change.fields, len(change.steps))
+        else:
+            work.alarm = alarm
+            work.fields |= change.fields
+            work.new_steps += len(change.steps)
         alarm.rev = work.rev
-        work.alarm = alarm
-        work.fields |= change.fields
-        work.steps += change.steps
         return alarm
 
     def writes(
@@ -98,7 +99,7 @@ class AlarmWrites:
             return {}
         self._record_event_ids(events, after)
         for work in works:
-            self._segments.archive(work.alarm, len(work.steps))
+            self._segments.archive(work.alarm, work.new_steps)
         segments = self._segments.inserts()
         older: Writes = {alarm_steps.COLLECTION: segments} if segments else {}
         writes = older | {alarms.COLLECTION: [_operation(work) for work in works]}
@@ -118,8 +119,8 @@ class AlarmWrites:
         works = self._pending.values()
         ids: dict[str, dict[str, None]] = {work.alarm.entity_id: {} for work in works}
         for event, own in zip(events, after, strict=True):
-            if event.entity_id in ids:
-                ids[event.entity_id] |= {event.event_id: None, own.event_id: None}
+            if (of_entity := ids.get(event.entity_id)) is not None:
+                of_entity[event.event_id] = of_entity[own.event_id] = None
         for work in works:
             work.alarm.written_by = _ids_until_resolved(work.alarm, list(ids[work.alarm.entity_id]))
 
@@ -132,5 +133,6 @@ def _ids_until_resolved(alarm: Alarm, ids: list[str]) -> list[str]:
 def _operation(work: _PendingWrite) -> Operation:
     if work.is_new:
         return Insert(msgspec.to_builtins(work.alarm), guarded=True)
-    names = work.fields | _ALWAYS_WRITTEN | (_STEP_FIELDS if work.steps else set())
-    return Guarded(work.alarm.id, {"$set": builtins_of(work.alarm, names)})
+    alarm = work.alarm
+    names = work.fields.union(_ALWAYS_WRITTEN, _STEP_FIELDS if work.new_steps else ())
+    return Guarded(alarm.id, {"$set": msgspec.to_builtins({name: getattr(alarm, name) for name in names})})
