@@ -77,7 +77,9 @@ def display_name(alarm_id: str) -> str:
 
 def has_future_timestamps(alarm: Alarm, now: float) -> bool:
     """Return whether the alarm has a timestamp in the future, which would postpone its timers."""
-    return alarm.updated > now or any(mark is not None and mark.t > now for mark in (alarm.cancel, alarm.snooze))
+    cancelled_in_future = alarm.cancel is not None and alarm.cancel.t > now
+    snoozed_in_future = alarm.snooze is not None and alarm.snooze.t > now
+    return alarm.updated > now or cancelled_in_future or snoozed_in_future
 
 
 class Draft:
@@ -88,8 +90,11 @@ class Draft:
         self.alarm = alarm
         self.now = now
         # Keep the history in order despite clock skew, but ignore timestamps in the future.
-        before = [alarm.updated, *(step.t for step in alarm.steps[-1:])]
-        self.t = max([min(event.timestamp, now), *(t for t in before if t <= now)])
+        self.t = min(event.timestamp, now)
+        if self.t < alarm.updated <= now:
+            self.t = alarm.updated
+        if alarm.steps and self.t < alarm.steps[-1].t <= now:
+            self.t = alarm.steps[-1].t
         self.fields: dict[str, Any] = {}
         self.steps: list[Step] = []
         self._earlier: tuple[frozenset[str], list[Step]] = _NO_FIELDS, alarm.steps
@@ -159,7 +164,9 @@ class Draft:
         old: int = getattr(self.alarm, name)
         if value == old:
             return
-        self.set(updated=self.t, **{name: value})
+        self.fields[name] = value
+        if self.t != self.alarm.updated:
+            self.fields["updated"] = self.t
         kind, event = TRANSITION_STEP_TYPES[name, value > old], self.event
         self.steps.append(Step(kind, self.t, speaker(event), truncate_message(event.output), value, event.event_id))
 
@@ -172,9 +179,12 @@ class Draft:
     def settle(self, said: int) -> None:
         """Apply the state that the source reported. A state set by an operator stays until the source reports OK."""
         alarm = self.alarm
-        lock = alarm.state_lock if said else None
-        state = said if lock is None else alarm.state
-        self.set(state_lock=lock)
+        state = said
+        if alarm.state_lock is not None:
+            if said:
+                state = alarm.state
+            else:
+                self.set(state_lock=None)
         self.move("state", state)
         if alarm.ack is None and alarm.snooze is None and alarm.cancel is None:
             self.follow_status()

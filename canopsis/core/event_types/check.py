@@ -90,8 +90,14 @@ def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Ch
         return _seen(at, alarm)
     merged, alerts = _merge_with_alerts(event, alarm)
     draft = Draft(merged, alarm, now)
-    draft.set(output=merged.output, long_output=merged.long_output, alerts=alerts, silence=None)
-    draft.set(last_event=at, events_count=alarm.events_count + 1)
+    draft.set(
+        output=merged.output,
+        long_output=merged.long_output,
+        alerts=alerts,
+        silence=None,
+        last_event=at,
+        events_count=alarm.events_count + 1,
+    )
     if alerts or alarm.alert_labels:
         is_other_problem = event.state and not event.alert_fingerprint
         draft.set(alert_labels=None if is_other_problem else combined_labels(alerts, alarm.alert_labels))

@@ -25,7 +25,12 @@ def next_wake(alarm: Alarm, rules: LifecycleRules) -> float | None:
     """Return when the alarm's next timer is due, in seconds since the epoch, or None if it has no timer."""
     if not alarm.open:
         return None
-    return min((at for _, due in _TIMERS if (at := due(alarm, rules)) is not None), default=None)
+    earliest = None
+    for _, due in _TIMERS:
+        at = due(alarm, rules)
+        if at is not None and (earliest is None or at < earliest):
+            earliest = at
+    return earliest
 
 
 def due_events(alarm: Alarm, rules: LifecycleRules, now: float) -> Iterator[Event]:

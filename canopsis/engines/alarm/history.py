@@ -53,8 +53,10 @@ class ProcessedEvents:
 
     def is_written(self, event: Event, alarm: Alarm | None) -> bool:
         """Return whether a stored alarm has this event's id, in its history or in its list of processed events."""
-        candidates = self._alarms(event, alarm)
-        return any(event.event_id in each.written_by or self._steps_of(event, each) for each in candidates)
+        for each in self._alarms(event, alarm):
+            if event.event_id in each.written_by or self._steps_of(event, each):
+                return True
+        return False
 
     def repeat_change(self, event: Event, alarm: Alarm | None) -> Change | None:
         """Rebuild the change that a redelivered event first caused, from the alarm's history. None if not found."""
@@ -79,13 +81,14 @@ class ProcessedEvents:
         known: dict[str, tuple[Alarm, set[str]]] = {}
         for event in events:
             for alarm in self._alarms(event, alarms[event.entity_id]):
-                if alarm.older:
+                was_processed = event.event_id in self._log or event.event_id in alarm.written_by
+                if alarm.older and was_processed:
                     known.setdefault(alarm.id, (alarm, set()))[1].update(self._ids_of(event, alarm))
         # A search stops at the first segment without a match, so include all events of the last write.
         searches = {
             alarm.older: ids.union(alarm.written_by)
             for alarm, ids in known.values()
-            if ids and not ids <= {step.e for step in alarm.steps}
+            if not ids <= {step.e for step in alarm.steps}
         }
         archived = ctx.ask(alarm_steps.steps_of_events, searches) if searches else {}
         found: dict[tuple[str, str], list[Step]] = {}
@@ -107,6 +110,11 @@ def _logged(events: Sequence[Event], ctx: Context) -> dict[str, Content | None]:
     events = [event for event in events if type(event) in LOGGED_EVENTS]
     named = [(event.event_id, event.timestamp) for event in events]
     log = ctx.ask(event_log.contents, named) if named else {}
+    unlogged: dict[str, Content | None] = dict.fromkeys([event.event_id for event in events])
+    all_ids_are_new = not log and len(unlogged) == len(events)
+    if all_ids_are_new:
+        return unlogged
+
     seen = dict(log)
     derived: set[tuple[str, float]] = set()
     for event in events:
