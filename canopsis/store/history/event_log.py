@@ -54,9 +54,7 @@ def contents(db: Store, named: Iterable[EventRef]) -> dict[str, Content]:
 
     Returns the content of each event that is found, by event id.
     """
-    wanted: dict[str, tuple[int, ...]] = {}
-    for event_id, timestamp in named:
-        wanted[event_id] = segments.hours_of_id(event_id, timestamp)
+    wanted = dict(named)
     found: dict[str, Content] = {}
     for segment in _with_ids(db, _keys(wanted)):
         for group in segments.groups(segment):
@@ -68,14 +66,14 @@ def contents(db: Store, named: Iterable[EventRef]) -> dict[str, Content]:
 
 def outcomes(db: Store, event_ids: Sequence[str], timestamp: float) -> dict[str, str]:
     """Return the logged outcome of each of these user actions, by event id. Raises StoreError."""
-    wanted = {each: segments.hours_of_id(each, timestamp) for each in event_ids}
+    wanted = dict.fromkeys(event_ids, timestamp)
     heads = (head for segment in _with_ids(db, _keys(wanted)) for head in segments.heads(segment))
     return {head.event_id: head.outcome for head in heads if head.event_id in wanted}
 
 
 def trails(db: Store, entity_id: str, named: Iterable[EventRef]) -> dict[str, list[Decision]]:
     """Return the decisions that the engines logged for these events of an entity, by event id. Raises StoreError."""
-    wanted = {event_id: segments.hours_of_id(event_id, timestamp) for event_id, timestamp in named}
+    wanted = dict(named)
     needle = segments.needle("entity_id", entity_id)
     return {
         event.event_id: group.trail.get(event.event_id, [])
@@ -86,8 +84,9 @@ def trails(db: Store, entity_id: str, named: Iterable[EventRef]) -> dict[str, li
     }
 
 
-def _keys(wanted: Mapping[str, tuple[int, ...]]) -> set[int]:
-    return {segments.id_key(hour, event_id) for event_id, hours in wanted.items() for hour in hours}
+def _keys(timestamps: Mapping[str, float]) -> set[int]:
+    """Return the index keys to search for events, given the timestamp of each event id."""
+    return {key for event_id, timestamp in timestamps.items() for key in segments.id_keys(event_id, timestamp)}
 
 
 def _with_ids(db: Store, keys: Collection[int]) -> Iterator[Document]:

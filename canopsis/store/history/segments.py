@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
+from functools import lru_cache
 from hashlib import blake2b
 from typing import Any
 
@@ -46,6 +47,9 @@ _SLOTS_PER_HOUR = HOUR // _SLOT_SECONDS
 _LAST_HOUR = (1 << 20) - 1
 _ZSTD_LEVEL = 1
 _RESEND_WINDOW = 600.0
+
+_CACHED_IDS = 8192
+"""The keys of an event are needed twice in one batch: to search for a duplicate, and to store it."""
 
 Value = tuple[int, float]
 """A metric point: milliseconds since the epoch, and the value."""
@@ -95,16 +99,23 @@ def id_key(hour: int, event_id: str) -> int:
 
     Keys of UUIDv7 ids sort by time, so that a batch of inserts touches only the last pages of the index.
     """
-    inside = time_in(event_id)
-    if inside is None:
-        return hour << _HASH_BITS | _hash(event_id, _HASH_BITS)
-    within = round(inside * 1000) % (HOUR * 1000)
-    return hour << _HASH_BITS | within << _TAIL_BITS | _hash(event_id, _HASH_BITS) & (1 << _TAIL_BITS) - 1
+    return hour << _HASH_BITS | _id_bits(event_id, time_in(event_id))
+
+
+def _id_bits(event_id: str, time_in_id: float | None) -> int:
+    """Return the part of an event id's index key that follows the hour."""
+    hashed = _hash(event_id, _HASH_BITS)
+    if time_in_id is None:
+        return hashed
+    within = round(time_in_id * 1000) % (HOUR * 1000)
+    return within << _TAIL_BITS | hashed & (1 << _TAIL_BITS) - 1
 
 
 def hour_of(moment: float) -> int:
     """Return the number of the hour since the epoch that contains a Unix time."""
-    return int(min(max(moment, 0.0), float(_LAST_HOUR * HOUR)) // HOUR)
+    if moment <= 0:
+        return 0
+    return int(moment // HOUR) if moment < _LAST_HOUR * HOUR else _LAST_HOUR
 
 
 def _slot_of(moment: float) -> int:
@@ -132,17 +143,18 @@ def time_in(event_id: str) -> float | None:
         return None
 
 
-def hours_of_id(event_id: str, timestamp: float) -> tuple[int, ...]:
-    """Return the hours (since the epoch) under which an event id may be indexed. A new event uses the first.
+@lru_cache(_CACHED_IDS)
+def id_keys(event_id: str, timestamp: float) -> tuple[int, ...]:
+    """Return the index keys under which an event may be logged. A new event is stored under the first.
 
-    If the id contains a time, that decides the hour. Otherwise ``timestamp`` does, and early in an hour the previous
-    hour is included too, because a source may have resent the event with a newer timestamp.
+    A key begins with an hour. If the id contains a time, that decides the hour. Otherwise ``timestamp`` does, and early
+    in an hour the previous hour is included too, because a source may have resent the event with a newer timestamp.
     """
-    inside = time_in(event_id)
-    if inside is not None:
-        return (hour_of(inside),)
-    hour = hour_of(timestamp)
-    return (hour, hour - 1) if timestamp % HOUR < _RESEND_WINDOW and hour else (hour,)
+    time_in_id = time_in(event_id)
+    hour = hour_of(timestamp if time_in_id is None else time_in_id)
+    key = hour << _HASH_BITS | _id_bits(event_id, time_in_id)
+    is_early_in_hour = time_in_id is None and hour > 0 and timestamp % HOUR < _RESEND_WINDOW
+    return (key, key - first_key(1)) if is_early_in_hour else (key,)
 
 
 def position(received: float, low: int = 0) -> int:
@@ -197,7 +209,7 @@ def _document(segment_id: int, events: Sequence[Event], payload: bytes, received
         "t0": min(times),
         "t1": max(times),
         "at": datetime.fromtimestamp(received, UTC),
-        "ids": [id_key(hours_of_id(each.event_id, each.timestamp)[0], each.event_id) for each in events],
+        "ids": [id_keys(each.event_id, each.timestamp)[0] for each in events],
         "entities": [_slot_key(part, entity) for part, entity in entities],
         "types": sorted({event_type(event) for event in events}),
         "states": sorted({getattr(event, "state", None) for event in events} - {None}),

@@ -53,3 +53,11 @@ def test_an_entity_is_found_by_its_keys_of_the_hour_once_merged_too(minute):
 def test_what_comes_five_minutes_later_has_larger_keys_whatever_the_entity_is():
     assert max(stored_keys(4)) < min(stored_keys(5))
     assert max(stored_keys(54)) < min(stored_keys(55))
+
+
+@pytest.mark.parametrize(
+    ("event_id", "second", "hours"),
+    [("e1", 599, [HOUR, HOUR - 1]), ("e1", 600, [HOUR]), (made_at((HOUR - 5) * 3_600_000), 1, [HOUR - 5])],
+)
+def test_an_id_is_searched_in_the_hours_in_which_it_may_have_been_stored(event_id, second, hours):
+    assert segments.id_keys(event_id, HOUR * 3600.0 + second) == tuple(segments.id_key(at, event_id) for at in hours)
