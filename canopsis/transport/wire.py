@@ -14,6 +14,7 @@ import struct
 import threading
 import time
 from collections.abc import Callable, Mapping
+from functools import lru_cache
 from struct import Struct
 from typing import Any
 
@@ -44,12 +45,12 @@ MAX_CLOCK_SKEW = 60.0
 
 _CHUNK = 1 << 16
 _FRAME = Struct(">BHI")
-_PUBLISH = Struct(">HHH")
 _HEADER = Struct(">HHQH")
 _TAG = Struct(">QB")
 _FRAME_END = 0xCE
 _END = b"\xce"
 _HEARTBEAT = b"\x08\x00\x00\x00\x00\x00\x00\xce"
+_PUBLISH = b"\x00\x3c\x00\x28\x00\x00"
 _DELIVER = b"\x00\x3c\x00\x3c"
 _ACK = b"\x00\x3c\x00\x50"
 _METHOD, _CONTENT_HEADER, _BODY = 1, 2, 3
@@ -182,14 +183,25 @@ def _short_text(data: bytes, at: int) -> tuple[str, int]:
 def publish_method(channel: int, exchange: str, routing_key: str, mandatory: bool = True) -> bytes:
     """Encode a ``basic.publish`` frame. The exchange and the routing key must not exceed 255 bytes each."""
     name, key = exchange.encode(), routing_key.encode()
-    payload = b"".join(
-        (_PUBLISH.pack(60, 40, 0), bytes((len(name),)), name, bytes((len(key),)), key, bytes((mandatory,))),
-    )
+    payload = b"%b%c%b%c%b%c" % (_PUBLISH, len(name), name, len(key), key, mandatory)
     return _FRAME.pack(_METHOD, channel, len(payload)) + payload + _END
 
 
 def message_properties(content_type: str, message_id: str, headers: Mapping[str, object] | None) -> tuple[int, bytes]:
     """Encode the property flags and properties of a persistent message, with the current time and our app id."""
+    if not message_id and not headers:
+        return _plain_properties(content_type, int(time.time()))
+    return _encode_properties(content_type, message_id, headers, int(time.time()))
+
+
+@lru_cache(4)
+def _plain_properties(content_type: str, sent: int) -> tuple[int, bytes]:
+    return _encode_properties(content_type, "", None, sent)
+
+
+def _encode_properties(
+    content_type: str, message_id: str, headers: Mapping[str, object] | None, sent: int
+) -> tuple[int, bytes]:
     flags = _CONTENT_TYPE | _MODE | _TIMESTAMP | _APPLICATION
     kind, name = content_type.encode(), message_id.encode()
     properties = [bytes((len(kind),)), kind]
@@ -200,7 +212,7 @@ def message_properties(content_type: str, message_id: str, headers: Mapping[str,
     if name:
         flags |= _MESSAGE_ID
         properties += (bytes((len(name),)), name)
-    properties += (_SENT.pack(int(time.time())), _APP_ID)
+    properties += (_SENT.pack(sent), _APP_ID)
     return flags, b"".join(properties)
 
 
