@@ -106,9 +106,10 @@ def unread_alarms(db: Store, topic: str, fields: Collection[str], enough: int) -
 
 
 def _keep_newest(snapshots: dict[str, Document], ids: Sequence[str], entry: Document) -> None:
+    names = entry["fields"]
     # Compare revisions, not times: the entries may come from hosts whose clocks differ.
     for alarm_id, values in zip(ids, msgspec.json.decode(entry["alarms"]), strict=True):
-        snapshot = dict(zip(entry["fields"], values, strict=True), _id=alarm_id)
+        snapshot = dict(zip(names, values, strict=True), _id=alarm_id)
         if alarm_id not in snapshots or snapshots[alarm_id]["rev"] <= snapshot["rev"]:
             snapshots[alarm_id] = snapshot
 

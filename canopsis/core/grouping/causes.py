@@ -21,6 +21,9 @@ K = TypeVar("K")
 
 UNGROUPED = GroupMembership()
 
+_NO_NODE = AlarmNode(id="", component="", resource=None, state=0, began=0.0, active=False)
+"""Stands for an alarm before it is added and after it is removed. It has no keys."""
+
 
 class _IdIndex(Generic[K]):
     """An index from a key to a set of alarm ids. Empty sets are dropped."""
@@ -165,17 +168,25 @@ class CauseGraph:
         return failure is not None and self._ok_hosts.get(failure.host, failure.since) > failure.since
 
     def _reindex(self, name: str, old: AlarmNode | None, new: AlarmNode | None) -> None:
-        if new is not None and host_key(new.component) in new.offers:  # The alarm means that its host is down.
-            self._down_since[name] = min(new.began, self._down_since.get(name, new.began))
+        before, after = old or _NO_NODE, new or _NO_NODE
+        means_host_down = bool(after.offers) and host_key(after.component) in after.offers
+        if means_host_down:
+            self._down_since[name] = min(after.began, self._down_since.get(name, after.began))
         else:
             self._down_since.pop(name, None)
-        for sets, field in ((self._offers, "offers"), (self._wants, "wants"), (self._shares, "shares")):
-            sets.move(name, getattr(old, field, ()), getattr(new, field, ()))
-        for each in filter(None, (old, new)):
-            self._changed_cause_keys.update(each.offers)
-            self._changed_burst_keys.update(each.shares)
-        self._placed.move(name, _placed(old), _placed(new))
-        self._dirty |= {name, *self._children[name], *self._placed[name]}
+
+        self._wants.move(name, before.wants, after.wants)
+        if before.offers or after.offers:
+            self._offers.move(name, before.offers, after.offers)
+            self._changed_cause_keys.update(before.offers, after.offers)
+        if before.shares or after.shares:
+            self._shares.move(name, before.shares, after.shares)
+            self._changed_burst_keys.update(before.shares, after.shares)
+        if before.placed or after.placed:
+            self._placed.move(name, _placed(before), _placed(after))
+
+        self._dirty.add(name)
+        self._dirty.update(self._children[name], self._placed[name])
         if old is None or new is None:
             self._dirty |= self._members[name]
 
@@ -347,8 +358,8 @@ def _rank(node: AlarmNode) -> tuple[bool, float, str]:
     return node.resource is not None, node.began, node.id
 
 
-def _placed(node: AlarmNode | None) -> tuple[str, ...]:
-    return () if node is None or node.placed is None else (node.placed.cause,)
+def _placed(node: AlarmNode) -> tuple[str, ...]:
+    return () if node.placed is None else (node.placed.cause,)
 
 
 def _root_ids(standing: GroupMembership) -> tuple[str, ...]:

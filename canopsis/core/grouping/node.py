@@ -75,23 +75,27 @@ def node_of(alarm: Mapping[str, Any], rules: Rules) -> AlarmNode:
     is_active = bool(state) and not alarm.get("cancel")
     if not is_active or TEST_TAG in alarm.get("tags", ()):
         return AlarmNode(alarm["_id"], host, resource, state, began, is_active, placed)
-    matching_rules = list(rules.matching(alarm, began))
-    link_types = {each.rule.by for each in matching_rules}
+    matching_rules = list(rules.matching(alarm, began)) if rules.rules else []
+    link_types = {each.rule.by for each in matching_rules} if matching_rules else ()
     means_host_down = "host" in link_types or (resource is None and state in DOWN)
-    offers = [host_key(host)] if means_host_down else []
-    offers += _keys([each for each in rules.rules if _is_cause(each, alarm)], alarm)
+    own_host = host_key(host)
+    offers: tuple[GroupingKey, ...] = (own_host,) if means_host_down else ()
+    if rules.rules:
+        offers += _keys([each for each in rules.rules if _is_cause(each, alarm)], alarm)
     ungrouped_by_operator = placed is not None and not placed.cause
     if "never" in link_types or ungrouped_by_operator:
-        return AlarmNode(alarm["_id"], host, resource, state, began, is_active, placed, offers=(*offers,))
+        return AlarmNode(alarm["_id"], host, resource, state, began, is_active, placed, offers=offers)
+
     needs, parents = tuple(alarm.get("needs", ())), alarm.get("parents", ())
-    uplinks = tuple(each for each in parents if each not in needs)
-    cause_keys = _keys([each for each in matching_rules if each.rule.by == "cause"], alarm)
-    wants = (host_key(host), *map(host_key, parents), *(key for key in cause_keys if key not in offers))
-    field_rules = [each for each in matching_rules if each.rule.by == "field"]
-    shares = () if alarm.get("maintenance") else _keys(field_rules, alarm)
-    return AlarmNode(
-        alarm["_id"], host, resource, state, began, True, placed, needs, uplinks, (*offers,), wants, shares
-    )
+    uplinks = tuple(each for each in parents if each not in needs) if parents else ()
+    wants: tuple[GroupingKey, ...] = (own_host, *map(host_key, parents))
+    shares: tuple[GroupingKey, ...] = ()
+    if matching_rules:
+        cause_keys = _keys([each for each in matching_rules if each.rule.by == "cause"], alarm)
+        wants += tuple(key for key in cause_keys if key not in offers)
+        if not alarm.get("maintenance"):
+            shares = _keys([each for each in matching_rules if each.rule.by == "field"], alarm)
+    return AlarmNode(alarm["_id"], host, resource, state, began, True, placed, needs, uplinks, offers, wants, shares)
 
 
 def _is_cause(rule: LoadedRule[GroupingRule, CompiledGroupingRule], alarm: Mapping[str, Any]) -> bool:
