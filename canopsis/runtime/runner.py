@@ -159,7 +159,8 @@ class Runner:
                 rejected = _written(writer.finish()) if unwritten is not None else []
                 writer.start(batch.writes, batch.claim)
                 if unwritten is not None:
-                    self._publish(unwritten, rejected, outbox, alive)
+                    # The broker confirms these messages while the next batch is processed.
+                    self._publish(unwritten, rejected, outbox, alive, wait=False)
                 batches.append(unwritten := batch)
             self._publish(batches[-1], _written(writer.finish()), outbox, alive)
         return batches
@@ -181,10 +182,16 @@ class Runner:
         return ProcessedBatch(messages=messages, taken=taken, outcome=outcome, writes=writes, claim=claim)
 
     def _publish(
-        self, batch: ProcessedBatch, rejected: Rejections, outbox: Outbox, alive: Callable[[], object]
+        self,
+        batch: ProcessedBatch,
+        rejected: Rejections,
+        outbox: Outbox,
+        alive: Callable[[], object],
+        *,
+        wait: bool = True,
     ) -> None:
         """Publish the output of a written batch. Store what the database or the publisher rejected as dead letters."""
-        rejected = rejected + outbox.publish(batch.outcome)
+        rejected = rejected + outbox.publish(batch.outcome, wait=wait)
         if rejected:
             self._pipeline.forget(None)
             _written(self._store.write(dead_letter_writes(rejected, time.time()), alive))

@@ -35,9 +35,10 @@ class Outbox:
         self._held: dict[tuple[str, int], list[bytes]] = {}
         self._held_bytes = 0
 
-    def publish(self, outcome: BatchResult) -> list[tuple[str, RejectedMessage]]:
-        """Publish a batch's output, except buffered events, and wait for the confirms. Raises TransportError.
+    def publish(self, outcome: BatchResult, *, wait: bool = True) -> list[tuple[str, RejectedMessage]]:
+        """Publish a batch's output, except buffered events. Raises TransportError.
 
+        Without ``wait``, it returns before the broker has confirmed the messages, and ``release`` waits for that.
         Returns dead letters for the messages whose routing key or body is too long.
         """
         dead, messages = [], [*outcome.publish, *self._hops(outcome)]
@@ -47,8 +48,10 @@ class Outbox:
             except InputError as error:
                 origin = InternalMessage(message.body, message.exchange, message.routing_key)
                 dead.append(("publisher", RejectedMessage(message.body, str(error), error.field, origin=origin)))
-        if messages:
+        if messages and wait:
             self._publisher.flush()
+        elif messages:
+            self._publisher.push()
         return dead
 
     def hurry(self, entities: Iterable[str]) -> None:

@@ -339,6 +339,14 @@ class TestBacklog:
         backlog.work.handle_backlog(*partitions)
         assert "process host1" not in backlog.log[: backlog.log.index("write host0")]
 
+    @pytest.mark.parametrize(("partitions", "waits"), [((0, 1), False), ((0, 0), True)])
+    def test_a_batch_waits_for_earlier_confirms_only_if_they_are_of_its_partition(self, servers, partitions, waits):
+        backlog = Backlog(servers)
+        backlog.work.publisher.flush = lambda: backlog.log.append("confirm")
+        backlog.work.handle_backlog(*partitions)
+        assert ("confirm" in backlog.log[: backlog.log.index("send host1")]) is waits
+        assert backlog.log[-1] == "confirm"
+
     @pytest.mark.parametrize(("seconds", "batches"), [(0.0001, 1), (1.0, 2)])
     def test_only_messages_that_take_long_are_split(self, seconds, batches):
         intake = Work(FakeEngine("context")).runner.intake
