@@ -1,7 +1,7 @@
 """Timers that share one thread.
 
-Most timers guard a request and are cancelled within milliseconds. Starting a thread for each, as ``threading.Timer``
-does, costs a busy process more than the request itself.
+Most timers are the timeout of a request, and are cancelled within milliseconds. A thread for each, as with
+``threading.Timer``, costs a busy process more than the request itself.
 """
 
 from __future__ import annotations

@@ -66,7 +66,8 @@ class Task(msgspec.Struct):
     """The progress of a bulk action.
 
     ``pending`` counts the events that are published but not yet processed. ``sent`` is false if publishing was
-    interrupted. ``alarm_ids`` is only present in the response to a request that set ``with_followers``.
+    interrupted. ``alarm_ids`` lists every alarm that was acted on. It is only present in the response to a request
+    that set ``with_followers``, which extends the action to the alarms grouped under the selected ones.
     """
 
     task_id: str

@@ -33,7 +33,7 @@ class IncidentQuery(msgspec.Struct, frozen=True):
 
 
 class IncidentTimeline(msgspec.Struct):
-    """The timeline of an incident. `alarm_id` is that of its cause."""
+    """The timeline of an incident. `alarm_id` is the id of its root-cause alarm."""
 
     alarm_id: str
     markdown: str

@@ -194,6 +194,7 @@ class CompiledRule:
         """Return the change types, such as ``ack``, that the rule's message about an alert reports.
 
         These are the alert's types that the rule subscribes to or, if there are none (as in a reminder), all of them.
+        A rule that writes back to a monitoring tool reports only whether the alarm is acknowledged.
         """
         words = happened(alert)
         if self.rule.writes_back and TEST not in words:

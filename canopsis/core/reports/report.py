@@ -23,7 +23,7 @@ MAX_CHECKS = 10
 
 
 class TimeFigures(msgspec.Struct):
-    """A summary of durations in seconds. Percentiles have three significant digits. All are null without a duration."""
+    """A summary of durations in seconds. Percentiles have three significant digits, and are null if `count` is 0."""
 
     count: int
     median: int | None
@@ -51,7 +51,7 @@ class ReportFigures(msgspec.Struct, kw_only=True):
 
 
 class DailyIncidents(msgspec.Struct):
-    """The incidents of one day."""
+    """The number of incidents on one day. A root cause and the alarms grouped under it count as one incident."""
 
     day: date
     start: int

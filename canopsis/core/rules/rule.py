@@ -47,7 +47,7 @@ class ConfigObject(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omi
 
     @classmethod
     def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
-        """Return the document with the UTC offset of ``zone`` added to its local times. Raises InputError."""
+        """Return the document with its local times read in ``zone``: 09:00 becomes 09:00+02:00. Raises InputError."""
         return with_zone_offsets(document, zone, recurs=bool(document.get("rrule")))
 
     def check(self) -> None:
