@@ -46,7 +46,7 @@ exec unshare --map-user=65534 --map-group=65534 "$@"
 @cache
 def unpacked():
     """Return the folder with the files of the packages. It is kept between runs."""
-    kept = Path(os.environ["CANOPSIS_TEST_CACHE"])
+    kept = Path(os.environ.get("CANOPSIS_TEST_CACHE") or Path.home() / ".cache/canopsis-tests")
     prefix = kept / f"debian-{hashlib.sha256(' '.join(PACKAGES).encode()).hexdigest()[:8]}"
     with (kept / "debian.lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
