@@ -52,7 +52,10 @@ EMPTY_CONTEXT = AlarmContext()
 
 
 def apply_context(change: Change, before: Alarm | None, event: Event, around: AlarmContext, now: float) -> Change:
-    """Extend an alarm change with entity attributes, maintenance, delays, flapping and muting.
+    """Return an alarm change with the fields and history entries added that depend on rules and on the entity.
+
+    They say which team has the alarm, whether it is in maintenance or flapping, and whether its notifications are
+    postponed or muted.
 
     ``before`` is the alarm before the change, or None for a new alarm.
     """

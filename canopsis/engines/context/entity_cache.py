@@ -30,7 +30,8 @@ class KnownEntities:
         facts: The metadata, including what a service inherits from its host.
         own: The metadata stored on the entity itself.
         pinned: The names of the fields that events may not overwrite.
-        watched: (id, seconds between last-seen writes) for the entity and its host, if they must send regular events.
+        watched: A pair for the entity and one for its host, each only if it must send regular events. A pair has the
+            id, and the minimum seconds between two writes of the time at which it was last seen.
     """
 
     def __init__(self, partitions: int) -> None:

@@ -25,7 +25,7 @@ class Series(NamedTuple):
     user: str
 
     def key(self, number: int) -> str:
-        """Return the document id of the part or batch with this number."""
+        """Return the id of the document that holds piece ``number`` of an uploaded file or of a large import."""
         return f"{self.kind}/{self.name}/{number}/{self.user}"
 
 
