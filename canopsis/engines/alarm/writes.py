@@ -78,7 +78,9 @@ class AlarmWrites:
         work = self._pending.get(alarm.id)
         if work is None:
             rev = 1 if before is None else before.rev + 1
-            work = self._pending[alarm.id] = _PendingWrite(before is None, rev, alarm, change.fields, len(change.steps))
+            work = self._pending[alarm.id] = _PendingWrite(
+                is_new=before is None, rev=rev, alarm=alarm, fields=change.fields, new_steps=len(change.steps)
+            )
         else:
             work.alarm = alarm
             work.fields |= change.fields
