@@ -20,7 +20,7 @@ _FIELD_BY_STEP_TYPE = {kind: name for (name, _), kind in TRANSITION_STEP_TYPES.i
 
 _published_values = attrgetter(*_PUBLISHED_FIELDS)
 
-# msgspec converts a struct to a dict in one call, which is several times faster than a loop over the fields.
+# msgspec converts a struct to a dict in one call, which is about twice as fast as a loop over the fields.
 _AlertBody = defstruct(
     "_AlertBody", ["kind", "alarm_id", "event_id", "event_type", "timestamp", *_PUBLISHED_FIELDS, "steps"]
 )
