@@ -49,6 +49,7 @@ ACCEPT_DELAY = 0.001
 """Seconds that a worker delays ``accept``, so that a worker with fewer connections can take the new one."""
 
 _SWEEP_INTERVAL = 0.25
+_HEARTBEAT_INTERVAL = 0.25
 
 Start = Callable[..., Any]
 Application = Callable[[dict[str, Any], Start], Iterable[bytes]]
@@ -63,7 +64,18 @@ class Worker(ThreadWorker):  # type: ignore[misc]
         self._busy: set[Connection] = set()
         self._started: dict[int, Connection] = {}
         self._swept = 0.0
+        self._last_heartbeat = 0.0
         self._lacks_files = False
+
+    def notify(self) -> None:
+        """Report to gunicorn's master process that this worker is alive, at most four times a second.
+
+        gunicorn calls this in every turn of the event loop. It touches a file, which waits while the disk is busy.
+        """
+        now = time.monotonic()
+        if now - self._last_heartbeat >= _HEARTBEAT_INTERVAL:
+            self._last_heartbeat = now
+            super().notify()
 
     def get_thread_pool(self) -> futures.ThreadPoolExecutor:
         """Return the thread pool, including the extra threads that wait for slow clients."""
