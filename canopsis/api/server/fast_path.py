@@ -27,6 +27,9 @@ _BODY_HEADERS = ("Content-Length", "Content-Type", "Content-Encoding")
 _MAX_CACHED = 256
 _MAX_HEADER_BYTES = 4096
 
+RENEW_BEFORE = 0.1
+"""Seconds before an authorisation expires at which one POST goes through Flask to renew it."""
+
 
 class FastPathResponse(NamedTuple):
     """The response to a POST of events that bypassed Flask. ``headers`` holds the raw header lines."""
@@ -36,7 +39,7 @@ class FastPathResponse(NamedTuple):
     body: bytes
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Admission:
     """A cached authorisation, which lets POSTs of events with the same request headers bypass Flask.
 
@@ -44,11 +47,13 @@ class Admission:
         examine: Validates the events in a request body.
         headers: The header lines to add to the response.
         until: The monotonic time when the authorisation expires.
+        is_renewing: Whether a POST was already sent to Flask to renew it.
     """
 
     examine: BodyValidator
     headers: str
     until: float
+    is_renewing: bool = False
 
 
 class FastPath:
@@ -72,8 +77,15 @@ class FastPath:
 
     def admission(self, post: Post) -> Admission | None:
         """Return the cached authorisation for a POST, or None if it must go through Flask."""
-        found = None if post.failed_fast else self._admissions.get(self._cache_key(post))
-        return found if found and time.monotonic() < found.until else None
+        found = None if post.needs_flask else self._admissions.get(self._cache_key(post))
+        now = time.monotonic()
+        if found is None or now >= found.until:
+            return None
+        if now >= found.until - RENEW_BEFORE and not found.is_renewing:
+            # If it expired first, all connections of a busy sender would go through Flask at once.
+            found.is_renewing = post.needs_flask = True
+            return None
+        return found
 
     def publish(self, posts: Sequence[tuple[Post, Admission]]) -> dict[Post, FastPathResponse]:
         """Publish the events of these POSTs to the broker in one batch, and return the HTTP response for each POST.

@@ -129,7 +129,7 @@ class PostWorker(Worker):
         responses = {} if bug else done.result()
         for post, _ in batch:
             if post not in responses:
-                post.failed_fast = True
+                post.needs_flask = True
                 self._queue.add(post)
         self._send(responses)
 

@@ -30,14 +30,14 @@ class Post:
 
     Attributes:
         request: gunicorn's parsed request line and headers. Other posts may share it, so do not change it.
-        failed_fast: Whether an attempt to publish it without Flask failed, so that Flask must handle it.
+        needs_flask: Whether it must not take the fast path, because it failed there or renews an authorisation.
     """
 
     connection: Connection
     request: Any
     body: bytes
     arrived: float = field(default_factory=time.monotonic)
-    failed_fast: bool = False
+    needs_flask: bool = False
 
     def own_request(self) -> Any:  # noqa: ANN401 - gunicorn's
         """Return a copy of the request for the WSGI application, with this post's client and body."""
