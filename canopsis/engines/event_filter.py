@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from itertools import compress
+
 from canopsis.core.decoding.envelope import Decision, Envelope
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_filter.rule import KIND, FilterResult, Filters, apply_filters, with_facts
 from canopsis.core.events.event import Event
-from canopsis.core.facts import FACTS, UNKNOWN, KnownEntity
+from canopsis.core.facts import FACTS, UNKNOWN
 from canopsis.core.matching.prefilter import Prefilter
-from canopsis.engines.context.entity_cache import KnownEntities
+from canopsis.engines.context.entity_cache import INVALIDATING_EVENTS, MAX_CACHED_ENTITIES, KnownEntities
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store.live_rules import LiveRules
@@ -19,7 +22,7 @@ _ENTITY_FIELDS = frozenset({"component", "resource", "entity_id", *FACTS}) - {"t
 
 
 class EventFilter(Engine):
-    """Applies the active event filter rules to each event. See ``core.rules.event_filter``."""
+    """Applies the active event filter rules to each event. See ``core.event_filter``."""
 
     partitioned = True
 
@@ -29,8 +32,8 @@ class EventFilter(Engine):
         self._entities = KnownEntities(partitions)
         self._filters: Filters | None = None
         self._prefilter: Prefilter | None = None
-        self._concerned: dict[str, tuple[KnownEntity, bool]] = {}
-        """Caches whether any rule can match an entity, along with the metadata that the result was computed from."""
+        self._entity_may_match: dict[str, bool] = {}
+        """By entity id: whether the entity meets some rule's conditions on its name and metadata."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Apply the filter rules to each event. Raises StoreError when the rules cannot be read.
@@ -39,39 +42,55 @@ class EventFilter(Engine):
         """
         filters = self._rules.current(ctx)
         if filters is not self._filters:
-            self._filters, self._prefilter, self._concerned = filters, _prefilter_of(filters), {}
-        if filters.fields.intersection(FACTS):
-            self._entities.recall(batch.events, ctx)
-        else:
+            self._filters, self._prefilter, self._entity_may_match = filters, _prefilter_of(filters), {}
+        uses_facts = not filters.fields.isdisjoint(FACTS)
+        if not uses_facts:
             self._entities.forget(None)
         if not filters.rules:
             return Effects(forward=list(batch.events))
+
+        may_match = self._may_match(batch.events)
+        if uses_facts:
+            self._load_entities(list(compress(batch.events, may_match)), ctx)
         effects, facts = Effects(), self._entities.facts
-        for event in batch.events:
-            known = facts.get(event.entity_id, UNKNOWN)
-            verdict = apply_filters(filters, event, ctx.now, known) if self._may_match(event, known) else None
-            if verdict is None:
-                effects.forward.append(event)
-            else:
+        for event, is_candidate in zip(batch.events, may_match, strict=True):
+            if is_candidate and (
+                verdict := apply_filters(filters, event, ctx.now, facts.get(event.entity_id, UNKNOWN))
+            ):
                 self._apply_verdict(verdict, event, effects, ctx.now)
+            else:
+                effects.forward.append(event)
         return effects
 
     def forget(self, partitions: frozenset[int] | None) -> None:
         self._entities.forget(partitions)
-        self._concerned = {}
+        self._entity_may_match = {}
 
-    def _may_match(self, event: Event, known: KnownEntity) -> bool:
-        prefilter = self._prefilter
-        if (
-            prefilter is None
-            or known is UNKNOWN
-            or (event.extra and any(key.partition(".")[0] in _ENTITY_FIELDS for key in event.extra))
-        ):
-            return True
-        found = self._concerned.get(event.entity_id)
-        if found is None or found[0] is not known:
-            found = self._concerned[event.entity_id] = known, prefilter.concerns_entity(with_facts(event, known))
-        return found[1] or prefilter.concerns_event(event)
+    def _may_match(self, events: Sequence[Event]) -> list[bool]:
+        """Return for each event whether a rule may match it. This does not read the metadata of the entities."""
+        prefilter, cached = self._prefilter, self._entity_may_match
+        if prefilter is None:
+            return [True] * len(events)
+        for event in events:
+            if type(event) in INVALIDATING_EVENTS:
+                cached.pop(event.entity_id, None)
+        return [
+            cached.get(event.entity_id, True) or _carries_metadata(event) or prefilter.concerns_event(event)
+            for event in events
+        ]
+
+    def _load_entities(self, events: Sequence[Event], ctx: Context) -> None:
+        """Load the metadata of the events' entities, and cache whether a rule may match them. Raises StoreError."""
+        self._entities.recall(events, ctx)
+        prefilter, cached = self._prefilter, self._entity_may_match
+        if prefilter is None:
+            return
+        if len(cached) >= MAX_CACHED_ENTITIES:
+            cached.clear()
+        for event in events:
+            if event.entity_id not in cached and not _carries_metadata(event):
+                known = self._entities.facts[event.entity_id]
+                cached[event.entity_id] = prefilter.concerns_entity(with_facts(event, known))
 
     def _apply_verdict(self, verdict: FilterResult, event: Event, effects: Effects, now: float) -> None:
         filtered = verdict.event
@@ -88,6 +107,11 @@ class EventFilter(Engine):
 
     def _partition(self, event: Event) -> int:
         return partition_of(event.entity_id, self._partitions)
+
+
+def _carries_metadata(event: Event) -> bool:
+    """Return whether the event has its own team, infos or other metadata, which override those of its entity."""
+    return bool(event.extra) and any(key.partition(".")[0] in _ENTITY_FIELDS for key in event.extra)
 
 
 def _prefilter_of(filters: Filters) -> Prefilter | None:

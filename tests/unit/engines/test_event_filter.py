@@ -7,6 +7,9 @@ from typing import Any
 import pytest
 
 from canopsis.core.entities.entity import partition_of
+from canopsis.core.event_types.entity_changes import EntityUpdated
+from canopsis.core.lifecycle.timers import internal_event
+from canopsis.core.subject import names_of
 from canopsis.engines.event_filter import EventFilter
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Drop, Effects
@@ -127,3 +130,17 @@ def test_rules_see_the_facts_of_the_entity_or_those_of_the_event(pattern, droppe
     }
     engine, ctx = EventFilter(4), FakeContext(entities=stored, rules_of={"event-filter": filters})
     assert [name for name, each in events.items() if engine.process(Batch([each]), ctx).drop] == dropped
+
+
+def test_a_rule_matches_an_entity_as_soon_as_its_metadata_is_updated():
+    host = {"_id": "component:web", "infos": {"site": "paris"}}
+    filters = [{"id": "lab", "type": "drop", "pattern": {"infos.site": "lab"}}]
+    engine, ctx = EventFilter(4), FakeContext(entities={host["_id"]: host}, rules_of={FILTER: filters})
+    check = event("web")
+    assert not engine.process(Batch([check]), ctx).drop
+
+    host["infos"] = {"site": "lab"}
+    updated = internal_event(EntityUpdated, names_of(check), NOW)
+    updated.entity_id = check.entity_id
+    assert engine.process(Batch([updated, check]), ctx).forward == [updated]
+    assert engine.process(Batch([check]), ctx).drop
