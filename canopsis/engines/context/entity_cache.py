@@ -41,7 +41,7 @@ class KnownEntities:
         self.pinned: dict[str, frozenset[str]] = {}
         self.watched: dict[str, tuple[tuple[str, float], ...]] = {}
         self._pins: dict[frozenset[str], frozenset[str]] = {}
-        self._slack: dict[str, float] = {}
+        self._own_watch: dict[str, tuple[tuple[str, float], ...]] = {}
 
     def recall(self, events: Iterable[Event], ctx: Context) -> None:
         """Load the events' entities that are not cached or are stale. Raises StoreError."""
@@ -74,7 +74,8 @@ class KnownEntities:
         for name in {event.entity_id for event in stale}:
             self.set(name, self.own.get(name, UNKNOWN))
             self.watched.pop(name, None)
-            if found := tuple((each, self._slack[each]) for each in (name, host_of(name) or "") if each in self._slack):
+            # Usually only the host is watched. Its services then share one tuple, which every event reads.
+            if found := self._own_watch.get(name, ()) + self._own_watch.get(host_of(name) or "", ()):
                 self.watched[name] = found
 
     def _cache_document(self, name: str, document: Document | None) -> None:
@@ -86,9 +87,12 @@ class KnownEntities:
             self.own[name] = own
         pins = frozenset(document.get("pinned", ()) if document else ())
         self.pinned[name] = self._pins.setdefault(pins, pins)
-        self._slack.pop(name, None)
         if document and document.get("watch"):
-            self._slack[name] = msgspec.convert(document["watch"], SilenceTimeout).slack
+            watch = ((name, msgspec.convert(document["watch"], SilenceTimeout).slack),)
+            if self._own_watch.get(name) != watch:
+                self._own_watch[name] = watch
+        else:
+            self._own_watch.pop(name, None)
 
     def set(self, entity_id: str, own: KnownEntity) -> None:
         """Cache an entity's own metadata, and merge it with what the entity inherits."""
@@ -104,7 +108,7 @@ class KnownEntities:
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Evict the entities of ``partitions`` from the cache, or all entities if it is None."""
         if partitions is None:
-            for each in (self.facts, self.own, self.pinned, self.watched, self._pins, self._slack):
+            for each in (self.facts, self.own, self.pinned, self.watched, self._pins, self._own_watch):
                 each.clear()
             return
         # Keep their own metadata until it is reloaded, because services in other partitions inherit it.
