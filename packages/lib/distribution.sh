@@ -43,9 +43,10 @@ apt_knows() { apt_do apt-get -s --no-install-recommends install "$@" >/dev/null 
 # Print the packages $@ and all their dependencies, assuming that nothing is installed.
 apt_closure() {
     local plan
-    plan=$(apt_do apt-get -s --no-install-recommends install "$@" 2>&1) ||
+    # Listing the downloads takes half as long as simulating the installation. The private archive cache is always empty.
+    plan=$(apt_do apt-get --yes --print-uris --no-install-recommends install "$@" 2>&1) ||
         die "${NAME:-apt}: this host's apt sources do not offer: $* $(printf '%s' "$plan" | grep '^E:' | head -n 2)"
-    printf '%s\n' "$plan" | sed -n 's/^Inst \([^ ]*\).*/\1/p' | sort -u
+    printf '%s\n' "$plan" | sed -n "s/^'.*' \([^ _]*\)_.*/\1/p" | sort -u
 }
 
 # Download those of the named packages and their dependencies that match the patterns after "--". Without patterns, download
@@ -56,13 +57,17 @@ fetch_distribution() {
     keep=("${@:2}")
     lock_folder "$(apt_folder)" quiet
     apt_lists
-    names=$(apt_select "${wanted[*]}" "${keep[*]:-${wanted[*]}}")
+    names=${wanted[*]}
+    if ((${#keep[@]})); then names=$(apt_select "$names" "${keep[*]}"); fi
     folder=$(work_folder)/debs.$NAME
     mkdir -p -- "$folder"
     # Reuse the cached files. apt verifies them against its lists and does not download them again.
     find "$(cache_folder)" -maxdepth 1 -name '*.deb' -exec cp -t "$folder" {} +
     # shellcheck disable=SC2086
-    (cd -- "$folder" && apt_do apt-get download $names) >"$(apt_folder)/log" 2>&1 || die "$(apt_failure "$(apt_folder)/log")"
+    (cd -- "$folder" && apt_do apt-get download $names) >"$(apt_folder)/log" 2>&1 || {
+        apt_closure "${wanted[@]}" >/dev/null # This has the better message if the sources lack a package.
+        die "$(apt_failure "$(apt_folder)/log")"
+    }
     # shellcheck disable=SC2086
     take_debs "$folder" $names
     unlock_folder

@@ -95,7 +95,8 @@ def test_sources_that_cannot_be_reached_are_told_as_that(tools):
 
 
 def test_one_source_of_several_that_cannot_be_reached_is_no_hindrance(tools):
-    put(tools, "apt-get", 'case " $* " in *" update "*) echo "Err:1 http://a b" ;; *) echo "Inst bash (5.2 x)" ;; esac')
+    download = "'http://b/bash_5.2_amd64.deb' bash_5.2_amd64.deb 1490652 MD5Sum:0"
+    put(tools, "apt-get", f'case " $* " in *" update "*) echo "Err:1 http://a b" ;; *) echo "{download}" ;; esac')
     done = bash(tools, "apt_lists; cat $(apt_folder)/base")
     assert (done.returncode, done.stdout.strip()) == (0, "bash")
 
