@@ -108,7 +108,8 @@ build_venv() {
         die "$NAME: cannot install its wheels in $folder"
     # Compile now, on all CPUs, so that the bytecode belongs to the package and the first start is fast.
     # Ansible never imports its modules or its test tool from here: it sends the modules as source.
-    "$folder/bin/python" -m compileall -q -j 0 -x '/(ansible_test|ansible/modules)/' "$folder/lib" >/dev/null || true
+    # fontTools is large, and only a PDF report uses a part of it.
+    "$folder/bin/python" -m compileall -q -j 0 -x '/site-packages/(ansible_test|ansible/modules|fontTools|[^/]+/tests)/' "$folder/lib" >/dev/null || true
 }
 
 # Unpack one wheel into $2.
