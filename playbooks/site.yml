@@ -12,18 +12,7 @@
 - name: Set up the environment
   ansible.builtin.import_playbook: environment.yml
 
-# Start both MongoDB and RabbitMQ before waiting for either.
-- name: Configure and start MongoDB
-  hosts: mongodb
-  gather_facts: false
-  any_errors_fatal: true
-  tasks:
-    - name: Configure and start mongod
-      ansible.builtin.import_role:
-        name: mongodb
-        tasks_from: begin
-      tags: [mongodb]
-
+# Start both servers before waiting for either. RabbitMQ goes first because it takes longer to start.
 - name: Configure and start RabbitMQ
   hosts: rabbitmq
   gather_facts: false
@@ -34,6 +23,17 @@
         name: rabbitmq
         tasks_from: begin
       tags: [rabbitmq]
+
+- name: Configure and start MongoDB
+  hosts: mongodb
+  gather_facts: false
+  any_errors_fatal: true
+  tasks:
+    - name: Configure and start mongod
+      ansible.builtin.import_role:
+        name: mongodb
+        tasks_from: begin
+      tags: [mongodb]
 
 - name: Restart MongoDB one host at a time
   hosts: "{{ groups['mongodb'] | default([]) | canopsis_primary_last(hostvars | default({})) }}"

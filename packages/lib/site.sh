@@ -103,7 +103,7 @@ look_first() {
     build_environment install
 }
 
-# Build the packages in three parallel jobs, since downloads are the bottleneck, not the CPU. $1 is install or build.
+# Build the packages in parallel jobs. $1 is install or build.
 build_environment() {
     declare -gA JOB_NAME=() JOB_LOG=() JOB_START=()
     trap 'stop_jobs; sweep_scratch' EXIT
@@ -211,7 +211,7 @@ enter_role() {
     [[ $1 != "$ROLE" ]] || return 0
     leave_role
     if [[ ! ${ROLE_MS[$1]:-} ]]; then
-        [[ "$ROLE $1" == 'mongodb rabbitmq' ]] || list_roles
+        [[ "$ROLE $1" == 'rabbitmq mongodb' ]] || list_roles
         UNLISTED_ROLES+=("$1")
     fi
     ROLE=$1 ROLE_STARTED=$(clock)

@@ -15,7 +15,7 @@ show_playbook
 
 
 def test_each_role_is_listed_once_and_roles_that_take_turns_keep_their_own_times(tmp_path):
-    roles = ["supervisor", "mongodb", "rabbitmq", "mongodb", "rabbitmq", "rabbitmq", "engines", "supervisor", "smoke"]
+    roles = ["supervisor", "rabbitmq", "mongodb", "mongodb", "rabbitmq", "rabbitmq", "engines", "supervisor", "smoke"]
     output = "".join(f"TASK [{role} : Do something] ***\n" for role in roles) + "PLAY RECAP ***\n"
     log = tmp_path / "log"
     log.touch()
@@ -25,8 +25,8 @@ def test_each_role_is_listed_once_and_roles_that_take_turns_keep_their_own_times
     )
     assert [" ".join(line.split()) for line in done.stdout.splitlines()] == [
         "role supervisor 1.0 s",
-        "role mongodb 2.0 s",
         "role rabbitmq 3.0 s",
+        "role mongodb 2.0 s",
         "role engines 1.0 s",
         "role smoke 1.0 s",
     ]
