@@ -181,7 +181,9 @@ class Cluster:
         members = tuple(sorted({*status["disk_nodes"], *status.get("ram_nodes", ())}))
         versions = {node: status["versions"].get(node, {}).get("rabbitmq_version", "") for node in up}
         found = {node: Node(node, True, members, up, status["cluster_name"], 0, versions[node]) for node in up}
-        return found if len(members) > 1 else {name: self._with_own_data(found[name])}
+        # A node's data matters only if it may have to join another node, which erases it.
+        may_join = len(members) == 1 and self.params["nodes"] != [name]
+        return {name: self._with_own_data(found[name])} if may_join else found
 
     def _with_own_data(self, node: Node) -> Node:
         users, queues = self.evaluate(node.name, f"[{_USERS}, {_QUEUES}]")

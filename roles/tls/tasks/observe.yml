@@ -13,7 +13,7 @@
     paths: ["{{ tls_prefix }}/etc", "{{ tls_prefix }}/etc/rabbitmq"]
     patterns: [mongodb.conf, rabbitmq.conf]
   register: tls_servers
-  when: tls_site.stat.exists
+  when: tls_site.stat.exists and canopsis_tls | default(false) | bool
 
 - name: Check which servers use TLS
   ansible.builtin.find:
@@ -28,7 +28,7 @@
     path: "{{ tls_prefix }}/etc/ssl/host.key"
     get_checksum: false
   register: tls_key_there
-  when: tls_site.stat.exists
+  when: tls_site.stat.exists and canopsis_tls | default(false) | bool
 
 - name: Record which servers switch TLS and whether the host is new
   ansible.builtin.set_fact:
