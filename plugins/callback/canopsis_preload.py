@@ -41,3 +41,5 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]  # Ansible has no type
                 plugin_loader.get(name, class_only=True)
         # A garbage collection in a task's process would otherwise touch, and so copy, every page of the main process.
         gc.freeze()
+        # Each task parses templates and modules into many short-lived objects, and its process then exits.
+        gc.set_threshold(100_000)
