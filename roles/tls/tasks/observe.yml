@@ -28,7 +28,7 @@
     path: "{{ tls_prefix }}/etc/ssl/host.key"
     get_checksum: false
   register: tls_key_there
-  when: tls_site.stat.exists and canopsis_tls | default(false) | bool
+  when: tls_site.stat.exists
 
 - name: Record which servers switch TLS and whether the host is new
   ansible.builtin.set_fact:
