@@ -13,7 +13,7 @@ apt_do() {
     shift
     folder=$(apt_folder)
     "$command" -q -o Dir::State::Lists="$folder/lists" -o Dir::Cache="$folder/cache" -o Dir::State::status="$folder/status" \
-        -o Dir::Cache::pkgcache=pkgcache.bin -o Dir::Cache::srcpkgcache=srcpkgcache.bin \
+        -o Dir::Cache::pkgcache=pkgcache.bin -o Dir::Cache::srcpkgcache=srcpkgcache.bin -o Dir::Cache::archives=archives/ \
         -o Debug::NoLocking=1 -o APT::Sandbox::User= -o APT::Update::Post-Invoke= "$@"
 }
 
