@@ -38,8 +38,6 @@
 
         - name: Load the stored base port
           ansible.builtin.set_fact:
-            # Ansible would otherwise evaluate the inventory's expression at each of several hundred uses.
-            canopsis_prefix: "{{ canopsis_prefix | default('/opt/canopsis') }}"
             canopsis_port_base: >-
               {{ lookup('ansible.builtin.file', stored_ports_file) | regex_findall('(?m)^port_base ([0-9]+)$')
                  | first | default(canopsis_port_base | default(8082)) | int }}
