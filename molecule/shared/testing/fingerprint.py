@@ -41,7 +41,9 @@ def process(folder: Path, prefix: str) -> tuple[str, str] | None:
     except (FileNotFoundError, ProcessLookupError):
         return None
     mine = f"{prefix}/" in command and int(folder.name) != os.getpid()
-    return (f"{folder.name} {command[:160]}", status[19]) if mine else None
+    # Erlang adds a resolver process whenever name lookups overlap, for example while another broker joins.
+    is_resolver = "/bin/inet_gethost " in command
+    return (f"{folder.name} {command[:160]}", status[19]) if mine and not is_resolver else None
 
 
 def processes(prefix: str) -> dict[str, str]:
