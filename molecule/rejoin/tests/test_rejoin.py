@@ -21,12 +21,8 @@ def whole(hosts: dict[str, Any], secret: str) -> None:
         site.eventually(lambda: sorted(site.members(host, secret).values()), WELL)  # noqa: B023 - called at once
 
 
-def servers(host: Any) -> dict[str, str]:
-    return site.pids(host, "bin/mongod ", "beam.smp")
-
-
 def others(hosts: dict[str, Any], lost: str) -> dict[str, dict[str, str]]:
-    return {name: servers(host) for name, host in hosts.items() if name != lost}
+    return {name: site.server_pids(host) for name, host in hosts.items() if name != lost}
 
 
 def shared_secrets(hosts: dict[str, Any]) -> set[str]:

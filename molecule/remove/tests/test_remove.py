@@ -53,13 +53,13 @@ def test_a_host_stays_while_its_majority_needs_it(hosts: dict[str, Any], secret:
 
 
 def test_it_leaves_both_clusters(hosts: dict[str, Any], secret: str) -> None:
-    kept = {name: site.pids(hosts[name], "mongod ", "beam.smp") for name in LEFT}
+    kept = {name: site.server_pids(hosts[name]) for name in LEFT}
     plays.succeed(REMOVE, "-e", "canopsis_target=site3")
     assert set(site.members(hosts["site1"], secret)) == ports(LEFT)
     assert sorted(site.members(hosts["site1"], secret).values()) == ["PRIMARY", "SECONDARY"]
     assert site.broker_hosts(hosts["site1"]) == LEFT
     assert set(map(frozenset, site.queues(hosts["site1"]).values())) == {frozenset(LEFT)}
-    assert {name: site.pids(hosts[name], "mongod ", "beam.smp") for name in LEFT} == kept
+    assert {name: site.server_pids(hosts[name]) for name in LEFT} == kept
     assert site.fingerprint(hosts["site3"])["processes"] == {}
 
 

@@ -15,7 +15,7 @@ FOUR = [*THREE, "site4"]
 
 
 def servers(hosts: dict[str, Any], names: list[str]) -> dict[str, dict[str, str]]:
-    return {name: site.pids(hosts[name], "bin/mongod ", "beam.smp") for name in names}
+    return {name: site.server_pids(hosts[name]) for name in names}
 
 
 def test_two_members_at_once_get_their_votes_one_by_one(hosts: dict[str, Any], secret: str, tmp_path: Path) -> None:

@@ -160,6 +160,15 @@ def pids(host: Any, *names: str) -> dict[str, str]:
     return {process: began for process, began in running.items() if any(name in process for name in names)}
 
 
+def server_pids(host: Any) -> dict[str, str]:
+    """Return the pid and start time of MongoDB and RabbitMQ. Raises AssertionError unless both are running."""
+    names = ("/mongod ", "/beam.smp ")
+    found = pids(host, *names)
+    for name in names:
+        assert any(name in process for process in found), f"no process matches {name!r}: {found}"
+    return found
+
+
 def send(host: Any, count: int, prefix: str) -> None:
     """Open ``count`` alarms, of the resources PREFIX-0, PREFIX-1 and so on, through the API of ``host``."""
     events = [
