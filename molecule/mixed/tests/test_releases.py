@@ -23,8 +23,9 @@ def test_the_hosts_are_of_two_releases(host: Any, place: site.Place) -> None:
 
 
 def test_every_database_is_of_one_version(host: Any, place: site.Place) -> None:
+    [pinned] = re.findall(r"^VERSION=(.+)", (site.ROOT / "packages/mongodb/control").read_text(), re.MULTILINE)
     said = host.run(f"{site.PREFIX}/opt/mongodb/current/bin/mongod --version").stdout
-    assert ("db version v6.0" in said) == place.has("mongodb")
+    assert (f"db version v{pinned}" in said) == place.has("mongodb")
 
 
 @pytest.fixture(scope="module")
