@@ -21,3 +21,8 @@ verifier:
   name: testinfra
   options:
     p: no:cacheprovider
+    # One test may run a playbook ten times, which takes longer than the limit in pyproject.toml.
+    timeout: "3600"
+    # Molecule prints only complete lines, so print one for each test.
+    verbose: true
+    durations: "5"
