@@ -14,3 +14,6 @@ canopsis:
       hosts: *hosts
     collectd:
       hosts: *hosts
+spare:
+  hosts:
+    mirror:

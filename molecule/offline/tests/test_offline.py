@@ -15,21 +15,38 @@ import plays
 import pytest
 import site_hosts as site
 
-ABROAD = "192.0.2.1"
-"""An address for documentation, of no host anywhere."""
-NAME = "deb.debian.org"
-CONNECT = "import socket as s, sys; sys.exit(s.socket().connect_ex(('{address}', 443)) == 0)"
+MIRROR = "mirror"
+"""A spare host that stands for everything outside the site."""
 
 
-def test_the_way_out_is_cut(hosts: dict[str, Any], inits: dict[str, int]) -> None:
+@pytest.fixture
+def isolated(hosts: dict[str, Any]) -> dict[str, Any]:
+    """Return the hosts of the site, by name."""
+    return {name: host for name, host in hosts.items() if name != MIRROR}
+
+
+def can_connect(host: Any, target: Any) -> bool:
+    return bool(host.run("bash -c %s", f"</dev/tcp/{site.address(target)}/22").succeeded)
+
+
+def can_resolve(host: Any, name: str) -> bool:
+    return bool(host.run("getent ahostsv4 %s", name).succeeded)
+
+
+def test_the_mirror_is_reachable_at_first(hosts: dict[str, Any]) -> None:
+    assert can_connect(hosts["site1"], hosts[MIRROR])
+    assert can_resolve(hosts["site1"], MIRROR)
+
+
+def test_the_way_out_is_cut(isolated: dict[str, Any], inits: dict[str, int]) -> None:
     """Where there are no name servers either, hosts know each other by their own files."""
-    addresses = {name: site.address(host) for name, host in hosts.items()}
-    for name, host in hosts.items():
+    addresses = {name: site.address(host) for name, host in isolated.items()}
+    for name, host in isolated.items():
         others = {other: address for other, address in addresses.items() if other != name}
         lines = "".join(f"{address} {other}\\n" for other, address in others.items())
         host.check_output(f"printf '{lines}' >> /etc/hosts")
         outside.cut(inits[name], others.values())
-    assert {name: outside.tried(init) for name, init in inits.items()} == dict.fromkeys(hosts, 0)
+    assert {name: outside.tried(inits[name]) for name in isolated} == dict.fromkeys(isolated, 0)
 
 
 # --- bad bundles --------------------------------------------------------------------------------
@@ -92,11 +109,11 @@ def bad(request: pytest.FixtureRequest, secrets: dict[str, Any], tmp_path: Path)
     ids=["the last package is damaged", "it lacks a file", "another release"],
     indirect=True,
 )
-def test_a_bad_bundle_is_refused_and_nothing_is_installed(hosts: dict[str, Any], bad: tuple[Path, str]) -> None:
+def test_a_bad_bundle_is_refused_and_nothing_is_installed(isolated: dict[str, Any], bad: tuple[Path, str]) -> None:
     bundle, said = bad
     output = plays.refuse("site.yml", "-e", f"canopsis_bundle={bundle}")
-    assert output.count(said) >= len(hosts), output
-    for host in hosts.values():
+    assert output.count(said) >= len(isolated), output
+    for host in isolated.values():
         laid = host.run(f"ls -d {site.PREFIX}/opt {site.PREFIX}/bin {site.PREFIX}/var/lib/packages").stdout
         assert laid == ""
         assert not host.file("/etc/systemd/system/canopsis.service").exists
@@ -106,28 +123,28 @@ def test_a_bad_bundle_is_refused_and_nothing_is_installed(hosts: dict[str, Any],
 # --- a good one ---------------------------------------------------------------------------------
 
 
-def test_the_hosts_become_a_site(hosts: dict[str, Any]) -> None:
+def test_the_hosts_become_a_site(isolated: dict[str, Any]) -> None:
     plays.succeed("site.yml")
-    for name, host in hosts.items():
+    for name, host in isolated.items():
         assert set(site.programs(host).values()) == {"RUNNING"}
         assert site.health(host, name) == "200"
-        assert site.broker_hosts(host) == set(hosts)
+        assert site.broker_hosts(host) == set(isolated)
 
 
-def test_a_second_run_changes_nothing(hosts: dict[str, Any]) -> None:
-    before = {name: site.fingerprint(host) for name, host in hosts.items()}
+def test_a_second_run_changes_nothing(isolated: dict[str, Any]) -> None:
+    before = {name: site.fingerprint(host) for name, host in isolated.items()}
     output = plays.succeed("site.yml")
-    assert plays.changes(output) == dict.fromkeys(["localhost", *hosts], 0), output
-    assert [line for name in hosts for line in site.difference(before[name], site.fingerprint(hosts[name]))] == []
+    assert plays.changes(output) == dict.fromkeys(["localhost", *isolated], 0), output
+    assert [line for name in isolated for line in site.difference(before[name], site.fingerprint(isolated[name]))] == []
 
 
-def test_nothing_was_tried_abroad(hosts: dict[str, Any], inits: dict[str, int]) -> None:
-    assert {name: outside.tried(init) for name, init in inits.items()} == dict.fromkeys(hosts, 0)
+def test_nothing_was_tried_abroad(isolated: dict[str, Any], inits: dict[str, int]) -> None:
+    assert {name: outside.tried(inits[name]) for name in isolated} == dict.fromkeys(isolated, 0)
 
 
-def test_what_is_tried_is_counted(hosts: dict[str, Any], inits: dict[str, int]) -> None:
-    for name, host in hosts.items():
-        host.check_output(f'python3 -c "{CONNECT.format(address=ABROAD)}"')
+def test_what_is_tried_is_counted(hosts: dict[str, Any], isolated: dict[str, Any], inits: dict[str, int]) -> None:
+    for name, host in isolated.items():
+        assert not can_connect(host, hosts[MIRROR])
         assert outside.tried(inits[name]) == 1
-        assert host.run(f"getent hosts {NAME}").rc != 0
+        assert not can_resolve(host, MIRROR)
         assert outside.tried(inits[name]) > 1
