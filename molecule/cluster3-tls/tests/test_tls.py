@@ -51,6 +51,13 @@ def test_nothing_answers_in_the_clear(hosts: dict[str, Any], server: str) -> Non
     assert done.rc != 0 or done.stdout.startswith(("b''", "b'\\x15")), done.stdout
 
 
+def test_rabbitmqctl_waits_for_a_busy_broker(hosts: dict[str, Any]) -> None:
+    host = hosts["site2"]
+    broker = host.check_output("pgrep --oldest beam.smp")
+    host.check_output(f"kill -STOP {broker}; (sleep 20; kill -CONT {broker}) >/dev/null 2>&1 &")
+    assert site.as_user(host, f"{site.PREFIX}/bin/rabbitmqctl eval 'node().'").strip() == "rabbit@site2"
+
+
 def test_an_event_goes_through_and_reaches_every_host(hosts: dict[str, Any]) -> None:
     site.send(hosts["site1"], 50, "encrypted")
     for name in ALL:

@@ -12,6 +12,10 @@
       - json
   register: rabbitmq_now
   changed_when: false
+  # A busy node may not accept the connection in time.
+  until: rabbitmq_now.rc == 0
+  retries: 5
+  delay: 2
   when: not ansible_check_mode
 
 # With two brokers, the quorum always needs both. Their queues pause during the restart, and publishers wait.
