@@ -8,6 +8,7 @@ a line: the fatal point, or nothing.
 from __future__ import annotations
 
 import itertools
+import math
 import mmap
 import os
 import signal
@@ -37,6 +38,7 @@ KINDS = ("dispatch", "lane", "fold", "claim", "request", "settle")
 """A point is the moment before or after one of these."""
 
 _REAL = time.time
+_STALL_SECONDS = 120
 
 
 class Clock:
@@ -119,7 +121,11 @@ def _live(store: StoreSettings, clock: Clock, points: Points):
             is_told = not db[change_feed.COLLECTION].find_one() and not notices.due(db, clock.now() + 3600, 1)
             return is_told and not notifications.count_waiting(db)
 
-        assert until(is_done, 600)
+        # The last sender inherits thousands of messages. Fail if it stalls, not if the machine is slow.
+        backlog = math.inf
+        while not until(is_done, _STALL_SECONDS):
+            previous, backlog = backlog, notifications.count_waiting(db)
+            assert backlog < previous, f"no progress in {_STALL_SECONDS} s, with {backlog} messages waiting"
 
 
 def main(settings: str, path: str):

@@ -150,7 +150,7 @@ class Trial:
             source.end()
             source.begin()
             kind = KINDS[deaths.total() % len(KINDS)]
-            # About as many points as the new messages have: the outbox is seldom empty, and does not pile up.
+            # About as many points as the new messages have: the outbox is seldom empty, and grows only slowly.
             most = {"dispatch": 12, "fold": 4}.get(kind, 10 * bulk)
             deaths.update(filter(None, [self.live(kind, chance.randint(1, most))]))
         for _ in range(2):
