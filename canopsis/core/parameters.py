@@ -15,7 +15,8 @@ from typing import Any
 from canopsis.core.events.fields import NAMED_SCALES, SCALES, is_scale
 from canopsis.core.schedules import durations
 from canopsis.core.schedules.dates import parse_date
-from canopsis.core.schedules.periods import PERIOD_PATTERN, PERIODS
+from canopsis.core.schedules.periods import PERIOD_PATTERN, PERIODS, CalendarPeriod
+from canopsis.errors import InputError
 
 Reader = Callable[[str, float], Any]
 """A function that parses a query parameter, given its text and the current time. It raises ValueError."""
@@ -162,11 +163,16 @@ def moment(description: str) -> Parameter:
 
 def period(note: str) -> Parameter:
     """Declare a query parameter for the name of a calendar period. ``note`` ends its description."""
-    return replace(
-        text(f"{PERIODS[0].upper()}{PERIODS[1:]}, {note}.", len("2026-06-01/2026-06-15")),
-        allowed=PERIODS,
-        schema={"type": "string", "pattern": f"^{PERIOD_PATTERN}$"},
-    )
+
+    def read(value: str, _now: float) -> str:
+        try:
+            CalendarPeriod.named(value)
+        except InputError:
+            raise ValueError(value) from None
+        return value
+
+    description = f"{PERIODS[0].upper()}{PERIODS[1:]}, {note}."
+    return Parameter(description, PERIODS, read, {"type": "string", "pattern": f"^{PERIOD_PATTERN}$"})
 
 
 def seconds(description: str, low: float, high: float) -> Parameter:
