@@ -15,7 +15,7 @@ import pytest
 from tests.servers.fuzz.share import SEED
 from tests.support.web import key_of
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.timeout(3600)]
 
 CASES = int(os.environ.get("CANOPSIS_TEST_CASES", "3"))
 
