@@ -15,7 +15,9 @@ from tests.support.stages import noted
 
 CLEAN, DIRTY, OTHER = ("a", False), ("a", True), ("b", False)
 UNIT, LINT = {"unit": {"result": "ok", "seconds": 1}}, {"lint": {"result": "failed", "seconds": 2}}
-ENVIRON = {name: value for name, value in os.environ.items() if not name.startswith(("GIT_", "PYTEST_", "CANOPSIS_"))}
+# These variables would make a run in the scratch checkout use the real one.
+NOT_INHERITED = ("GIT_", "PYTEST_", "CANOPSIS_", "PYTHONPATH")
+ENVIRON = {name: value for name, value in os.environ.items() if not name.startswith(NOT_INHERITED)}
 
 
 def test_stages_of_one_clean_commit_gather():
