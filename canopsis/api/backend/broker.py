@@ -189,13 +189,24 @@ class AmqpBroker:
 
     def _inspect(self, operation: Callable[[Connection], T]) -> T:
         with self._inspection_lock:
+            begin, was_connected = time.monotonic(), self._inspection_link is not None
             try:
-                self._inspection_link = self._open(self._inspection_link)
-                return operation(self._inspection_link.connection)
+                return self._inspect_once(operation)
             except TransportError:
-                _close(self._inspection_link)
-                self._inspection_link = None
-                raise
+                failed_slowly = time.monotonic() - begin > _RETRY_WITHIN
+                if failed_slowly or not was_connected:
+                    raise
+            # The connection may have broken long ago, while it was idle. Only a new one shows the broker's state.
+            return self._inspect_once(operation)
+
+    def _inspect_once(self, operation: Callable[[Connection], T]) -> T:
+        try:
+            self._inspection_link = self._open(self._inspection_link)
+            return operation(self._inspection_link.connection)
+        except TransportError:
+            _close(self._inspection_link)
+            self._inspection_link = None
+            raise
 
     def server(self) -> Server:
         """Check RabbitMQ on a new connection: its version, the events exchange, and whether it blocks publishers.

@@ -147,6 +147,12 @@ def test_a_connection_that_was_cut_is_made_anew(broker, tap):
     assert [body for _, body in tap.messages()] == [b"before", b"after"]
 
 
+def test_an_idle_connection_that_broke_is_not_reported_as_an_outage(broker, tap):
+    broker.look([TAP])
+    broker._inspection_link.connection.wire.transport.sock.shutdown(socket.SHUT_RDWR)
+    assert broker.look([TAP]).queues == {TAP: QueueDepth(0, 0)}
+
+
 def test_what_is_wrong_with_a_message_is_told_also_when_the_connection_was_cut(broker, tap):
     broker.publish([message(b"before")])
     own_connection(broker).wire.transport.sock.shutdown(socket.SHUT_RDWR)
