@@ -137,9 +137,13 @@ class Connection:
 
     def drop(self) -> None:
         """Close the socket at once and mark the broker as failed. Unconfirmed messages may or may not have arrived."""
-        failover.failed((self._link.hostname, self._link.port))
+        self.mark_failed()
         self._closed.set()
         self._wire.collect()
+
+    def mark_failed(self) -> None:
+        """Make this process try the other brokers first when it next connects."""
+        failover.failed((self._link.hostname, self._link.port))
 
     def _handle_frames(self) -> bool:
         handle, transport = self._wire.on_inbound_frame, self._transport

@@ -88,14 +88,15 @@ class ConfirmingPublisher:
         self._must_be_open()
         self._write()
 
-    def flush(self, timeout: float = 30.0) -> None:
+    def flush(self, timeout: float = 30.0, *, keep_open: bool = False) -> None:
         """Wait until the broker has confirmed every sent message.
 
         Raises TransportError if a message was rejected (nack), unroutable, or not confirmed within ``timeout`` seconds.
+        A timeout also drops the connection, unless ``keep_open`` is set. A later ``flush`` then continues the wait.
         """
         self._must_be_open()
         self._write()
-        self._wait(0, timeout)
+        self._wait(0, timeout, keep_open=keep_open)
         if self._rejections:
             self.close()
             raise TransportError("the broker refused " + "; ".join(self._rejections[:5]))
@@ -112,17 +113,20 @@ class ConfirmingPublisher:
         except TransportError:
             self._connection.drop()
 
-    def _wait(self, allowed: int, timeout: float) -> None:
+    def _wait(self, allowed: int, timeout: float, *, keep_open: bool = False) -> None:
         deadline = time.monotonic() + timeout
         if allowed:
             self._write()
         while self.pending > allowed:
             left = deadline - time.monotonic()
             if left <= 0:
-                # Drop the connection, because late confirms could be mistaken for those of later messages.
                 pending, why = self.pending, self._blocked_note()
-                self._connection.drop()
-                self._abandon()
+                if keep_open:
+                    self._connection.mark_failed()
+                else:
+                    # An orderly close would wait for a broker that may never respond.
+                    self._connection.drop()
+                    self._abandon()
                 raise TransportError(f"{pending} messages are not confirmed after {timeout:g} s{why}")
             self._serve(left)
 

@@ -46,6 +46,20 @@ class _Link:
     def is_open(self) -> bool:
         return self.connection.is_open and self.publisher.is_open
 
+    @property
+    def awaits_confirms(self) -> bool:
+        return self.is_open and self.publisher.pending > 0
+
+    def read_late_confirms(self) -> None:
+        """Process the confirms that arrived after a timeout, without waiting. Close the connection on an error."""
+        try:
+            self.connection.serve(0.0)
+            if not self.publisher.pending:
+                # Raises if the broker rejected one of the messages, which must not fail a later batch.
+                self.publisher.flush()
+        except TransportError:
+            self.close()
+
     def publish(self, tasks: Sequence[Task[Sequence[Publication]]]) -> None:
         """Publish the messages of several callers and wait for the broker's confirms. Raises TransportError.
 
@@ -60,7 +74,7 @@ class _Link:
                 self._send(task.wanted)
             except InputError as error:
                 task.error = error
-        self.publisher.flush(CONFIRM_TIMEOUT)
+        self.publisher.flush(CONFIRM_TIMEOUT, keep_open=True)
 
     def _send(self, messages: Sequence[Publication]) -> None:
         for each in messages:
@@ -74,6 +88,9 @@ class _Link:
             )
 
     def close(self) -> None:
+        if self.awaits_confirms:
+            # An orderly close would wait for a broker that may never respond.
+            self.connection.drop()
         self.publisher.close()
         self.connection.close()
 
@@ -135,6 +152,12 @@ class AmqpBroker:
         self._publishing = CallBatcher(self._publish_batch, _bytes_of, _BATCH_BYTES)
         self._link: _Link | None = None
         """The publishing connection. Only the thread that processes the current batch uses it."""
+        self._stalled_link: _Link | None = None
+        """A publishing connection whose confirms are overdue. It is kept until it recovers or another one works.
+
+        If the host of a queue's leader goes silent, RabbitMQ tells the existing publishers about the new leader within
+        seconds. New publishers wait for the old leader until the cluster gives up on that host, a minute later.
+        """
         self._inspection_lock = threading.Lock()
         self._inspection_link: _Link | None = None
 
@@ -147,6 +170,7 @@ class AmqpBroker:
         self._publishing.do(messages)
 
     def _publish_batch(self, tasks: Sequence[Task[Sequence[Publication]]]) -> None:
+        self._link = self._link or self._take_recovered_link()
         begin, was_connected = time.monotonic(), self._link is not None and self._link.is_open
         failure = self._try_publish(tasks)
         if failure is None:
@@ -169,10 +193,27 @@ class AmqpBroker:
             self._link = self._open(self._link)
             self._link.publish(tasks)
         except TransportError as error:
-            _close(self._link)
-            self._link = None
+            failed, self._link = self._link, None
+            timed_out = failed is not None and failed.awaits_confirms
+            if timed_out and self._stalled_link is None:
+                self._stalled_link = failed
+            else:
+                _close(failed)
             return error
+        _close(self._stalled_link)
+        self._stalled_link = None
         return None
+
+    def _take_recovered_link(self) -> _Link | None:
+        """Return the stalled connection if all of its confirms have arrived by now."""
+        link = self._stalled_link
+        if link is None:
+            return None
+        link.read_late_confirms()
+        if link.awaits_confirms:
+            return None
+        self._stalled_link = None
+        return link if link.is_open else None
 
     def look(self, queues: Sequence[str]) -> BrokerSnapshot:
         """Return the queue depths, the missing exchanges and the unreachable brokers. Raises TransportError."""
@@ -228,10 +269,10 @@ class AmqpBroker:
         return Server("rabbitmq-server", self._hosts, version, blocked=blocked, missing=missing)
 
     def close(self) -> None:
-        """Close both connections. No other thread may be using them."""
-        _close(self._link)
-        _close(self._inspection_link)
-        self._link = self._inspection_link = None
+        """Close all connections. No other thread may be using them."""
+        for link in (self._link, self._stalled_link, self._inspection_link):
+            _close(link)
+        self._link = self._stalled_link = self._inspection_link = None
 
     def _open(self, existing: _Link | None) -> _Link:
         if existing is not None and existing.is_open:

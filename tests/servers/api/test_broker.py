@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import select
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -147,7 +148,8 @@ def test_a_connection_that_was_cut_is_made_anew(broker, tap):
     assert [body for _, body in tap.messages()] == [b"before", b"after"]
 
 
-def test_an_idle_connection_that_broke_is_not_reported_as_an_outage(broker, tap):
+@pytest.mark.usefixtures("tap")
+def test_an_idle_connection_that_broke_is_not_reported_as_an_outage(broker):
     broker.look([TAP])
     broker._inspection_link.connection.wire.transport.sock.shutdown(socket.SHUT_RDWR)
     assert broker.look([TAP]).queues == {TAP: QueueDepth(0, 0)}
@@ -192,6 +194,43 @@ def test_after_an_outage_of_one_host_the_other_is_used(rabbitmq, tap):
         broker.publish([message()])
         broker.close()
     assert len(tap.messages()) == 5
+
+
+@pytest.mark.usefixtures("tap")
+class TestOverdueConfirms:
+    @pytest.fixture
+    def stall(self, rabbitmq, broker, monkeypatch):
+        def publish_to_frozen_broker(late):
+            broker.publish([message(b"before")])
+            connection = own_connection(broker)
+            with rabbitmq.frozen(), monkeypatch.context() as patch:
+                patch.setattr("canopsis.api.backend.broker.CONFIRM_TIMEOUT", 0.1)
+                patch.setattr("canopsis.api.backend.broker._RETRY_WITHIN", 0.0)
+                with pytest.raises(TransportError, match="not confirmed"):
+                    broker.publish([late])
+            readable, _, _ = select.select([connection.wire.transport.sock], [], [], 30)
+            assert readable
+            return connection
+
+        return publish_to_frozen_broker
+
+    def test_the_connection_is_reused_once_they_arrive(self, broker, tap, stall):
+        connection = stall(message(b"late"))
+        broker.publish([message(b"after")])
+        assert own_connection(broker) is connection
+        assert [body for _, body in tap.messages()] == [b"before", b"late", b"after"]
+
+    def test_the_connection_is_closed_once_another_works(self, broker, stall, monkeypatch):
+        connection = stall(message(b"late"))
+        monkeypatch.setattr(connection, "serve", lambda _timeout: False)
+        broker.publish([message(b"after")])
+        assert not connection.is_open
+
+    @pytest.mark.parametrize("exchange", ["amq.direct", "nothing"])
+    def test_a_late_rejection_does_not_fail_the_next_request(self, broker, tap, stall, exchange):
+        stall(message(exchange=exchange))
+        broker.publish([message(b"after")])
+        assert [body for _, body in tap.messages()] == [b"before", b"after"]
 
 
 class TestFewRights:

@@ -158,7 +158,7 @@ def test_frozen_broker_ends_in_a_timeout(rabbitmq, link, engine):
         with pytest.raises(TransportError, match="1 messages are not confirmed after 1 s"):
             publisher.flush(timeout=1.0)
         assert time.monotonic() - begin < 30
-        assert not connection.is_open, "a late confirm must not be taken for another's"
+        assert not connection.is_open
 
 
 def test_memory_alarm_is_named(rabbitmq, link, engine):
