@@ -20,8 +20,8 @@ BATCHES = 200
 EVENTS = 10_000
 SECONDS = 15
 FROZEN = 40
-CUT_OFF = 90
-"""Longer than the minute after which brokers give up one another."""
+CUT_OFF = 100
+"""Longer than the poster retries, so the other two hosts must accept the events while the third is still away."""
 DOUBLED = """
 sum(
     len(steps) - len(set(steps))

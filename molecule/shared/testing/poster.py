@@ -22,7 +22,8 @@ from contextlib import suppress
 from pathlib import Path
 from urllib.error import HTTPError, URLError
 
-LONGEST = 60
+LONGEST = 90
+"""Seconds until a batch fails the test. RabbitMQ can take 75 to give up on a silent host."""
 PATIENCE = 5
 """Seconds until the next host is asked: one that lost its power never answers."""
 SENDERS = 100

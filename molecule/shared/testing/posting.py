@@ -32,7 +32,7 @@ class Posting:
         """Do the work meanwhile; return what was sent, what hosts refused, the longest time until one took a batch.
 
         An endless posting ends with the work, another when it is through. Raises AssertionError when no host takes a
-        batch within a minute.
+        batch within 90 seconds.
         """
         self.host.check_output(f"rm -f {self._enough}")
         with ThreadPoolExecutor(1) as pool:
