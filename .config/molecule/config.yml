@@ -26,3 +26,5 @@ verifier:
     # Molecule prints only complete lines, so print one for each test.
     verbose: true
     durations: "5"
+    # testinfra logs every command in full, which buries the failure.
+    log-level: WARNING
