@@ -152,14 +152,18 @@ def is_deleted(db: Store, record: DemoRecord) -> bool:
         )
 
 
-def purge(db: Store, record: DemoRecord) -> int:
+def find_alarm_ids(db: Store, record: DemoRecord) -> list[str]:
+    with store_errors("reading the demo"):
+        return db[alarms.COLLECTION].distinct("_id", {"entity_id": {"$in": record.entity_ids}})
+
+
+def purge(db: Store, record: DemoRecord, alarm_ids: list[str]) -> int:
     """Delete all that the engines stored about the demo, and return the number of documents. Raises StoreError."""
     own = {"$in": record.entity_ids}
     receivers = record.ids_of("receiver")
     since = datetime.fromtimestamp(record.since, UTC)
     deleted = event_log.remove_entities(db, frozenset(record.entity_ids), record.since)
     with store_errors("removing the demo"):
-        alarm_ids = db[alarms.COLLECTION].distinct("_id", {"entity_id": own})
         alarm_steps.erase(db, alarm_ids)
         of_alarms = {"alarm_id": {"$in": alarm_ids}}
         of_services = {"service": {"$in": record.ids_of("business-service")}}

@@ -148,10 +148,12 @@ def _purge(db: Store, record: demo.DemoRecord) -> None:
     """Wait until the engines have removed the demo's entities, then delete their alarms, events and other data."""
     if not wait.until(lambda: demo.is_deleted(db, record), _ENGINE_TIMEOUT):
         raise SiteError("the engines have not resolved the demo's alarms: see canopsis status, then run this again")
+    # Read the ids first: the notification sender may still write about an alarm after the first purge has deleted it.
+    alarm_ids = demo.find_alarm_ids(db, record)
     # A worker logs the deletion of an entity a moment after it is gone, so always purge at least twice.
-    demo.purge(db, record)
+    demo.purge(db, record, alarm_ids)
     threading.Event().wait(_QUIET_SECONDS)
-    while demo.purge(db, record):
+    while demo.purge(db, record, alarm_ids):
         threading.Event().wait(_QUIET_SECONDS)
 
 

@@ -1,0 +1,23 @@
+"""Removing the demo's data while the engines still write."""
+
+from canopsis.ops.demo import _purge
+from canopsis.store import demo
+
+
+def test_a_notice_written_after_its_alarm_was_deleted_is_removed(db, monkeypatch):
+    record = demo.DemoRecord(since=0.0, items=[], entity_ids=["component:sample"])
+    db.alarms.insert_one({"_id": "sample", "entity_id": "component:sample", "open": False})
+    db.notices.insert_one({"_id": "real/rule", "alarm_id": "real"})
+    late_notices = [{"_id": "sample/rule", "alarm_id": "sample"}]
+    purge = demo.purge
+
+    def purge_then_write(*arguments):
+        deleted = purge(*arguments)
+        if late_notices:
+            db.notices.insert_one(late_notices.pop())
+        return deleted
+
+    monkeypatch.setattr(demo, "purge", purge_then_write)
+    monkeypatch.setattr("canopsis.ops.demo._QUIET_SECONDS", 0)
+    _purge(db, record)
+    assert db.notices.distinct("_id") == ["real/rule"]
