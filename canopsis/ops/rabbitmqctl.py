@@ -59,9 +59,10 @@ def delete_user(prefix: Prefix, name: str) -> None:
     _run(prefix, f"delete the user {name}", ("delete_user", "--", name), _LONG_TIMEOUT)
 
 
-def cluster_status(prefix: Prefix) -> dict[str, Any]:
+def cluster_status(prefix: Prefix, *, long_timeout: bool = True) -> dict[str, Any]:
     """Return the nodes with their versions, alarms, partitions and feature flags. Raises SiteError."""
-    return dict(_query(prefix, "read the cluster's status", ("cluster_status", "--formatter", "json"), _LONG_TIMEOUT))
+    arguments = ("cluster_status", "--formatter", "json")
+    return dict(_query(prefix, "read the cluster's status", arguments, _LONG_TIMEOUT if long_timeout else _TIMEOUT))
 
 
 def own_queues(prefix: Prefix) -> list[dict[str, Any]]:

@@ -123,6 +123,23 @@ def test_a_stopped_service_comes_first_and_its_command_mends_it(doctor: Doctor, 
     doctor.finds_nothing()
 
 
+def test_a_broker_that_was_suspended_is_told_to_restart(doctor: Doctor) -> None:
+    suspended, other = doctor.hosts["site3"], doctor.hosts["site1"]
+    count_peers = f"{site.PREFIX}/bin/rabbitmqctl eval 'length(nodes()).'"
+    suspended.run_expect([0], "pkill -STOP beam.smp")
+    try:
+        for name in ("site1", "site2"):
+            site.eventually(lambda name=name: site.as_user(doctor.hosts[name], count_peers).strip(), "1", SETTLED)
+    finally:
+        suspended.run_expect([0], "pkill -CONT beam.smp")
+
+    site.eventually(lambda: mending(doctor.faults()[:1]), [("service rabbitmq-server restart", ["site3"])], SETTLED)
+    assert "the cluster is split" in doctor.output
+    doctor.obey(doctor.faults()[0])
+    doctor.finds_nothing()
+    assert site.broker_hosts(other) == set(doctor.hosts)
+
+
 def test_a_lost_host_comes_before_a_stopped_service_and_the_others_give_their_bundles(
     doctor: Doctor, tmp_path: Path
 ) -> None:

@@ -6,11 +6,13 @@ import shutil
 import socket
 import time
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 
 from canopsis.cli import doctor
-from canopsis.errors import StoreError, TransportError
+from canopsis.errors import SiteError, StoreError, TransportError
+from canopsis.ops import rabbitmqctl
 from canopsis.ops.forecasts import watch
 from canopsis.ops.host import advisories, daemon, services
 from canopsis.ops.host.services import ProgramState
@@ -34,6 +36,8 @@ def host(api, monkeypatch):
     monkeypatch.setattr(checks, "_has_unfinished_restore", lambda _prefix: False)
     monkeypatch.setattr(deliveries, "problems", lambda _prefix, _now: [])
     monkeypatch.setattr(advisories, "problems", lambda _prefix, _service: [])
+    found.cluster_status = Mock(return_value={"partitions": {}})
+    monkeypatch.setattr(rabbitmqctl, "cluster_status", found.cluster_status)
     api.answer([SITE])
     return found
 
@@ -168,3 +172,30 @@ def test_an_informational_log_line_is_not_a_finding(prefix, host, capsys, line, 
     write(prefix, "engines/worker.conf", f"[program:engine-worker]\ncommand=x\nstdout_logfile={log}\n")
     host.states["engine-worker"] = "BACKOFF"
     assert ("its log ends with" in json.dumps(findings(capsys, 1))) == is_reported
+
+
+@pytest.mark.parametrize(
+    ("this_side", "other_side", "command"),
+    [(["a"], ["b", "c"], "service rabbitmq-server restart"), (["a", "b"], ["c"], ""), (["a"], ["b"], "")],
+)
+def test_only_the_smaller_side_of_a_split_is_told_to_restart(host, capsys, this_side, other_side, command):
+    assert findings(capsys, 0) == []
+    host.cluster_status.return_value = {
+        "disk_nodes": this_side + other_side,
+        "running_nodes": this_side,
+        "partitions": {"a": other_side},
+    }
+    [finding] = findings(capsys, 1)
+    assert (finding["what"], finding["command"]) == (f"the cluster is split: a lost {', '.join(other_side)}", command)
+
+
+def test_a_cluster_that_cannot_be_checked_gives_a_warning(host, capsys):
+    host.cluster_status.side_effect = SiteError("rabbitmqctl does not answer")
+    [finding] = findings(capsys, 0)
+    assert finding["what"] == "was not checked for a split cluster: rabbitmqctl does not answer"
+
+
+def test_a_single_broker_is_not_checked_for_a_split(host, prefix, capsys):
+    change(prefix, "amqp.conf", ",broker2:8083", "")
+    assert findings(capsys, 0) == []
+    host.cluster_status.assert_not_called()
