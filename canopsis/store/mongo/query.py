@@ -349,10 +349,15 @@ def _page_with_total(db: Store, collection: str, condition: Condition, paging: P
     if 0 < found <= paging.limit and not paging.after:
         return Page(end, [])
     if not condition:
-        return Page(db[collection].estimated_document_count(), [])
+        # MongoDB's estimate can stay wrong after a crash, so use it only where there is too much to count.
+        estimate = db[collection].estimated_document_count()
+        if estimate >= COUNT_LIMIT:
+            return Page(estimate, [])
+    # Without a filter or a hint, MongoDB would read the documents to count them.
+    options: Document = {} if condition else {"hint": [("_id", 1)]}
     try:
         with pymongo.timeout(COUNT_SECONDS):
-            total = db[collection].count_documents(condition, limit=COUNT_LIMIT)
+            total = db[collection].count_documents(condition, limit=COUNT_LIMIT, **options)
     except PyMongoError as error:
         if not error.timeout:
             raise

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from msgspec.structs import replace
+from pymongo.collection import Collection
 
 from canopsis.errors import InputError
 from canopsis.store import alarms, dead_letters, entities, metrics, notifications
@@ -186,6 +187,14 @@ def test_totals_beyond_the_limit_say_so(filled, monkeypatch):
     monkeypatch.setattr(query, "COUNT_LIMIT", 10)
     page = alarms.listing(filled, AlarmQuery(paging=Paging(limit=5)))
     assert (page.total, page.exact, len(page.data)) == (10, False, 5)
+
+
+@pytest.mark.parametrize(("estimate", "total"), [(7, 20), (25_000, 25_000)])
+def test_only_a_large_unfiltered_list_uses_the_estimated_count(store, monkeypatch, estimate, total):
+    # A crash leaves a wrong estimate only now and then, so the test sets one.
+    monkeypatch.setattr(Collection, "estimated_document_count", lambda _collection: estimate)
+    store.dead_letters.insert_many([letter(number) for number in range(20)])
+    assert dead_letters.listing(store, DeadLetterQuery(paging=Paging(limit=5))).total == total
 
 
 def test_a_slow_count_is_given_up(filled, monkeypatch):
