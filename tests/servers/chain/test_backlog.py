@@ -100,6 +100,8 @@ def test_two_shards_lose_nothing_when_killed_and_their_backup_restores(sharded_s
     site.chain.stop()
 
     for name in SHARD_KEYS.keys() - {"metrics_hourly"}:
+        # The counts in MongoDB's statistics can be wrong after a kill. Validation corrects them.
+        assert db.command("validate", name)["valid"]
         assert [each["count"] > 0 for each in db[name].aggregate([{"$collStats": {"count": {}}}])] == [True, True]
     assert statistics.sizes(db)["collections"]["alarms"]["count"] == HOSTS
 
