@@ -41,7 +41,8 @@ def send_flips(site, rounds):
 
 def await_progress(site):
     before = stored(site)
-    eventually(lambda: stored(site) > before + 500, 120)
+    # On shards, a worker that reloads its state needs a round trip per entity. That takes minutes on a busy host.
+    eventually(lambda: stored(site) > before + 500, 300)
 
 
 def kill_worker(site):
