@@ -39,6 +39,7 @@ KINDS = ("dispatch", "lane", "fold", "claim", "request", "settle")
 
 _REAL = time.time
 _STALL_SECONDS = 120
+_BEAT_SECONDS = 1.0
 
 
 class Clock:
@@ -114,7 +115,9 @@ def _live(store: StoreSettings, clock: Clock, points: Points):
         def is_done() -> bool:
             beats.turn(time.monotonic())
             assert not beats.failures(), beats.failures()
+            # Each beat scans all due messages, so a busy sender beats no more often than in production.
             if not sender.is_idle:
+                until(lambda: sender.is_idle, _BEAT_SECONDS)
                 return False
             # Nobody waits for a pause or a minute. Only now: a turn under way would not see the clock jump.
             clock.skip(45)
