@@ -64,6 +64,9 @@ def run_old_release(folder: Path, database_settings: str) -> float:
     assert packed.returncode == 0, f"this clone lacks the commit {RELEASE}: git fetch --unshallow"
     subprocess.run(["tar", "-x", "canopsis", "tests/servers/store"], cwd=folder, input=packed.stdout, check=True)
     shutil.copy(paging_site.__file__, folder / "tests/servers/store")
+    # paging_site needs this helper, but today's version of it calls a function that the release lacks.
+    (folder / "tests/support").mkdir()
+    (folder / "tests/support/outbox.py").write_text("from canopsis.store.notifications import sent as mark_sent\n")
     environment = os.environ | {"PYTHONPATH": f"{folder}:{folder / 'tests/servers/store'}"}
     command = [sys.executable, "-c", BEFORE_THE_UPGRADE, database_settings]
     done = subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
