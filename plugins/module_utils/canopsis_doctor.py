@@ -10,6 +10,7 @@ from typing import Any
 SEVERITIES = ("down", "degraded", "starting", "warning")
 
 _UNREACHED = "cannot be reached"
+_SPLIT = "the cluster is split"
 _HOST_WIDE = ("this host", "supervisord")
 _SERVER = re.compile(r"(?:(?P<name>\S+) on |web server \w+://)\[?(?P<address>[^\s\]]+)]?:\d+")
 """Matches the ``where`` field of a finding about an unreachable server, and captures its name and address."""
@@ -38,11 +39,10 @@ def merge_findings(results: Mapping[str, Mapping[str, Any]], addresses: Mapping[
 
 
 def _group_by_cause(findings: Sequence[Finding], addresses: Mapping[str, str]) -> list[Finding]:
-    """Merge each "server unreachable" finding into the finding from that server's host that explains it, if any."""
+    """Merge each finding into the one that explains it, if any."""
     kept: list[Finding] = []
     for each in findings:
-        server = _SERVER.fullmatch(each["where"])
-        cause = server and next((other for other in findings if _explains(other, server, addresses)), None)
+        cause = _cause_of(each, findings, addresses)
         if cause:
             cause["effects"] = [*cause["effects"], f"{each['where']}: {each['what']}"]
             cause["severity"] = min(cause["severity"], each["severity"], key=SEVERITIES.index)
@@ -50,6 +50,16 @@ def _group_by_cause(findings: Sequence[Finding], addresses: Mapping[str, str]) -
         if not any(shown is other for other in kept):
             kept.append(shown)
     return kept
+
+
+def _cause_of(finding: Finding, findings: Sequence[Finding], addresses: Mapping[str, str]) -> Finding | None:
+    """Return the finding from the host at fault, if ``finding`` is about an unreachable server or a split cluster."""
+    if server := _SERVER.fullmatch(finding["where"]):
+        return next((other for other in findings if _explains(other, server, addresses)), None)
+    if finding["what"].startswith(_SPLIT) and not finding["command"]:
+        # Both sides can report a split. Only the side that must restart has a command.
+        return next((other for other in findings if other["what"].startswith(_SPLIT) and other["command"]), None)
+    return None
 
 
 def _explains(finding: Finding, server: re.Match[str], addresses: Mapping[str, str]) -> bool:

@@ -67,3 +67,17 @@ def test_a_server_that_others_miss_follows_from_what_its_own_host_says():
         ("webserver", ["web server https://b.example:8082: refused"]),
         ("mongodb on b.example:27017", []),
     ]
+
+
+def test_a_split_cluster_is_one_finding_that_names_the_host_to_restart():
+    majority = answer(("degraded", "rabbitmq-server", "the cluster is split: a lost c", ""))
+    restart = "service rabbitmq-server restart"
+    minority = answer(("degraded", "rabbitmq-server", "the cluster is split: c lost a, b", restart))
+    assert text(merged({"a": majority, "b": majority, "c": minority})).splitlines() == [
+        "1. [degraded] rabbitmq-server: the cluster is split: c lost a, b (from c)",
+        "   so: rabbitmq-server: the cluster is split: a lost c",
+        f"   do, on c: {restart}",
+    ]
+
+    [without_the_minority] = merged({"a": majority, "b": majority})
+    assert without_the_minority["hosts"] == ["a", "b"]
