@@ -134,10 +134,10 @@ def configuration(now: float) -> list[Document]:
         items.append({"kind": "rota", "id": team, "description": title} | rota)
         roles = {"members": members, "rota": team, "manager": contact_id(_MANAGER)}
         items.append({"kind": "team", "id": team, "name": title} | roles)
-    return [*items, *_windows(today, monday), *_RULES]
+    return [*items, *_windows(today), *_RULES]
 
 
-def _windows(today: datetime, monday: datetime) -> Iterator[Document]:
+def _windows(today: datetime) -> Iterator[Document]:
     def window(name: str, reason: str, start: datetime, hours: int) -> Document:
         period = {"start": start.isoformat(), "stop": (start + timedelta(hours=hours)).isoformat(), "timezone": ZONE}
         return {"kind": "maintenance-window", "id": name, "reason": reason} | period
@@ -146,7 +146,9 @@ def _windows(today: datetime, monday: datetime) -> Iterator[Document]:
     yield disks | {"hosts": [HOST_IN_MAINTENANCE], "requested_by": "Marc Fontaine"}
     firmware = window("demo-firmware", "Switch firmware", today.replace(hour=22, minute=0) + timedelta(days=3), 2)
     yield firmware | {"hosts": ["sw-par-1", "sw-par-2"], "requested_by": "Amina Diallo"}
-    patching = window("demo-patching", "Weekly patching", monday.replace(hour=5) + timedelta(days=2), 1)
+    # On a fixed weekday, this window could be running when the demo starts, and would mute part of the storm.
+    next_patching = today.replace(hour=5, minute=0) + timedelta(days=2)
+    patching = window("demo-patching", "Weekly patching", next_patching - timedelta(weeks=5), 1)
     yield patching | {"pattern": {"tags": TAG, "infos.role": "app"}, "rrule": "FREQ=WEEKLY"}
 
 
