@@ -4,16 +4,19 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
 readonly STAGES=(lint types layers unit servers console site molecule)
-readonly SERVERS=(mongodb erlang rabbitmq-server alertmanager prometheus slapd ntfy rclone)
+readonly SERVERS=(mongodb erlang rabbitmq-server) THIRD_PARTY=(alertmanager prometheus slapd ntfy rclone)
 readonly VENV=$PWD/.venv LOGS=$PWD/log/tests
 export CANOPSIS_TEST_CACHE=${CANOPSIS_TEST_CACHE:-${HOME:-/tmp}/.cache/canopsis-tests}
 
 usage() {
     cat <<'TEXT'
-./run-tests.sh                                 what every change must pass
-./run-tests.sh all                             the same, plus the slow tests of parts that seldom change
-./run-tests.sh [all] STAGE… [PYTEST OPTIONS]   some stages, e.g. `servers -k fence`
-./run-tests.sh tests/…/test_x.py[::test] [PYTEST OPTIONS]
+./run-tests.sh                    quick: lint, types, logic, and the main paths through real servers and a browser
+./run-tests.sh full               what every change must pass
+./run-tests.sh rest               full, without the quick tests
+./run-tests.sh all                full, plus the long tests of parts that seldom change
+./run-tests.sh changed [REVISION] the tests closest to what you changed since REVISION (default: HEAD)
+./run-tests.sh [quick|rest|all] STAGE… [PYTEST OPTIONS]    some stages, e.g. `servers -k fence`; full by default
+./run-tests.sh tests/…/test_x.py[::test] [PYTEST OPTIONS]  some tests, including long ones
 
 Stages
   lint      ruff, biome, shellcheck, yamllint, actionlint, ansible-lint, the tasks of all playbooks
@@ -26,6 +29,7 @@ Stages
   molecule  playbooks against containers: two scenarios in `all`, each one when named (`molecule -k cluster3-tls`)
 
 A run ends with the slowest tests of each stage; log/tests/last.json has the results for the last commit.
+Add -v to see the name of each test instead of the progress.
 
 Variables
   CANOPSIS_TEST_CACHE    where the servers are kept between runs (~/.cache/canopsis-tests)
@@ -41,6 +45,7 @@ cannot() {
 
 need() { command -v "$1" >/dev/null || lacking+=("$2"); }
 wants() { [[ " ${stages[*]} " == *" $1 "* ]]; }
+wants_beyond_quick() { [[ $size != quick ]] && wants "$1"; }
 
 install_packages() {
     local install="apt-get install --yes --no-install-recommends ${lacking[*]}"
@@ -59,12 +64,12 @@ bring_packages() {
     need git git
     python3 -c 'import ensurepip, venv' 2>/dev/null || lacking+=(python3-venv)
     ! wants types || need tsc node-typescript
-    ! wants servers || { need sftp openssh-client && need swaks swaks; }
-    ! { wants servers || wants console; } || need snmptrap snmp
-    ! wants console || need chromium chromium
+    ! wants_beyond_quick servers || { need sftp openssh-client && need swaks swaks; }
+    ! { wants_beyond_quick servers || wants_beyond_quick console; } || need snmptrap snmp
+    ! wants console || need chromium-headless-shell chromium-headless-shell
     # Playwright's bundled Node.js needs libatomic, but its package does not declare that.
     ! wants console || ldconfig -p | grep 'libatomic[.]so[.]1 ' >/dev/null || lacking+=(libatomic1)
-    ! wants site || { need curl curl && need /usr/lib/nagios/plugins/check_load monitoring-plugins-basic; }
+    ! wants_beyond_quick site || { need curl curl && need /usr/lib/nagios/plugins/check_load monitoring-plugins-basic; }
     if wants molecule && ((EUID == 0)) && [[ ! ${CANOPSIS_TEST_ENGINE:-} ]]; then
         need ssh openssh-client
         for it in podman mmdebstrap runc iptables /usr/lib/podman/{netavark,aardvark-dns}; do need "$it" "${it##*/}"; done
@@ -84,7 +89,8 @@ bring_python() {
         "$PYTHON" -m venv --clear "$VENV"
         # Every dependency is pinned, so pip has nothing to resolve and four installs can run in parallel.
         grep -o '^[^# ]*' requirements/dev.txt | xargs --max-procs=4 --max-args=25 \
-            "$VENV/bin/pip" --quiet --disable-pip-version-check install --no-compile --no-deps
+            "$VENV/bin/pip" --quiet --disable-pip-version-check install --no-compile --no-deps &>"$LOGS/pip.log" ||
+            cannot "pip failed to install requirements/dev.txt, see $LOGS/pip.log"
         printf '%s\n' "$wanted" >"$VENV/complete"
     fi
 }
@@ -94,23 +100,38 @@ bring_servers() {
     export CANOPSIS_TEST_PREFIX=$CANOPSIS_TEST_CACHE/servers
     local packages=(actionlint biome)
     if wants servers || wants console; then packages+=("${SERVERS[@]}"); fi
+    if wants_beyond_quick servers || wants_beyond_quick console; then packages+=("${THIRD_PARTY[@]}"); fi
     ./build-install.sh install --prefix "$CANOPSIS_TEST_PREFIX" "${packages[@]}"
 }
 
 main() {
-    local stages=() arguments=() processes=(--numprocesses 3)
+    if [[ " $* " == *" -h "* || " $* " == *" --help "* ]]; then usage && exit; fi
+    local size='' since='' stages=() paths=() processes=(--numprocesses 3)
     while (($#)) && [[ $1 != -* ]]; do
         case $1 in
-            all) arguments+=(--all) processes=(--numprocesses 4) ;; # the long tests mostly wait, so more of them can run at once
-            tests/*) stages+=("$(cut -d/ -f2 <<<"$1")") arguments+=("$1") processes=() ;;
-            *) stages+=("$1") arguments+=("tests/$1") ;;
+            quick | rest | full | all) size=$1 ;;
+            changed)
+                since=HEAD
+                if [[ ${2:-} && $2 != -* ]]; then since=$2 && shift; fi
+                ;;
+            tests/*) stages+=("$(cut -d/ -f2 <<<"$1")") paths+=("$1") processes=() ;;
+            *) stages+=("$1") paths+=("tests/$1") ;;
         esac
-        [[ $1 == all || -e ${arguments[-1]%%::*} ]] || cannot "there is no $1; stages are ${STAGES[*]}"
+        ((${#paths[@]} == 0)) || [[ -e ${paths[-1]%%::*} ]] ||
+            cannot "there is no $1. Choose quick, rest, full, all, changed, or a stage: ${STAGES[*]}"
         shift
     done
-    if [[ " $* " == *" -h "* || " $* " == *" --help "* ]]; then usage && exit; fi
+    if [[ ! $size && $since ]]; then size=full; fi
+    # With a stage, a file or a -k filter and no size, pytest chooses: see tests/support/runner/sizes.py.
+    if [[ ! $size && ${#paths[@]} == 0 && " $* " != *" -k"* ]]; then size=quick; fi
+    local options=()
+    case $size in
+        all) options=(--all) processes=(--numprocesses 4) ;; # the long tests mostly wait, so more of them can run at once
+        ?*) options=(--size "$size") ;;
+    esac
+    [[ " $* " == *" -v"* || " $* " == *" --verbose "* ]] || options+=(--quiet)
     ((${#stages[@]})) || stages=("${STAGES[@]}")
-    [[ " ${arguments[*]} " == *" --all "* || " ${arguments[*]} " == *molecule* ]] || stages=("${stages[@]/molecule/}")
+    [[ $size == all || " ${paths[*]} " == *molecule* ]] || stages=("${stages[@]/molecule/}")
     mkdir -p "$LOGS"
     bring_packages
     # Tests list the checkout's files with git. A checkout that came as an archive gets a separate repository without commits.
@@ -124,7 +145,12 @@ main() {
     export PATH=$VENV/bin:$PATH VIRTUAL_ENV=$VENV
     # A run starts hundreds of processes. Without cached bytecode, each would recompile the code.
     unset PYTHONDONTWRITEBYTECODE
-    pytest "${processes[@]}" "${arguments[@]}" "$@"
+    if [[ $since ]]; then
+        python -m tests.support.runner.changed "$since" >"$LOGS/changed.txt"
+        mapfile -t -O "${#paths[@]}" paths <"$LOGS/changed.txt"
+        printf 'running %s test files, listed in %s\n' "${#paths[@]}" "$LOGS/changed.txt"
+    fi
+    pytest "${processes[@]}" "${options[@]}" "${paths[@]}" "$@"
 }
 
 # Keep `exit` on this line, so that the script can be edited while it runs.

@@ -12,7 +12,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -258,8 +258,14 @@ def main() -> None:
     arguments = parser.parse_args()
 
     from tests.console.console_site import running  # noqa: PLC0415 - only some runs need it
+    from tests.support.server_pool import ServerPool  # noqa: PLC0415
 
-    with tempfile.TemporaryDirectory() as folder, running(Path(folder)) as site:
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        closing(ServerPool(Path(folder))) as pool,
+        # Private servers, because --cut stops them.
+        running(Path(folder), pool, broker=pool.private_rabbitmq, database=pool.private_mongodb) as site,
+    ):
         for what, figure, wished in measured(site, arguments):
             print(f"{what:<45} {figure:>12}   {wished and 'at most ' + wished}", flush=True)
 

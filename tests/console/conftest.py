@@ -1,4 +1,4 @@
-"""One site and one browser for all tests here."""
+"""One browser for each process, and one site for all files that do not start their own."""
 
 import shutil
 import signal
@@ -15,22 +15,24 @@ from tests.support.web import key_of
 # A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
-CHROMIUM = "chromium"
+CHROMIUM = "chromium-headless-shell"
+"""The full browser draws its own toolbar for each new context, which takes longer than most tests."""
+
 OPTIONS = ["--no-sandbox", "--disable-dev-shm-usage", "--no-proxy-server", f"--host-resolver-rules=MAP {PLAIN} {HOST}"]
 HOSTS = 12
 
 
-@pytest.fixture(scope="session")
-def site(tmp_path_factory):
+@pytest.fixture(scope="package")
+def site(tmp_path_factory, server_pool):
     """A site with some alarms."""
-    with running(tmp_path_factory.mktemp("console")) as found:
+    with running(tmp_path_factory.mktemp("console"), server_pool) as found:
         found.send(*(check(f"host{number:02}", 1 + number % 3, perf_data="/=95%;80;90") for number in range(HOSTS)))
         found.send(*ordinary_day())
         eventually(lambda: found.alarms() == HOSTS + len(USUAL))
         yield found
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def browser():
     """Debian's Chromium."""
     program = shutil.which(CHROMIUM)
@@ -41,7 +43,7 @@ def browser():
         found.close()
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def session(browser, site):
     """The cookies of somebody who has logged in and may do everything."""
     with visiting(browser, site) as visitor:

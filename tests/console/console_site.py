@@ -13,9 +13,9 @@ from canopsis.api.backend.broker import AmqpBroker
 from canopsis.api.backend.interfaces import Publication
 from canopsis.ops.client.apiclient import Api
 from canopsis.ops.client.settings import ClientSettings
-from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
 from canopsis.transport.topology import EVENTS
+from tests.support.server_pool import ServerPool
 from tests.support.servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, eventually, start_engine
 from tests.support.web import DATABASE, FILES, Web, add_server_user, add_users, key_of, write_files
 
@@ -91,13 +91,19 @@ class ConsoleSite:
 
 
 @contextmanager
-def serving(folder: Path, python: tuple[str, ...] = (sys.executable,)) -> Iterator[ConsoleSite]:
-    """Start a site but its engines; ``python`` runs the web servers. Nothing of it is left at the end."""
+def serving(
+    folder: Path,
+    pool: ServerPool,
+    python: tuple[str, ...] = (sys.executable,),
+    *,
+    broker: RabbitMQ | None = None,
+    database: MongoDB | None = None,
+) -> Iterator[ConsoleSite]:
+    """Start a site without engines, on the shared servers unless others are given. ``python`` runs gunicorn."""
     with ExitStack() as stack:
-        broker = stack.enter_context(RabbitMQ(folder / "rabbitmq").running())
-        database = stack.enter_context(MongoDB(folder / "mongodb").running())
-        db = stack.enter_context(database.database(DATABASE))
-        migrations.ensure(db)
+        broker = broker or pool.new_vhost()
+        database = database or stack.enter_context(pool.namespace())
+        db = stack.enter_context(database.migrated_database(DATABASE))
         add_users(db)
         add_server_user(db)
         stream = Web(folder / "stream", serves="stream", options=("--workers", "1", "--threads", "60"), python=python)
@@ -110,9 +116,9 @@ def serving(folder: Path, python: tuple[str, ...] = (sys.executable,)) -> Iterat
 
 
 @contextmanager
-def running(folder: Path, engines: tuple[str, ...] = ENGINES) -> Iterator[ConsoleSite]:
-    """Start a site; nothing of it is left at the end."""
-    with serving(folder) as site, ExitStack() as stack:
+def running(folder: Path, pool: ServerPool, engines: tuple[str, ...] = ENGINES, **servers) -> Iterator[ConsoleSite]:
+    """Start a site, and stop its processes at the end. ``servers`` are passed to ``serving``."""
+    with serving(folder, pool, **servers) as site, ExitStack() as stack:
         web = site.web
         write_files(
             web.prefix,

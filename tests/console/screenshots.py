@@ -6,6 +6,7 @@ With --all FOLDER, it also saves every screen in light, in dark and on a phone, 
 import argparse
 import shutil
 import tempfile
+from contextlib import closing
 from pathlib import Path
 
 from playwright.sync_api import Browser, sync_playwright
@@ -16,6 +17,7 @@ from tests.console.browser import PHONE, SCREENS, Visitor, visiting
 from tests.console.conftest import CHROMIUM, OPTIONS
 from tests.console.console_site import WITH_SENDER, ConsoleSite, running
 from tests.support.checkout import ROOT
+from tests.support.server_pool import ServerPool
 from tests.support.servers import eventually
 
 VARIANTS = {"light": {}, "dark": {"color_scheme": "dark"}, "phone": PHONE}
@@ -86,7 +88,8 @@ def main():
     arguments = parser.parse_args()
     with (
         tempfile.TemporaryDirectory() as folder,
-        running(Path(folder), WITH_SENDER) as site,
+        closing(ServerPool(Path(folder))) as pool,
+        running(Path(folder), pool, WITH_SENDER) as site,
         sync_playwright() as tools,
     ):
         fill(site)

@@ -21,9 +21,9 @@ SETTINGS = "/api/v1/notification-settings/default"
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory):
+def site(tmp_path_factory, server_pool):
     """A site of its own, because the shared one sends no notifications."""
-    with running(tmp_path_factory.mktemp("ack_links"), WITH_SENDER) as found:
+    with running(tmp_path_factory.mktemp("ack_links"), server_pool, WITH_SENDER) as found:
         yield found
 
 

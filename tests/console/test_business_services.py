@@ -5,7 +5,7 @@ import json
 import random
 import re
 import time
-from datetime import UTC, datetime, timedelta
+from datetime import datetime
 
 import pytest
 from playwright.sync_api import expect
@@ -20,13 +20,13 @@ from tests.console.console_site import WITH_SENDER, check, running
 from tests.support.servers import eventually
 
 PATH = "/api/v1/business-services"
-LAST_MONTH = (datetime.now(UTC).replace(day=1) - timedelta(days=1)).strftime("%Y-%m")
+CLOSED_MONTH = "2026-06"
 CATEGORIES = {"up": "Up", "down": "Down", "excused": "Excused", "no_data": "No data"}
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory):
-    with running(tmp_path_factory.mktemp("business_services"), WITH_SENDER) as found:
+def site(tmp_path_factory, server_pool):
+    with running(tmp_path_factory.mktemp("business_services"), server_pool, WITH_SENDER) as found:
         servers = [check(f"web{number}", 0, "http", perf_data=f"time={number}s") for number in (1, 2, 3)]
         found.send(*servers, check("db1", 0, "postgres"))
         eventually(lambda: found.web.get("/api/v1/entities?type=resource&search=postgres").json["total"] == 1)
@@ -172,10 +172,10 @@ def test_a_process_of_icinga_is_imported_after_a_dry_run(visitor, site, canopsis
     expect(tile(visitor, "Mail")).to_contain_text("No data")
 
 
-def generate_last_month(site, count):
-    """Store random histories for business services that existed only in the last month."""
+def generate_closed_month(site, count):
+    """Store random histories for business services that existed only in CLOSED_MONTH."""
     chance = random.Random(49)
-    start = int(datetime.fromisoformat(f"{LAST_MONTH}-01T00:00Z").timestamp())
+    start = int(datetime.fromisoformat(f"{CLOSED_MONTH}-01T00:00Z").timestamp())
     healths = [*(Health(state=each) for each in (0, 0, 2, 3)), Health(state=0, maintenance=True, excused=True)]
     for name in (f"past{number}" for number in range(count)):
         sla = Sla(target=chance.choice([50, 99.9]), hours=chance.choice([[], ["Mon-Fri 08:00-18:00"]]))
@@ -191,17 +191,17 @@ def generate_last_month(site, count):
 
 
 def test_the_screen_the_export_and_the_command_have_the_figures_of_the_api(visitor, site, canopsis):
-    generate_last_month(site, 12)
-    figures = site.web.get(f"/api/v1/sla?period={LAST_MONTH}").json["data"]
+    generate_closed_month(site, 12)
+    figures = site.web.get(f"/api/v1/sla?period={CLOSED_MONTH}").json["data"]
     assert (len(figures), {each["met"] for each in figures}) == (12, {True, False})
-    visitor.open(f"screen=sla&period={LAST_MONTH}")
+    visitor.open(f"screen=sla&period={CLOSED_MONTH}")
     expect(visitor.page.locator("tbody td:nth-child(2)")).to_have_text(
         [f"{each['availability']:g}%" for each in figures]
     )
     with visitor.page.expect_download() as download:
         press(visitor, "Export as CSV")
     rows = csv.DictReader(download.value.path().read_text("utf-8-sig").splitlines())
-    lines = canopsis("sla", "list", "--period", LAST_MONTH)[1].splitlines()[1:]
+    lines = canopsis("sla", "list", "--period", CLOSED_MONTH)[1].splitlines()[1:]
     for each, row, line in zip(figures, rows, lines, strict=True):
         assert float(row["Availability (%)"]) == float(line.split()[1]) == each["availability"]
         assert (row["Result"] == "Met") == (line.split()[5] == "met") == each["met"]
@@ -211,8 +211,8 @@ def test_the_screen_the_export_and_the_command_have_the_figures_of_the_api(visit
 
 def test_correcting_an_outage_of_a_closed_month_makes_a_revision(visitor, site, canopsis):
     drawer = visitor.page.get_by_role("complementary", name="Details")
-    [first] = site.web.get(f"{PATH}/past0/sla?period={LAST_MONTH}").json["data"]
-    visitor.open(f"screen=sla&period={LAST_MONTH}&item=past0")
+    [first] = site.web.get(f"{PATH}/past0/sla?period={CLOSED_MONTH}").json["data"]
+    visitor.open(f"screen=sla&period={CLOSED_MONTH}&item=past0")
     drawer.get_by_role("button", name=re.compile("^Correct ")).first.click()
     visitor.page.get_by_label("Reason").fill("planned, CHG-412")
     submit(visitor)
@@ -222,9 +222,9 @@ def test_correcting_an_outage_of_a_closed_month_makes_a_revision(visitor, site, 
     drawer.get_by_label("Revision").select_option("1")
     expect(drawer.locator(".figure")).to_contain_text(f"{first['availability']:g}%")
 
-    span = ("--from", f"{LAST_MONTH}-01 00:00", "--until", f"{LAST_MONTH}-28 00:00", "--zone", "UTC")
+    span = ("--from", f"{CLOSED_MONTH}-01 00:00", "--until", f"{CLOSED_MONTH}-28 00:00", "--zone", "UTC")
     assert canopsis("sla", "correct", "past0", *span, "--as", "measured", "--reason", "a mistake")[0] == 0
-    printed = canopsis("sla", "show", "past0", "--period", LAST_MONTH)[1]
+    printed = canopsis("sla", "show", "past0", "--period", CLOSED_MONTH)[1]
     assert (printed.count("outage: "), "by some-admin: planned, CHG-412" in printed) == (first["outage_count"], True)
 
 

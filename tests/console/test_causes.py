@@ -232,8 +232,8 @@ def network(state: int, switches: int, hosts: int) -> list[dict[str, Any]]:
 
 
 @pytest.mark.long
-def test_a_dead_switch_is_the_first_line_of_a_whole_site(browser, tmp_path):
-    with running(tmp_path) as site, visiting(browser, site) as visitor:
+def test_a_dead_switch_is_the_first_line_of_a_whole_site(browser, tmp_path, server_pool):
+    with running(tmp_path, server_pool) as site, visiting(browser, site) as visitor:
         site.send(*network(0, 6, 300), check("mail1", 1))
         eventually(
             lambda: site.db.entities.count_documents({"type": "resource", "name": {"$regex": "^service"}}) == 2400

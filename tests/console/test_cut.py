@@ -6,14 +6,21 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.console.browser import visiting
-from tests.console.console_site import check
+from tests.console.console_site import check, running
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory, server_pool):
+    """A site whose database a test may freeze."""
+    with running(tmp_path_factory.mktemp("cut"), server_pool, database=server_pool.private_mongodb) as found:
+        yield found
 
 
 @pytest.mark.parametrize("away", ["stream", "database"])
-def test_the_badge_tells_the_truth_and_the_list_is_whole_again(browser, site, session, away):
+def test_the_badge_tells_the_truth_and_the_list_is_whole_again(browser, site, away):
     name = f"cut{uuid.uuid4().hex[:8]}"
-    with visiting(browser, site, strict=False, storage_state=session) as visitor:
-        visitor.open()
+    with visiting(browser, site, strict=False) as visitor:
+        visitor.log_in()
         visitor.await_live()
         visitor.page.evaluate("window.isTheSamePage = true")
         if away == "stream":

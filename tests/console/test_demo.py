@@ -23,9 +23,9 @@ INTERNAL_WORDS = re.compile(
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory):
+def site(tmp_path_factory, server_pool):
     """A site with one real alarm, to which the demo is added."""
-    with running(tmp_path_factory.mktemp("demo"), WITH_SENDER) as found:
+    with running(tmp_path_factory.mktemp("demo"), server_pool, WITH_SENDER) as found:
         found.send(check("real1", 1))
         eventually(lambda: found.alarms() == 1)
         yield found

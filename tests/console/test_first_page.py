@@ -14,8 +14,8 @@ from tests.support.web import PASSWORD
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory):
-    with running(tmp_path_factory.mktemp("first_page"), WITH_SENDER) as found:
+def site(tmp_path_factory, server_pool):
+    with running(tmp_path_factory.mktemp("first_page"), server_pool, WITH_SENDER) as found:
         yield found
 
 

@@ -22,8 +22,8 @@ from tests.unit.formats.test_snmp import ACME, MIB, SMI
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory):
-    with running(tmp_path_factory.mktemp("gateway")) as found:
+def site(tmp_path_factory, server_pool):
+    with running(tmp_path_factory.mktemp("gateway"), server_pool) as found:
         yield found
 
 

@@ -15,9 +15,9 @@ pytestmark = pytest.mark.long
 DISK = ("db1", "Disk usage")
 
 
-def test_problem_acknowledgement_downtime_and_parent_reach_the_site(tmp_path):
+def test_problem_acknowledgement_downtime_and_parent_reach_the_site(tmp_path, server_pool):
     (tmp_path / "site").mkdir()
-    with running(tmp_path / "site") as site, real_icinga(tmp_path / "icinga") as icinga:
+    with running(tmp_path / "site", server_pool) as site, real_icinga(tmp_path / "icinga") as icinga:
 
         def listed(path):
             return site.web.get(f"/api/v1/{path}", "operator").json["data"]

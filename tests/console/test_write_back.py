@@ -23,9 +23,12 @@ def seconds_until(condition):
     return round(time.monotonic() - began, 2)
 
 
-def test_each_acknowledgement_is_written_to_the_other_side_once(browser, tmp_path, record_property):
+def test_each_acknowledgement_is_written_to_the_other_side_once(browser, tmp_path, server_pool, record_property):
     (tmp_path / "site").mkdir()
-    with running(tmp_path / "site", (*ENGINES, "sender")) as site, real_icinga(tmp_path / "icinga") as icinga:
+    with (
+        running(tmp_path / "site", server_pool, (*ENGINES, "sender")) as site,
+        real_icinga(tmp_path / "icinga") as icinga,
+    ):
 
         def listed(path):
             return site.web.get(f"/api/v1/{path}", "operator").json["data"]

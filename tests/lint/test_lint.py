@@ -2,8 +2,12 @@
 
 import pytest
 
-from tests.support.checkout import files, run, shell_files
+from tests.support.checkout import files, run, run_unless_passed_before, shell_files
 from tests.support.servers import locate
+
+# Every other file is an input, so a new folder is one by default. requirements/dev.txt pins the linter itself.
+NOT_READ_BY_ANSIBLE_LINT = ("benchmarks/", "canopsis/", "docs/", "tests/")
+ROOT_PAGES = ("README.md", "CONTRIBUTING.md", "SECURITY.md")
 
 
 @pytest.mark.parametrize("arguments", [("check", "."), ("format", "--check", ".")], ids=["check", "format"])
@@ -27,7 +31,12 @@ def test_actionlint():
     run(str(locate("actionlint", "bin/actionlint")), *files(".github/workflows/*.yml"))
 
 
+@pytest.mark.full
 def test_ansible_lint(request):
-    """Has ansible-playbook check each playbook too. In `all` also the scenarios of molecule/, which take as long."""
-    users = () if request.config.option.all else ("site.yml", "playbooks", "roles", "plugins", "inventories")
-    run("ansible-lint", "--offline", "--profile", "production", "--strict", *users)
+    """It also checks the syntax of each playbook. `all` adds the scenarios of molecule/, which take as long again."""
+    command = ("ansible-lint", "--offline", "--profile", "production", "--strict")
+    if request.config.option.all:
+        run(*command)
+    else:
+        inputs = [name for name in files() if not name.startswith(NOT_READ_BY_ANSIBLE_LINT) and name not in ROOT_PAGES]
+        run_unless_passed_before((*command, "site.yml", "playbooks", "roles", "plugins", "inventories"), inputs)

@@ -8,6 +8,9 @@ import pytest
 from canopsis.api.console import manual
 from tests.support.checkout import run
 
+pytestmark = pytest.mark.full
+
+
 PAGES = sorted(name for name in manual.names() if name.endswith(".md"))
 
 

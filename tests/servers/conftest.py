@@ -6,7 +6,8 @@ import signal
 import pytest
 
 from canopsis.store.history import events
-from tests.support.servers import MongoDB, RabbitMQ, emptied
+from tests.support.server_pool import needs_own_server
+from tests.support.servers import emptied
 
 # A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -21,23 +22,35 @@ def unhurried_event_search(monkeypatch):
 
 
 @pytest.fixture(scope="session")
-def rabbitmq(tmp_path_factory):
-    """A broker; whoever kills it starts it again."""
-    with RabbitMQ(tmp_path_factory.mktemp("rabbitmq")).running() as server:
-        yield server
+def shared_rabbitmq(server_pool):
+    return server_pool.new_vhost()
 
 
 @pytest.fixture(scope="session")
-def mongodb(tmp_path_factory):
-    """A replica set of one; whoever kills it starts it again."""
-    # A database has 85 files: one that is dropped shall not keep them open for minutes.
-    with MongoDB(tmp_path_factory.mktemp("mongodb"), parameters=("syncdelay=2",)).running() as server:
+def shared_mongodb(server_pool):
+    with server_pool.namespace() as server:
         yield server
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
+def rabbitmq(request, server_pool):
+    """This process's virtual host on the shared broker, or a private broker if a test of the file needs one."""
+    if needs_own_server(request, "rabbitmq"):
+        return server_pool.private_rabbitmq
+    return request.getfixturevalue("shared_rabbitmq")
+
+
+@pytest.fixture(scope="module")
+def mongodb(request, server_pool):
+    """This process's databases on the shared server, or a private server if a test of the file needs one."""
+    if needs_own_server(request, "mongodb"):
+        return server_pool.private_mongodb
+    return request.getfixturevalue("shared_mongodb")
+
+
+@pytest.fixture(scope="module")
 def shaped(mongodb):
-    with mongodb.database("shaped") as found:
+    with mongodb.migrated_database("shaped") as found:
         yield found
 
 

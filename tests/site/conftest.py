@@ -20,7 +20,7 @@ GIVEN = "CANOPSIS_TEST_SITE"
 """A site that is there already, for whoever works on these tests: it is used as it is and stays."""
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def site(request):
     """A site that is ready; a test that breaks a part of it leaves it ready."""
     if given := os.environ.get(GIVEN):

@@ -14,7 +14,7 @@ from canopsis.ops.client.apiclient import Api
 from canopsis.ops.client.settings import ClientSettings
 from canopsis.store.mongo.client import Store
 from tests.support.servers import HOST, MongoDB, RabbitMQ
-from tests.support.web import FILES, Web, add_users, key_of
+from tests.support.web import FILES, Web, add_server_user, add_users, key_of
 
 SECRETS = ("s3cret-of-mail", "s3cret-of-path", "s3cret-of-header")
 ANY = {"component": {"$like": "web*"}}
@@ -143,17 +143,13 @@ def send(web: Web, verb: str, given: str | list[dict[str, Any]], role: str = "ad
 @contextmanager
 def empty_site(folder: Path, broker: RabbitMQ, database: MongoDB, off: str = "") -> Iterator[tuple[Web, Store]]:
     """Run a web server over a new database that has nothing but users; ``off`` is a web service to turn off."""
-    with database.database("config_copy") as db:
+    with database.migrated_database("config_copy") as db:
         add_users(db)
-        admin = db.client.admin
-        admin.command("createUser", db.name, pwd="a password", roles=[{"role": "readWrite", "db": db.name}])
-        storage = FILES["storage.conf"].replace("{database}", db.name).replace("= webserver", f"= {db.name}")
+        add_server_user(db)
+        storage = FILES["storage.conf"].replace("{database}", db.name)
         files = FILES | {"storage.conf": storage, "webserver.conf": FILES["webserver.conf"] + (off and f"{off} = 0\n")}
-        try:
-            with Web(folder, files=files, options=("--workers", "1")).running(broker, database) as web:
-                yield web, db
-        finally:
-            admin.command("dropUser", db.name)
+        with Web(folder, files=files, options=("--workers", "1")).running(broker, database) as web:
+            yield web, db
 
 
 def assert_export_makes_the_same_site(source: Web, folder: Path, broker: RabbitMQ, database: MongoDB) -> str:

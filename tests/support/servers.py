@@ -7,6 +7,7 @@ The programs come from an installed prefix, named by ``CANOPSIS_TEST_PREFIX``: `
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -18,7 +19,7 @@ from pathlib import Path
 from typing import Self
 
 import pymongo
-from pymongo.errors import PyMongoError
+from pymongo.errors import OperationFailure, PyMongoError
 from pymongo.read_concern import ReadConcern
 
 from canopsis.errors import CanopsisError, TransportError
@@ -35,7 +36,12 @@ ENGINE = (sys.executable, "-c", "import sys; from canopsis.cli.engine import mai
 
 START_SECONDS = 90.0
 HOST = "127.0.0.1"
+PROCESS = os.environ.get("PYTEST_XDIST_WORKER", "gw0")
+"""The name of this process among those of the run."""
+
 _GIVEN: set[int] = set()
+_MIGRATED_SCHEMAS: set[object] = set()
+_HASH_OF_NO_DOCUMENTS = "d41d8cd98f00b204e9800998ecf8427e"
 
 SHORT_CHAIN = """
 [chain]
@@ -92,7 +98,7 @@ def free_port() -> int:
 
     Each process of the run has ports of its own, below those that the system gives to clients.
     """
-    process = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
+    process = int(PROCESS.removeprefix("gw"))
     for port in range(10_000 + 1000 * process, 11_000 + 1000 * process):
         if port not in _GIVEN:
             _GIVEN.add(port)
@@ -145,8 +151,23 @@ class Server:
     folder: Path
     port: int = field(default_factory=free_port)
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
+    leader: int | None = None
+    """The id of its first process, also if another process of the run started it."""
+    is_shared: bool = False
+    """Whether tests of other processes use it at the same time."""
     signals: int = field(default=0, init=False)
     """Grows whenever a test stops, kills or freezes it."""
+
+    def ports(self) -> dict[str, int]:
+        """Return the fields that hold its ports."""
+        return {name: value for name, value in vars(self).items() if name.endswith("port")}
+
+    def remove_data(self):
+        """Delete the data of a stopped server, and keep its logs."""
+        shutil.rmtree(self.folder / "data", ignore_errors=True)
+
+    def _assert_private(self):
+        assert not self.is_shared, f'other tests use this server: mark the test own_server("{self.folder.name}")'
 
     def command(self) -> list[str]:
         """Return the command that runs the server in the foreground."""
@@ -183,6 +204,7 @@ class Server:
 
     def launch(self):
         """Start the server and do not wait."""
+        self._assert_private()
         self.folder.mkdir(parents=True, exist_ok=True)
         with (self.folder / "output.log").open("ab") as log:
             self.process = subprocess.Popen(
@@ -193,6 +215,7 @@ class Server:
                 stdin=subprocess.DEVNULL,
                 start_new_session=True,
             )
+        self.leader = self.process.pid
 
     def kill(self):
         """End the server and all its children at once."""
@@ -215,29 +238,25 @@ class Server:
 
     def pids(self) -> list[int]:
         """Return the processes of the server."""
-        return [] if self.process is None else session_pids(self.process.pid)
+        return [] if self.leader is None else session_pids(self.leader)
 
     def _signal_all(self, number: signal.Signals):
+        self._assert_private()
         self.signals += 1
         for pid in self.pids():
             with suppress(ProcessLookupError):
                 os.kill(pid, number)
 
     def _end(self, number: signal.Signals):
-        if self.process is None:
+        if self.leader is None:
             return
-        pids = self.pids()
         self._signal_all(number)
-        try:
+        wait.until(lambda: self.leader not in self.pids(), 20)
+        self._signal_all(signal.SIGKILL)
+        if self.process is not None:
             self.process.wait(20)
-        except subprocess.TimeoutExpired:
-            self._signal_all(signal.SIGKILL)
-            self.process.wait(20)
-        for pid in pids:
-            with suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
-        wait.until(lambda: not listening(self.port), 20)
-        self.process = None
+        wait.until(lambda: not self.pids() and not listening(self.port), 20)
+        self.process = self.leader = None
 
 
 def stopped(pid: int) -> bool:
@@ -251,8 +270,9 @@ def stopped(pid: int) -> bool:
 
 @dataclass
 class RabbitMQ(Server):
-    """A broker with vhost ``canopsis`` and user ``guest``."""
+    """A broker with the user ``guest``, and the virtual host that its settings name."""
 
+    vhost: str = "canopsis"
     dist_port: int = field(default_factory=free_port)
     epmd_port: int = field(default_factory=free_port)
 
@@ -261,8 +281,9 @@ class RabbitMQ(Server):
 
     def environment(self) -> dict[str, str]:
         conf, plugins = self.folder / "rabbitmq.conf", self.folder / "enabled_plugins"
-        conf.write_text(_RABBITMQ_CONF.format(port=self.port))
-        plugins.write_text("[].\n")
+        if not self.is_shared:
+            conf.write_text(_RABBITMQ_CONF.format(port=self.port))
+            plugins.write_text("[].\n")
         erlang = locate("erlang", "**/releases").parent / "bin"
         return os.environ | {
             "PATH": f"{erlang}:{os.environ['PATH']}",
@@ -272,7 +293,7 @@ class RabbitMQ(Server):
             "RABBITMQ_DIST_PORT": str(self.dist_port),
             "ERL_EPMD_PORT": str(self.epmd_port),
             "ERL_EPMD_ADDRESS": HOST,
-            "RABBITMQ_MNESIA_BASE": str(self.folder / "mnesia"),
+            "RABBITMQ_MNESIA_BASE": str(self.folder / "data"),
             "RABBITMQ_LOG_BASE": str(self.folder / "log"),
             "RABBITMQ_ENABLED_PLUGINS_FILE": str(plugins),
             "RABBITMQ_CONFIG_FILE": str(conf),
@@ -282,7 +303,17 @@ class RabbitMQ(Server):
 
     def settings(self) -> AmqpSettings:
         """Return how to reach the broker."""
-        return AmqpSettings(hosts=((HOST, self.port),), password="guest", heartbeat=6.0, write_timeout=5.0)
+        hosts = ((HOST, self.port),)
+        return AmqpSettings(hosts=hosts, vhost=self.vhost, password="guest", heartbeat=6.0, write_timeout=5.0)
+
+    def add_vhost(self):
+        """Create the virtual host, with all permissions for ``guest``. One call is faster than two commands."""
+        vhost, everything = f'<<"{self.vhost}">>', '<<".*">>, <<".*">>, <<".*">>'
+        self.ctl(
+            "eval",
+            f'ok = rabbit_vhost:add({vhost}, <<"test">>), '
+            f'ok = rabbit_auth_backend_internal:set_permissions(<<"guest">>, {vhost}, {everything}, <<"test">>).',
+        )
 
     def answers(self) -> bool:
         if not listening(self.port):
@@ -301,6 +332,8 @@ class RabbitMQ(Server):
 
     def ctl(self, *arguments: str) -> str:
         """Run rabbitmqctl and return what it prints."""
+        if arguments[0] in ("set_vm_memory_high_watermark", "set_disk_free_limit"):
+            self._assert_private()
         command = [str(self._script("rabbitmqctl")), *arguments]
         done = subprocess.run(command, env=self.environment(), capture_output=True, text=True, timeout=60, check=False)
         assert done.returncode == 0, f"{arguments}: {done.stdout}{done.stderr}"
@@ -320,6 +353,12 @@ class MongoDB(Server):
     replica_set: str = "canopsis"
     flags: tuple[str, ...] = ()
     snapshot_seconds: int = 0  # as on a site
+    namespace: str = ""
+    """What the names of its user's databases begin with."""
+
+    def full_name(self, name: str) -> str:
+        """Return the name that a database of the test has on the server."""
+        return self.namespace + name
 
     def command(self) -> list[str]:
         data = self.folder / "data"
@@ -348,7 +387,8 @@ class MongoDB(Server):
 
     def settings(self) -> StoreSettings:
         """Return how to reach the database."""
-        return StoreSettings(hosts=((HOST, self.port),), selection_timeout=2.0, connect_timeout=1.0, timeout=10.0)
+        hosts, database = ((HOST, self.port),), self.full_name("canopsis")
+        return StoreSettings(hosts=hosts, database=database, selection_timeout=2.0, connect_timeout=1.0, timeout=10.0)
 
     def answers(self) -> bool:
         with pymongo.MongoClient(HOST, self.port, directConnection=True, serverSelectionTimeoutMS=1000) as client:
@@ -365,10 +405,16 @@ class MongoDB(Server):
     def database(self, name: str) -> Iterator[Store]:
         """Give an empty database, dropped at the end."""
         with opened(patient(self.settings())) as db:
-            empty = db.client[name]
+            empty = db.client[self.full_name(name)]
             drop(empty)
             yield empty
             drop(empty)
+
+    @contextmanager
+    def migrated_database(self, name: str) -> Iterator[Store]:
+        """Yield a database with the current schema and no documents. It is kept, so that its next use is quick."""
+        with opened(patient(self.settings())) as db:
+            yield emptied(db.client[self.full_name(name)])
 
 
 class Member(MongoDB):
@@ -406,27 +452,46 @@ def drop(db: Store):
 
 
 def _end_orphans(db: Store):
-    """End the transactions of killed processes: MongoDB would keep their locks for a minute or more."""
+    """End the transactions of killed processes: MongoDB would keep their locks for a minute or more.
+
+    Other tests use the server at the same time, so only a transaction whose connection is gone counts.
+    """
     admin = db.client.get_database("admin", read_concern=ReadConcern("local"))
-    stages = [{"$currentOp": {"allUsers": True}}, {"$match": {"type": "idleSession", "transaction": {"$exists": True}}}]
 
-    def is_none_left() -> bool:
-        found = list(admin.aggregate(stages))
-        if dead := [each["lsid"] for each in found if each["transaction"]["timeInactiveMicros"] > 2e6]:
-            admin.command("killSessions", dead)
-        return not found
+    def current(**condition: object) -> list[dict]:
+        stages = [{"$currentOp": {"allUsers": True, "idleConnections": True}}, {"$match": condition}]
+        return list(admin.aggregate(stages))
 
-    eventually(is_none_left)
+    for session in current(type="idleSession", transaction={"$exists": True}):
+        if not current(type="op", connectionId=session["connectionId"]):
+            admin.command("killSessions", [session["lsid"]])
 
 
 def emptied(db: Store) -> Store:
-    """Return a database in the shape of this release without a document; only its first use takes long."""
+    """Return a database with the current schema and no documents. Only what a test has changed is restored."""
     _end_orphans(db)
-    for name in db.list_collection_names():
-        if name != migrations.META:
+    hashes = db.command("dbHash")["collections"]
+    for name, content in hashes.items():
+        if name != migrations.META and content != _HASH_OF_NO_DOCUMENTS:
             db[name].delete_many({})
-    migrations.ensure(db)
+    if _schema_of(db, hashes) not in _MIGRATED_SCHEMAS:
+        migrations.ensure(db)
+        _MIGRATED_SCHEMAS.add(_schema_of(db, db.command("dbHash")["collections"]))
     return db
+
+
+def _schema_of(db: Store, hashes: dict[str, str]) -> object:
+    """Return what changes when a test adds or drops a collection or an index, or sets the schema version."""
+    return frozenset(hashes), db.command("dbStats")["indexes"], hashes.get(migrations.META)
+
+
+def add_database_user(db: Store, name: str, password: str):
+    """Create a user, unless another test has. The test servers check passwords, but not roles."""
+    try:
+        db.client.admin.command("createUser", name, pwd=password, roles=["readWriteAnyDatabase"])
+    except OperationFailure as error:
+        if "already exists" not in str(error):
+            raise
 
 
 def patient(settings: StoreSettings) -> StoreSettings:

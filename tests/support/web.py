@@ -30,7 +30,7 @@ from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect
 from canopsis.transport.topology import EVENTS, Topology, declare
 from tests.support.checkout import ROOT
-from tests.support.servers import HOST, MongoDB, RabbitMQ, eventually, free_port
+from tests.support.servers import HOST, MongoDB, RabbitMQ, add_database_user, eventually, free_port
 
 ROLES = BUILT_IN_ROLES
 PASSWORD = "correct horse"
@@ -46,7 +46,7 @@ FILES = {
     "amqp.conf": """
 [master]
 hosts = {host}:{amqp}
-virtual_host = canopsis
+virtual_host = {vhost}
 [engines]
 userid = guest
 password = guest
@@ -225,7 +225,8 @@ def _fits(path: str, shown: str) -> bool:
 def write_files(prefix: Path, broker: RabbitMQ, database: MongoDB, files: Mapping[str, str], user: str = "guest"):
     """Write configuration files; their text names the servers by ``{host}``, ``{amqp}``, ``{mongodb}``."""
     (prefix / "etc").mkdir(parents=True, exist_ok=True)
-    facts = {"user": user, "host": HOST, "amqp": broker.port, "mongodb": database.port, "database": DATABASE}
+    facts = {"user": user, "host": HOST, "amqp": broker.port, "vhost": broker.vhost}
+    facts |= {"mongodb": database.port, "database": database.full_name(DATABASE)}
     for name, content in files.items():
         (prefix / "etc" / name).write_text(content.format(**facts))
 
@@ -273,9 +274,7 @@ def add_users(db: Store):
 
 def add_server_user(db: Store):
     """Make the user that the web server is to the database, unless it is there."""
-    if not db.client.admin.command("usersInfo", "webserver")["users"]:
-        role = {"role": "readWrite", "db": db.name}
-        db.client.admin.command("createUser", "webserver", pwd="a password", roles=[role])
+    add_database_user(db, "webserver", "a password")
 
 
 def bytes_of(body: bytes | str) -> bytes:

@@ -13,6 +13,9 @@ import pytest
 from tests.support.checkout import ROOT
 from tests.support.own_wheels import make_wheel
 
+pytestmark = pytest.mark.full
+
+
 PARTS = ("common", "files", "distribution", "python", "package")
 LAY = "STAGE=$PREFIX/stage WORK=$PREFIX TOOLS=$PYTHON; load_package canopsis; lay_own_packages"
 

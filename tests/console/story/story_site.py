@@ -22,6 +22,7 @@ from tests.console.console_site import ConsoleSite, serving
 from tests.console.story.story_launcher import Controls
 from tests.support.chain_processes import EngineProcess
 from tests.support.logged import logged
+from tests.support.server_pool import ServerPool
 from tests.support.servers import eventually
 
 PARTITIONS = 2
@@ -151,11 +152,11 @@ def _markers() -> Iterator[str]:
 
 
 @contextmanager
-def story_site(folder: Path, start: float, kills: Kills) -> Iterator[StorySite]:
+def story_site(folder: Path, pool: ServerPool, start: float, kills: Kills) -> Iterator[StorySite]:
     """Start a site whose clock shows ``start``; nothing of it is left at the end."""
     controls = Controls(folder)
     controls.move_to(start)
-    with serving(folder, controls.python()) as site:
+    with serving(folder, pool, controls.python()) as site:
         found = StorySite(site, controls, folder, kills)
         found.start()
         try:

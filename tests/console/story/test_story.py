@@ -27,9 +27,9 @@ SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "2015"))
 
 
 @contextmanager
-def told(browser, folder: Path, kills: Kills) -> Iterator[Telling]:
+def told(browser, pool, folder: Path, kills: Kills) -> Iterator[Telling]:
     """Play all scenes on a new site, and check the export of its configuration."""
-    with closing(Receiver()) as receiver, story_site(folder, at(START), kills) as site:
+    with closing(Receiver()) as receiver, story_site(folder, pool, at(START), kills) as site:
         with visiting(browser, site.site) as visitor:
             telling = Telling(site, receiver, visitor)
             telling.set_up()
@@ -48,9 +48,9 @@ def spread(count: int, points: list[Point], chance: random.Random) -> list[Point
 
 
 @pytest.fixture(scope="module")
-def peace(browser, tmp_path_factory):
+def peace(browser, server_pool, tmp_path_factory):
     """The end of the story without kills, and the points that its engines passed."""
-    with told(browser, tmp_path_factory.mktemp("story"), {work: [] for work in KILLS}) as telling:
+    with told(browser, server_pool, tmp_path_factory.mktemp("story"), {work: [] for work in KILLS}) as telling:
         return telling.end(), {work: telling.site.points(work) for work in KILLS}
 
 
@@ -74,12 +74,12 @@ def test_the_console_the_notifications_and_the_api_agree_all_weekend(peace):
 
 @pytest.mark.long
 @pytest.mark.timeout(3600)
-def test_the_end_is_the_same_though_every_engine_is_killed_fifty_times(browser, tmp_path, peace):
+def test_the_end_is_the_same_though_every_engine_is_killed_fifty_times(browser, server_pool, tmp_path, peace):
     end, points = peace
     sys.stdout.write(f"CANOPSIS_TEST_SEED={SEED}\n")
     chance = random.Random(SEED)
     kills = {work: spread(count, points[work], chance) for work, count in KILLS.items()}
-    with told(browser, tmp_path, kills) as telling:
+    with told(browser, server_pool, tmp_path, kills) as telling:
         site = telling.site
         # The last scene can have fewer points than the first time: batches are not always the same.
         while any(site.kills.values()):

@@ -8,17 +8,13 @@ import pytest
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.core.rules.kinds import kinds
 from canopsis.store import rules
-from canopsis.store.mongo import migrations
-from canopsis.store.mongo.client import opened
-from tests.support.servers import emptied, patient
 from tests.support.web import DATABASE, Tap, Web, add_server_user, add_users
 
 
 @pytest.fixture(scope="module")
 def site_db(mongodb):
     """The database of the web server with nothing but its users and the web server's."""
-    with opened(patient(mongodb.settings())) as own:
-        db = emptied(own.client[DATABASE])
+    with mongodb.migrated_database(DATABASE) as db:
         # The web server reads rules again when their version is another one than before.
         db[rules.VERSIONS].insert_many([{"_id": name, "version": time.monotonic_ns()} for name in kinds()])
         add_users(db)
@@ -27,29 +23,25 @@ def site_db(mongodb):
 
 
 @pytest.fixture(scope="session")
-def shared_web(tmp_path_factory, rabbitmq, mongodb):
-    """A running web server. Without its database it would not begin."""
-    with opened(patient(mongodb.settings())) as own:
-        migrations.ensure(own.client[DATABASE])
-        add_server_user(own.client[DATABASE])
-    with Web(tmp_path_factory.mktemp("web")).running(rabbitmq, mongodb) as server:
+def shared_web(tmp_path_factory, shared_rabbitmq, shared_mongodb):
+    """A web server for many files. The first one's ``site_db`` has made the database that it needs to start."""
+    with Web(tmp_path_factory.mktemp("web")).running(shared_rabbitmq, shared_mongodb) as server:
         yield server
 
 
 @pytest.fixture(scope="module")
 def own_web(tmp_path_factory, rabbitmq, mongodb, site_db):
-    """A web server for a module that has its own broker."""
-    assert site_db.name == DATABASE
+    """A web server for one file."""
+    assert site_db.name
     with Web(tmp_path_factory.mktemp("web")).running(rabbitmq, mongodb) as server:
         yield server
 
 
 @pytest.fixture(scope="module")
-def web(shared_web, site_db, rabbitmq, mongodb):
+def web(request, site_db, rabbitmq, mongodb):
     """The web server, over the database of the module."""
-    assert site_db.name == DATABASE
-    shared_web.forget_outages(rabbitmq, mongodb)
-    return shared_web
+    assert site_db.name
+    return request.getfixturevalue("shared_web" if rabbitmq.is_shared and mongodb.is_shared else "own_web")
 
 
 @pytest.fixture

@@ -25,7 +25,7 @@ WRITES = rights_of("webserver")["write"]
 
 
 _ALLOW = (
-    'rabbit_auth_backend_internal:set_permissions(<<"webserver">>, <<"canopsis">>, '
+    'rabbit_auth_backend_internal:set_permissions(<<"webserver">>, <<"{vhost}">>, '
     f'<<"^$">>, <<"{WRITES}">>, <<"^$">>, <<"test">>)'
 ).replace("\\", "\\\\")
 
@@ -45,7 +45,8 @@ def broker(rabbitmq):
 @pytest.fixture(scope="module")
 def restricted(rabbitmq):
     """The settings of a user with the rights that a site gives to the web server."""
-    add = f'rabbit_auth_backend_internal:add_user(<<"webserver">>, <<"a password">>, <<"test">>), {_ALLOW}.'
+    allow = _ALLOW.replace("{vhost}", rabbitmq.vhost)
+    add = f'rabbit_auth_backend_internal:add_user(<<"webserver">>, <<"a password">>, <<"test">>), {allow}.'
     assert "ok" in rabbitmq.ctl("eval", add)
     yield replace(rabbitmq.settings(), user="webserver", password="a password")
 
@@ -197,6 +198,7 @@ def test_after_an_outage_of_one_host_the_other_is_used(rabbitmq, tap):
 
 
 @pytest.mark.usefixtures("tap")
+@pytest.mark.own_server("rabbitmq")
 class TestOverdueConfirms:
     @pytest.fixture
     def stall(self, rabbitmq, broker, monkeypatch):

@@ -10,15 +10,14 @@ import pytest
 from canopsis.api.backend.broker import AmqpBroker
 from canopsis.api.backend.interfaces import Publication
 from canopsis.transport.topology import EVENTS
-from tests.support.servers import SHORT_CHAIN, RabbitMQ, eventually, start_engine
+from tests.support.servers import SHORT_CHAIN, eventually, start_engine
 from tests.support.web import Web, write_files
 
 
 @pytest.fixture(scope="module")
-def rabbitmq(tmp_path_factory):
-    """A broker of its own: the queues of a chain would catch what other tests send."""
-    with RabbitMQ(tmp_path_factory.mktemp("chain_broker")).running() as server:
-        yield server
+def rabbitmq(server_pool):
+    """A virtual host of its own: the queues of a chain would catch what other tests send."""
+    return server_pool.new_vhost()
 
 
 @pytest.fixture(scope="module")

@@ -49,7 +49,7 @@ def rightful(tmp_path_factory, rabbitmq, mongodb, site_db):
     """A web server whose broker user has the rights of a site's."""
     assert site_db.name
     rabbitmq.ctl("add_user", USER, USER)
-    rabbitmq.ctl("set_permissions", "-p", "canopsis", USER, *rights_of("webserver").values())
+    rabbitmq.ctl("set_permissions", "-p", rabbitmq.vhost, USER, *rights_of("webserver").values())
     server = Web(tmp_path_factory.mktemp("web"), user=USER)
     with server.running(rabbitmq, mongodb):
         yield server

@@ -22,7 +22,7 @@ pytestmark = pytest.mark.long
 _AMQP = """
 [master]
 hosts = {host}:{amqp}
-virtual_host = canopsis
+virtual_host = {vhost}
 heartbeat = 5
 [engines]
 userid = engines
@@ -68,11 +68,6 @@ def rabbitmq(tmp_path_factory):
         server.ctl("add_user", "engines", "engines")
         permit(server, ".*")
         yield server
-
-
-@pytest.fixture(scope="module")
-def web(own_web):
-    return own_web
 
 
 def permit(broker: RabbitMQ, what: str):

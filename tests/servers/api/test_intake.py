@@ -14,6 +14,9 @@ from canopsis.core.decoding.normalise import decode, normalise
 from tests.support.servers import HOST, eventually
 from tests.support.web import key_of
 
+pytestmark = pytest.mark.quick
+
+
 EVENTS = "/api/v1/events"
 
 

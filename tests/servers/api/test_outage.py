@@ -12,6 +12,8 @@ import pytest
 from tests.support.servers import Server, eventually
 from tests.support.web import Answer
 
+pytestmark = pytest.mark.own_server("rabbitmq", "mongodb")
+
 EVENTS = "/api/v1/events"
 IN_TIME = 25.0
 """Seconds within which the answer must be there, whatever is away."""

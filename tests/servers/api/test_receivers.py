@@ -12,7 +12,7 @@ from canopsis.store import notifications, rules
 from tests.support.checkout import ROOT
 from tests.support.config_site import send, write_client_conf
 from tests.support.receiver import Receiver
-from tests.support.servers import SHORT_CHAIN, RabbitMQ, start_engine
+from tests.support.servers import SHORT_CHAIN, start_engine
 from tests.support.web import FILES, write_files
 
 PATH, RULES = "/api/v1/receivers", "/api/v1/notification-rules"
@@ -90,14 +90,13 @@ def test_the_command_says_when_no_sender_runs(hook, capsys):
 
 
 @pytest.fixture
-def _sender(tmp_path, mongodb):
-    # Its queues would take the events of other tests from the shared broker.
-    with RabbitMQ(tmp_path / "rabbitmq").running() as broker:
-        write_files(tmp_path, broker, mongodb, FILES | {"amqp2engines.conf": CHAIN})
-        sender = start_engine(tmp_path, "sender")
-        yield
-        sender.terminate()
-        sender.wait(60)
+def _sender(tmp_path, server_pool, mongodb):
+    # In the usual virtual host, its queues would take the events of other tests.
+    write_files(tmp_path, server_pool.new_vhost(), mongodb, FILES | {"amqp2engines.conf": CHAIN})
+    sender = start_engine(tmp_path, "sender")
+    yield
+    sender.terminate()
+    sender.wait(60)
 
 
 @pytest.mark.long

@@ -90,6 +90,7 @@ def test_under_transactions_that_never_end_the_copy_shows_one_moment(db, other):
 
 
 @pytest.mark.long
+@pytest.mark.own_server("mongodb")
 def test_a_copy_goes_on_after_the_database_was_killed(db, other, mongodb):
     db.things.insert_many({"_id": n} for n in range(50))
     turns = iter(range(1000))

@@ -108,12 +108,10 @@ class Site:
 @pytest.fixture
 def site(rabbitmq, mongodb, tmp_path):
     """A site with the default chain and a beat a second."""
-    store = replace(mongodb.settings(), database="chain")
+    store = replace(mongodb.settings(), database=mongodb.full_name("chain"))
     with client.opened(patient(store)) as db:
         # First, for whoever still reads them writes to the database.
         empty_queues(replace(rabbitmq.settings(), write_timeout=30.0))
-        # MongoDB keeps what the transaction of a killed engine has locked for a minute.
-        db.client.admin.command("killAllSessions", [])
         emptied(db)
         made = Site(rabbitmq, mongodb, db, tmp_path, Chain(rabbitmq.settings(), store, tmp_path))
         chain = default_chain(partitions=4, beat_interval=BEAT_SECONDS)

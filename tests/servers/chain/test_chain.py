@@ -87,6 +87,7 @@ def test_counters_balance_and_hand_on(site, feed, grouping):
     eventually(balanced)
 
 
+@pytest.mark.quick
 def test_dead_letters_keep_bytes_reason_and_origin(site, feed):
     site.start()
     feed.send([b"\xff\xfe", b"[]", b'{"event_type": "check", "connector": "c"}'], key="some.key")

@@ -157,6 +157,7 @@ def held(site) -> list[list[int]]:
 
 
 @pytest.mark.long
+@pytest.mark.own_server("mongodb")
 def test_database_killed_and_started_again(site):
     site.start()
     with load_on(site) as load:
@@ -170,6 +171,7 @@ def test_database_killed_and_started_again(site):
 
 
 @pytest.mark.long
+@pytest.mark.own_server("mongodb")
 def test_database_frozen_for_longer_than_a_heartbeat(site):
     site.start()
     with load_on(site) as load:
@@ -184,6 +186,7 @@ def test_database_frozen_for_longer_than_a_heartbeat(site):
 
 
 @pytest.mark.long
+@pytest.mark.own_server("rabbitmq")
 def test_broker_killed_and_started_again(site):
     site.start()
     with load_on(site) as load:
@@ -237,6 +240,7 @@ def test_stop_drains_and_exits_in_time(site):
 
 
 @pytest.mark.long
+@pytest.mark.own_server("mongodb")
 def test_stop_without_a_database_exits_in_time(site):
     site.start()
     with load_on(site) as load:
@@ -249,6 +253,7 @@ def test_stop_without_a_database_exits_in_time(site):
 
 
 @pytest.mark.long
+@pytest.mark.own_server("rabbitmq", "mongodb")
 def test_processes_wait_for_servers_that_are_not_there_yet(site, feed):
     site.database.stop()
     site.broker.stop()
@@ -267,6 +272,7 @@ def test_processes_wait_for_servers_that_are_not_there_yet(site, feed):
 
 
 @pytest.mark.long
+@pytest.mark.own_server("rabbitmq")
 def test_stop_while_waiting_for_a_broker(site):
     site.broker.stop()
     try:

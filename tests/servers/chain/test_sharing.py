@@ -134,6 +134,7 @@ class TestBeats:
             eventually(lambda name=resource: site.count(resource=name, component="host1") == 1)
 
     @pytest.mark.long
+    @pytest.mark.own_server("rabbitmq")
     def test_a_lost_broker_does_not_end_the_beats(self, site, two):
         engine, beats = two[0]
         beats.start()

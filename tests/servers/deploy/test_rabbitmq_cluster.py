@@ -86,7 +86,7 @@ class Broker(RabbitMQ):
 
     def wipe(self):
         """Take away everything that the node knew."""
-        shutil.rmtree(self.folder / "mnesia")
+        shutil.rmtree(self.folder / "data")
 
 
 @dataclass
@@ -440,7 +440,7 @@ def test_brokers_that_all_died_come_back_together(brokers):
 
 def seen(brokers: Brokers, broker: Broker) -> dict[str, Any]:
     """Return what the role learns of a broker that may not come up."""
-    data = str(broker.folder / "mnesia")
+    data = str(broker.folder / "data")
     found: dict[str, Any] = brokers.have(broker, state="seen", data=data, timeout=0)["seen"]
     return found
 

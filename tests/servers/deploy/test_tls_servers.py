@@ -13,7 +13,6 @@ import pymongo
 import pytest
 import yaml
 from ansible.parsing.dataloader import DataLoader
-from ansible.plugins.loader import init_plugin_loader
 from ansible.template import Templar, trust_as_template
 from pymongo.errors import PyMongoError
 
@@ -22,13 +21,14 @@ from canopsis.store.mongo.client import opened, store_errors
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
+from tests.support.ansible_plugins import load_ansible_plugins
 from tests.support.checkout import ROOT
 from tests.support.plugin_loader import load
 from tests.support.servers import HOST, MongoDB, RabbitMQ
 
 pytestmark = pytest.mark.long
 
-init_plugin_loader()
+load_ansible_plugins()
 
 
 MODULE = load("modules", "canopsis_certificates")

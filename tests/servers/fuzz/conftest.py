@@ -15,7 +15,7 @@ from tests.servers.fuzz.share import TOTAL
 from tests.servers.fuzz.watching import Watch
 from tests.support.logged import logged
 from tests.support.servers import MongoDB, RabbitMQ, emptied, eventually, start_engine
-from tests.support.web import DATABASE, FILES, Web, add_users, write_files
+from tests.support.web import DATABASE, FILES, Web, add_server_user, add_users, write_files
 
 _ENGINES = ("cleaner", "worker")
 
@@ -109,15 +109,19 @@ def rabbitmq(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
+def mongodb(server_pool):
+    """A private server, because the tests watch its memory."""
+    return server_pool.private_mongodb
+
+
+@pytest.fixture(scope="module")
 def site(tmp_path_factory, rabbitmq, mongodb):
     """A site whose engines all work."""
     prefix = tmp_path_factory.mktemp("fuzz")
     with mongodb.database(DATABASE) as db:
         emptied(db)
         add_users(db)
-        db.client.admin.command("dropAllUsersFromDatabase")
-        roles = [{"role": "readWrite", "db": DATABASE}]
-        db.client.admin.command("createUser", "webserver", pwd="a password", roles=roles)
+        add_server_user(db)
         made = Site(rabbitmq, mongodb, db, Web(prefix))
         write_files(prefix, rabbitmq, mongodb, FILES | {"amqp2engines.conf": _CHAIN})
         made.engines = {name: start_engine(prefix, name) for name in _ENGINES}
@@ -129,7 +133,6 @@ def site(tmp_path_factory, rabbitmq, mongodb):
             yield made
         finally:
             _end(made)
-        db.client.admin.command("dropUser", "webserver")
 
 
 @pytest.fixture

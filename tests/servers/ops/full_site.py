@@ -15,7 +15,7 @@ from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import depth
 from tests.servers.ops.scratch_host import Host
-from tests.support.servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, drop, free_port
+from tests.support.servers import HOST, SHORT_CHAIN, MongoDB, RabbitMQ, add_database_user, drop, free_port
 
 DATABASE = "site"
 USER, PASSWORD = "engines", "a password of the test"
@@ -60,12 +60,12 @@ def lay(host: Host, rabbitmq: RabbitMQ, mongodb: MongoDB) -> Site:
     purge(rabbitmq)
     host.write(
         "etc/amqp.conf",
-        f"[master]\nhosts={HOST}:{rabbitmq.port}\n"
+        f"[master]\nhosts={HOST}:{rabbitmq.port}\nvirtual_host={rabbitmq.vhost}\n"
         + "".join(f"[{name}]\nuserid=guest\npassword=guest\n" for name in ("engines", "webserver")),
     )
     host.write(
         "etc/storage.conf",
-        f"[master]\nhosts={HOST}:{mongodb.port}\ndatabase={DATABASE}\n"
+        f"[master]\nhosts={HOST}:{mongodb.port}\ndatabase={mongodb.full_name(DATABASE)}\n"
         + "".join(f"[{name}]\nusername={USER}\npassword={PASSWORD}\n" for name in ("engines", "webserver")),
     )
     host.write("etc/client.conf", f"[api]\nurl=http://{HOST}:{web_port}\nauthkey={KEY}\n")
@@ -103,11 +103,8 @@ def purge(rabbitmq: RabbitMQ):
 def add_user(mongodb: MongoDB):
     """Make the user of the database, once."""
     with opened(StoreSettings(hosts=((HOST, mongodb.port),))) as db:
-        known = {user["user"] for user in db.client.admin.command("usersInfo")["users"]}
-        if USER not in known:
-            role = {"role": "readWrite", "db": DATABASE}
-            db.client.admin.command("createUser", USER, pwd=PASSWORD, roles=[role])
-        drop(db.client[DATABASE])
+        add_database_user(db, USER, PASSWORD)
+        drop(db.client[mongodb.full_name(DATABASE)])
 
 
 def prepare(site: Site):

@@ -35,10 +35,13 @@ def data(host, mongodb, monkeypatch):
     """The database of a host that has no programs, with some documents."""
     add_user(mongodb)
     account = f"[engines]\nusername={USER}\npassword={PASSWORD}\n"
-    host.write("etc/storage.conf", f"[master]\nhosts={HOST}:{mongodb.port}\ndatabase={DATABASE}\ntimeout=60\n{account}")
+    host.write(
+        "etc/storage.conf",
+        f"[master]\nhosts={HOST}:{mongodb.port}\ndatabase={mongodb.full_name(DATABASE)}\ntimeout=60\n{account}",
+    )
     monkeypatch.setenv("CANOPSIS_PREFIX", str(host.prefix.path))
     with opened(patient(mongodb.settings())) as found:
-        db = found.client[DATABASE]
+        db = found.client[mongodb.full_name(DATABASE)]
         db.meta.insert_one({"_id": "schema", "version": migrations.VERSION})
         db.things.insert_many({"_id": n, "text": f"thing {n}"} for n in range(3000))
         yield db

@@ -67,7 +67,7 @@ def site_of(checkout, rabbitmq, mongodb):
 @contextmanager
 def database_of(mongodb):
     with opened(patient(mongodb.settings())) as default:
-        yield default.client[DATABASE]
+        yield default.client[mongodb.full_name(DATABASE)]
 
 
 def request(site, method, path, body=None):

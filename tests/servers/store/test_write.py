@@ -227,6 +227,7 @@ def test_no_server_is_a_store_error():
             apply(db, {"events": [Insert({"_id": 1})]})
 
 
+@pytest.mark.own_server("mongodb")
 def test_a_frozen_server_is_a_store_error_in_time(mongodb, store):
     with opened(replace(mongodb.settings(), timeout=5.0)) as db:
         ping(db)

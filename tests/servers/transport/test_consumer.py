@@ -258,6 +258,7 @@ def test_heartbeats_while_nobody_reads(rabbitmq, link, queue):
     eventually(lambda: depth(looking, queue) == 0)
 
 
+@pytest.mark.own_server("rabbitmq")
 def test_a_frozen_broker_is_noticed(rabbitmq, queue):
     connection = connect(replace(rabbitmq.settings(), heartbeat=2.0))
     consumer = Consumer(connection)

@@ -149,6 +149,7 @@ def test_the_window_bounds_what_is_under_way(link, engine):
     publisher.flush()
 
 
+@pytest.mark.own_server("rabbitmq")
 def test_frozen_broker_ends_in_a_timeout(rabbitmq, link, engine):
     connection = link()
     publisher = ConfirmingPublisher(connection)
@@ -161,6 +162,7 @@ def test_frozen_broker_ends_in_a_timeout(rabbitmq, link, engine):
         assert not connection.is_open
 
 
+@pytest.mark.own_server("rabbitmq")
 def test_memory_alarm_is_named(rabbitmq, link, engine):
     connection = link()
     publisher = ConfirmingPublisher(connection)

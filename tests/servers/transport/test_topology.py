@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -40,7 +41,7 @@ def empty(connection: Connection, queue: str):
 
 
 def test_declaring_twice_changes_nothing(rabbitmq, link):
-    listing = ("list_queues", "-p", "canopsis", "--silent", "name", "type", "arguments", "--formatter", "json")
+    listing = ("list_queues", "-p", rabbitmq.vhost, "--silent", "name", "type", "arguments", "--formatter", "json")
     declare(link(), SITE)
     before = rabbitmq.ctl(*listing)
     declare(link(), SITE)
@@ -122,6 +123,7 @@ def test_two_readers_share_the_dead_letters(link):
     empty(connection, "Engine_dead_letters")
 
 
+@pytest.mark.own_server("rabbitmq")
 def test_an_older_queue_is_renewed_without_a_loss(rabbitmq, link):
     """As docs/upgrade.md says, under a source that goes on sending."""
     older, (queue,) = link(), [each for each in SITE.queues if each.name == "Engine_collectdgw"]
@@ -139,9 +141,9 @@ def test_an_older_queue_is_renewed_without_a_loss(rabbitmq, link):
         publisher.push()
         eventually(lambda: source.serve(0.1) or source.blocked)
         # A new queue tells its figures a moment later.
-        listing = ("list_queues", "-p", "canopsis", "--silent", "name", "messages", "consumers")
+        listing = ("list_queues", "-p", rabbitmq.vhost, "--silent", "name", "messages", "consumers")
         eventually(lambda: "Engine_collectdgw\t0\t0" in rabbitmq.ctl(*listing).splitlines())
-        rabbitmq.ctl("delete_queue", "-p", "canopsis", queue.name)
+        rabbitmq.ctl("delete_queue", "-p", rabbitmq.vhost, queue.name)
         declare(link(), SITE)
     finally:
         rabbitmq.ctl("set_vm_memory_high_watermark", "0.4")
@@ -151,7 +153,7 @@ def test_an_older_queue_is_renewed_without_a_loss(rabbitmq, link):
     eventually(lambda: came.extend(consumer.gather(10, 0.2)) or came)
     assert [each.body for each in came] == [b"while it was renewed"]
     consumer.ack(came)
-    arguments = rabbitmq.ctl("list_queues", "-p", "canopsis", "--silent", "name", "arguments")
+    arguments = rabbitmq.ctl("list_queues", "-p", rabbitmq.vhost, "--silent", "name", "arguments")
     (ours,) = [line for line in arguments.splitlines() if line.startswith("Engine_collectdgw")]
     assert "x-single-active-consumer" in ours
 
@@ -228,7 +230,7 @@ def test_wrong_vhost_is_named(rabbitmq):
 
 
 def test_the_next_broker_is_tried(rabbitmq):
-    settings = AmqpSettings(hosts=(("127.0.0.1", 1), ("127.0.0.1", rabbitmq.port)), password="guest")
+    settings = replace(rabbitmq.settings(), hosts=(("127.0.0.1", 1), ("127.0.0.1", rabbitmq.port)))
     for _ in range(5):
         connection = connect(settings)
         assert connection.is_open

@@ -50,6 +50,7 @@ def prefix(tmp_path_factory):
         ("canopsis nonsense --js\t", "canopsis nonsense --js"),
     ],
 )
+@pytest.mark.full
 def test_tab_completes_the_line_in_bash(prefix, typed, completed):
     keys = f'eval "$(canopsis completion bash)"\n{typed}{START_OF_LINE}echo \n'
     bash = subprocess.run(

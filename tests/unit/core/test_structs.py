@@ -114,6 +114,7 @@ def test_what_is_wrong_is_named(document, field, value, allowed):
         ("canopsis.core.event_filter.rule", "FilterRule", _RULE),
     ],
 )
+@pytest.mark.full
 def test_threads_that_meet_a_struct_at_once_do_no_harm(module, name, value):
     # Without preparation about one run in three ends with SIGSEGV.
     code = _THREADS.format(module=module, name=name, value=value)

@@ -15,6 +15,8 @@ from canopsis.deploy import collection
 from plugins.module_utils import canopsis_secrets, canopsis_source
 from tests.support.checkout import ROOT
 
+pytestmark = pytest.mark.full
+
 
 @pytest.fixture(scope="module")
 def ansible(tmp_path_factory):

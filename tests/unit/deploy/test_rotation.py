@@ -17,6 +17,9 @@ from canopsis.deploy.vault import Vault, is_vaulted
 from canopsis.errors import SiteError
 from tests.support.checkout import ROOT
 
+pytestmark = pytest.mark.full
+
+
 PLANNER = load_planner(ROOT)
 COOKIE = "rabbitmq_erlang_cookie"
 BEFORE = {COOKIE: "A" * 20, "rabbitmq_admin_password": "stays"}

@@ -19,6 +19,9 @@ from canopsis.deploy.secrets import Inventory, Specs, defaults_of, load_planner,
 from canopsis.deploy.vault import Vault
 from tests.support.checkout import ROOT
 
+pytestmark = pytest.mark.full
+
+
 PLANNER = load_planner(ROOT)
 
 

@@ -96,6 +96,7 @@ def test_a_call_can_be_typed_again():
 
 
 @pytest.mark.parametrize("given", [{"LC_ALL": "xx_YY.UTF-8"}, {"LC_CTYPE": "en_US.ISO8859-1"}])
+@pytest.mark.full
 def test_ansible_begins_whatever_the_locale_is(folder, run, given, monkeypatch):
     for name in ("LC_ALL", "LC_CTYPE", "LANG", "LANGUAGE"):
         monkeypatch.delenv(name, raising=False)
@@ -116,6 +117,7 @@ def test_only_a_locale_of_utf_8_stays():
     assert locale_for({"LANG": "C.UTF-8", "LC_ALL": "C"}) == {"LC_ALL": "C.UTF-8"}
 
 
+@pytest.mark.full
 def test_the_shown_command_is_the_one_that_runs(folder, run, tmp_path):
     done = run("site", "--list-hosts", cwd=folder)
     assert done.returncode == 0, done.stderr
@@ -126,6 +128,7 @@ def test_the_shown_command_is_the_one_that_runs(folder, run, tmp_path):
     assert sorted(again.stdout) == sorted(done.stdout)
 
 
+@pytest.mark.full
 def test_the_exit_code_is_ansibles(folder, run):
     (folder / "hosts.yml").write_text("canopsis: [\n")
     done = run("site", "--syntax-check", cwd=folder)

@@ -66,6 +66,7 @@ def write_chain(package: Path, **given: object):
     (etc / "amqp2engines.conf").write_text(CHAIN.format(**({"most": 5, "next": ""} | given)))
 
 
+@pytest.mark.full
 def test_an_engine_of_an_installed_package_is_one_of_the_site(package):
     write_chain(package, next="quarantine\n[engine:quarantine]")
     done = canopsis(package, "config", "check")
@@ -78,6 +79,7 @@ def test_an_engine_of_an_installed_package_is_one_of_the_site(package):
     )
 
 
+@pytest.mark.full
 def test_a_package_that_cannot_be_loaded_says_why_and_holds_nothing_up(package):
     broken = ("none = ours:NOTHING", "lost = ours.lost:MANIFEST", "alarm = ours:MANIFEST", "count = ours:MANIFEST")
     install_points(package, "tally = ours:MANIFEST", *broken)

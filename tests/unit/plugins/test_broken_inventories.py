@@ -13,6 +13,9 @@ import yaml
 
 from tests.unit.plugins.test_sample_inventories import ROOT, SAMPLES, Filters, read
 
+pytestmark = pytest.mark.full
+
+
 Tree = dict[str, Any]
 Change = Callable[[Path], None]
 

@@ -12,6 +12,9 @@ import yaml
 
 from tests.support.checkout import ROOT
 
+pytestmark = pytest.mark.full
+
+
 PLAIN, ENCRYPTED = "net:\n  port: 27017\n", "net:\n  tls:\n    mode: requireTLS\n"
 
 

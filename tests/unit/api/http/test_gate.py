@@ -90,6 +90,7 @@ def test_each_role_may_do_what_is_declared(api, endpoint, role):
 
 
 @pytest.mark.parametrize("service", SERVICES)
+@pytest.mark.full
 def test_a_service_that_is_off_says_so(service):
     api = Api(services=frozenset(SERVICES) - {service})
     of_service = [endpoint for endpoint in ENDPOINTS if endpoint.service == service]

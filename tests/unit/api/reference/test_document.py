@@ -123,6 +123,7 @@ def schemas(node: object) -> Iterator[dict[str, Any]]:
             yield from schemas(value)
 
 
+@pytest.mark.full
 def test_every_schema_is_one_and_has_its_own_defaults_and_examples(served):
     found = list(schemas(served))
     assert len(found) > 200

@@ -11,6 +11,9 @@ import pytest
 from canopsis.api.services import SERVICES
 from tests.unit.api.api_fakes import Api
 
+pytestmark = pytest.mark.full
+
+
 PAGE = "/api/docs"
 
 

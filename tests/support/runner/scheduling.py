@@ -1,0 +1,66 @@
+"""Which tests share a process, and in which order the processes take them."""
+
+from collections import Counter
+from functools import cache
+
+import pytest
+from xdist.scheduler import LoadScopeScheduling
+
+from tests.support.checkout import ROOT
+from tests.support.runner import durations
+from tests.support.runner.sizes import run_size, stage_of
+
+_SITE_FILES_WITH_OWN_BUILD = ("tests/site/test_packages.py", "tests/site/test_update.py")
+
+
+class Groups:
+    """Divides the tests into groups. One process runs a whole group, in the order of its files."""
+
+    def __init__(self, config):
+        self._has_long_tests = run_size(config) == "all"
+        self._has_containers = config.option.all or any("molecule" in name for name in config.args)
+
+    def group_of(self, nodeid):
+        stage, file = stage_of(nodeid), nodeid.partition("::")[0]
+        # Containers change the host's network, which aborts a browser's requests. So these never run side by side.
+        if self._has_containers and stage in ("molecule", "console"):
+            return "console"
+        if stage == "console" and not _has_own_site(file):
+            return "console"
+        if stage == "site" and file not in _SITE_FILES_WITH_OWN_BUILD:
+            return "site"
+        # These files then start one private broker and one private database between them. Long tests would queue up.
+        if not self._has_long_tests and "mark.own_server" in _source_of(file):
+            return "private servers"
+        return file
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_collection_modifyitems(self, items):
+        """Start with the longest groups, so that no process is left working alone at the end."""
+        seconds = Counter()
+        for nodeid, expected in durations.estimate([item.nodeid for item in items], durations.load_recorded()).items():
+            seconds[self.group_of(nodeid)] += expected
+        rank = {group: place for place, (group, _) in enumerate(seconds.most_common())}
+        items.sort(key=lambda item: rank[self.group_of(item.nodeid)])
+
+    def pytest_xdist_make_scheduler(self, config, log):
+        return _GroupScheduling(config, log, self.group_of)
+
+
+class _GroupScheduling(LoadScopeScheduling):
+    def __init__(self, config, log, group_of):
+        super().__init__(config, log)
+        self._group_of = group_of
+
+    def _split_scope(self, nodeid):
+        return self._group_of(nodeid)
+
+
+@cache
+def _source_of(file):
+    return (ROOT / file).read_text()
+
+
+def _has_own_site(file):
+    """Return whether a file of console tests overrides the ``site`` fixture."""
+    return "\ndef site(" in _source_of(file)
