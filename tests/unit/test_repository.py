@@ -13,6 +13,7 @@ from pathlib import Path
 
 import grimp
 import pytest
+import yaml
 from packaging.requirements import Requirement
 
 from canopsis.core.alarms.change import LifecycleRules
@@ -139,6 +140,12 @@ def test_the_stages_are_documented():
     text = (ROOT / "CONTRIBUTING.md").read_text()
     assert {stage for stage in stages if f"| `{stage}` |" not in text or f"\n  {stage} " not in script} == set()
     assert {stage for stage in stages if not list(ROOT.glob(f"tests/{stage}/**/test_*.py"))} == set()
+
+
+def test_the_nightly_workflow_runs_every_stage():
+    stages = re.search(r"STAGES=\(([^)]*)\)", (ROOT / "run-tests.sh").read_text())[1].split()
+    jobs = yaml.safe_load((ROOT / ".github/workflows/nightly.yml").read_text())["jobs"]
+    assert " ".join([*jobs["all"]["strategy"]["matrix"]["stages"], "molecule"]).split() == stages
 
 
 def pins(name: str) -> dict[str, str]:

@@ -1,0 +1,99 @@
+---
+name: Nightly
+
+"on":
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  all:
+    name: all ${{ matrix.stages }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        stages: [lint types layers unit, servers, console, site]
+    container:
+      image: debian:12
+      options: --init
+    env:
+      LANG: C.UTF-8
+    steps:
+      - name: Install what the actions need
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends ca-certificates git
+
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+
+      # No cache, so that every night also tests a newcomer's first run.
+      - name: Run the tests
+        run: ./run-tests.sh all ${{ matrix.stages }}
+
+      - name: Upload the logs and screenshots
+        if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: all-${{ strategy.job-index }}
+          path: log/tests
+          retention-days: 14
+
+  scenarios:
+    name: List the Molecule scenarios
+    runs-on: ubuntu-24.04
+    outputs:
+      tests: ${{ steps.list.outputs.tests }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+
+      - id: list
+        name: Make a test id for each scenario, and one for the container image
+        run: |
+          {
+            echo test_image.py
+            for file in molecule/*/molecule.yml; do
+              echo "test_molecule.py::test_scenario[$(basename "$(dirname "$file")")]"
+            done
+          } | jq --raw-input --null-input --raw-output '"tests=\([inputs])"' >>"$GITHUB_OUTPUT"
+
+  molecule:
+    name: ${{ matrix.test }}
+    needs: scenarios
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        test: ${{ fromJSON(needs.scenarios.outputs.tests) }}
+    container:
+      image: debian:12
+      # podman starts the hosts inside this container. Its overlay storage cannot lie on Docker's overlay.
+      options: --init --privileged
+      volumes:
+        - /var/lib/containers
+    env:
+      LANG: C.UTF-8
+      TEST: tests/molecule/${{ matrix.test }}
+    steps:
+      - name: Install what the actions need
+        run: |
+          apt-get update
+          apt-get install --yes --no-install-recommends ca-certificates git
+
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+
+      - name: Run the scenario
+        run: ./run-tests.sh "$TEST"
