@@ -91,11 +91,15 @@ def test_a_dead_switch_is_one_line_one_page_and_one_outage(browser, site, mails)
         assert "some-operator" in mails[1]["Subject"]
 
         recovery_sent_at = time.time()
-        site.send(*network(0))
+        switch, *behind = network(0)
+        site.send(*reversed(behind))
         up_at = await_shop(site, 0)
-        expect(page.locator(".row")).to_contain_text(["mail1"])
-        eventually(lambda: "Resolved: switch1" in mails[-1]["Subject"])
-        assert len(mails) == 3
+        # Otherwise the switch could be resolved first, and its mail would say that related alarms are still active.
+        eventually(lambda: not site.db.alarms.find_one({"component": "switch1", "followers.burning": {"$gt": 0}}))
+        site.send(switch)
+        expect(page.locator(".row")).to_have_count(1)
+        eventually(lambda: len(mails) > 2)
+        assert [mail["Subject"].startswith("Resolved: switch1") for mail in mails] == [False, False, True]
 
         [sla] = site.web.get(f"{SHOP}/sla?period={period}").json["data"]
         assert up_at >= int(recovery_sent_at)
