@@ -20,7 +20,7 @@ def site(tmp_path_factory, server_pool):
 def test_the_badge_tells_the_truth_and_the_list_is_whole_again(browser, site, away):
     name = f"cut{uuid.uuid4().hex[:8]}"
     with visiting(browser, site, strict=False) as visitor:
-        visitor.log_in()
+        visitor.log_in(query="screen=alarms")
         visitor.await_live()
         visitor.page.evaluate("window.isTheSamePage = true")
         if away == "stream":

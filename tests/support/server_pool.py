@@ -74,7 +74,9 @@ class ServerPool:
 
     @cached_property
     def _shared_mongodb(self) -> MongoDB:
-        server = MongoDB(self._folder / "mongodb", parameters=_MONGODB_PARAMETERS, cache_gb=1.0)
+        # Tests store documents with fixed dates, which must not expire once the real clock has passed them.
+        parameters = (*_MONGODB_PARAMETERS, "ttlMonitorEnabled=false")
+        server = MongoDB(self._folder / "mongodb", parameters=parameters, cache_gb=1.0)
         return self._cleanup.enter_context(shared(server))
 
 

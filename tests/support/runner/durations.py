@@ -20,10 +20,8 @@ def function_of(nodeid):
 
 
 def load_recorded():
-    for path in (MEASURED, COMMITTED):
-        if path.is_file():
-            return json.loads(path.read_text())
-    return {}
+    committed, measured = (json.loads(path.read_text()) if path.is_file() else {} for path in (COMMITTED, MEASURED))
+    return committed | measured
 
 
 def estimate(nodeids, recorded):
