@@ -97,7 +97,7 @@ def test_a_dead_switch_is_one_line_one_page_and_one_outage(browser, site, mails)
         # Otherwise the switch could be resolved first, and its mail would say that related alarms are still active.
         eventually(lambda: not site.db.alarms.find_one({"component": "switch1", "followers.burning": {"$gt": 0}}))
         site.send(switch)
-        expect(page.locator(".row")).to_have_count(1)
+        expect(page.locator(".row:not(.gone)")).to_have_count(1)
         eventually(lambda: len(mails) > 2)
         assert [mail["Subject"].startswith("Resolved: switch1") for mail in mails] == [False, False, True]
 
