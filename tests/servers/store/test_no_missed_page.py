@@ -9,6 +9,8 @@ import pytest
 from canopsis.store import alarms, notifications
 from tests.servers.store.paging_site import CRITICAL, MINUTE, TO_SECOND, PagingSite, at
 
+pytestmark = pytest.mark.quick
+
 
 @pytest.fixture
 def site(store):
