@@ -61,6 +61,11 @@ def test_a_pattern_follows_new_changed_and_deleted_entities(shop):
     assert shop.entity("resource:web4/http")["business_services"] == []
 
 
+def test_a_deleted_entity_is_no_candidate_for_membership(shop):
+    shop.db.entities.update_one({"_id": "resource:web2/http"}, {"$set": {"deleted": True}})
+    assert members.by_ids(shop.db, ["resource:web2/http"]) == [members.Candidate("resource:web2/http")]
+
+
 def test_planned_work_on_a_member_is_excused_and_pages_nobody(shop):
     shop.window("patch", 100, hosts=["db1"])
     shop.report(2, "db1/postgres")

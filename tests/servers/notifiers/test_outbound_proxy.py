@@ -9,7 +9,7 @@ import ssl
 import subprocess
 import threading
 from base64 import b64encode
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from unittest import mock
 from urllib.parse import urlsplit
@@ -196,6 +196,15 @@ def test_an_unreachable_proxy_is_named_and_not_bypassed(receiver, webhook):
 def test_a_trickling_proxy_does_not_outlast_the_timeout(proxy, webhook):
     proxy.trickles = True
     assert "no answer in 0.3 s" in str(failure("webhook", PROBLEM, webhook | {"timeout": 0.3}))
+
+
+@https_only
+@pytest.mark.usefixtures("proxy")
+def test_a_tunnel_that_opens_as_the_timeout_expires_is_not_used(receiver, webhook, monkeypatch):
+    expired = threading.Event()
+    expired.set()
+    monkeypatch.setattr("canopsis.http_client.socket_deadline", lambda *_: nullcontext(expired))
+    assert ("no answer in 5 s" in str(failure("webhook", PROBLEM, webhook)), receiver.bodies) == (True, [])
 
 
 @http_only
