@@ -12,7 +12,7 @@ from canopsis.core.alarms.muting import ENTER
 from canopsis.core.notifications.happenings import REPEATED
 from canopsis.core.notifications.message import Message
 from canopsis.errors import DeliveryError, InputError
-from canopsis.notifiers.http_call import HttpSettings, check_url, request
+from canopsis.notifiers.http_call import HttpResponse, HttpSettings, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting
 from canopsis.notifiers.paging.actions import CRITICAL, is_page, state_changed, state_of
 from canopsis.notifiers.texts import OPEN, content_of, fitted, headline_of, subject_of
@@ -103,7 +103,10 @@ def _push(message: Message, settings: PushoverSettings, priority: Priority) -> N
             "sound": settings.sound,
             "tags": _tag(message),
         }
-    _post(settings, "messages.json", fields)
+    response = _post(settings, "messages.json", fields)
+    # Pushover reports success even when the user has no device. A retry would only delay the next escalation step.
+    if "no active devices" in str(response.at("info")):
+        raise DeliveryError("nobody got it: the user has no active devices. Log in to the Pushover app", again=False)
 
 
 def _link_fields(message: Message) -> dict[str, str]:
@@ -133,12 +136,12 @@ def _tag(message: Message) -> str:
     return message.mark.replace("-", "")
 
 
-def _post(settings: PushoverSettings, path: str, fields: dict[str, str | int]) -> None:
+def _post(settings: PushoverSettings, path: str, fields: dict[str, str | int]) -> HttpResponse:
     form = {"token": settings.token} | {name: value for name, value in fields.items() if value != ""}
     url = f"{settings.url.rstrip('/')}/1/{path}"
     headers = {"Content-Type": "application/x-www-form-urlencoded"}
     response = request(settings, "POST", url, urlencode(form).encode(), headers)
-    response.confirmed(response.at("status") == 1, "Pushover")
+    return response.confirmed(response.at("status") == 1, "Pushover")
 
 
 # It tracks alarms because a digest could neither start nor stop the repeats of each alarm in it.

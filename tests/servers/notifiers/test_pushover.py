@@ -157,3 +157,9 @@ def test_a_wrong_setting_is_named(pushover, wrong):
 
 def test_it_asks_for_every_acknowledgement_and_for_no_digests():
     assert (notifier_of("pushover").repeats, notifier_of("pushover").tracks) == (True, True)
+
+
+def test_a_push_to_a_user_without_devices_has_failed(pushover):
+    pushover.script.append(Said(200, {"status": 1, "info": "no active devices to send to"}))
+    error = failure("pushover", PROBLEM, pushover.settings())
+    assert ("no active devices" in str(error), error.again) == (True, False)
