@@ -116,10 +116,13 @@ def _find_user(call: Call, link: AckLink) -> User | None:
     """Return the user account of a link's recipient, or None.
 
     The account is found through the link's contact, or else by mail address if exactly one user has that address.
+    Raises LinkError if the contact's user has been deleted.
     """
     stored = call.ask(rules.get, contact.KIND.name, link.contact) if link.contact else None
     if stored and (user := call.ask(users.get, stored.get("user") or link.contact)):
         return user
+    if stored and stored.get("user"):
+        raise LinkError(HTTPStatus.FORBIDDEN, "recipient_deleted", name=stored["user"])
     if "@" not in link.destination:
         return None
     owners = [user for user in call.ask(users.listing) if user.mail.casefold() == link.destination.casefold()]

@@ -228,12 +228,18 @@ def limit_alice_to(site: Site, *entities: str):
     site.change_alice(roles=["web"])
 
 
+def delete_linked_user(site: Site):
+    site.save_rule("contact", "alice", to=["room"], user="alice")
+    site.db[users.COLLECTION].delete_one({"_id": "alice"})
+
+
 OBSTACLES = {
     "expired": (lambda site: setattr(site, "now", NOW + LIFETIME), 410, "has expired"),
     "revoked": (revoke_links, 404, "altered or revoked"),
     "disabled user": (lambda site: site.change_alice(enabled=False), 403, "account alice is disabled"),
     "reader": (lambda site: site.change_alice(roles=["reader"]), 403, "alice is not allowed"),
     "out of scope": (lambda site: limit_alice_to(site, "db1"), 403, "alice is not allowed"),
+    "deleted user": (delete_linked_user, 403, "alice, which has been"),
     "deleted contact": (lambda site: rules.delete(site.db, "contact", "alice", None), 403, "alice, which has been"),
     "deleted receiver": (lambda site: rules.delete(site.db, "receiver", "room", None), 403, "room, which has been"),
     "resolved": (lambda site: site.save_alarm(1, open=False), 409, "is resolved"),
