@@ -25,7 +25,7 @@ COUNTS_TTL = 10.0
 """Seconds to cache the alarm and notification counts, because counting scans every matching document."""
 
 GRACE = 30.0
-"""Seconds that the event queue may lack a consumer before the web server is not ready. Engines restart faster."""
+"""Seconds that a process of the chain may do no work before the web server is not ready. Engines restart faster."""
 
 INPUT_QUEUE = "Engine_cleaner_events"
 """The queue that receives new events."""
@@ -88,7 +88,7 @@ class Readiness:
         self._counts = StatusCounts((), 0)
         self._servers: tuple[Server, ...] = ()
         self._refusals: list[str] = []
-        self._idle_since: float | None = None
+        self._idle_since: dict[str, float] = {}
         self._watch = QueueTracker()
 
     def servers(self) -> tuple[Server, ...]:
@@ -182,31 +182,39 @@ class Readiness:
         if refusals := health.not_ready_reasons(servers, None, 0.0, GRACE):
             return refusals
         try:
-            return health.not_ready_reasons(servers, *self._input_queue_status(), GRACE)
+            return self._check_engines(servers)
         except (TransportError, StoreError):
             # A server failed between two queries. The next check will report which one.
             return ["a server is becoming unavailable"]
 
-    def _input_queue_status(self) -> tuple[Queue | None, float]:
-        """Return the status of the queue of new events, and for how many seconds no engine has consumed it.
+    def _check_engines(self, servers: Sequence[Server]) -> list[str]:
+        """Return why events are not processed: their queue is missing, or a process that they pass does no work."""
+        consumers = [process for process in self._known_chain() if process.queues]
+        if not consumers:
+            return []
+        instances = [instance_of(each) for each in self._backend.database.ask(leases.all_instances)]
 
-        The status is None if no engine is configured to consume that queue.
-        """
-        owner = next((each for each in self._known_chain() if INPUT_QUEUE in each.queues), None)
-        if owner is None:
-            return None, 0.0
-        entry = self._watch.see(INPUT_QUEUE, self._backend.broker.depth(INPUT_QUEUE), self._clock())
-        return entry, self._idle_for(entry, self._backend.database.ask(leases.all_instances), owner.name)
+        reasons = []
+        for process in consumers:
+            own = [each for each in instances if each.process == process.name]
+            is_running = any(each.running for each in own)
+            # This does not depend on earlier requests, which another process of the web server may have served.
+            silent_for = min((each.age for each in own), default=0.0)
+            if INPUT_QUEUE in process.queues:
+                entry = self._watch.see(INPUT_QUEUE, self._backend.broker.depth(INPUT_QUEUE), self._clock())
+                idle_for = self._idle_for(process.name, is_working=is_running and not health.is_unread(entry))
+                reasons += health.not_ready_reasons(servers, entry, max(idle_for, silent_for), GRACE)
+            elif max(self._idle_for(process.name, is_working=is_running), silent_for) > GRACE:
+                reasons.append(f"no instance of the process {process.name} is running")
+        # The first process that fails is the reason.
+        return reasons[:1]
 
-    def _idle_for(self, entry: Queue, instances: Sequence[Document], owner: str) -> float:
-        """Return the number of seconds for which no engine has consumed the queue of new events."""
-        readers = [instance_of(each) for each in instances if each.get("process") == owner]
-        if any(each.running for each in readers) and not health.is_unread(entry):
-            self._idle_since = None
+    def _idle_for(self, process: str, *, is_working: bool) -> float:
+        """Return for how many seconds no instance of an engine process has been seen working."""
+        if is_working:
+            self._idle_since.pop(process, None)
             return 0.0
-        if self._idle_since is None:
-            self._idle_since = self._clock()
-        return self._clock() - self._idle_since
+        return self._clock() - self._idle_since.setdefault(process, self._clock())
 
 
 def instance_of(document: Mapping[str, object]) -> Instance:

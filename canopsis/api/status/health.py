@@ -38,7 +38,7 @@ def healthz(_call: Call) -> Response:
 def readyz(call: Call) -> Response:
     """Return 503 if events cannot be accepted or processed. Details are left to ``/status``, which needs a login.
 
-    One failed engine or cluster node does not count, because switching to another web server would not help.
+    A failed engine or cluster node does not count while another one does its work.
     """
     reasons = call.site.readiness.refusals()
     if reasons:

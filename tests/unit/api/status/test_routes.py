@@ -152,3 +152,13 @@ def _away() -> Any:
 
 def _gone(*_asked: object) -> Any:
     raise TransportError("gone")
+
+
+def test_a_web_server_is_not_ready_once_no_worker_has_reported_for_half_a_minute():
+    statuses = {}
+    for age in (20.0, 31.0):
+        api = working()
+        api.database.living[1]["age"] = age
+        response = api.get("/api/v1/readyz", None)
+        statuses[age] = response.status_code, response.json.get("reasons")
+    assert statuses == {20.0: (200, None), 31.0: (503, ["no instance of the process worker is running"])}
