@@ -43,6 +43,9 @@ RETRY_SECONDS = 2.0
 STARTUP_DELAY = 2.0
 """Seconds before the first periodic run. It is short so that a new site shows its own metrics soon."""
 
+STUCK_INTERVALS = 60
+"""A beat is stuck once one step of it has taken this many of its intervals, and at least this many seconds."""
+
 _NOTHING = Effects()
 
 
@@ -135,6 +138,8 @@ class BeatScheduler:
         self._beatings = tasks
         self._rules_due = 0.0
         self._failures: dict[str, str] = {}
+        self._current_step: tuple[BeatTask, float] | None = None
+        """The task that is in ``Engine.beat`` now, and since when."""
         self._stop = threading.Event()
         self._thread = threading.Thread(target=self._loop, name="beat", daemon=True)
 
@@ -165,7 +170,17 @@ class BeatScheduler:
 
     def failures(self) -> dict[str, str]:
         """Return the error of each engine whose last periodic run failed. Thread-safe."""
-        return dict(self._failures)
+        return self._failures | dict.fromkeys(self.stuck_engines(), "it is stuck")
+
+    def stuck_engines(self) -> list[str]:
+        """Return the engine whose periodic task does not return, and those that wait behind it. Thread-safe."""
+        if (step := self._current_step) is None:
+            return []
+        running, began = step
+        waited = time.monotonic() - began
+        if waited < STUCK_INTERVALS * max(running.interval, 1.0):
+            return []
+        return [task.engine.name for task in self._beatings if task.beats]
 
     def turn(self, now: float) -> None:
         """Run the tasks that are due at ``now`` (monotonic seconds). A failing task does not stop the others."""
@@ -230,7 +245,11 @@ class BeatScheduler:
         more = self._send(task, now)
         while more and not self._stop.is_set():
             ctx = StoreContext(self._db)
-            effects = task.engine.beat(ctx.now, ctx)
+            self._current_step = task, time.monotonic()
+            try:
+                effects = task.engine.beat(ctx.now, ctx)
+            finally:
+                self._current_step = None
             if effects == _NOTHING:
                 return
             more = self._write(task, effects, ctx.now) and self._send(task, now) and effects.more

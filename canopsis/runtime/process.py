@@ -159,6 +159,7 @@ class Process:
             "waited": round(self._runner.waited(), 1),
             "backlog": round(self._runner.backlog.seconds, 1),
             "beats": {name: why for beats in self._beats for name, why in beats.failures().items()},
+            "stuck_beats": [name for beats in self._beats for name in beats.stuck_engines()],
         }
 
 

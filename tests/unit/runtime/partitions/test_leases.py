@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -372,3 +373,20 @@ class TestBeats:
         assert publishing.closed
         leases.away = True
         beats(publishing, FakeEngine("alarm")).end()
+
+
+@pytest.mark.usefixtures("servers", "leases")
+def test_a_beat_that_does_not_return_is_reported_as_stuck_with_those_behind_it(monkeypatch):
+    hanging, clock, seen = FakeEngine("hanging"), [0.0], []
+    scheduler = beats(FakePublishing(), hanging, FakeEngine("next"), interval=1.0)
+
+    def hang(_now, _ctx):
+        for seconds in (59.0, 60.0):
+            clock[0] = seconds
+            seen.append(scheduler.stuck_engines())
+        return Effects()
+
+    monkeypatch.setattr(hanging, "beat", hang)
+    monkeypatch.setattr("canopsis.runtime.beat.time", SimpleNamespace(monotonic=lambda: clock[0], time=time.time))
+    scheduler.turn(0.0)
+    assert (seen, scheduler.failures()) == ([[], ["hanging", "next"]], {})
