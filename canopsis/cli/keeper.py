@@ -1,4 +1,4 @@
-"""Restart supervisord if it is killed. Runs beside it as ``python -m canopsis.cli.keeper PREFIX``."""
+"""The keeper. It runs beside supervisord as ``python -m canopsis.cli.keeper PREFIX``."""
 
 from __future__ import annotations
 
@@ -18,7 +18,8 @@ def main() -> None:
     (path,) = sys.argv[1:]
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     prefix = Prefix(Path(path))
-    threading.Thread(target=keeper.measure, args=(prefix, _LOG.warning, threading.Event()), daemon=True).start()
+    for job in (keeper.measure, keeper.run_watchdog):
+        threading.Thread(target=job, args=(prefix, _LOG.warning, threading.Event()), daemon=True).start()
     keeper.supervise(prefix, _LOG.warning)
 
 

@@ -24,6 +24,7 @@ COMMANDS = {
     "status": SubCommand("status", "show running services and problems"),
     "doctor": SubCommand("doctor", "list problems, the most important first, and how to fix them"),
     "support-bundle": SubCommand("support_bundle", "pack status, configuration and logs, without secrets"),
+    "watchdog": SubCommand("watchdog", "show, test or pause the reports of Canopsis's own outages"),
     "forecast": SubCommand("forecast", "show when disks, memory, queues and certificates run out"),
     "overview": SubCommand("overview", "show unhandled problems by cause, who is on call, and maintenance"),
     "alarms": SubCommand("alarms", "list alarms; --watch refreshes the list"),

@@ -19,6 +19,7 @@ from canopsis.errors import InputError
 from canopsis.ops import settings
 from canopsis.ops.backup import archive, restore, site_files, storage, take
 from canopsis.ops.backup.manifest import Origin
+from canopsis.ops.watchdog.files import paused
 from canopsis.store.access import audit
 from canopsis.store.mongo import expiry
 from canopsis.store.mongo.client import Store
@@ -54,6 +55,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         if args.check:
             print_line("it can be restored; nothing was changed")
             return DONE
+        stack.enter_context(paused(prefix, author=author, reason="restore"))
         changed = restore.restore(prefix, db, found, changes, print_line)
         print_line(f"database restored; {len(migrate(db, prefix, author))} changes bring it to this release")
         _audit(db, author, (changes or found).manifest.origin)

@@ -21,6 +21,7 @@ from canopsis.ops.health import Facts, HealthReport
 from canopsis.ops.host import daemon, hypcontrol, programs, services
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.rabbitmqctl import list_queues
+from canopsis.ops.watchdog.files import active_pause
 
 EXAMPLES = """
 canopsis status           exit code 0: healthy; 1: something is wrong or still starting;
@@ -100,6 +101,9 @@ def _keeper_problems(prefix: Prefix) -> Iterator[Problem]:
     if daemon.answers(prefix) and not daemon.keepers(prefix):
         what = "the keeper is not running: nothing will restart supervisord if it is killed"
         yield Problem("degraded", "this host", what, "do: hypcontrol start")
+    if pause := active_pause(prefix, time.time()):
+        what = f"is paused {pause.describe()}"
+        yield Problem("warning", "the watchdog", what, "after the work; do: canopsis watchdog resume")
 
 
 def _stuck_queues(prefix: Prefix) -> list[Problem]:

@@ -237,6 +237,12 @@ def processes(documents: Mapping[str, Any]) -> tuple[Process, ...]:
     )
 
 
+def program_of(instance: Mapping[str, Any]) -> str:
+    """Return the name of the supervisord program that runs an engine instance, given its entry in the status."""
+    number = int(instance.get("n", 1))
+    return f"engine-{instance['process']}" + ("" if number == 1 else f"-{number}")
+
+
 def problems(facts: HealthFacts) -> tuple[Problem, ...]:
     found = [*_of_servers(facts.servers), *_of_schema(*facts.schema), *_of_logins(facts.logins)]
     if facts.instances is not None:

@@ -116,7 +116,10 @@ class Notifier:
     def shown(self, given: Mapping[str, Any]) -> dict[str, Any]:
         """Return the settings with their secrets masked, for display."""
         secrets = self._secrets()
-        return {name: _masked(value, secrets[name]) if name in secrets else value for name, value in given.items()}
+        return {
+            name: mask_secret(value, is_url=secrets[name]) if name in secrets else value
+            for name, value in given.items()
+        }
 
     def restored(self, given: Mapping[str, Any], stored: Mapping[str, Any]) -> dict[str, Any]:
         """Replace the masked secrets in submitted settings with their stored values."""
@@ -151,7 +154,8 @@ def _extra_of(hint: object) -> Mapping[str, Any]:
     return {name: value for meta in metas for name, value in (meta.extra or {}).items()}
 
 
-def _masked(value: object, is_url: bool) -> object:
+def mask_secret(value: object, *, is_url: bool) -> object:
+    """Return a secret as it is displayed. A URL keeps its scheme and host."""
     if isinstance(value, dict):
         return dict.fromkeys(value, MASK)
     if not value or not isinstance(value, str):

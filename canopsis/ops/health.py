@@ -9,7 +9,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.forecasts.forecast import Forecast
-from canopsis.core.health import Problem, Severity, worst
+from canopsis.core.health import Problem, Severity, program_of, worst
 from canopsis.ops.backup.record import BackupRecord
 from canopsis.ops.host.programs import ENGINES, services
 from canopsis.ops.host.services import ProgramState
@@ -113,7 +113,7 @@ def failing_programs(programs: Sequence[ProgramState], status: Facts | None, hos
     if status is None:
         return names
     working = {
-        _program(each["process"], int(each.get("n", 1)))
+        program_of(each)
         for each in status.get("engines", ())
         if each.get("host") == host and each.get("alive") and each.get("state") == "running" and not _has_error(each)
     }
@@ -124,10 +124,6 @@ def failing_programs(programs: Sequence[ProgramState], status: Facts | None, hos
 
 def _has_error(instance: Facts) -> bool:
     return bool(instance.get("error"))
-
-
-def _program(process: str, number: int) -> str:
-    return f"engine-{process}" if number == 1 else f"engine-{process}-{number}"
 
 
 def _service(program: ProgramState) -> str:

@@ -111,13 +111,16 @@ class LiveDeclared:
         if fresh or not 0 <= asking.now - self._looked < POLL_SECONDS:
             found = asking.ask(rules.changed, tuple(self._kinds), self._versions)
             if found is not None:
-                self._found = {name: dict(_parsed(kind, found.of_kind[name])) for name, kind in self._kinds.items()}
+                self._found = {
+                    name: dict(parse_usable(kind, found.of_kind[name])) for name, kind in self._kinds.items()
+                }
                 self._versions = dict(found.versions)
             self._looked = asking.now
         return self._found
 
 
-def _parsed(kind: ConfigKind[Any], documents: Sequence[object]) -> Iterator[tuple[str, Any]]:
+def parse_usable(kind: ConfigKind[Any], documents: Sequence[object]) -> Iterator[tuple[str, Any]]:
+    """Yield the id and the object of each document. One that this release cannot use is logged and left out."""
     for document in documents:
         try:
             found = parse(kind.struct, document)

@@ -8,7 +8,7 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.notifications import mail_server, receiver
+from canopsis.core.notifications import mail_server, notification_settings, receiver
 from canopsis.core.notifications import rule as notification_rule
 from canopsis.core.on_call import contact, rota
 from canopsis.store import demo, entities, notifications, rules
@@ -27,6 +27,7 @@ class Setup(msgspec.Struct, kw_only=True):
     channel: Annotated[bool, Meta(description="There is a mail server or a receiver.")]
     people: Annotated[bool, Meta(description="There is a contact and a rota.")]
     rule: Annotated[bool, Meta(description="A notification rule is enabled.")]
+    fallback: Annotated[bool, Meta(description="Somebody is notified when a rule reaches nobody, or Canopsis is down.")]
     test: Annotated[bool, Meta(description="A message was delivered in the last 30 days.")]
     needs_mail_server: Annotated[bool, Meta(description="A contact has a mail address, but there is no server.")]
     demo: Annotated[bool, Meta(description="The site has the data of `canopsis demo`.")]
@@ -62,6 +63,7 @@ def progress(db: Store) -> Setup:
             channel=has_mail_server or has_item(receiver.KIND.name),
             people=has_item(contact.KIND.name) and has_item(rota.KIND.name),
             rule=has_item(notification_rule.KIND.name, {"rule.enabled": {"$ne": False}}),
+            fallback=has_item(notification_settings.KIND.name, {"rule.fallback.0": {"$exists": True}}),
             test=has(notifications.COLLECTION, {"state": "sent", "receiver": not_of_demo(receiver.KIND.name)}),
             needs_mail_server=not has_mail_server and has_item(contact.KIND.name, {"rule.to": {"$regex": "@"}}),
             demo=record is not None,

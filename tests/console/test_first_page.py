@@ -43,7 +43,7 @@ def test_the_checklist_leads_from_an_empty_site_to_an_escalated_mail(browser, si
         page.get_by_label("Name").fill("some-admin")
         page.get_by_label("Password").fill(PASSWORD)
         visitor.press("Enter")
-        expect(page.get_by_role("status").first).to_have_text("0 of 6 steps are done.")
+        expect(page.get_by_role("status").first).to_have_text("0 of 7 steps are done.")
         visitor.take_picture("setup-empty")
 
         # People may come before the mail server.
@@ -71,6 +71,15 @@ def test_the_checklist_leads_from_an_empty_site_to_an_escalated_mail(browser, si
         )
         dialog.get_by_role("group", name="Escalation").get_by_label("After").fill("2s")
         visitor.take_picture("setup-rule")
+        save()
+
+        press("Set the fallback")
+        dialog.get_by_label("Add from the list").select_option(label="Bob")
+        dialog.get_by_label("Heartbeat URL").fill("heartbeat.invalid/token")
+        press("Save")
+        expect(dialog.get_by_role("alert")).to_contain_text("not a web address")
+        visitor.take_picture("setup-fallback")
+        dialog.get_by_label("Heartbeat URL").fill("")
         save()
 
         press("Start a test")

@@ -4,20 +4,46 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from msgspec import structs
+
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.notifications.references import demand_known
-from canopsis.api.rules.crud import crud_of
+from canopsis.api.rules.crud import MaskedRuleStore, crud_of
 from canopsis.core.notifications.notification_settings import KIND, NotificationSettings
+from canopsis.errors import InputError
+from canopsis.notifiers.http_call import check_url
+from canopsis.notifiers.notifier import MASK, mask_secret, unmasked
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("notification_settings", service="notification_settings")
 
 
-def _check_fallback(call: Call, sent: NotificationSettings | None, _found: Document | None) -> None:
-    if sent is not None:
-        demand_known(call, sent.fallback, "fallback")
+def _check(call: Call, sent: NotificationSettings | None, _found: Document | None) -> None:
+    if sent is None:
+        return
+    demand_known(call, sent.fallback, "fallback")
+    if sent.heartbeat_url:
+        try:
+            check_url(sent.heartbeat_url)
+        except InputError as error:
+            text = "heartbeat_url is not a web address. Paste the http:// or https:// URL that the service shows."
+            raise InputError("heartbeat_url", MASK, error.allowed, text) from None
 
 
-SETTINGS = replace(crud_of(KIND), allow=_check_fallback)
+def _shown(stored: Document) -> Document:
+    """Mask the heartbeat URL: whoever knows it can make a dead site look alive."""
+    if "heartbeat_url" not in stored:
+        return stored
+    return stored | {"heartbeat_url": mask_secret(stored["heartbeat_url"], is_url=True)}
+
+
+def _restored(sent: NotificationSettings, stored: Document) -> NotificationSettings:
+    url = unmasked(
+        sent.heartbeat_url, _shown(stored).get("heartbeat_url"), stored.get("heartbeat_url"), "heartbeat_url"
+    )
+    return structs.replace(sent, heartbeat_url=url)
+
+
+SETTINGS = replace(crud_of(KIND, MaskedRuleStore(KIND.name, _shown, _restored)), allow=_check)
 SETTINGS.declare(resource)

@@ -22,7 +22,7 @@ _FALLBACK_HINT = "the id of a receiver, a mail address, contact:ID or rota:ID"
 
 
 class NotificationSettings(ConfigObject, kw_only=True):
-    """Site-wide notification settings: the console URL for links, and the fallback recipients."""
+    """Site-wide notification settings: the console URL for links, the fallback recipients and the heartbeat URL."""
 
     id: Annotated[str, Meta(description="Always default: a site has one item of this kind.")]
     console_url: Annotated[
@@ -35,10 +35,18 @@ class NotificationSettings(ConfigObject, kw_only=True):
     fallback: Annotated[
         list[str],
         Meta(
-            description=f"Who is notified when a rule reaches nobody. One per line: {_FALLBACK_HINT}.",
+            description="Who is notified when a rule reaches nobody, or Canopsis is down. "
+            f"One per line: {_FALLBACK_HINT}.",
             max_length=MAX_ADDRESSES,
         ),
     ] = msgspec.field(default_factory=list)
+    heartbeat_url: Annotated[
+        str,
+        Meta(
+            description="Called once a minute while the site works, so that an outside service notices when it stops.",
+            max_length=1000,
+        ),
+    ] = ""
 
     def check(self) -> None:
         if self.id != DEFAULT:
@@ -62,4 +70,5 @@ KIND: ConfigKind[NotificationSettings] = ConfigKind(
     NotificationSettings,
     noun="set of notification settings",
     columns=("console_url", "fallback"),
+    secrets=("heartbeat_url",),
 )

@@ -27,6 +27,10 @@ AUTOSTART = "CANOPSIS_AUTOSTART"
 
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 _KEEPER = "canopsis.cli.keeper"
+_RUNS_WATCHDOG = "CANOPSIS_KEEPER_RUNS_WATCHDOG"
+"""Set in the keeper's environment. The keeper of an earlier release lacks it, and is replaced."""
+
+WATCHDOG_COMMAND = ("watchdog", "run")
 
 UMASK = 0o027
 """Restricts log files to the site's user and group, because they may contain sensitive data."""
@@ -42,16 +46,17 @@ def answers(prefix: Prefix) -> bool:
 
 
 def ensure(prefix: Prefix, say: ProgressCallback, *, everything: bool) -> bool:
-    """Start supervisord and its watchdog (the keeper) if needed. Return whether supervisord had to be started.
+    """Start supervisord and its keeper if needed. Return whether supervisord had to be started.
 
     With ``everything``, supervisord also starts all of its programs. Orphans of an earlier supervisord are stopped
     first, so that nothing runs twice. Raises SiteError if supervisord fails to start.
     """
-    if answers(prefix) and keepers(prefix):
+    if answers(prefix) and _has_current_keeper(prefix):
         return False
     with _lock(prefix, say):
         fresh = _start(prefix, say, everything=everything)
-        if not keepers(prefix):
+        if not _has_current_keeper(prefix):
+            processes.end([keeper.pid for keeper in keepers(prefix)], signal.SIGTERM, _START_TIMEOUT)
             _spawn_keeper(prefix)
         return fresh
 
@@ -74,7 +79,7 @@ def shutdown(prefix: Prefix, say: ProgressCallback) -> bool:
     """Stop supervisord, its programs and any orphaned processes. Return whether anything was running."""
     with _lock(prefix, say):
         # Stop the keeper first, so that it does not restart supervisord.
-        processes.end([keeper.pid for keeper in keepers(prefix)], signal.SIGTERM, _START_TIMEOUT)
+        processes.end([each.pid for each in (*keepers(prefix), *watchdogs(prefix))], signal.SIGTERM, _START_TIMEOUT)
         was_running = running(prefix) is not None
         settle(prefix, say)
         if answers(prefix):
@@ -114,9 +119,19 @@ def all_running(prefix: Prefix) -> list[Process]:
 
 
 def keepers(prefix: Prefix) -> list[Process]:
-    """Return the watchdog processes that restart this installation's supervisord if it is killed."""
+    """Return the processes that restart this installation's supervisord if it is killed."""
     found = (p for p in processes.all_processes() if p.command[1:3] == ("-m", _KEEPER))
     return [p for p in found if any(_is_same_file(p, value, prefix.path) for value in p.command[3:])]
+
+
+def watchdogs(prefix: Prefix) -> list[Process]:
+    """Return this installation's ``canopsis watchdog run`` processes. There should be at most one."""
+    found = (p for p in processes.all_processes() if p.command[-2:] == WATCHDOG_COMMAND and VARIABLE in p.environment)
+    return [p for p in found if _is_same_file(p, p.environment[VARIABLE], prefix.path)]
+
+
+def _has_current_keeper(prefix: Prefix) -> bool:
+    return any(_RUNS_WATCHDOG in keeper.environment for keeper in keepers(prefix))
 
 
 def _is_supervisord_of(process: Process, prefix: Prefix) -> bool:
@@ -179,12 +194,12 @@ def _startup_state(process: subprocess.Popen[bytes], prefix: Prefix) -> str:
 
 
 def _spawn_keeper(prefix: Prefix) -> None:
-    """Start the watchdog for supervisord as a detached process."""
+    """Start the keeper as a detached process."""
     with open(prefix.log / "keeper.log", "a", opener=_private_opener) as log:
         subprocess.run(
             ["setsid", "--fork", sys.executable, "-m", _KEEPER, str(prefix.path)],
             cwd=prefix.path,
-            env=_environment(prefix, everything=True),
+            env=_environment(prefix, everything=True) | {_RUNS_WATCHDOG: "1"},
             stdin=subprocess.DEVNULL,
             stdout=log,
             stderr=log,

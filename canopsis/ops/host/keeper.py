@@ -1,4 +1,4 @@
-"""The keeper: a watchdog that restarts a killed supervisord and periodically records the host's resource usage."""
+"""The keeper restarts a killed supervisord, runs the watchdog, and periodically records the host's resource usage."""
 
 from __future__ import annotations
 
@@ -45,8 +45,8 @@ def supervise(prefix: Prefix, say: ProgressCallback, pause: float = PAUSE) -> No
 def measure(prefix: Prefix, say: ProgressCallback, stop: threading.Event, every: float = MEASUREMENT_INTERVAL) -> None:
     """Run ``canopsis forecast --record`` periodically until ``stop`` is set. Log a failure when its reason changes.
 
-    This runs in supervisord's watchdog process, which every host has. Measuring is left to a subprocess, because the
-    watchdog must not crash, and still runs its old code after an upgrade.
+    This runs in the keeper, which every host has. Measuring is left to a subprocess, because the keeper must not
+    crash, and still runs its old code after an upgrade.
     """
     last_error = ""
     while not stop.wait(every):
@@ -56,16 +56,44 @@ def measure(prefix: Prefix, say: ProgressCallback, stop: threading.Event, every:
         last_error = why
 
 
-def _record(prefix: Prefix) -> str:
+def run_watchdog(prefix: Prefix, say: ProgressCallback, stop: threading.Event, pause: float = PAUSE) -> None:
+    """Keep ``canopsis watchdog run`` running until ``stop`` is set. It exits with 0 when a new release is installed."""
+    last_error = ""
+    while not stop.wait(pause):
+        try:
+            done = subprocess.run(
+                _child_command(prefix, *daemon.WATCHDOG_COMMAND),
+                stderr=subprocess.PIPE,
+                text=True,
+                errors="replace",
+                check=False,
+            )
+            why = _error_of(done)
+        except OSError as error:
+            why = str(error)
+        if why and why != last_error:
+            say(f"the watchdog failed, and is restarted: {why}")
+        last_error = why
+
+
+def _child_command(prefix: Prefix, *arguments: str) -> list[str]:
     # The child must exit with the keeper, so that nothing writes to a stopped or removed site.
-    command = ["setpriv", "--pdeathsig", "TERM", str(prefix.path / "bin" / "canopsis"), "forecast", "--record"]
+    return ["setpriv", "--pdeathsig", "TERM", str(prefix.path / "bin" / "canopsis"), *arguments]
+
+
+def _error_of(done: subprocess.CompletedProcess[str]) -> str:
+    return (done.stderr.strip() or f"exit code {done.returncode}") if done.returncode else ""
+
+
+def _record(prefix: Prefix) -> str:
+    command = _child_command(prefix, "forecast", "--record")
     try:
         done = subprocess.run(
             command, capture_output=True, text=True, errors="replace", timeout=MEASUREMENT_INTERVAL / 2, check=False
         )
     except (OSError, subprocess.TimeoutExpired) as error:
         return str(error)
-    return (done.stderr.strip() or f"exit code {done.returncode}") if done.returncode else ""
+    return _error_of(done)
 
 
 def _await_exit(prefix: Prefix) -> float:

@@ -80,7 +80,7 @@ def _stop_together(wave: Iterable[Process], files: Mapping[str, ProgramFile]) ->
     """Send each process its configured stop signal, and kill those that do not exit within the stop timeout."""
     by_signal: dict[signal.Signals, list[Process]] = {}
     for process in wave:
-        by_signal.setdefault(_signal(files.get(_name(process), _UNKNOWN)), []).append(process)
+        by_signal.setdefault(files.get(_name(process), _UNKNOWN).signal, []).append(process)
     survivors: list[int] = []
     for stop_signal, group in by_signal.items():
         timeout = max(_stop_timeout(_name(process), files) for process in group)
@@ -91,8 +91,3 @@ def _stop_together(wave: Iterable[Process], files: Mapping[str, ProgramFile]) ->
 def _stop_timeout(name: str, files: Mapping[str, ProgramFile]) -> float:
     wait = files.get(name, _UNKNOWN).stop_wait
     return max(wait, _MIN_SERVER_STOP_SECONDS) if name in _STOPPED_LAST else wait
-
-
-def _signal(program: ProgramFile) -> signal.Signals:
-    name = f"SIG{program.stop_signal}"
-    return signal.Signals[name] if name in signal.Signals.__members__ else signal.SIGTERM

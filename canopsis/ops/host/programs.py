@@ -6,6 +6,7 @@ import configparser
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from pathlib import Path
+from signal import Signals
 
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.config_files.ini import suggest_names
@@ -32,6 +33,11 @@ class ProgramFile:
     stop_signal: str = "TERM"
     stop_wait: float = 10.0
     log: str = ""
+
+    @property
+    def signal(self) -> Signals:
+        """The signal that stops it."""
+        return Signals.__members__.get(f"SIG{self.stop_signal}", Signals.SIGTERM)
 
 
 def read_all(prefix: Prefix) -> dict[str, ProgramFile]:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import os
+import signal
 import time
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from canopsis.errors import SiteError
-from canopsis.ops.host import daemon, orphans, programs
+from canopsis.ops.host import daemon, orphans, processes, programs
 from canopsis.ops.host.daemon import ProgressCallback
 from canopsis.ops.host.probes import Probe, probe_of
 from canopsis.ops.host.programs import ProgramFile
@@ -106,6 +109,19 @@ def restart(
     for outcome in stop(prefix, service, say):
         say(outcome.text)
     return start(prefix, service, say, timeout)
+
+
+def recycle(prefix: Prefix, name: str) -> None:
+    """End a running program, which supervisord then starts again. Raises SiteError.
+
+    Unlike ``restart``, this cannot leave the program stopped if the caller is killed halfway.
+    """
+    file, program = programs.read_all(prefix).get(name), Supervisor(prefix.socket).program(name)
+    if file is None or program.state != RUNNING:
+        return
+    if processes.end([program.pid], file.signal, file.stop_wait):
+        with suppress(ProcessLookupError):
+            os.killpg(program.pid, signal.SIGKILL)
 
 
 def status(prefix: Prefix, service: str | None = None) -> list[ProgramState]:

@@ -1,4 +1,4 @@
-/** The site-wide settings of notifications: the address in links, and the fallback recipients. */
+/** The site-wide settings of notifications: the address in links, the fallback recipients and the heartbeat URL. */
 import { call, get } from "../base/api.js";
 import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
@@ -8,9 +8,38 @@ import { recipientsInWords, useDirectory } from "../on_call/directory.js";
 import { ask } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 
-/** @typedef {{console_url?: string, fallback?: string[], description?: string}} Settings */
+/** @typedef {{console_url?: string, fallback?: string[], heartbeat_url?: string, description?: string}} Settings */
 
+export const SETTINGS = "/api/v1/notification-settings";
 const ID = "default";
+
+/**
+ * Opens the form of the settings, and calls `done` once they are saved.
+ * @param {string} title @param {() => unknown} done
+ */
+export async function askForSettings(title, done) {
+  /** @type {Settings} */
+  const settings = (await get(SETTINGS)).data[0] ?? {};
+  const itemPath = pathOfOne(SETTINGS);
+  const save = async (/** @type {Settings} */ values) => {
+    await call("PUT", placeOf(itemPath, ID), { body: { description: settings.description, ...values } });
+    say({ text: t("Settings saved") });
+    done();
+  };
+  const fields = operation("PUT", itemPath)?.body?.properties ?? {};
+  const ownAddress = `${location.origin}${location.pathname}`;
+  const properties = {
+    console_url: { ...fields.console_url, title: "Console address", "x-offer": ownAddress },
+    fallback: {
+      ...fields.fallback,
+      title: "Fallback recipients",
+      description: t("Who is notified when a rule reaches nobody, or Canopsis is down."),
+      "x-addresses": "fixed",
+    },
+    heartbeat_url: { ...fields.heartbeat_url, title: "Heartbeat URL" },
+  };
+  ask(title, { properties }, save, { value: settings, button: t("Save") });
+}
 
 /** @param {{screen: import("../screens.js").Screen}} props */
 export function NotificationSettings({ screen }) {
@@ -19,27 +48,8 @@ export function NotificationSettings({ screen }) {
   const load = () => get(screen.path).then(({ data }) => setSettings(data[0] ?? {}), complain);
   useEffect(() => void load(), []);
 
-  const itemPath = pathOfOne(screen.path);
-  const put = operation("PUT", itemPath);
-  const save = async (/** @type {Settings} */ values) => {
-    await call("PUT", placeOf(itemPath, ID), { body: { description: settings?.description, ...values } });
-    say({ text: t("Settings saved") });
-    load();
-  };
-  const edit = () => {
-    const fields = put?.body?.properties ?? {};
-    const ownAddress = `${location.origin}${location.pathname}`;
-    const properties = {
-      console_url: { ...fields.console_url, title: "Console address", "x-offer": ownAddress },
-      fallback: {
-        ...fields.fallback,
-        title: "Fallback recipients",
-        description: t("Who is notified when a rule reaches nobody."),
-        "x-addresses": "fixed",
-      },
-    };
-    ask(t(screen.title), { properties }, save, { value: settings ?? {}, button: t("Save") });
-  };
+  const put = operation("PUT", pathOfOne(screen.path));
+  const edit = () => askForSettings(t(screen.title), load).catch(complain);
 
   return html`<main class="things">
     <div class="tools"><h1>${t(screen.title)}</h1>
@@ -51,7 +61,9 @@ export function NotificationSettings({ screen }) {
         <tr><th scope="row">${t("Console address")}</th>
           <td>${settings.console_url || t("Not set. Links in messages use the address from the deployment.")}</td></tr>
         <tr><th scope="row">${t("Fallback recipients")}</th>
-          <td>${recipientsInWords(settings.fallback ?? []) || t("Not set. If a rule reaches nobody, no one else is notified.")}</td></tr>
+          <td>${recipientsInWords(settings.fallback ?? []) || t("Not set. Nobody is notified when a rule reaches nobody, or Canopsis is down.")}</td></tr>
+        <tr><th scope="row">${t("Heartbeat URL")}</th>
+          <td>${settings.heartbeat_url || t("Not set. If all hosts of Canopsis fail, nobody notices.")}</td></tr>
       </tbody></table>
     </section>`
     }

@@ -8,7 +8,7 @@ import { Store, useStore } from "../base/store.js";
 import { t } from "../base/text.js";
 
 const PATH = "/api/v1/setup";
-export const STEP_NAMES = ["tool", "hosts", "channel", "people", "rule", "test"];
+export const STEP_NAMES = ["tool", "hosts", "channel", "people", "rule", "fallback", "test"];
 
 /** @type {Store<Record<string, boolean> | null>} */
 export const progress = new Store(/** @type {Record<string, boolean> | null} */ (null));

@@ -7,6 +7,7 @@ import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
 import { begin as importHosts, IMPORTS } from "../entities/import.js";
 import { askForNew } from "../lists/list.js";
+import { askForSettings, SETTINGS } from "../lists/notification_settings.js";
 import { loadDirectory } from "../on_call/directory.js";
 import { open } from "../ui/dialog.js";
 import { complain } from "../ui/toast.js";
@@ -67,6 +68,15 @@ const steps = () => [
     title: "Decide who is notified",
     about: { label: "A rule says which alarms reach whom, and who is next if nobody acknowledges." },
     actions: [{ label: t("Add a rule"), path: RULES, start: askForRule }],
+  },
+  {
+    name: "fallback",
+    title: "Choose a fallback",
+    about: {
+      label:
+        "They are notified when a rule reaches nobody, or Canopsis is down. A heartbeat URL lets an outside service watch Canopsis too.",
+    },
+    actions: [{ label: t("Set the fallback"), path: SETTINGS, start: () => askForSettings(t("Choose a fallback"), loadProgress) }],
   },
   {
     name: "test",

@@ -6,7 +6,7 @@ import pytest
 
 from canopsis.cli import rules as rules_command
 from canopsis.store import rules
-from tests.support.config_site import send, write_client_conf
+from tests.support.config_site import export, send, write_client_conf
 
 PATH = "/api/v1/notification-settings"
 SETTINGS = f"{PATH}/default"
@@ -32,6 +32,7 @@ def test_only_an_admin_changes_the_settings(web):
         ({"id": "other"}, "id", "default"),
         ({"console_url": "canopsis.example.org"}, "console_url", "https://canopsis.example.org/console"),
         ({"console_url": "https://canopsis.example.org/console?screen=alarms"}, "console_url", "without a user, ?"),
+        ({"heartbeat_url": "checks.example.org/ping"}, "heartbeat_url", "http:// or https://"),
         ({"fallback": ["alarm:team"]}, "fallback[0]", "does not depend on the alarm"),
         ({"fallback": ["two words"]}, "fallback[0]", "contact:ID or rota:ID"),
         ({"fallback": ["rota:night"]}, "fallback[0]", "a rota that exists"),
@@ -67,3 +68,14 @@ def test_the_settings_are_applied_after_what_they_name_and_pruned_before_it(web,
 
     pruned = send(web, "apply", [], prune=True, kinds=[item["kind"] for item in items])
     assert (pruned.applied, len(pruned.changes)) == (True, 3)
+
+
+def test_the_heartbeat_url_is_masked_and_survives_an_edit_of_other_settings(web, site_db):
+    url = "https://checks.example.org/ping/s3cret"
+    assert web.call("PUT", SETTINGS, "admin", {"heartbeat_url": url}).status == 201
+    shown = web.get(SETTINGS).json["data"][0]["heartbeat_url"]
+    assert shown == "https://checks.example.org/********"
+    assert web.call("PUT", SETTINGS, "admin", {"heartbeat_url": shown, "description": "edited"}).status == 200
+    assert rules.get(site_db, "notification-settings", "default")["heartbeat_url"] == url
+    assert ("s3cret" in export(web), "s3cret" in export(web, secrets=True)) == (False, True)
+    assert b"s3cret" not in web.get("/api/v1/audit", "admin").data

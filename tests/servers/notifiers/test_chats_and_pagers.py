@@ -7,6 +7,9 @@ from dataclasses import replace
 import pytest
 
 from canopsis.core.notifications.context import MessageContext
+from canopsis.core.watchdog.findings import SITE
+from canopsis.core.watchdog.messages import outage_message
+from canopsis.core.watchdog.outages import Outage
 from canopsis.notifiers.notifier import MASK, notifier_of
 from tests.support.messages import (
     ACK_LINK,
@@ -50,6 +53,16 @@ def test_readers_see_each_sort_of_message_and_its_link(kind, service):
             assert KEY not in send(kind, sent, service.settings())
             assert [each for each in wanted if each not in service.shown] == [], sort
             assert [each.replace("%28", "(").replace("%29", ")") for each in service.links] == [LINK][: len(sent.link)]
+
+
+@of()
+def test_readers_see_what_the_watchdog_reports(kind, service):
+    outage = Outage(key=SITE, began_at=0.0, details=["mongodb does not answer"])
+    send(kind, outage_message(outage, host="h1", destination=kind, now=120.0), service.settings())
+    assert "Canopsis is down" in service.shown
+    assert "mongodb does not answer" in service.shown
+    outage.has_ended, outage.recovered_at = True, 180.0
+    send(kind, outage_message(outage, host="h1", destination=kind, now=210.0), service.settings())
 
 
 @of()

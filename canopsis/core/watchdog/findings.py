@@ -1,0 +1,135 @@
+"""Turns the site's status into the watchdog's findings."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from canopsis.core.health import program_of
+
+SITE = "site"
+"""The key of findings that stop the whole site. The key of a failed host is ``host:NAME``."""
+
+MAX_STALL = 30.0
+"""Seconds that an accepted probe event, or the batch of a running engine, may go without any progress."""
+
+PROBE_INTERVAL = 60.0
+"""Seconds between probe events while none gets through."""
+
+_SENDER = "notification_sender"
+_LOGS = "see: service amqp2engines status, and var/log/engines/"
+
+Status = Mapping[str, Any]
+"""The response of ``GET /api/v1/status``."""
+
+
+@dataclass(slots=True)
+class Findings:
+    """The result of one check.
+
+    Attributes:
+        failures: What is broken and what to do, by the key of the site or of a host.
+        unresponsive: The supervisord programs of this host that are frozen or stuck.
+        events_pass: Whether a worker has processed events since the previous check.
+    """
+
+    failures: dict[str, list[str]] = field(default_factory=dict)
+    unresponsive: set[str] = field(default_factory=set)
+    events_pass: bool = False
+
+    def add(self, key: str, text: str) -> None:
+        self.failures.setdefault(key, []).append(text)
+
+
+def host_key(host: str) -> str:
+    return f"host:{host}"
+
+
+class Inspector:
+    """Compares successive statuses, because a stuck engine still sends heartbeats. Times are monotonic seconds."""
+
+    def __init__(self, host: str) -> None:
+        self._host = host
+        self._counts: dict[str, int] = {}
+        """The number of events that each instance had received at the previous check."""
+        self._progress_at: dict[str, float] = {}
+        self._waiting_since: float | None = None
+        """When the first probe event was accepted, since events last passed."""
+        self._probed_at = float("-inf")
+
+    def inspect(self, status: Status, now: float) -> Findings:
+        findings = Findings()
+        instances = [each for each in status["engines"] if not each.get("ended")]
+        progressing = self._track_progress(instances, now)
+        findings.events_pass = any(each["_id"] in progressing and each.get("partitions") for each in instances)
+        if findings.events_pass:
+            self._waiting_since = None
+
+        for problem in status["problems"]:
+            if problem["severity"] == "down":
+                findings.add(SITE, f"{problem['where']}: {problem['what']}; {problem['todo']}".removesuffix("; "))
+
+        servers = {each["name"]: each["reachable"] and not each["blocked"] for each in status["servers"]}
+        # Engines wait for these servers, so they make no progress without them.
+        can_progress = bool(servers.get("mongodb") and servers.get("rabbitmq-server"))
+        for instance in instances:
+            self._inspect_instance(instance, findings, can_progress=can_progress, now=now)
+        if can_progress:
+            _inspect_senders(instances, findings)
+
+        is_stalled = self._waiting_since is not None and now - self._waiting_since >= MAX_STALL
+        if is_stalled and SITE not in findings.failures:
+            findings.add(SITE, f"events are accepted, but no worker processes them; {_LOGS}")
+        return findings
+
+    def needs_probe(self, findings: Findings, now: float) -> bool:
+        """Return whether to send an event, to tell an idle site from a stuck one."""
+        if findings.events_pass:
+            return False
+        return self._waiting_since is None or now - self._probed_at >= PROBE_INTERVAL
+
+    def note_accepted_probe(self, now: float) -> None:
+        self._probed_at = now
+        if self._waiting_since is None:
+            self._waiting_since = now
+
+    def _track_progress(self, instances: Sequence[Mapping[str, Any]], now: float) -> set[str]:
+        """Return the ids of the instances that have received events since the previous check."""
+        before = self._counts
+        self._counts = {
+            each["_id"]: sum(tally["in"] for tally in each.get("counters", {}).values()) for each in instances
+        }
+        # A restart resets the count, which is no evidence that events pass.
+        progressing = {name for name, count in self._counts.items() if count > before.get(name, count)}
+        self._progress_at = {
+            name: self._progress_at[name] if count == before.get(name) else now for name, count in self._counts.items()
+        }
+        return progressing
+
+    def _inspect_instance(
+        self, instance: Mapping[str, Any], findings: Findings, *, can_progress: bool, now: float
+    ) -> None:
+        host, program = instance["host"], program_of(instance)
+        is_frozen = not instance["alive"]
+        stuck_beats = instance.get("stuck_beats", ())
+        has_stuck_batch = min(instance.get("waited", 0.0), now - self._progress_at[instance["_id"]]) >= MAX_STALL
+        is_stuck = can_progress and (has_stuck_batch or bool(stuck_beats))
+
+        if is_frozen:
+            todo = f"if the host is gone for good: canopsis engine forget {host}"
+            findings.add(host_key(host), f"{program} on {host} stopped reporting; on that host, {_LOGS}; {todo}")
+        elif is_stuck:
+            findings.add(host_key(host), f"{program} on {host} is stuck; on that host, {_LOGS}")
+        if host == self._host and (is_frozen or is_stuck):
+            findings.unresponsive.add(program)
+
+
+def _inspect_senders(instances: Sequence[Mapping[str, Any]], findings: Findings) -> None:
+    """Find senders that run, but send nothing."""
+    senders = [each for each in instances if each["alive"] and _SENDER in each.get("engines", ())]
+    # Another host takes over from a stuck sender. One whose beat fails with an error keeps its lease.
+    able_to_take_over = [each for each in senders if _SENDER not in each.get("stuck_beats", ())]
+    for sender in able_to_take_over or senders:
+        if error := sender.get("beats", {}).get(_SENDER):
+            findings.add(SITE, f"{program_of(sender)} on {sender['host']} sends no notifications: {error}; {_LOGS}")

@@ -1,0 +1,90 @@
+"""The watchdog's messages. They look like those about an alarm, so that every notifier can deliver them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.change import display_name
+from canopsis.core.alarms.muting import OPENED
+from canopsis.core.entities.entity import id_of
+from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.notifications.happenings import RESOLVED, TEST
+from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.outgoing import notification_id
+from canopsis.core.status import OFF, ONGOING
+from canopsis.core.watchdog.findings import SITE
+from canopsis.core.watchdog.outages import Outage
+
+RULE = "(watchdog)"
+"""The rule id in the watchdog's messages. No real rule can have this id."""
+
+MAX_DETAILS = 8
+
+_OK, _WARNING, _CRITICAL = 0, 1, 2
+
+
+def outage_message(outage: Outage, *, host: str, destination: str, now: float) -> Message:
+    """Return the message about the beginning of an outage or, once it has ended, about its end."""
+    details = [f"- {line}" for line in outage.details[:MAX_DETAILS]]
+    failed_host = outage.key.partition(":")[2]
+    if outage.has_ended:
+        state = _OK
+        subject = "Resolved: Canopsis works again" + ("" if outage.key == SITE else f" on {failed_host}")
+        lines = [f"Seen from {host}. The last problems were:", *details]
+    elif outage.key == SITE:
+        state, subject = _CRITICAL, "CRITICAL Canopsis is down: problems may page nobody"
+        lines = [
+            f"Seen from {host}:",
+            *details,
+            f"Run canopsis doctor on {host}. Meanwhile, watch your tools directly.",
+        ]
+    else:
+        state, subject = _WARNING, f"WARNING Canopsis has failed on {failed_host}"
+        lines = ["The site still processes events and sends notifications.", *details]
+
+    happened = RESOLVED if outage.has_ended else OPENED
+    alarm = _alarm(host, outage.key, state=state, began_at=outage.began_at, lines=[*lines, *outage.actions])
+    alarm.updated = outage.recovered_at or outage.began_at
+    message = _message(alarm, happened, subject=subject, destination=destination, now=now)
+    return replace(message, ticket=outage.tickets.get(destination))
+
+
+def sample_message(*, host: str, destination: str, now: float) -> Message:
+    lines = [f"This is a test of the watchdog on {host}: nothing is wrong."]
+    alarm = _alarm(host, TEST, state=_CRITICAL, began_at=now, lines=lines)
+    return _message(alarm, TEST, subject="Test of the Canopsis watchdog", destination=destination, now=now)
+
+
+def _alarm(host: str, key: str, *, state: int, began_at: float, lines: Sequence[str]) -> Alarm:
+    alarm_id = notification_id(RULE, host, key, str(began_at))
+    return Alarm(
+        id=alarm_id,
+        display_name=display_name(alarm_id),
+        open=bool(state),
+        entity_id=id_of("Canopsis"),
+        source_type="component",
+        connector="canopsis",
+        connector_name="watchdog",
+        component="Canopsis",
+        state=state,
+        status=ONGOING if state else OFF,
+        output="\n".join(lines),
+        created=began_at,
+        updated=began_at,
+        last_event=began_at,
+    )
+
+
+def _message(alarm: Alarm, happened: str, *, subject: str, destination: str, now: float) -> Message:
+    kind = {OPENED: "opened", RESOLVED: "resolved"}.get(happened, "changed")
+    return Message(
+        id=notification_id(alarm.id, happened, destination),
+        rule=RULE,
+        happened=(happened,),
+        subject=subject,
+        body=None,
+        alert=snapshot_alert(alarm) | {"kind": kind, "timestamp": now},
+        destination=f"receiver:{destination}",
+    )

@@ -1,0 +1,94 @@
+"""Adds up the findings of successive checks to outages, each with one beginning and one end."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+import msgspec
+
+from canopsis.core.notifications.message import FiledTicket
+from canopsis.core.watchdog.findings import SITE
+
+REPORT_AFTER = 120.0
+"""Seconds that failures must add up to before they are reported. An update or a failover takes less."""
+
+END_AFTER = 30.0
+"""Seconds without a failure after which an outage has ended. A shorter break does not restart its clock."""
+
+MAX_STEP = 60.0
+"""One check counts for at most this many seconds, so that a suspended host does not wake up to an outage."""
+
+
+class Outage(msgspec.Struct, kw_only=True):
+    """A failure of the site or of one host. Times are seconds since the epoch.
+
+    Attributes:
+        key: What has failed, as in ``Findings.failures``.
+        details: What was broken at the latest failed check, and what to do.
+        recovered_at: The first good check since the latest failed one.
+        has_ended: Whether the recovery has lasted.
+        is_reported: Whether this host has tried to report it, and so must report its end.
+        finished: The destinations that have accepted the current message, or rejected it for good.
+        has_reached_somebody: Whether a destination has accepted a message about it.
+        retry_at: When the other destinations are tried again.
+        tickets: The tickets that its first message opened, by destination.
+        actions: What the watchdog has done about it, as sentences.
+    """
+
+    key: str
+    began_at: float
+    details: list[str]
+    failing_seconds: float = 0.0
+    healthy_seconds: float = 0.0
+    recovered_at: float | None = None
+    has_ended: bool = False
+    is_reported: bool = False
+    finished: list[str] = []
+    has_reached_somebody: bool = False
+    retry_at: float = 0.0
+    tickets: dict[str, FiledTicket] = {}
+    actions: list[str] = []
+
+    @property
+    def is_due(self) -> bool:
+        """Whether it is failing now, and has failed for long enough to be reported."""
+        return self.recovered_at is None and self.failing_seconds >= REPORT_AFTER
+
+
+def update_outages(
+    outages: list[Outage], failures: Mapping[str, list[str]], *, elapsed: float, now: float
+) -> list[Outage]:
+    """Apply one check, made ``elapsed`` seconds after the previous one. Return the outages that still matter."""
+    elapsed = min(elapsed, MAX_STEP)
+    site_is_down = SITE in failures
+    ongoing = {outage.key: outage for outage in outages if not outage.has_ended}
+
+    kept = []
+    for outage in outages:
+        # While the site is down, the status of a single host is unknown, and not worth a second message.
+        is_hidden = site_is_down and outage.key != SITE
+        if is_hidden or outage.has_ended:
+            pass
+        elif outage.key in failures:
+            _note_failure(outage, failures[outage.key], elapsed)
+        else:
+            _note_recovery(outage, elapsed, now)
+        if outage.is_reported or not (is_hidden or outage.has_ended):
+            kept.append(outage)
+
+    new_keys = ({SITE} if site_is_down else failures.keys()) - ongoing.keys()
+    return kept + [Outage(key=key, began_at=now, details=failures[key]) for key in sorted(new_keys)]
+
+
+def _note_failure(outage: Outage, details: list[str], elapsed: float) -> None:
+    outage.failing_seconds += elapsed
+    outage.details, outage.recovered_at, outage.healthy_seconds = details, None, 0.0
+
+
+def _note_recovery(outage: Outage, elapsed: float, now: float) -> None:
+    if outage.recovered_at is None:
+        outage.recovered_at = now
+        return
+    outage.healthy_seconds += elapsed
+    if outage.healthy_seconds >= END_AFTER:
+        outage.has_ended, outage.finished, outage.retry_at = True, [], 0.0

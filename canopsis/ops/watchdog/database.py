@@ -1,0 +1,78 @@
+"""The watchdog's optional use of the database: it refreshes its copy, and agrees with other hosts on who reports."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable
+from typing import TypeVar
+
+from canopsis.api.backend.database import MongoDatabase
+from canopsis.errors import ConfigError, StoreError
+from canopsis.ops import settings
+from canopsis.ops.prefix import Prefix
+from canopsis.ops.support.checks import account
+from canopsis.ops.watchdog.fallback import KINDS, Documents
+from canopsis.store import rules
+from canopsis.store.coordination import leases
+from canopsis.store.mongo.client import Store
+
+T = TypeVar("T")
+
+CLAIM_SECONDS = 180.0
+"""If the host that reported an outage dies, another host reports it again after this time."""
+
+REREAD_INTERVAL = 600.0
+
+_LOG = logging.getLogger(__name__)
+
+
+class OptionalDatabase:
+    """Database access that never raises. It gives up at once for the rest of a check after a failure."""
+
+    def __init__(self, prefix: Prefix, host: str) -> None:
+        self._prefix = prefix
+        self._host = host
+        self._database: MongoDatabase | None = None
+        self._versions: dict[str, int] = {}
+        self._read_at = 0.0
+
+    def read_changed_settings(self) -> Documents | None:
+        """Connect if necessary. Return the notification settings, or None if they are unchanged or unavailable."""
+        if self._database is None:
+            try:
+                # The files are read again, because the password may have been replaced.
+                service = account(self._prefix)
+                self._database = MongoDatabase(settings.storage(self._prefix, service)) if service else None
+            except ConfigError as error:
+                _LOG.debug("no database: %s", error)
+        # A restored backup can have other settings under the same version numbers.
+        if time.monotonic() - self._read_at > REREAD_INTERVAL:
+            self._versions = {}
+        found = self._ask(lambda db: rules.changed(db, [kind.name for kind in KINDS], self._versions))
+        if found is None:
+            return None
+        self._versions, self._read_at = dict(found.versions), time.monotonic()
+        return found.of_kind
+
+    def claim(self, key: str) -> bool:
+        """Return whether this host may report an outage. Without the database, every host does."""
+        return self._ask(lambda db: leases.take(db, f"watchdog:{key}", self._host, CLAIM_SECONDS)) is not False
+
+    def release(self, key: str) -> None:
+        self._ask(lambda db: leases.release(db, f"watchdog:{key}", self._host))
+
+    def close(self) -> None:
+        if self._database is not None:
+            self._database.close()
+        self._database = None
+
+    def _ask(self, function: Callable[[Store], T]) -> T | None:
+        if self._database is None:
+            return None
+        try:
+            return self._database.ask(function)
+        except StoreError as error:
+            _LOG.debug("no database: %s", error)
+            self.close()
+            return None

@@ -1,0 +1,99 @@
+"""Reaches the site's fallback recipients from a copy of their settings, without the database or the broker."""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import Any
+
+from canopsis.core.notifications import directory, mail_server, notification_settings, receiver
+from canopsis.core.notifications.directory import Audience, Directory
+from canopsis.core.notifications.message import FiledTicket, Message
+from canopsis.core.notifications.notification_settings import DEFAULT, NO_SETTINGS, NotificationSettings
+from canopsis.core.on_call import contact
+from canopsis.core.on_call.addresses import address_of
+from canopsis.errors import CanopsisError, DeliveryError, bounded
+from canopsis.notifiers.notifier import Receipt, TicketReceipt, notifier_of
+from canopsis.store.live_rules import parse_usable
+
+KINDS = (*directory.KINDS, mail_server.KIND)
+
+Documents = Mapping[str, Sequence[Mapping[str, Any]]]
+"""Stored configuration items, by kind."""
+
+_LOG = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True, slots=True)
+class DeliveryOutcome:
+    """The result of one attempt. ``text`` is the receipt or the error."""
+
+    is_delivered: bool
+    text: str
+    may_retry: bool = False
+    ticket: FiledTicket | None = None
+
+
+def select_needed(documents: Documents) -> dict[str, list[dict[str, Any]]]:
+    """Return the items that the watchdog needs. The copy holds secrets, so it leaves out all others."""
+    settings_kind, receiver_kind = notification_settings.KIND.name, receiver.KIND.name
+    settings = Fallback(documents).settings
+    if not settings.fallback:
+        return {settings_kind: [dict(each) for each in documents[settings_kind]]} if settings.heartbeat_url else {}
+
+    addresses = set(settings.fallback)
+    kinds = {settings_kind, receiver_kind, mail_server.KIND.name}
+    if any(address_of(text).kind not in ("mail", "receiver") for text in settings.fallback):
+        # Who is on call depends on the time of the outage.
+        kinds = {kind.name for kind in KINDS}
+        addresses.update(text for person in documents[contact.KIND.name] for text in person.get("to", ()))
+    return {
+        kind: [dict(each) for each in documents[kind] if kind != receiver_kind or each.get("id") in addresses]
+        for kind in sorted(kinds)
+    }
+
+
+class Fallback:
+    """The fallback recipients, and the means to notify them."""
+
+    def __init__(self, documents: Documents) -> None:
+        self._documents = documents
+        self._items = {kind.name: dict(parse_usable(kind, documents.get(kind.name, ()))) for kind in directory.KINDS}
+        self._directory = Directory.of(self._items)
+        self.settings: NotificationSettings = self._items[notification_settings.KIND.name].get(DEFAULT, NO_SETTINGS)
+
+    def audience(self, now: float) -> Audience:
+        return self._directory.audience(self.settings.fallback, (), now)
+
+    def send(self, destinations: Sequence[str], message_for: Callable[[str], Message]) -> dict[str, DeliveryOutcome]:
+        """Deliver a message to each destination. They run in parallel, so a dead one does not delay the others."""
+        with ThreadPoolExecutor(max(1, len(destinations))) as pool:
+            attempts = {name: pool.submit(self._deliver, name, message_for(name)) for name in destinations}
+
+        outcomes = {}
+        for name, attempt in attempts.items():
+            error = attempt.exception()
+            if error is None:
+                result = attempt.result()
+                receipt, ticket = (
+                    (result.receipt, result.ticket) if isinstance(result, TicketReceipt) else (result, None)
+                )
+                outcomes[name] = DeliveryOutcome(True, bounded(receipt), ticket=ticket)
+            elif isinstance(error, CanopsisError):
+                # A missing mail server or a wrong setting can still be corrected.
+                may_retry = error.again if isinstance(error, DeliveryError) else True
+                outcomes[name] = DeliveryOutcome(False, bounded(str(error)), may_retry)
+            else:
+                _LOG.error("the notifier of %s failed", name, exc_info=error)
+                outcomes[name] = DeliveryOutcome(False, f"the notifier failed with {type(error).__name__}", True)
+        return outcomes
+
+    def _deliver(self, name: str, message: Message) -> Receipt | TicketReceipt:
+        target = receiver.mailbox(name) if "@" in name else self._items[receiver.KIND.name][name]
+        notifier = notifier_of(target.notifier)
+        return notifier.deliver(message, notifier.read(target.settings).completed(self._look_up))
+
+    def _look_up(self, kind: str, item_id: str) -> Mapping[str, Any] | None:
+        return next((each for each in self._documents.get(kind, ()) if each.get("id") == item_id), None)

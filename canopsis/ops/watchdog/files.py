@@ -1,0 +1,116 @@
+"""The watchdog's private files in ``var/lib/watchdog``."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any, Generic, TypeVar
+
+import msgspec
+
+from canopsis.atomic_files import write_atomically
+from canopsis.core.notifications.wording import format_time
+from canopsis.core.watchdog.outages import Outage
+from canopsis.core.watchdog.restarts import RestartPolicy
+from canopsis.errors import SiteError
+from canopsis.ops.prefix import Prefix
+
+T = TypeVar("T")
+
+MAX_PAUSE = 86_400.0
+
+COMMAND_PAUSE = 4 * 3600.0
+"""The limit of the pause of a command that stops the site, in case that command hangs or is killed."""
+
+_LOG = logging.getLogger(__name__)
+
+
+class Memory(msgspec.Struct, kw_only=True):
+    """What a restarted watchdog must know, so that it neither repeats a message nor forgets an outage's end."""
+
+    outages: list[Outage] = []
+    restarts: RestartPolicy = msgspec.field(default_factory=RestartPolicy)
+
+
+class Pause(msgspec.Struct, kw_only=True):
+    """Planned work, during which the watchdog neither reports nor restarts. Times are seconds since the epoch."""
+
+    author: str = ""
+    reason: str = ""
+    until: float = 0.0
+
+    def describe(self) -> str:
+        return f"until {format_time(self.until, None)} by {self.author}" + (f": {self.reason}" if self.reason else "")
+
+
+class JsonFile(Generic[T]):
+    """A file that only the site's user can read. It does not exist while it has nothing to hold."""
+
+    def __init__(self, prefix: Prefix, name: str, kind: type[T]) -> None:
+        self.path: Path = prefix.path / "var" / "lib" / "watchdog" / name
+        self._decoder = msgspec.json.Decoder(kind)
+        self._empty = self._decoder.decode(b"{}")
+        self._last_written: bytes | None = None
+
+    def read(self) -> T:
+        """Return the content. A damaged file counts as empty, because the watchdog must run whatever happens."""
+        try:
+            return self._decoder.decode(self.path.read_bytes())
+        except FileNotFoundError:
+            pass
+        except (OSError, msgspec.DecodeError) as error:
+            _LOG.warning("%s is ignored: %s", self.path, error)
+        return self._decoder.decode(b"{}")
+
+    def write(self, value: T) -> None:
+        """Save ``value``, unless it is what was last saved. Raises SiteError."""
+        content = msgspec.json.encode(value)
+        if content == self._last_written:
+            return
+        try:
+            if value == self._empty:
+                self.path.unlink(missing_ok=True)
+            else:
+                self.path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+                write_atomically(self.path, content)
+        except OSError as error:
+            raise SiteError(f"{self.path} cannot be written: {error.strerror}") from None
+        self._last_written = content
+
+
+def memory_file(prefix: Prefix) -> JsonFile[Memory]:
+    return JsonFile(prefix, "memory.json", Memory)
+
+
+def pause_file(prefix: Prefix) -> JsonFile[Pause]:
+    return JsonFile(prefix, "pause.json", Pause)
+
+
+def settings_file(prefix: Prefix) -> JsonFile[dict[str, list[dict[str, Any]]]]:
+    """Return the copy of the notification settings and of the fallback's receivers, as documents by kind."""
+    return JsonFile(prefix, "settings.json", dict[str, list[dict[str, Any]]])
+
+
+def active_pause(prefix: Prefix, now: float) -> Pause | None:
+    pause = pause_file(prefix).read()
+    # The upper bound ends a pause that was set while the clock ran ahead.
+    return pause if now < pause.until <= now + MAX_PAUSE else None
+
+
+@contextmanager
+def paused(prefix: Prefix, *, author: str, reason: str) -> Iterator[None]:
+    """Pause the watchdog while a command stops the site on purpose. An operator's own pause stays as it is."""
+    if active_pause(prefix, time.time()) is not None:
+        yield
+        return
+    file = pause_file(prefix)
+    with suppress(SiteError):  # A needless message is no reason to fail the command.
+        file.write(Pause(author=author, reason=reason, until=time.time() + COMMAND_PAUSE))
+    try:
+        yield
+    finally:
+        with suppress(SiteError):
+            file.write(Pause())

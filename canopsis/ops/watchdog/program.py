@@ -1,0 +1,212 @@
+"""The watchdog's main loop. It keeps its state in memory, so it also works on a full disk."""
+
+from __future__ import annotations
+
+import logging
+import socket
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from math import inf
+
+from msgspec import structs
+
+from canopsis.core.watchdog.findings import SITE, Findings, host_key
+from canopsis.core.watchdog.messages import outage_message
+from canopsis.core.watchdog.outages import Outage, update_outages
+from canopsis.core.watchdog.restarts import MAX_RESTARTS
+from canopsis.errors import ConfigError, DeliveryError, SiteError
+from canopsis.notifiers.http_call import HttpSettings, request
+from canopsis.ops import free_disk, settings
+from canopsis.ops.host import services
+from canopsis.ops.prefix import Prefix
+from canopsis.ops.watchdog import files
+from canopsis.ops.watchdog.database import OptionalDatabase
+from canopsis.ops.watchdog.fallback import Fallback, select_needed
+from canopsis.ops.watchdog.site_check import SiteCheck
+from canopsis.outbound_proxy import set_site_proxy
+
+CHECK_INTERVAL = 10.0
+HEARTBEAT_INTERVAL = 50.0
+"""The heartbeat URL is called at the first good check after this many seconds, which makes about once a minute."""
+
+RETRY_INTERVAL = 30.0
+GIVE_UP_AFTER = 86_400.0
+"""Seconds after its end for which the message about an outage is still retried."""
+
+_LOG = logging.getLogger(__name__)
+
+
+def run(prefix: Prefix, stop: threading.Event) -> None:
+    """Check the site until ``stop`` is set or another release is installed. The keeper then starts that release."""
+    release_link = prefix.path / "opt" / "canopsis" / "current"
+    release = release_link.resolve()
+    host = socket.gethostname()
+    watchdog = Watchdog(prefix, host, SiteCheck(prefix, host).run)
+    while not stop.is_set() and release_link.resolve() == release:
+        began = time.monotonic()
+        watchdog.check(monotonic=time.monotonic, clock=time.time)
+        stop.wait(began + CHECK_INTERVAL - time.monotonic())
+    watchdog.close()
+
+
+class Watchdog:
+    """The watchdog of one host. ``check_site`` takes a monotonic time, and returns what is broken."""
+
+    def __init__(self, prefix: Prefix, host: str, check_site: Callable[[float], Findings]) -> None:
+        self._prefix = prefix
+        self._host = host
+        self._check_site = check_site
+        self._database = OptionalDatabase(prefix, host)
+        self._memory_file, self._settings_file = files.memory_file(prefix), files.settings_file(prefix)
+        self._memory, self._documents = self._memory_file.read(), self._settings_file.read()
+        self._fallback = Fallback(self._documents)
+        self._checked_at: float | None = None
+        self._heartbeat_at = -inf
+        self._last_logged: dict[str, str] = {}
+
+    def close(self) -> None:
+        self._database.close()
+
+    def check(self, *, monotonic: Callable[[], float], clock: Callable[[], float]) -> None:
+        """Check the site once, then send the messages and restart the programs that are due."""
+        checked_at, began_at = monotonic(), clock()
+        findings = self._check_site(checked_at)
+        self._refresh_settings()
+        full_disks = [problem.text() for problem in free_disk.problems(self._prefix)]
+        if SITE in findings.failures:
+            findings.failures[SITE][:0] = full_disks
+
+        memory, now = self._memory, clock()
+        elapsed = 0.0 if self._checked_at is None else checked_at - self._checked_at
+        self._checked_at = checked_at
+        memory.outages = update_outages(memory.outages, findings.failures, elapsed=elapsed, now=began_at)
+        memory.restarts.observe(findings.unresponsive, disk_is_full=bool(full_disks), now=now)
+
+        is_paused = files.active_pause(self._prefix, now) is not None
+        restarts = [] if is_paused else self._plan_restarts(now)
+        for outage in list(memory.outages):
+            is_hidden = SITE in findings.failures and outage.key != SITE
+            if outage.has_ended:
+                self._report_end(outage, now)
+            elif outage.is_due and not is_paused and not is_hidden:
+                self._report_beginning(outage, now)
+        self._save()
+
+        # The message goes first, because a restart can take a minute.
+        for program in restarts:
+            _LOG.warning("restarting %s", program)
+            self._attempt(f"restarting {program}", partial(services.recycle, self._prefix, program))
+        if findings.events_pass and SITE not in findings.failures:
+            self._call_heartbeat(checked_at)
+
+    def _refresh_settings(self) -> None:
+        changed = self._database.read_changed_settings()
+        if changed is not None:
+            self._documents = select_needed(changed)
+            self._fallback = Fallback(self._documents)
+        self._attempt("reading the proxy's settings", lambda: set_site_proxy(settings.proxy(self._prefix)))
+
+    def _save(self) -> None:
+        # An outage that is not reported yet starts again, so a host that was stopped on purpose sends nothing.
+        reported = [outage for outage in self._memory.outages if outage.is_reported]
+        self._attempt(
+            "saving the state", lambda: self._memory_file.write(structs.replace(self._memory, outages=reported))
+        )
+        self._attempt("saving the fallback's settings", lambda: self._settings_file.write(self._documents))
+
+    def _plan_restarts(self, now: float) -> list[str]:
+        """Return the programs to restart now, and note them in the outage that they cause."""
+        policy, own_keys = self._memory.restarts, (SITE, host_key(self._host))
+        outage = next((each for each in self._memory.outages if each.is_due and each.key in own_keys), None)
+        suspects = policy.suspects(now)
+        if outage is None or not suspects:
+            return []
+
+        running = set()
+        with suppress(SiteError):
+            running = {each.program for each in services.status(self._prefix) if each.ok}
+        planned = []
+        for program in (name for name in suspects if name in running):
+            if policy.may_restart(program, now):
+                policy.note_restart(program, now)
+                planned.append(program)
+                action = f"The watchdog has restarted {program} on {self._host}."
+            else:
+                action = (
+                    f"The watchdog leaves {program} alone: it has restarted it {MAX_RESTARTS} times within an hour."
+                )
+            if action not in outage.actions:
+                outage.actions.append(action)
+        return planned
+
+    def _report_beginning(self, outage: Outage, now: float) -> None:
+        if not self._fallback.settings.fallback:
+            self._log_once(outage.key, f"{'; '.join(outage.details)}. This host knows no fallback to notify")
+            return
+        # This also renews the claim. Whoever becomes responsible during the outage gets the message too.
+        if not self._database.claim(outage.key) and not outage.has_reached_somebody:
+            return
+        outage.is_reported = True
+        self._send(outage, now)
+        if not outage.has_reached_somebody:
+            # Another host may be able to reach them.
+            self._database.release(outage.key)
+
+    def _report_end(self, outage: Outage, now: float) -> None:
+        is_complete = self._send(outage, now)
+        if not any(each.key == outage.key and not each.has_ended for each in self._memory.outages):
+            self._database.release(outage.key)
+        if is_complete or now - (outage.recovered_at or now) > GIVE_UP_AFTER:
+            self._memory.outages.remove(outage)
+
+    def _send(self, outage: Outage, now: float) -> bool:
+        """Send the outage's current message to those who lack it. Return whether nobody is left to try."""
+        destinations = self._fallback.audience(now).destinations
+        pending = [name for name in destinations if name not in outage.finished]
+        is_waiting = now < outage.retry_at <= now + RETRY_INTERVAL
+        if pending and not is_waiting:
+            outcomes = self._fallback.send(
+                pending, lambda name: outage_message(outage, host=self._host, destination=name, now=now)
+            )
+            outage.retry_at = now + RETRY_INTERVAL
+            for name, outcome in outcomes.items():
+                what = f"the {'end' if outage.has_ended else 'beginning'} of the outage of {outage.key}"
+                self._log_once(f"reporting to {name}", f"{what}: {outcome.text}")
+                outage.has_reached_somebody |= outcome.is_delivered
+                if not outcome.may_retry:
+                    outage.finished.append(name)
+                if outcome.ticket is not None:
+                    outage.tickets[name] = outcome.ticket
+        return all(name in outage.finished for name in destinations)
+
+    def _call_heartbeat(self, monotonic_now: float) -> None:
+        url = self._fallback.settings.heartbeat_url
+        if url and monotonic_now - self._heartbeat_at >= HEARTBEAT_INTERVAL:
+            self._heartbeat_at = monotonic_now
+            self._attempt("calling the heartbeat URL", lambda: call_heartbeat(url))
+
+    def _attempt(self, what: str, work: Callable[[], object]) -> None:
+        """Call ``work``, and log its failure instead of raising it."""
+        try:
+            work()
+        except (ConfigError, DeliveryError, SiteError) as error:
+            self._log_once(what, str(error))
+        else:
+            self._last_logged.pop(what, None)
+
+    def _log_once(self, subject: str, text: str) -> None:
+        """Log a text, unless it repeats the last one about this subject."""
+        if self._last_logged.get(subject) != text:
+            _LOG.warning("%s: %s", subject, text)
+        self._last_logged[subject] = text
+
+
+def call_heartbeat(url: str) -> None:
+    """Tell an outside service that the site works. Raises DeliveryError."""
+    response = request(HttpSettings(), "GET", url)
+    if not 200 <= response.status < 300:
+        # The body may quote the URL, which is a secret.
+        raise DeliveryError(f"the service responds with the status {response.status}", again=True)

@@ -1,0 +1,246 @@
+"""The watchdog with a real database, mail server and supervisord. The tests supply its findings and its clock."""
+
+import os
+import signal
+import stat
+import threading
+import time
+from contextlib import ExitStack, closing
+from pathlib import Path
+
+import pytest
+from aiosmtpd.controller import Controller
+
+from canopsis.cli import watchdog as command
+from canopsis.core.watchdog.findings import SITE, Findings
+from canopsis.ops.host import daemon, keeper, services
+from canopsis.ops.prefix import Prefix
+from canopsis.ops.watchdog import files
+from canopsis.ops.watchdog.program import Watchdog
+from canopsis.store import rules
+from tests.support.inbox import Inbox
+from tests.support.receiver import Receiver
+from tests.support.servers import HOST, add_database_user, eventually, free_port
+
+HEALTHY = Findings(events_pass=True)
+DOWN = {SITE: ["mongodb: does not answer; do: service mongodb start"]}
+IS_DOWN, WORKS_AGAIN = "CRITICAL Canopsis is down: problems may page nobody", "Resolved: Canopsis works again"
+
+
+class Site:
+    """Hosts with a watchdog each, over one database. The fallback is a mail address."""
+
+    def __init__(self, db, port, inbox, smtp_port, cleanup):
+        self.db, self.inbox, self.now = db, inbox, time.time()
+        self._port, self._cleanup = port, cleanup
+        self._findings = HEALTHY
+        self.watchdogs = {}
+        add_database_user(db, "engines", "a password of the test")
+        self.save("mail-server", "default", host=HOST, port=smtp_port, security="none", sender="canopsis@example.org")
+        self.save("notification-settings", "default", fallback=["boss@example.org"])
+
+    def save(self, kind, item_id, **fields):
+        rules.put(self.db, rules.RuleUpdate(kind, {"id": item_id, **fields}))
+
+    def start(self, folder: Path, name="h1", *, has_database=True):
+        """Start or restart the watchdog of a host."""
+        account = "[engines]\nusername=engines\npassword=a password of the test\n" if has_database else ""
+        (folder / "etc").mkdir(parents=True, exist_ok=True)
+        (folder / "etc/storage.conf").write_text(
+            f"[master]\nhosts={HOST}:{self._port}\ndatabase={self.db.name}\n{account}"
+        )
+        (folder / "etc/storage.conf").chmod(0o600)
+        watchdog = Watchdog(Prefix(folder), name, lambda _now: self._findings)
+        self.watchdogs[name] = self._cleanup.enter_context(closing(watchdog))
+
+    def run(self, seconds, failures=None, unresponsive=()):
+        for _ in range(seconds // 10):
+            self.now += 10
+            for watchdog in self.watchdogs.values():
+                copied = {key: list(lines) for key, lines in (failures or {}).items()}
+                self._findings = Findings(copied, set(unresponsive), events_pass=SITE not in copied)
+                watchdog.check(monotonic=lambda: self.now, clock=lambda: self.now)
+
+    def subjects(self):
+        return [mail["Subject"] for mail in self.inbox.mails]
+
+    def text(self, number):
+        return self.inbox.mails[number].get_body(("plain",)).get_content()
+
+
+@pytest.fixture
+def site(mongodb, store):
+    smtp = Controller(Inbox(), hostname=HOST, port=free_port())
+    smtp.start()
+    with ExitStack() as cleanup:
+        cleanup.callback(smtp.stop)
+        yield Site(store, mongodb.port, smtp.handler, smtp.port, cleanup)
+
+
+@pytest.fixture
+def hook():
+    with closing(Receiver()) as found:
+        yield found
+
+
+@pytest.mark.quick
+def test_an_outage_is_reported_once_from_the_copy_on_disk_also_across_restarts(site, tmp_path):
+    site.start(tmp_path)
+    site.run(10)
+    site.start(tmp_path, has_database=False)
+    site.run(120, DOWN)
+    assert site.subjects() == []
+    site.run(10, DOWN)
+    assert site.subjects() == [IS_DOWN]
+    assert "do: service mongodb start" in site.text(0)
+
+    site.start(tmp_path, has_database=False)
+    site.run(600, DOWN)
+    site.run(600)
+    assert site.subjects() == [IS_DOWN, WORKS_AGAIN]
+    assert "Lasted: 12m" in site.text(1)
+
+
+def test_a_deliberate_stop_does_not_add_up_with_the_next_start(site, tmp_path):
+    for _ in range(2):
+        site.start(tmp_path)
+        site.run(100, DOWN)
+    site.run(600)
+    assert site.subjects() == []
+
+
+def test_two_hosts_send_one_message_about_the_loss_of_a_third(site, tmp_path):
+    for name in ("h1", "h2"):
+        site.start(tmp_path / name, name)
+    site.run(300, {"host:h3": ["engine-worker on h3 stopped reporting"]})
+    site.run(60)
+    assert site.subjects() == ["WARNING Canopsis has failed on h3", f"{WORKS_AGAIN} on h3"]
+    assert "down" not in site.text(0)
+
+
+def test_another_host_reports_if_the_first_reaches_nobody(site, tmp_path, hook):
+    site.save("receiver", "hook", notifier="webhook", settings={"url": hook.url})
+    site.save("notification-settings", "default", fallback=["hook"])
+    for name in ("h1", "h2"):
+        site.start(tmp_path / name, name)
+    hook.statuses.append(503)
+    site.run(300, DOWN)
+    assert [body["output"].splitlines()[0] for body in hook.bodies] == ["Seen from h2:"]
+
+
+def test_a_failing_receiver_is_retried_and_does_not_hold_back_the_others(site, tmp_path, hook):
+    site.save("receiver", "hook", notifier="webhook", settings={"url": hook.url})
+    site.save("notification-settings", "default", fallback=["hook", "boss@example.org"])
+    site.start(tmp_path)
+    hook.statuses += [503, 503]
+    site.run(130, DOWN)
+    assert (site.subjects(), hook.bodies) == ([IS_DOWN], [])
+    site.run(60, DOWN)
+    site.run(60)
+    assert [(body["happened"], body["state"]) for body in hook.bodies] == [(["opened"], 2), (["resolve"], 0)]
+    assert hook.bodies[0]["alarm_id"] == hook.bodies[1]["alarm_id"]
+
+
+def test_whoever_is_on_call_at_the_time_of_the_outage_is_notified(site, tmp_path):
+    site.now = 2_000_000_000.0  # 03:33 UTC
+    for name in ("ann", "bob"):
+        site.save("contact", name, to=[f"{name}@example.org"])
+    site.save("rota", "ops", members=["ann", "bob"], start="2033-05-17T03:35:00Z", every="1d")
+    site.save("notification-settings", "default", fallback=["rota:ops"])
+    site.start(tmp_path)
+    site.run(10)
+    site.start(tmp_path, has_database=False)
+    site.run(130, DOWN)
+    assert [mail["To"] for mail in site.inbox.mails] == ["bob@example.org"]
+
+
+def test_the_copy_is_private_and_has_only_the_receivers_of_the_fallback(site, tmp_path):
+    site.save("receiver", "other", notifier="webhook", settings={"url": "https://example.org/s3cret"})
+    site.start(tmp_path)
+    site.run(10)
+    copy = files.settings_file(Prefix(tmp_path)).path
+    assert (stat.S_IMODE(copy.stat().st_mode), "s3cret" in copy.read_text()) == (0o600, False)
+    site.save("notification-settings", "default")
+    site.run(10)
+    assert not copy.exists()
+
+
+def test_an_outage_is_reported_although_no_file_can_be_written(site, tmp_path):
+    (tmp_path / "var").write_text("not a folder")
+    site.start(tmp_path)
+    site.run(300, DOWN)
+    assert site.subjects() == [IS_DOWN]
+
+
+def test_a_pause_holds_the_message_back_only_until_it_ends(site, tmp_path, monkeypatch):
+    monkeypatch.setenv("CANOPSIS_PREFIX", str(tmp_path))
+    assert (command.main(["pause", "25h"]), command.main(["pause", "10m"])) == (2, 0)
+    site.start(tmp_path)
+    site.run(500, DOWN)
+    assert site.subjects() == []
+    site.run(200, DOWN)
+    assert site.subjects() == [IS_DOWN]
+
+
+def test_the_heartbeat_url_is_called_only_while_events_pass(site, tmp_path, monkeypatch):
+    calls = []
+    monkeypatch.setattr("canopsis.ops.watchdog.program.call_heartbeat", calls.append)
+    site.save("notification-settings", "default", heartbeat_url="https://example.org/ping")
+    site.start(tmp_path)
+    site.run(100)
+    site.run(300, DOWN)
+    assert calls == ["https://example.org/ping"] * 2
+
+
+def test_the_test_command_sends_from_the_copy_and_names_what_fails(site, tmp_path, monkeypatch, capsys):
+    monkeypatch.setenv("CANOPSIS_PREFIX", str(tmp_path))
+    assert (command.main(["test"]), "no fallback recipients" in capsys.readouterr().err) == (1, True)
+    unreachable = f"http://{HOST}:{free_port()}/s3cret"
+    site.save("notification-settings", "default", fallback=["boss@example.org"], heartbeat_url=unreachable)
+    site.start(tmp_path)
+    site.run(10)
+    assert command.main(["test"]) == 1
+    printed = capsys.readouterr()
+    assert printed.out.startswith("boss@example.org: sent: 250")
+    assert (printed.err.startswith("error: heartbeat URL: "), "s3cret" in printed.err) == (True, False)
+    assert site.subjects() == ["Test of the Canopsis watchdog"]
+
+
+def test_a_frozen_engine_is_restarted_after_the_message_and_at_most_three_times(site, host):
+    host.program("engine-worker", stopwaitsecs=1, autorestart="true")
+    site.start(host.prefix.path)
+    pids = []
+    for _ in range(4):
+        services.start(host.prefix, "engine-worker", host.say)
+        pids += host.pids()["engine-worker"]
+        os.kill(pids[-1], signal.SIGSTOP)
+        site.run(130, DOWN, ["engine-worker"])
+        site.run(60)
+    assert (len(set(pids)), host.pids()["engine-worker"]) == (4, pids[-1:])
+    assert "has restarted engine-worker on h1" in site.text(0)
+    assert "restarted it 3 times within an hour" in site.text(-2)
+
+
+def test_the_keeper_restarts_the_watchdog_and_logs_a_failure_once(host):
+    script = host.write("bin/canopsis", f'#!/bin/sh\necho "$@" >>{host.prefix.path}/runs\necho broken >&2\nexit 1\n')
+    script.chmod(0o755)
+    stop, runs = threading.Event(), host.prefix.path / "runs"
+    thread = threading.Thread(target=keeper.run_watchdog, args=(host.prefix, host.say, stop, 0.01))
+    thread.start()
+    try:
+        eventually(lambda: runs.read_text().count("watchdog run") >= 3)
+    finally:
+        stop.set()
+        thread.join()
+    assert host.said == ["the watchdog failed, and is restarted: broken"]
+
+
+def test_the_keeper_of_an_earlier_release_is_replaced_without_a_restart_of_the_site(host, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(daemon, "_RUNS_WATCHDOG", "EARLIER_RELEASE")
+        daemon.ensure(host.prefix, host.say, everything=True)
+    [old], supervisord = host.keepers(), host.supervisord()
+    for _ in range(2):
+        daemon.ensure(host.prefix, host.say, everything=True)
+    [new] = host.keepers()
+    assert (new != old, host.supervisord()) == (True, supervisord)

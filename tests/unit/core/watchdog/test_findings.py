@@ -1,0 +1,71 @@
+"""Which statuses the watchdog takes for a failure."""
+
+import pytest
+
+from canopsis.core.watchdog.findings import SITE, Inspector
+
+DOWN = {"severity": "down", "where": "process sender", "what": "no instance is running", "todo": "start it"}
+SENDER = {"process": "sender", "engines": ["notification_sender"], "partitions": []}
+STUCK_SENDER = SENDER | {"stuck_beats": ["notification_sender"], "beats": {"notification_sender": "it is stuck"}}
+
+
+def engine(host="h1", events=0, process="worker", **facts):
+    instance = {"_id": f"instance:{process}:{host}:1", "process": process, "host": host, "alive": True}
+    return instance | {"partitions": [0], "counters": {"alarm": {"in": events}}} | facts
+
+
+def status(*engines, problems=(), unreachable=""):
+    servers = [
+        {"name": each, "reachable": each != unreachable, "blocked": ""} for each in ("mongodb", "rabbitmq-server")
+    ]
+    return {"engines": engines, "problems": problems, "servers": servers}
+
+
+def inspect(*statuses):
+    """Return the findings of the last of several checks, made 10 s apart on the host h1."""
+    inspector = Inspector("h1")
+    for number, each in enumerate(statuses):
+        findings = inspector.inspect(each, 10.0 * number)
+        if inspector.needs_probe(findings, 10.0 * number):
+            inspector.note_accepted_probe(10.0 * number)
+    return findings
+
+
+def test_only_problems_that_stop_the_site_are_failures():
+    problems = [DOWN, *(DOWN | {"severity": each, "where": each} for each in ("degraded", "starting", "warning"))]
+    assert inspect(status(problems=problems)).failures == {SITE: ["process sender: no instance is running; start it"]}
+
+
+@pytest.mark.parametrize(("counts", "expected"), [((5, 6), True), ((5, 5), False), ((5, 0), False), ((5,), False)])
+def test_events_pass_only_if_the_count_of_a_worker_grows(counts, expected):
+    statuses = (status(engine(events=count), engine(events=99 * place, **SENDER)) for place, count in enumerate(counts))
+    assert inspect(*statuses).events_pass is expected
+
+
+def test_a_site_that_looks_healthy_is_down_if_no_probe_gets_through():
+    assert inspect(*(status(engine(events=number // 2)) for number in range(20))).failures == {}
+    assert "no worker processes them" in inspect(*[status(engine())] * 4).failures[SITE][0]
+
+
+def test_a_lost_host_is_not_a_failure_of_the_site_and_is_restarted_only_by_itself():
+    findings = inspect(status(engine("h1"), engine("h2", alive=False)))
+    assert ([*findings.failures], findings.unresponsive) == (["host:h2"], set())
+    assert inspect(status(engine("h1", alive=False, n=2), engine("h2"))).unresponsive == {"engine-worker-2"}
+
+
+def test_an_engine_is_stuck_if_its_batch_makes_no_progress_although_the_servers_work():
+    assert inspect(*[status(engine(waited=600))] * 4).unresponsive == {"engine-worker"}
+    working_off_a_backlog = (status(engine(waited=600, events=number)) for number in range(4))
+    assert inspect(*working_off_a_backlog).unresponsive == set()
+    assert inspect(*[status(engine(waited=600), unreachable="rabbitmq-server")] * 4).unresponsive == set()
+
+
+def test_a_stuck_sender_stops_the_site_unless_another_takes_over():
+    assert SITE in inspect(status(engine(**STUCK_SENDER))).failures
+    findings = inspect(status(engine(**STUCK_SENDER), engine("h2", **SENDER)))
+    assert ([*findings.failures], findings.unresponsive) == (["host:h1"], {"engine-sender"})
+
+
+def test_a_sender_whose_beat_fails_stops_the_site():
+    failing = engine(**SENDER, beats={"notification_sender": "KeyError"})
+    assert "KeyError" in inspect(status(failing, engine("h2", **SENDER))).failures[SITE][0]

@@ -1,0 +1,34 @@
+from msgspec import structs
+
+from canopsis.core.watchdog.findings import SITE, host_key
+from canopsis.core.watchdog.messages import outage_message, sample_message
+from canopsis.core.watchdog.outages import Outage
+
+DOWN = Outage(key=SITE, began_at=1000.0, details=["mongodb does not answer"])
+
+
+def message_about(outage, now=1120.0):
+    return outage_message(outage, host="mon1", destination="pager", now=now)
+
+
+def test_the_end_of_an_outage_resolves_the_incident_that_its_beginning_opened():
+    beginning = message_about(DOWN)
+    end = message_about(structs.replace(DOWN, has_ended=True, recovered_at=1500.0), now=1530.0)
+    assert (beginning.alert["kind"], end.alert["kind"]) == ("opened", "resolved")
+    assert beginning.alert["alarm_id"] == end.alert["alarm_id"]
+    assert beginning.id != end.id
+
+
+def test_a_retry_has_the_same_id_and_a_later_outage_has_another():
+    assert message_about(DOWN, now=1150.0).id == message_about(DOWN).id
+    assert message_about(structs.replace(DOWN, began_at=9000.0)).id != message_about(DOWN).id
+
+
+def test_a_failed_host_of_a_working_site_is_only_a_warning():
+    message = message_about(structs.replace(DOWN, key=host_key("mon2")))
+    assert message.subject == "WARNING Canopsis has failed on mon2"
+    assert message.alert["state"] == 1
+
+
+def test_a_test_message_says_that_nothing_is_wrong():
+    assert "nothing is wrong" in sample_message(host="mon1", destination="pager", now=0.0).alert["output"]

@@ -1,0 +1,43 @@
+"""When failed checks become an outage, and when it ends."""
+
+import pytest
+
+from canopsis.core.watchdog.findings import SITE
+from canopsis.core.watchdog.outages import update_outages
+
+FAILURES = {".": {}, "X": {SITE: ["down"]}, "h": {"host:h2": ["lost"]}, "B": {SITE: ["down"], "host:h2": ["lost"]}}
+
+
+def play(checks, elapsed=10.0):
+    """Return the beginnings and ends to report. Each character is one check."""
+    outages, reports = [], []
+    for number, character in enumerate(checks):
+        outages = update_outages(outages, FAILURES[character], elapsed=elapsed, now=number * elapsed)
+        for outage in outages:
+            if outage.is_due and not outage.is_reported:
+                outage.is_reported = True
+                reports.append(outage.key)
+        reports += [f"end of {outage.key}" for outage in outages if outage.has_ended]
+        outages = [outage for outage in outages if not outage.has_ended]
+    return reports
+
+
+@pytest.mark.parametrize(
+    ("checks", "expected"),
+    [
+        pytest.param("X" * 12 + "." * 9, [], id="less than two minutes"),
+        pytest.param("X" * 13 + "." * 9, [SITE, "end of site"], id="two minutes"),
+        pytest.param("X" * 500, [SITE], id="an hour"),
+        pytest.param("XXXX.." * 9, [SITE], id="a crash loop"),
+        pytest.param("XXXX....." * 9, [], id="restarts with long breaks"),
+        pytest.param("X" * 13 + ".." + "X" * 13, [SITE], id="a short recovery"),
+        pytest.param("B" * 20 + "." * 9, [SITE, "end of site"], id="a failed host that stops the site"),
+        pytest.param("h" * 13 + "X" * 20 + "h" * 9, ["host:h2", SITE, "end of site"], id="a second host fails"),
+    ],
+)
+def test_an_outage_has_one_beginning_and_one_end(checks, expected):
+    assert play(checks) == expected
+
+
+def test_a_host_that_was_suspended_does_not_wake_up_to_an_outage():
+    assert play("XX", elapsed=3600) == []
