@@ -129,7 +129,9 @@ class TestEnsure:
         found: list[bool] = []
         keepers: list[Process] = []
         monkeypatch.setattr(processes, "all_processes", lambda: iter(keepers))
-        keeper = process(2, "python", "-m", "canopsis.cli.keeper", str(conf.parent))
+        monkeypatch.setattr(processes, "end", lambda _pids, _signal, _timeout: [])
+        command = ("python", "-m", "canopsis.cli.keeper", str(conf.parent))
+        keeper = Process(2, 1, 2, 2, command, {daemon._RUNS_WATCHDOG: "1"})
         monkeypatch.setattr(daemon, "_spawn_keeper", lambda _prefix: keepers.append(keeper))
         monkeypatch.setattr(daemon, "answers", lambda _prefix: bool(found))
         monkeypatch.setattr(daemon, "_launch", lambda _prefix, everything: found.append(everything))
@@ -148,6 +150,16 @@ class TestEnsure:
         assert daemon.keepers(prefix) == []
         assert not daemon.ensure(prefix, print, everything=True)
         assert len(daemon.keepers(prefix)) == 1
+
+    def test_the_keeper_of_a_release_without_a_watchdog_is_replaced(self, prefix, launched, monkeypatch):
+        launched.append(True)
+        old = process(7, "python", "-m", "canopsis.cli.keeper", str(prefix.path))
+        steps = []
+        monkeypatch.setattr(processes, "all_processes", lambda: iter([old]))
+        monkeypatch.setattr(processes, "end", lambda pids, _signal, _timeout: steps.append(f"end {pids}"))
+        monkeypatch.setattr(daemon, "_spawn_keeper", lambda _prefix: steps.append("spawn"))
+        daemon.ensure(prefix, print, everything=True)
+        assert steps == ["end [7]", "spawn"]
 
     def test_the_keeper_of_another_site_is_not_ours(self, prefix, tmp_path, monkeypatch):
         other = process(2, "python", "-m", "canopsis.cli.keeper", str(tmp_path))

@@ -263,4 +263,4 @@ class TestOrphans:
         ("name", "sign"), [("TERM", signal.SIGTERM), ("USR1", signal.SIGUSR1), ("%(x)s", signal.SIGTERM)]
     )
     def test_signals(self, prefix, name, sign):
-        assert orphans._signal(ProgramFile("x", prefix.path, stop_signal=name)) == sign
+        assert ProgramFile("x", prefix.path, stop_signal=name).signal == sign
