@@ -95,6 +95,7 @@ def test_a_missing_ttl_index_does_not_delete_old_documents_without_consent(db):
     assert pending_cuts(db, Retention()) == []
 
 
+@pytest.mark.own_server("mongodb")
 def test_documents_over_their_time_go(db):
     migrations.ensure(db, Retention(events=0))
     log(db, [made("old", 1e9, component="c")], time.time())

@@ -107,6 +107,7 @@ def test_sessions_end(store):
     assert sessions.find(store, "t3") is not None
 
 
+@pytest.mark.own_server("mongodb")
 def test_sessions_over_their_time_are_deleted(store):
     sessions.create(store, "t1", "ann", -1)
     eventually(lambda: store.sessions.count_documents({}) == 0)
