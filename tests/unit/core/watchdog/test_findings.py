@@ -47,6 +47,10 @@ def test_a_site_that_looks_healthy_is_down_if_no_probe_gets_through():
     assert "no worker processes them" in inspect(*[status(engine())] * 4).failures[SITE][0]
 
 
+def test_another_probe_does_not_end_the_stall():
+    assert SITE in inspect(*[status(engine())] * 8).failures
+
+
 def test_a_lost_host_is_not_a_failure_of_the_site_and_is_restarted_only_by_itself():
     findings = inspect(status(engine("h1"), engine("h2", alive=False)))
     assert ([*findings.failures], findings.unresponsive) == (["host:h2"], set())
