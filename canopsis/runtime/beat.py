@@ -173,7 +173,7 @@ class BeatScheduler:
         return self._failures | dict.fromkeys(self.stuck_engines(), "it is stuck")
 
     def stuck_engines(self) -> list[str]:
-        """Return the engine whose periodic task does not return, and those that wait behind it. Thread-safe."""
+        """If a periodic task hangs, return all engines whose tasks share its thread. Thread-safe."""
         if (step := self._current_step) is None:
             return []
         running, began = step

@@ -25,7 +25,7 @@ COUNTS_TTL = 10.0
 """Seconds to cache the alarm and notification counts, because counting scans every matching document."""
 
 GRACE = 30.0
-"""Seconds that a process of the chain may do no work before the web server is not ready. Engines restart faster."""
+"""Seconds that the cleaner or the worker may be down before /readyz fails. A normal restart takes less."""
 
 INPUT_QUEUE = "Engine_cleaner_events"
 """The queue that receives new events."""

@@ -51,7 +51,7 @@ class Outage(msgspec.Struct, kw_only=True):
 
     @property
     def is_due(self) -> bool:
-        """Whether it is failing now, and has failed for long enough to be reported."""
+        """Whether the failure continues, and has lasted long enough to be reported."""
         return self.recovered_at is None and self.failing_seconds >= REPORT_AFTER
 
 

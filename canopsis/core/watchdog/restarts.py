@@ -12,7 +12,7 @@ RESTART_AFTER = 60.0
 """Seconds that an engine must be unresponsive, or that the broker gets to recover once its disk has room again."""
 
 MAX_RESTARTS, RESTARTS_WITHIN = 3, 3600.0
-"""A program is restarted at most this often within this many seconds."""
+"""Rate limit: a program is restarted at most MAX_RESTARTS times in RESTARTS_WITHIN seconds."""
 
 BROKER_SUSPECT_FOR = 900.0
 """Seconds after a full disk during which an outage is blamed on the broker."""

@@ -1,4 +1,4 @@
-"""The watchdog's optional use of the database: it refreshes its copy, and agrees with other hosts on who reports."""
+"""The watchdog's database access: it reads the notification settings, and elects the host that reports an outage."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from canopsis.store.mongo.client import Store
 T = TypeVar("T")
 
 CLAIM_SECONDS = 180.0
-"""If the host that reported an outage dies, another host reports it again after this time."""
+"""Duration of the lease on reporting an outage. If its holder dies, another host takes over after this time."""
 
 REREAD_INTERVAL = 600.0
 
@@ -28,7 +28,7 @@ _LOG = logging.getLogger(__name__)
 
 
 class OptionalDatabase:
-    """Database access that never raises. It gives up at once for the rest of a check after a failure."""
+    """Database access that never raises. After a failure, it makes no more queries until the next check."""
 
     def __init__(self, prefix: Prefix, host: str) -> None:
         self._prefix = prefix

@@ -37,7 +37,7 @@ class DeliveryOutcome:
 
 
 def select_needed(documents: Documents) -> dict[str, list[dict[str, Any]]]:
-    """Return the items that the watchdog needs. The copy holds secrets, so it leaves out all others."""
+    """Return only the configuration needed to reach the fallback, because it is saved to disk with its secrets."""
     settings_kind, receiver_kind = notification_settings.KIND.name, receiver.KIND.name
     settings = Fallback(documents).settings
     if not settings.fallback:

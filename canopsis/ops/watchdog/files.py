@@ -23,13 +23,13 @@ T = TypeVar("T")
 MAX_PAUSE = 86_400.0
 
 COMMAND_PAUSE = 4 * 3600.0
-"""The limit of the pause of a command that stops the site, in case that command hangs or is killed."""
+"""Seconds after which a pause set by a command such as restore expires, in case the command hangs or is killed."""
 
 _LOG = logging.getLogger(__name__)
 
 
 class Memory(msgspec.Struct, kw_only=True):
-    """What a restarted watchdog must know, so that it neither repeats a message nor forgets an outage's end."""
+    """State saved across restarts of the watchdog, so that each outage gets one alert and one recovery message."""
 
     outages: list[Outage] = []
     restarts: RestartPolicy = msgspec.field(default_factory=RestartPolicy)
@@ -47,7 +47,7 @@ class Pause(msgspec.Struct, kw_only=True):
 
 
 class JsonFile(Generic[T]):
-    """A file that only the site's user can read. It does not exist while it has nothing to hold."""
+    """A file that only the site's user can read. It is deleted when its content is empty."""
 
     def __init__(self, prefix: Prefix, name: str, kind: type[T]) -> None:
         self.path: Path = prefix.path / "var" / "lib" / "watchdog" / name
@@ -107,7 +107,7 @@ def paused(prefix: Prefix, *, author: str, reason: str) -> Iterator[None]:
         yield
         return
     file = pause_file(prefix)
-    with suppress(SiteError):  # A needless message is no reason to fail the command.
+    with suppress(SiteError):  # If the pause cannot be saved, the command must still run.
         file.write(Pause(author=author, reason=reason, until=time.time() + COMMAND_PAUSE))
     try:
         yield

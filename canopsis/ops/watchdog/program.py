@@ -163,7 +163,7 @@ class Watchdog:
             self._memory.outages.remove(outage)
 
     def _send(self, outage: Outage, now: float) -> bool:
-        """Send the outage's current message to those who lack it. Return whether nobody is left to try."""
+        """Send the outage's current message to the pending destinations. Return True if none needs a retry."""
         destinations = self._fallback.audience(now).destinations
         pending = [name for name in destinations if name not in outage.finished]
         is_waiting = now < outage.retry_at <= now + RETRY_INTERVAL

@@ -35,7 +35,7 @@ class SiteCheck:
             try:
                 (status,) = api.data("GET", f"{PREFIX}/status")
             except KeyRejectedError:
-                # That is no outage, and `canopsis status` reports it. This route needs no key.
+                # A rejected API key is not an outage. Fall back to /readyz, which needs no key.
                 api.data("GET", f"{PREFIX}/readyz")
                 return findings
             findings = self._inspector.inspect(status, now)
