@@ -81,7 +81,7 @@ def with_client(rabbitmq, mongodb, site_db, people):  # noqa: ARG001 - it caches
 
 
 @pytest.mark.long  # The normal run has the same check for one scope, in store/test_scope_of_every_route.py.
-def test_no_list_shows_what_get_by_id_refuses(client, people):
+def test_lists_hide_every_item_that_get_by_id_denies(client, people):
     some = random.Random(2015)
     partly = 0
     for key in people:
@@ -145,7 +145,7 @@ def test_a_group_is_acted_on_only_within_the_perimeter(client, site_db, tap):
         site_db[alarms.COLLECTION].delete_many({"_id": {"$in": list(causes)}})
 
 
-def test_events_are_those_of_the_perimeter(client, people):
+def test_a_scoped_user_sees_only_the_events_of_entities_in_their_scope(client, people):
     for key in people[:50]:
         headers = {"X-Canopsis-Authkey": key}
         found = client.get("/api/v1/alarms?limit=1000", headers=headers).json["data"]
@@ -153,7 +153,7 @@ def test_events_are_those_of_the_perimeter(client, people):
         assert {each["entity_id"] for each in events} == {each["entity_id"] for each in found}
 
 
-def test_a_role_is_in_force_a_moment_after_it_changed(web, site_db):
+def test_a_role_change_takes_effect_within_moments(web, site_db):
     assert web.call("PUT", "/api/v1/roles/wall", body={"rights": ["alarms:read"], "perimeter": ["web1"]}).status == 201
     key = AuthKey("main", digest("the key of the wall"))
     users.save(site_db, User(name="wall", roles=["wall"], authkeys=[key]))
@@ -170,7 +170,7 @@ def test_a_role_is_in_force_a_moment_after_it_changed(web, site_db):
     eventually(lambda: seen() == 403)
 
 
-def test_a_scope_by_facts_is_the_same_in_every_list_and_follows_its_entities(web, site_db):
+def test_a_scope_by_entity_fields_applies_to_every_list_and_follows_entity_changes(web, site_db):
     role = {"rights": ["*:read"], "facts": ["infos.site:paris"]}
     assert web.call("PUT", "/api/v1/roles/paris", body=role).status == 201
     users.save(site_db, User(name="paris", roles=["paris"], authkeys=[AuthKey("main", digest("the key of paris"))]))

@@ -70,7 +70,7 @@ def trail(web: Web, **query: str) -> list[dict[str, Any]]:
     return found
 
 
-def test_a_user_is_made_changed_and_deleted_and_no_secret_is_shown(web):
+def test_a_user_is_created_updated_and_deleted_without_exposing_a_secret(web):
     made = make(web, "ann", roles=["operator"], full_name="Ann Example", password=PASSWORD)
     assert (made["has_password"], made["source"], made["rev"], made["last_login"]) == (True, "local", 1, None)
     cookie = login(web, "ann")
@@ -101,14 +101,14 @@ def test_a_user_is_made_changed_and_deleted_and_no_secret_is_shown(web):
         ({"id": "a "}, "id"),
     ],
 )
-def test_what_is_wrong_is_named_and_a_password_never_repeated(web, facts, field):
+def test_an_invalid_user_is_rejected_by_field_without_echoing_the_password(web, facts, field):
     answer = call(web, "POST", "users", {"id": "new"} | facts)
     assert (answer.status, answer.json["field"]) == (400, field)
     assert str(facts.get("password", "no password")) not in answer.data.decode()
 
 
 @pytest.mark.parametrize("name", ["ops/zoé", "zoe/", "/zoe", "zoe/50%2F"])
-def test_a_name_may_have_a_slash(web, name):
+def test_a_user_name_may_contain_a_slash(web, name):
     make(web, "zoe")
     written = quote(name, safe="")
     assert call(web, "PUT", f"users/{written}", {}).headers["Location"] == f"/api/v1/users/{written}"
@@ -119,14 +119,14 @@ def test_a_name_may_have_a_slash(web, name):
     assert call(web, "DELETE", "users/zoe").status == 200
 
 
-def test_the_last_administrator_cannot_be_taken_away(web):
+def test_the_last_administrator_cannot_be_deleted_or_disabled(web):
     for method, body in (("DELETE", None), ("PATCH", {"enabled": False}), ("PATCH", {"roles": ["reader"]})):
         answer = call(web, method, "users/some-admin", body)
         assert (answer.status, answer.json["field"]) == (400, "roles")
         assert "last enabled user" in answer.json["detail"]
 
 
-def test_nobody_gives_what_they_do_not_have(web, delegate):
+def test_a_user_cannot_grant_rights_that_they_do_not_have(web, delegate):
     assert call(web, "POST", "users", {"id": "low", "roles": ["delegate"]}, key=delegate).status == 201
     beyond = [
         ("POST", "users", {"id": "high", "roles": ["admin"]}),
@@ -147,7 +147,7 @@ def test_nobody_gives_what_they_do_not_have(web, delegate):
 class TestKeys:
     """Keys of one's own, and those of others."""
 
-    def test_a_key_is_shown_once_and_works_until_it_is_taken_away(self, web):
+    def test_an_api_key_is_shown_once_and_works_until_revoked(self, web):
         make(web, "kim", roles=["operator"])
         key = key_for(web, "kim")
         second = one(call(web, "POST", "me/keys", {"id": "wall", "role": "reader"}, key=key))
@@ -163,7 +163,7 @@ class TestKeys:
         assert call(web, "DELETE", "me/keys/wall", key=key).status == 404
         eventually(lambda: call(web, "GET", "me", key=second["authkey"]).status == 401, CACHE_TTL + 60)
 
-    def test_a_key_makes_none_that_gives_or_lasts_more(self, web):
+    def test_an_api_key_cannot_create_a_key_with_more_rights_or_a_later_expiry(self, web):
         make(web, "lee", roles=["operator"])
         end = datetime.now(UTC) + timedelta(hours=1)
         key = key_for(web, "lee", role="reader", until=end.isoformat())
@@ -175,7 +175,7 @@ class TestKeys:
         for until in ("2020-01-01T00:00:00Z", "9999-12-31T23:59:59-01:00"):
             assert call(web, "POST", "me/keys", less | {"until": until}, key=key).json["field"] == "until"
 
-    def test_a_key_that_is_refused_is_in_the_trail(self, web):
+    def test_a_rejected_api_key_is_recorded_in_the_audit_trail(self, web):
         make(web, "max", roles=["reader"])
         key = key_for(web, "max")
         make(web, "max", roles=["reader"], enabled=False)
@@ -187,7 +187,7 @@ class TestKeys:
 class TestSessions:
     """Who is logged in, and the end of it."""
 
-    def test_one_sees_and_ends_ones_own(self, web):
+    def test_a_user_can_list_and_end_their_own_sessions(self, web):
         make(web, "sue", roles=["reader"], password=PASSWORD)
         here, there, third = (login(web, "sue", browser=each) for each in ("here", "there", "third"))
         found = call(web, "GET", "me/sessions", cookie=here).json["data"]
@@ -204,14 +204,14 @@ class TestSessions:
         assert one(call(web, "DELETE", "sessions?user=sue")) == {"ended": 1}
         assert call(web, "GET", "me", cookie=here).status == 401
 
-    def test_nobody_ends_those_of_others_without_the_right(self, web):
+    def test_ending_the_session_of_another_user_requires_permission(self, web):
         login(web, "some-admin")
         [session, *_] = call(web, "GET", "sessions?user=some-admin").json["data"]
         cookie = login(web, "some-reader")
         assert call(web, "DELETE", f"me/sessions/{session['id']}", cookie=cookie).status == 404
         assert call(web, "DELETE", f"sessions/{session['id']}", cookie=cookie).status == 403
 
-    def test_logins_are_in_the_trail_and_what_was_typed_is_not(self, web):
+    def test_logins_are_audited_without_the_typed_credentials(self, web):
         make(web, "tom", roles=["reader"], password=PASSWORD)
         cookie = login(web, "tom")
         assert call(web, "POST", "logout", cookie=cookie).status == 200
@@ -226,7 +226,7 @@ class TestSessions:
         assert "wrong wrong" not in everything
 
 
-def test_one_changes_ones_password_with_the_old_one(web):
+def test_changing_your_own_password_requires_the_old_one(web):
     make(web, "una", roles=["reader"], password=PASSWORD)
     cookie = login(web, "una")
     wrong = call(web, "PUT", "me/password", {"old": "not this one", "password": "another horse"}, cookie=cookie)
@@ -238,7 +238,7 @@ def test_one_changes_ones_password_with_the_old_one(web):
     assert "another horse" not in str(trail(web, user="una"))
 
 
-def test_a_view_is_ones_own_until_it_is_shared(web, delegate):
+def test_a_saved_view_is_private_until_it_is_shared(web, delegate):
     view = {"title": "Mine", "screen": "alarms", "query": {"state": "2"}, "layout": {"columns": ["component"]}}
     made = one(web.call("POST", "/api/v1/views", "reader", view))
     path = f"/api/v1/views/{made['id']}"

@@ -75,7 +75,7 @@ def alert(ends: float | None = None) -> dict[str, Any]:
     return found | ({"endsAt": datetime.fromtimestamp(ends, UTC).isoformat()} if ends else {})
 
 
-def test_alerts_arrive_burning_and_out(alertmanager, tap):
+def test_firing_and_resolved_alerts_arrive_as_events(alertmanager, tap):
     got: list[dict[str, Any]] = []
 
     def states() -> list[int]:
@@ -93,7 +93,7 @@ def test_alerts_arrive_burning_and_out(alertmanager, tap):
 
 
 @pytest.mark.parametrize("product", ["pagerduty", "opsgenie"])
-def test_its_senders_for_other_products_open_and_close_an_alert(web, tap, tmp_path, product):
+def test_alertmanager_integrations_for_other_products_open_and_close_an_alert(web, tap, tmp_path, product):
     url, key = f"http://{HOST}:{web.port}/", key_of("operator")
     settings = {
         "pagerduty": {"url": f"{url}v2/enqueue", "routing_key": key},
@@ -114,14 +114,14 @@ def test_its_senders_for_other_products_open_and_close_an_alert(web, tap, tmp_pa
     assert (connector, "DiskFull" in resource) == (product, True)
 
 
-def test_what_prometheus_posts_itself_is_taken(web, tap):
+def test_alerts_posted_directly_by_prometheus_are_accepted(web, tap):
     answer = web.post("/api/v1/sources/alertmanager/prom1/api/v2/alerts", [alert(time.time() + 300)])
     assert answer.status == 202
     (event,) = tap.events()
     assert (event["connector_name"], event["state"]) == ("prom1", 1)
 
 
-def test_a_kind_that_is_not_there_is_named(web):
+def test_an_unknown_source_kind_returns_404_and_suggests_valid_kinds(web):
     answer = web.post("/api/v1/sources/alertmanger/one", {"alerts": []})
     assert (answer.status, answer.json["field"]) == (404, "kind")
     assert "alertmanager" in answer.json["detail"]
@@ -172,7 +172,7 @@ def three(site_db):
 
 @pytest.mark.usefixtures("three")
 class TestAmtool:
-    def test_open_alarms_are_alerts(self, web, tmp_path):
+    def test_amtool_lists_open_alarms_as_active_alerts(self, web, tmp_path):
         found = amtool(web, tmp_path, "alert", "query")
         assert {each["labels"]["alertname"]: each["labels"]["severity"] for each in found} == {
             "a": "critical",
@@ -181,7 +181,7 @@ class TestAmtool:
         assert {each["annotations"]["summary"] for each in found} == {"a is wrong", "b is wrong"}
         assert {each["status"]["state"] for each in found} == {"active"}
 
-    def test_matchers(self, web, tmp_path):
+    def test_amtool_filters_alerts_by_label_matchers(self, web, tmp_path):
         def names(*matchers: str) -> list[str]:
             return [each["labels"]["alertname"] for each in amtool(web, tmp_path, "alert", "query", *matchers)]
 
@@ -222,7 +222,7 @@ class TestAmtool:
         finally:
             web.call("DELETE", path)
 
-    def test_a_matcher_that_is_none_is_named(self, web):
+    def test_an_invalid_matcher_returns_400(self, web):
         answer = web.get("/api/v2/alerts?filter=severity")
         assert (answer.status, answer.json[:7]) == (400, "filter:")
         assert web.get("/api/v2/alerts?filter=a%3D~%22(%22").status == 400

@@ -63,7 +63,7 @@ def with_key(web: Web, key: str) -> int:
     return web.call("GET", "/api/v1/me", None, headers={"X-Canopsis-Authkey": key}).status
 
 
-def test_nobody_gets_in(web, tap):
+def test_protected_endpoints_return_401_without_valid_credentials(web, tap):
     for endpoint in GUARDED:
         answer = web.call(endpoint.method, path_of(endpoint), None)
         assert answer.status == 401, name_of(endpoint)
@@ -73,7 +73,7 @@ def test_nobody_gets_in(web, tap):
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_a_role_may_what_it_may(web, tap, role):
+def test_each_role_is_denied_exactly_the_endpoints_it_has_no_right_to(web, tap, role):
     for endpoint in GUARDED:
         answer = web.call(endpoint.method, path_of(endpoint), role)
         allowed = ROLES.index(role) >= ROLES.index(endpoint.role)
@@ -89,7 +89,7 @@ class TestKeys:
         key = add_user(site_db, "new", roles=["reader"])
         assert {with_key(web, key) for _ in range(MANY)} == {200}
 
-    def test_what_is_changed_about_a_key_counts_soon(self, web, site_db):
+    def test_changes_to_an_api_key_take_effect_once_the_cache_expires(self, web, site_db):
         """Both processes remember an answer for some seconds: all changes are waited for at once."""
         gone = {
             name: add_user(site_db, name, roles=["reader"]) for name in ("disabled", "deleted", "without", "rotated")
@@ -117,7 +117,7 @@ class TestKeys:
         assert with_key(web, second) == 200
 
     @pytest.mark.parametrize("place", ["X-Canopsis-Authkey", "Authorization", "query"])
-    def test_each_place_of_a_key(self, web, place):
+    def test_an_api_key_is_accepted_in_either_header_or_in_the_query(self, web, place):
         key = key_of("reader")
         path = f"/api/v1/me?authkey={key}" if place == "query" else "/api/v1/me"
         values = {"X-Canopsis-Authkey": key, "Authorization": f"Bearer {key}"}
@@ -128,17 +128,17 @@ class TestKeys:
 class TestSessions:
     """A session is in the database: every process knows it, and knows when it is over."""
 
-    def test_both_processes_know_it(self, web):
+    def test_a_session_is_valid_in_every_worker_process(self, web):
         headers = cookie_of(login(web))
         answers = [web.call("GET", "/api/v1/me", None, headers=headers) for _ in range(MANY)]
         assert {answer.json["data"][0]["name"] for answer in answers} == {"some-operator"}
 
-    def test_the_end_is_the_end_in_both(self, web):
+    def test_logout_ends_the_session_in_every_worker_process(self, web):
         headers = cookie_of(login(web))
         assert web.call("POST", "/api/v1/logout", None, headers=headers).status == 200
         assert {web.call("GET", "/api/v1/me", None, headers=headers).status for _ in range(MANY)} == {401}
 
-    def test_it_is_over_when_its_time_is(self, web, site_db):
+    def test_an_expired_session_is_rejected(self, web, site_db):
         headers = cookie_of(login(web))
         token = headers["Cookie"].split("=", 1)[1].rpartition(".")[0]
         digest = hashlib.sha256(token.encode()).hexdigest()
@@ -146,19 +146,19 @@ class TestSessions:
         site_db[sessions.COLLECTION].update_one({"_id": digest}, [{"$set": {"expires": "$created"}}])
         assert web.call("GET", "/api/v1/me", None, headers=headers).status == 401
 
-    def test_it_lasts_as_long_as_the_file_says(self, web, site_db):
+    def test_a_session_has_the_configured_lifetime(self, web, site_db):
         headers = cookie_of(login(web, "some-admin"))
         token = headers["Cookie"].split("=", 1)[1].rpartition(".")[0]
         found = sessions.find(site_db, hashlib.sha256(token.encode()).hexdigest())
         assert found is not None
         assert (found["expires"] - found["created"]).total_seconds() == pytest.approx(3600.0)
 
-    def test_the_database_has_no_token(self, web, site_db):
+    def test_session_tokens_are_not_stored_in_the_database(self, web, site_db):
         headers = cookie_of(login(web))
         token = headers["Cookie"].split("=", 1)[1].rpartition(".")[0]
         assert token not in str(list(site_db[sessions.COLLECTION].find()))
 
-    def test_a_disabled_user_is_out(self, web, site_db):
+    def test_a_disabled_user_cannot_log_in(self, web, site_db):
         [found] = [user for user in users.listing(site_db) if user.name == "some-reader"]
         users.save(site_db, User(name="leaver", roles=["reader"], password=found.password))
         headers = cookie_of(login(web, "leaver"))
@@ -170,7 +170,7 @@ class TestSessions:
         assert login(web, "leaver").status == 401
 
     @pytest.mark.parametrize("change", ["password", "made anew", "deleted", "disabled and enabled"])
-    def test_a_session_ends_with_its_password_or_user(self, web, site_db, change):
+    def test_a_session_ends_when_its_password_changes_or_its_user_is_removed(self, web, site_db, change):
         name = f"over {change}"
         [some] = [user for user in users.listing(site_db) if user.name == "some-reader"]
         old = User(name=name, roles=["reader"], password=some.password)
@@ -187,14 +187,14 @@ class TestSessions:
         eventually(lambda: me(web, headers) == {401}, CACHE_TTL + 30)
         assert site_db.sessions.find_one({"user": name}) is None
 
-    def test_a_session_from_before_a_change_behind_our_back_ends(self, web, site_db):
+    def test_a_session_ends_when_its_user_is_changed_directly_in_the_database(self, web, site_db):
         [some] = [user for user in users.listing(site_db) if user.name == "some-reader"]
         users.save(site_db, User(name="behind", password=some.password))
         headers = cookie_of(login(web, "behind"))
         site_db.users.update_one({"_id": "behind"}, {"$set": {"password": hash_password("another horse")}})
         eventually(lambda: me(web, headers) == {401}, CACHE_TTL + 30)
 
-    def test_a_new_password_counts_at_once_everywhere(self, web, site_db):
+    def test_a_new_password_works_immediately_in_every_worker_process(self, web, site_db):
         users.save(site_db, User(name="changes", password=hash_password(PASSWORD)))
         assert me(web, cookie_of(login(web, "changes"))) == {200}
         users.save(site_db, User(name="changes", password=hash_password("another horse")))
@@ -208,11 +208,11 @@ class TestSessions:
             ({"X-Requested-With": "x"}, 404),
         ],
     )
-    def test_a_write_shows_where_it_comes_from(self, web, headers, status):
+    def test_a_write_with_a_session_cookie_must_pass_the_csrf_check(self, web, headers, status):
         cookie = cookie_of(login(web))
         assert web.call("POST", "/api/v1/alarms/none/ack", None, headers=cookie | headers).status == status
 
-    def test_a_write_from_our_own_page(self, web):
+    def test_a_same_origin_write_passes_the_csrf_check(self, web):
         headers = cookie_of(login(web)) | {"Origin": f"http://127.0.0.1:{web.port}"}
         assert web.call("POST", "/api/v1/alarms/none/ack", None, headers=headers).status == 404
 
@@ -224,23 +224,23 @@ class TestPasswords:
         ("name", "password"),
         [("some-reader", "wrong"), ("nobody", PASSWORD), ("some-reader\0", PASSWORD), ("$ne", "x")],
     )
-    def test_a_wrong_one_is_refused(self, web, name, password):
+    def test_wrong_credentials_are_rejected_without_setting_a_cookie(self, web, name, password):
         answer = login(web, name, password)
         assert answer.status in (400, 401)
         assert "Set-Cookie" not in answer.headers
 
     @pytest.mark.parametrize("name", [{"$ne": None}, ["some-admin"], None, 5])
-    def test_a_query_in_place_of_a_name_is_refused(self, web, name):
+    def test_a_mongodb_query_as_the_user_name_is_rejected(self, web, name):
         answer = web.post("/api/v1/login", {"username": name, "password": PASSWORD}, None)
         assert (answer.status, answer.json["field"]) == (400, "username")
 
-    def test_many_wrong_ones_have_to_wait(self, web):
+    def test_repeated_failed_logins_are_throttled_with_429(self, web):
         answers = [login(web, "victim", "wrong", "192.0.2.1") for _ in range(10)]
         assert [answer.status for answer in answers[:5]] == [401] * 5
         assert 429 in {answer.status for answer in answers}
         assert all(int(answer.headers["Retry-After"]) >= 1 for answer in answers if answer.status == 429)
 
-    def test_five_are_free_for_the_whole_site(self, web):
+    def test_the_allowance_of_five_failed_logins_is_shared_by_all_workers(self, web):
         with ThreadPoolExecutor(4) as pool:
             answers = list(pool.map(lambda _: login(web, "target", "wrong", "192.0.2.2").status, range(16)))
         # Where the machine is so busy that seconds go by, one more is heard after a second, two, four.
@@ -248,7 +248,7 @@ class TestPasswords:
         assert set(answers) <= {401, 429, 503}
 
     @pytest.mark.long
-    def test_from_many_addresses_an_account_is_slowed(self, web):
+    def test_failed_logins_to_one_account_from_many_addresses_are_throttled(self, web):
         addresses = [f"198.51.100.{number}" for number in range(20)] * 2
         assert [login(web, "spread", "wrong", address).status for address in addresses].count(401) < 20
 
@@ -261,7 +261,7 @@ class TestPasswords:
         assert login(web, "some-admin", address="203.0.113.1").status == 200
 
     @pytest.mark.long
-    def test_a_flood_of_logins_leaves_the_others_fast(self, web):
+    def test_other_requests_stay_fast_during_a_login_flood(self, web):
         done = threading.Event()
 
         def flood(number: int):
@@ -281,7 +281,7 @@ class TestPasswords:
         assert sorted(times)[10] < 1.0, times
 
     @pytest.mark.long
-    def test_many_logins_do_not_hold_the_others_up(self, web):
+    def test_concurrent_logins_do_not_block_other_requests(self, web):
         with ThreadPoolExecutor(8) as pool:
             logins = [pool.submit(login, web) for _ in range(8)]
             assert web.get("/api/v1/healthz", None).status == 200
@@ -290,14 +290,14 @@ class TestPasswords:
         assert 200 in {answer.status for answer in answers}
 
 
-def test_a_cookie_does_not_travel_in_plain_text_once_it_is_secure(web):
+def test_the_session_cookie_is_marked_secure_behind_an_https_proxy(web):
     headers = {"X-Forwarded-Proto": "https", "Content-Type": "application/json"}
     body = {"username": "some-admin", "password": PASSWORD}
     answer = web.call("POST", "/api/v1/login", None, body, headers=headers)
     assert "Secure" in answer.headers["Set-Cookie"]
 
 
-def test_a_key_over_a_kept_connection_is_asked_each_time(web):
+def test_the_key_is_checked_on_every_request_of_a_keep_alive_connection(web):
     connection = http.client.HTTPConnection("127.0.0.1", web.port, timeout=20)
     statuses = []
     for key in (key_of("reader"), "another", key_of("reader")):

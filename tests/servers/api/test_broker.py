@@ -57,24 +57,24 @@ def own_connection(broker: AmqpBroker) -> Connection:
     return broker._link.connection
 
 
-def test_what_is_published_is_there(broker, tap):
+def test_published_messages_reach_the_queue_with_their_routing_keys(broker, tap):
     broker.publish([message(b"1"), message(b"2", key="another")])
     assert tap.messages() == [(KEY, b"1"), ("another", b"2")]
 
 
-def test_nothing_to_publish_is_no_error(broker, tap):
+def test_publishing_an_empty_batch_succeeds(broker, tap):
     broker.publish([])
     assert tap.messages() == []
 
 
-def test_many_at_once_keep_their_order(broker, tap):
+def test_a_large_batch_is_published_in_order(broker, tap):
     many = [message(str(number).encode()) for number in range(3000)]
     # A slow disk may need longer for them than the API waits; what came of that try is not looked at.
     eventually(lambda: tap.messages() is not None and broker.publish(many) is None)
     assert [int(body) for _, body in tap.messages()] == list(range(3000))
 
 
-def test_threads_do_not_get_in_each_others_way(broker, tap):
+def test_concurrent_threads_publish_every_message_exactly_once(broker, tap):
     def publish(number: int):
         broker.publish([message(f"{number}.{part}".encode()) for part in range(20)])
 
@@ -84,7 +84,7 @@ def test_threads_do_not_get_in_each_others_way(broker, tap):
     assert sorted(found) == sorted(f"{number}.{part}" for number in range(40) for part in range(20))
 
 
-def test_all_threads_share_one_connection_which_is_kept(broker, tap):
+def test_all_threads_share_one_persistent_connection(broker, tap):
     broker.publish([message()])
     first = own_connection(broker)
     with ThreadPoolExecutor(5) as pool:
@@ -97,7 +97,7 @@ def test_all_threads_share_one_connection_which_is_kept(broker, tap):
     assert len(tap.messages()) == 12
 
 
-def test_what_no_queue_takes_is_an_error(broker, tap):
+def test_an_unroutable_message_raises_a_transport_error(broker, tap):
     tap.close()
     with pytest.raises(TransportError, match="NO_ROUTE"):
         broker.publish([message()])
@@ -106,7 +106,7 @@ def test_what_no_queue_takes_is_an_error(broker, tap):
     assert len(tap.messages()) == 1
 
 
-def test_what_is_wrong_with_one_message_is_not_the_error_of_others_sent_at_once(broker, tap, monkeypatch):
+def test_a_failed_message_does_not_fail_concurrent_publishers(broker, tap, monkeypatch):
     monkeypatch.setattr("canopsis.api.backend.broker._RETRY_WITHIN", 60.0)
 
     def publish(number: int) -> str:
@@ -124,14 +124,14 @@ def test_what_is_wrong_with_one_message_is_not_the_error_of_others_sent_at_once(
     assert {int(body) for _, body in tap.messages()} == {number for number in range(80) if number % 8 > 2}
 
 
-def test_an_exchange_that_is_not_there_is_an_error_and_no_end(broker, tap):
+def test_publishing_to_a_missing_exchange_raises_a_recoverable_error(broker, tap):
     with pytest.raises(TransportError, match="nothing"):
         broker.publish([message(exchange="nothing")])
     broker.publish([message()])
     assert len(tap.messages()) == 1
 
 
-def test_a_key_that_is_too_long_leaves_the_connection_good(broker, tap):
+def test_an_overlong_routing_key_is_rejected_without_closing_the_connection(broker, tap):
     broker.publish([message()])
     first = own_connection(broker)
     with pytest.raises(InputError) as refused:
@@ -142,7 +142,7 @@ def test_a_key_that_is_too_long_leaves_the_connection_good(broker, tap):
     assert len(tap.messages()) == 2
 
 
-def test_a_connection_that_was_cut_is_made_anew(broker, tap):
+def test_publishing_reconnects_after_the_connection_is_cut(broker, tap):
     broker.publish([message(b"before")])
     own_connection(broker).wire.transport.sock.shutdown(socket.SHUT_RDWR)
     broker.publish([message(b"after")])
@@ -156,7 +156,7 @@ def test_an_idle_connection_that_broke_is_not_reported_as_an_outage(broker):
     assert broker.look([TAP]).queues == {TAP: QueueDepth(0, 0)}
 
 
-def test_what_is_wrong_with_a_message_is_told_also_when_the_connection_was_cut(broker, tap):
+def test_an_invalid_message_raises_an_input_error_even_after_a_disconnect(broker, tap):
     broker.publish([message(b"before")])
     own_connection(broker).wire.transport.sock.shutdown(socket.SHUT_RDWR)
     with pytest.raises(InputError):
@@ -164,7 +164,7 @@ def test_what_is_wrong_with_a_message_is_told_also_when_the_connection_was_cut(b
     assert [body for _, body in tap.messages()] == [b"before"]
 
 
-def test_headers_and_message_id_travel(rabbitmq, broker, tap):
+def test_headers_and_message_id_reach_the_consumer(rabbitmq, broker, tap):
     broker.publish([Publication(EVENTS, KEY, b"x", "text/plain", "m-1", {"source": "test", "n": 3})])
     [found] = tap.raw()
     assert found.properties["message_id"] == "m-1"
@@ -173,7 +173,7 @@ def test_headers_and_message_id_travel(rabbitmq, broker, tap):
     assert rabbitmq.pids()
 
 
-def test_nobody_there_is_an_error_at_once():
+def test_an_unreachable_broker_raises_an_error_immediately():
     broker = AmqpBroker(AmqpSettings(hosts=(("127.0.0.1", free_port()),)))
     with pytest.raises(TransportError, match="refused"):
         broker.publish([message()])
@@ -182,7 +182,7 @@ def test_nobody_there_is_an_error_at_once():
     assert "refused" in broker.server().error
 
 
-def test_a_wrong_password_is_an_error_that_says_so(rabbitmq):
+def test_a_wrong_password_raises_an_access_error(rabbitmq):
     broker = AmqpBroker(replace(rabbitmq.settings(), password="wrong"))
     with pytest.raises(TransportError, match=r"(?i)access"):
         broker.publish([message()])
@@ -216,13 +216,13 @@ class TestOverdueConfirms:
 
         return publish_to_frozen_broker
 
-    def test_the_connection_is_reused_once_they_arrive(self, broker, tap, stall):
+    def test_a_stalled_connection_is_reused_once_its_confirms_arrive(self, broker, tap, stall):
         connection = stall(message(b"late"))
         broker.publish([message(b"after")])
         assert own_connection(broker) is connection
         assert [body for _, body in tap.messages()] == [b"before", b"late", b"after"]
 
-    def test_the_connection_is_closed_once_another_works(self, broker, stall, monkeypatch):
+    def test_a_stalled_connection_is_closed_once_a_new_one_works(self, broker, stall, monkeypatch):
         connection = stall(message(b"late"))
         monkeypatch.setattr(connection, "serve", lambda _timeout: False)
         broker.publish([message(b"after")])
@@ -238,31 +238,31 @@ class TestOverdueConfirms:
 class TestFewRights:
     """The user of the web server may write, and nothing else."""
 
-    def test_it_may_send_events(self, restricted, tap):
+    def test_the_restricted_broker_user_can_publish_events(self, restricted, tap):
         broker = AmqpBroker(restricted)
         broker.publish([message()])
         broker.close()
         assert len(tap.messages()) == 1
 
-    def test_it_may_not_write_elsewhere(self, restricted):
+    def test_the_restricted_broker_user_cannot_publish_to_the_alerts_exchange(self, restricted):
         broker = AmqpBroker(restricted)
         with pytest.raises(TransportError, match=r"(?i)access"):
             broker.publish([message(exchange="canopsis.alerts")])
         broker.close()
 
-    def test_it_sees_how_full_queues_are(self, restricted, tap):
+    def test_the_restricted_broker_user_can_read_queue_depths(self, restricted, tap):
         broker = AmqpBroker(restricted)
         broker.publish([message(), message()])
         eventually(lambda: broker.look([TAP, "not there"]).queues == {TAP: QueueDepth(2, 0), "not there": None})
         broker.close()
         assert len(tap.messages()) == 2
 
-    def test_it_sees_that_the_broker_is_well(self, restricted, tap):
+    def test_the_restricted_broker_user_can_check_broker_health(self, restricted, tap):
         found = AmqpBroker(restricted).server()
         assert (found.error, tap.messages()) == ("", [])
         assert found.version.startswith(("3.", "4."))
 
-    def test_it_sees_that_the_exchange_is_missing(self, rabbitmq, restricted, tap):
+    def test_the_health_check_reports_a_missing_exchange(self, rabbitmq, restricted, tap):
         tap.delete_exchange(EVENTS)
         found = AmqpBroker(restricted).server()
         tap.open()
@@ -271,7 +271,7 @@ class TestFewRights:
         assert rabbitmq.pids()
 
 
-def test_a_thread_that_ends_leaves_no_error(broker, tap):
+def test_a_short_lived_thread_can_publish_and_exit(broker, tap):
     thread = threading.Thread(target=lambda: broker.publish([message()]))
     thread.start()
     thread.join(10)
@@ -280,7 +280,7 @@ def test_a_thread_that_ends_leaves_no_error(broker, tap):
 
 
 @pytest.mark.parametrize("door", INPUT_EXCHANGES)
-def test_the_rights_of_a_site_open_the_doors(restricted, tap, door):
+def test_the_deployed_permissions_allow_publishing_to_the_intake_exchanges(restricted, tap, door):
     tap.bind(door, KEY)
     broker = AmqpBroker(restricted)
     broker.publish([message(exchange=door)])
@@ -289,7 +289,7 @@ def test_the_rights_of_a_site_open_the_doors(restricted, tap, door):
 
 
 @pytest.mark.parametrize(("exchange", "key"), [("", TAP), (ALERTS, KEY), (DEAD, KEY)])
-def test_the_rights_of_a_site_open_nothing_behind_the_cleaner(restricted, tap, exchange, key):
+def test_the_deployed_permissions_deny_publishing_to_internal_exchanges(restricted, tap, exchange, key):
     if exchange:
         tap.bind(exchange, "#")
     broker = AmqpBroker(restricted)

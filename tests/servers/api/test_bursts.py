@@ -65,7 +65,7 @@ def sock(web):
     ],
     ids=["more than the server has connections", "in chunks", "Centreon", "a source"],
 )
-def test_senders_of_one_second_are_all_accepted(web, tap, senders, request_of, status):
+def test_a_burst_of_simultaneous_senders_is_fully_accepted(web, tap, senders, request_of, status):
     with ExitStack() as stack:
         socks = []
         for number in range(senders):
@@ -88,21 +88,21 @@ def test_senders_of_one_second_are_all_accepted(web, tap, senders, request_of, s
     ],
     ids=["good", "with a warning", "partly refused", "refused", "no JSON", "no event", "empty"],
 )
-def test_a_known_head_changes_neither_answer_nor_message(tap, sock, body, request):
+def test_cached_request_headers_give_the_same_response_and_message_as_new_ones(tap, sock, body, request):
     first = ask(sock, post(body, more=f"X-Unknown: {request.node.name}\r\n")), tap.messages()
     assert ask(sock, post(event()))[0] == 202
     assert (ask(sock, post(body)), tap.messages()[1:]) == first
 
 
 @pytest.mark.usefixtures("tap")
-def test_a_known_head_lets_nobody_else_in(sock):
+def test_cached_request_headers_do_not_bypass_authentication(sock):
     for other, status in ({"key": "guessed"}, 401), ({"key": key_of("reader")}, 403), ({"path": f"{PATH}?x=1"}, 400):
         assert ask(sock, post(event()))[0] == 202
         assert ask(sock, post(event(), **other))[0] == status
 
 
 @pytest.mark.usefixtures("tap")
-def test_a_key_ends_although_it_is_used_without_a_pause(site_db, sock):
+def test_a_revoked_key_stops_working_even_under_continuous_use(site_db, sock):
     users.save(site_db, User(name="cron", roles=["operator"], authkeys=[AuthKey("main", digest("of-cron"))]))
     assert ask(sock, post(event(), key="of-cron"))[0] == 202
     site_db[users.COLLECTION].delete_one({"_id": "cron"})
@@ -114,7 +114,7 @@ def test_an_idempotency_key_is_looked_up_each_time(tap, sock):
     assert len({ask(sock, sent)[2] for _ in range(3)}) == len(tap.events()) == 1
 
 
-def test_what_the_broker_does_not_take_is_named(tap, sock):
+def test_a_failed_publish_returns_503_with_retry_after(tap, sock):
     assert ask(sock, post(event()))[0] == 202
     tap.close()
     status, headers, body = ask(sock, post(event(event_id="e")))
@@ -122,13 +122,13 @@ def test_what_the_broker_does_not_take_is_named(tap, sock):
     assert json.loads(body)["data"] == [{"index": 0, "event_id": "e", "status": "unknown"}]
 
 
-def test_posts_in_one_piece_keep_their_order(tap, sock):
+def test_pipelined_posts_are_published_in_order(tap, sock):
     sock.sendall(b"".join(post(event(n)) for n in range(5)) + post(event(5), more="Connection: close\r\n"))
     assert b"".join(iter(lambda: sock.recv(65536), b"")).count(b"HTTP/1.1 202") == 6
     assert [each["component"] for each in tap.events()] == [f"h{n}" for n in range(6)]
 
 
-def test_a_body_may_wait_for_continue(tap, sock):
+def test_expect_100_continue_is_supported(tap, sock):
     for _ in range(2):
         sock.sendall(post(event(), more="Expect: 100-continue\r\n").removesuffix(event()))
         assert sock.recv(100) == b"HTTP/1.1 100 Continue\r\n\r\n"
@@ -136,21 +136,21 @@ def test_a_body_may_wait_for_continue(tap, sock):
     assert len(tap.events()) == 2
 
 
-def test_chunks_that_turn_out_large_are_read_whole(tap, sock):
+def test_a_large_chunked_body_is_read_completely(tap, sock):
     text = "".join(map(str, range(SMALL_POST)))[: 2 * SMALL_POST]
     assert ask(sock, chunked(event(long_output=text)))[0] == 202
     assert [each["long_output"] for each in tap.events()] == [text]
 
 
 @pytest.mark.parametrize("sent", [post(event() + b"  ")[:-2], chunked(event())[:-5] + b"zz\r\n"], ids=["cut", "broken"])
-def test_a_body_that_is_not_whole_is_not_published(tap, sock, sent):
+def test_a_truncated_body_returns_400_and_is_not_published(tap, sock, sent):
     sock.sendall(sent)
     sock.shutdown(socket.SHUT_WR)
     assert (answer(sock)[0], tap.events()) == (400, [])
 
 
 @pytest.mark.usefixtures("tap")
-def test_each_post_has_its_line_without_the_key(web, sock):
+def test_each_post_is_logged_without_its_api_key(web, sock):
     for _ in range(5):
         assert ask(sock, post(event(), path=f"/event?atomic=1&authkey={key_of('operator')}"))[0] == 202
     line = '"POST /event?atomic=1&authkey=*** HTTP/1.1" 202 '
@@ -158,7 +158,7 @@ def test_each_post_has_its_line_without_the_key(web, sock):
 
 
 @pytest.mark.usefixtures("site_db")
-def test_a_burst_over_tls(tmp_path, rabbitmq, mongodb, tap, monkeypatch):
+def test_a_burst_of_posts_over_tls_is_fully_accepted(tmp_path, rabbitmq, mongodb, tap, monkeypatch):
     make_certificates(tmp_path)
     context = ssl.create_default_context(cafile=tmp_path / "ca.pem")
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT

@@ -102,7 +102,7 @@ def test_a_check_opens_an_alarm_and_closes_it(web, component):
     assert [step["type"] for step in alarm_of(web, component)["steps"]][-1] == "resolve"
 
 
-def test_what_an_operator_does_is_seen(web, component):
+def test_operator_actions_appear_on_the_alarm(web, component):
     send(web, check(component, 3))
     eventually(lambda: alarm_of(web, component))
     path = f"/api/v1/alarms/{alarm_of(web, component)['_id']}"
@@ -150,7 +150,7 @@ def task_of(web: Web, task_id: str) -> dict[str, Any]:
     return found
 
 
-def test_many_alarms_are_acted_on_and_each_says_what_came_of_it(web, component):
+def test_a_bulk_action_reports_the_outcome_for_each_alarm(web, component):
     names = [f"{component}-{number}" for number in range(5)]
     send(web, *[check(name, 2) for name in names])
     eventually(lambda: all(alarm_of(web, name) for name in names))
@@ -168,7 +168,7 @@ def test_many_alarms_are_acted_on_and_each_says_what_came_of_it(web, component):
     }
 
 
-def test_a_task_that_is_sent_again_counts_once(web, component):
+def test_a_resent_bulk_action_is_applied_once(web, component):
     send(web, check(component, 2))
     eventually(lambda: alarm_of(web, component))
     asked = {"action": "comment", "alarm_ids": [alarm_of(web, component)["_id"]], "parameters": {"message": "once"}}
@@ -178,7 +178,7 @@ def test_a_task_that_is_sent_again_counts_once(web, component):
     assert [step["type"] for step in alarm_of(web, component)["steps"]].count("comment") == 1
 
 
-def test_a_task_that_is_sent_again_keeps_the_alarms_that_its_filter_found(web, component):
+def test_a_resent_bulk_action_keeps_its_original_selection_of_alarms(web, component):
     send(web, check(component, 2))
     eventually(lambda: alarm_of(web, component))
     asked = {"action": "ack", "filter": {"component": component, "acked": False}, "task_id": component}
@@ -207,7 +207,7 @@ def test_an_action_for_an_alarm_that_ended_does_not_touch_the_next(web, componen
     assert [alarm["ack"] for alarm in open_ones] == [None]
 
 
-def test_the_same_id_twice_counts_once(web, component):
+def test_a_duplicate_event_id_is_processed_once(web, component):
     for _ in range(3):
         send(web, check(component, 2, event_id=f"once-{component}"))
     send(web, check(component, 2, event_id=f"last-{component}"))
@@ -217,7 +217,7 @@ def test_the_same_id_twice_counts_once(web, component):
     assert len(alarm_of(web, component)["steps"]) <= 2
 
 
-def test_entities_events_and_metrics_follow(web, component):
+def test_a_posted_check_appears_in_entities_events_and_metrics(web, component):
     [event_id] = send(web, check(component, 0, perf_data="load=0.5 '/var log'=3MB;5;6"))
     entity = f"resource:{component}/disk"
     # Collections are written side by side: that one is there says nothing of another.
@@ -251,7 +251,7 @@ def test_a_dead_letter_is_seen_and_replayed(web, rabbitmq, component):
     )
 
 
-def test_the_status_shows_the_chain(web):
+def test_the_status_lists_the_running_engine_processes_and_their_partitions(web):
     found = status(web)
     assert found["healthy"] is True
     assert {each["process"] for each in found["engines"] if each["alive"]} == {"cleaner", "worker"}
@@ -275,7 +275,7 @@ def door(web: Web, is_open: bool) -> int:
 
 
 @pytest.mark.long
-def test_a_payload_becomes_an_alarm_by_a_mapper_once_its_tests_hold(web):
+def test_a_mapper_turns_a_payload_into_an_alarm_once_its_tests_pass(web):
     path = "/api/v1/mappers/door"
     assert door(web, True) == 400
     wrong = mapper(tests=[{"name": "shut", "payload": {"door": "hall", "open": False}, "events": [{"state": 2}]}])

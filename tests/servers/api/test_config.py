@@ -67,7 +67,7 @@ def trail(web) -> list[dict[str, Any]]:
     return web.get("/api/v1/audit?limit=100", "admin").json["data"]
 
 
-def test_the_export_of_a_site_with_every_kind_makes_the_same_site(full, tmp_path, rabbitmq, mongodb):
+def test_applying_an_export_of_every_kind_recreates_the_configuration(full, tmp_path, rabbitmq, mongodb):
     assert {each["kind"] for each in EVERY_KIND} == set(kind_names())
     assert full.post("/api/v1/maintenance-windows/paused/comments", {"message": "on: 12:30"}).status == 200
     assert send(full, "apply", [ENDED]).applied
@@ -93,7 +93,7 @@ def test_an_export_with_ambiguous_values_loads_and_they_are_reported(web, tmp_pa
 
 
 @pytest.mark.usefixtures("old_rules")
-def test_a_rule_with_an_ambiguous_value_can_be_disabled_but_gets_no_other(web):
+def test_a_rule_with_an_ambiguous_value_can_be_disabled_but_not_given_another_such_value(web):
     def change(fields):
         return web.call("PATCH", "/api/v1/event-filters/drop", "admin", fields)
 
@@ -111,7 +111,7 @@ def test_an_export_has_no_secret_no_ended_window_and_no_private_view(full):
     assert [each["items"] for each in listed] == [[BY_ID["hosts"]], [BY_ID["critical"] | {"shared": True}]]
 
 
-def test_only_an_administrator_exports_secrets_and_the_trail_says_so(full):
+def test_only_an_administrator_can_export_secrets_and_the_export_is_audited(full):
     role = {"kind": "role", "id": "auditor", "rights": ["*:read"]}
     send(full, "apply", [role])
     key = full.post("/api/v1/me/keys", {"id": "auditing", "role": "auditor"}, "admin").json["data"][0]["authkey"]
@@ -123,7 +123,7 @@ def test_only_an_administrator_exports_secrets_and_the_trail_says_so(full):
     assert [secret for secret in SECRETS if secret in json.dumps(entries)] == []
 
 
-def test_the_same_meaning_is_no_change(full):
+def test_applying_equivalent_configuration_changes_nothing(full):
     before = full.get("/api/v1/maintenance-windows/paused").json["data"]
     chat = BY_ID["by-chat"]
     same = [
@@ -162,7 +162,7 @@ def test_a_plan_shows_fields_but_no_secret_and_writes_nothing(full):
     ] == []
 
 
-def test_one_refused_item_keeps_out_all_and_each_has_its_reason(web):
+def test_one_rejected_item_blocks_the_apply_and_each_rejection_has_a_reason(web):
     assert web.post("/api/v1/views", {"id": "critical", "title": "Mine", "screen": "alarms"}, "reader").status == 201
     view = BY_ID["critical"]
     expected = [
@@ -187,7 +187,7 @@ def test_one_refused_item_keeps_out_all_and_each_has_its_reason(web):
     assert export(web) == ""
 
 
-def test_a_plan_foresees_the_limit_of_views(web):
+def test_a_plan_rejects_views_beyond_the_maximum_number(web):
     many = [BY_ID["critical"] | {"id": f"v{number}"} for number in range(views.MAX_VIEWS + 1)]
     assert list(reasons(send(web, "plan", many))) == [f"v{views.MAX_VIEWS}"]
 
@@ -223,7 +223,7 @@ def test_pruning_spares_the_windows_of_others_and_those_that_have_ended(full):
     assert send(full, "plan", [ENDED]).unchanged == 1
 
 
-def test_each_kind_takes_the_rights_of_its_own_routes(full):
+def test_applying_each_kind_requires_the_same_rights_as_its_own_endpoints(full):
     found = reasons(send(full, "apply", [DROP, BY_ID["web-team"], BY_ID["owners"]], "operator"))
     assert found.keys() == {"drop", "web-team"}
     assert "event_filters:update" in found["drop"]
@@ -254,7 +254,7 @@ def test_a_scope_limits_the_windows_that_are_seen_and_written(full):
     assert [each["id"] for each in plan["changes"]] == ["paused"]
 
 
-def test_a_web_service_that_is_off_stays_off(tmp_path, rabbitmq, mongodb):
+def test_apply_rejects_items_of_a_disabled_web_service(tmp_path, rabbitmq, mongodb):
     with empty_site(tmp_path, rabbitmq, mongodb, off="mappers") as (site, _):
         assert "mappers is turned off" in reasons(send(site, "apply", [BY_ID["door"]]))["door"]
         assert [each["kind"] for each in site.get("/api/v1/config", "admin").json["data"] if "left_out" in each] == [
@@ -262,7 +262,7 @@ def test_a_web_service_that_is_off_stays_off(tmp_path, rabbitmq, mongodb):
         ]
 
 
-def test_the_trail_has_each_change_under_the_right_of_its_kind(full):
+def test_each_applied_change_is_audited_under_the_right_of_its_kind(full):
     send(full, "apply", [BY_ID["hosts"] | {"rows": {}}], prune=True, kinds=["table", "mapper"])
     deleted, changed, whole = trail(full)[:3]
     assert (whole["right"], whole["after"]) == ("config:update", "0 created, 1 changed, 1 deleted, 0 unchanged")
@@ -281,7 +281,7 @@ def test_only_the_expected_plan_is_applied(web):
         send(web, "apply", [DROP | {"priority": 1}], expect=seen.fingerprint)
 
 
-def test_a_rule_that_this_release_cannot_read_is_exported_and_can_be_mended(web, site_db):
+def test_an_unreadable_stored_rule_is_exported_and_can_be_repaired(web, site_db):
     rules.put(site_db, rules.RuleUpdate("event-filter", DROP | {"gone": 1}))
     assert "gone: 1" in export(web)
     assert list(send(web, "apply", [DROP]).lines()) == ["~ event-filter drop", "    gone: 1 → (not set)"]
@@ -311,7 +311,7 @@ def test_ten_thousand_windows_and_five_thousand_rules_go_through(web):
     assert export(web) == ""
 
 
-def test_the_command_exports_a_folder_finds_drift_and_mends_it(full, tmp_path, capsys):
+def test_the_command_exports_a_folder_detects_drift_and_corrects_it(full, tmp_path, capsys):
     folder = str(tmp_path / "site")
     assert command.main(["export", folder]) == 0
     assert len(list(Path(folder).iterdir())) == len(kind_names())
@@ -389,7 +389,7 @@ def play(web, folder: Path, *options: str, **variables: object) -> str:
     return said
 
 
-def test_the_role_checks_applies_once_and_then_changes_nothing(web, tmp_path):
+def test_the_ansible_role_supports_check_mode_and_is_idempotent(web, tmp_path):
     (tmp_path / "site").mkdir()
     (tmp_path / "site" / "rules.yml").write_text(yaml.safe_dump([BY_ID["by-mail"], BY_ID["owners"]]), "utf-16")
     (tmp_path / "site" / "hosts.csv").write_text("host;os\nweb1;Debian\n")

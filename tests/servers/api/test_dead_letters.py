@@ -57,7 +57,7 @@ def rightful(tmp_path_factory, rabbitmq, mongodb, site_db):
 
 
 @pytest.mark.parametrize("name", LETTERS)
-def test_every_letter_is_shown_replayed_mended_and_discarded(rightful, tap, site_db, name):
+def test_every_dead_letter_can_be_shown_replayed_edited_and_discarded(rightful, tap, site_db, name):
     tap.bind("amq.topic", "collectd")
     letter_id = f"a5-{name}"
     site_db["dead_letters"].insert_one(LETTER | LETTERS[name] | {"_id": letter_id, "received": datetime.now(UTC)})
@@ -76,7 +76,7 @@ def test_every_letter_is_shown_replayed_mended_and_discarded(rightful, tap, site
     assert letter_id not in listed
 
 
-def test_a_letter_that_came_again_meanwhile_is_not_done_with(rightful, tap, site_db):
+def test_a_dead_letter_that_fails_again_during_its_replay_is_not_marked_as_handled(rightful, tap, site_db):
     """Its replay was refused as quickly as it was published."""
     letter = LETTER | {"_id": "a5-again", "received": datetime.now(UTC)}
     site_db["dead_letters"].insert_one(letter)

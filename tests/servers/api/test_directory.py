@@ -38,14 +38,14 @@ def knows(found: LdapSettings) -> bool:
         return reader is not None
 
 
-def test_what_leaves_the_host_is_encrypted_first(slapd):
+def test_a_connection_to_a_remote_ldap_server_is_upgraded_to_verified_tls(slapd):
     assert knows(settings(slapd, f"ldap://{ALIAS}:{slapd.port}"))
     with pytest.raises(LoginServerError, match="CERTIFICATE_VERIFY_FAILED"):
         knows(settings(slapd, f"ldap://{ALIAS}:{slapd.port}", ca_file=""))
 
 
 @pytest.mark.parametrize("name", ["127.0.0.1", "127.2"])
-def test_a_certificate_is_for_its_host_and_of_a_known_authority(slapd, name):
+def test_an_ldap_certificate_must_match_the_host_and_have_a_trusted_issuer(slapd, name):
     found = settings(slapd, f"ldaps://{name}:{slapd.tls_port}", **{"ca_file": ""} if name == HOST else {})
     with pytest.raises(LoginServerError):
         knows(found)
@@ -67,13 +67,13 @@ def people(found: LdapSettings, database: MongoDatabase) -> Ldap:
     ("more", "told"),
     [({"bind_password": "wrong"}, "bind_dn"), ({"base": f"ou=persons,{SUFFIX}"}, "no base ou=persons")],
 )
-def test_settings_that_cannot_work_are_told(slapd, database, more, told):
+def test_the_health_check_reports_invalid_ldap_settings(slapd, database, more, told):
     said = people(settings(slapd, **more), database).server()
     assert said is not None
     assert told in said.error
 
 
-def test_a_person_may_be_asked_without_a_search_account(slapd, database):
+def test_ldap_login_works_without_a_search_account(slapd, database):
     own = {"user_dn": f"uid={{name}},{PEOPLE}", "bind_dn": "", "bind_password": "", "roles": (("ops", "operator"),)}
     found = people(settings(slapd, **own), database)
     ann = found.check("ann", PASSWORD, None)
@@ -101,11 +101,11 @@ def test_people_of_active_directory_have_one_account_however_they_type_their_nam
     assert [user.name for user in users.listing(db)] == ["kim"]
 
 
-def test_a_name_of_another_domain_is_nobodys(windows):
+def test_a_user_name_from_another_domain_is_rejected(windows):
     assert windows.check("kim@another.example", PASSWORD, None) is None
 
 
-def test_the_primary_group_of_active_directory_counts(windows):
+def test_the_active_directory_primary_group_grants_roles(windows):
     kim = windows.check("kim", PASSWORD, None)
     assert kim is not None
     assert kim.roles == ["operator"]

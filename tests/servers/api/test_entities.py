@@ -73,7 +73,7 @@ def test_a_service_is_made_with_its_host_and_found_by_its_id(api):
     assert api.call("POST", "/entities", {"component": "web1"}).status == 409
 
 
-def test_a_change_pins_what_it_changes_tells_the_engines_and_is_audited(api):
+def test_an_edit_pins_the_changed_fields_notifies_the_engines_and_is_audited(api):
     from_events(api, "web1", team="web", infos={"a%2Eb": "x"}, habit={"since": 1}, heard=5.0, silent_since=9.0)
     [entity] = api.data("PATCH", path(WEB1), {"team": "web", "owner": "ann", "infos": {"a.b": "y"}})
     assert (entity["pinned"], entity["infos"], entity["rev"]) == (["infos.a.b", "owner"], {"a.b": "y"}, 1)
@@ -86,7 +86,7 @@ def test_a_change_pins_what_it_changes_tells_the_engines_and_is_audited(api):
     assert api.data("PATCH", path(WEB1), {"infos": {"a.b": None}})[0]["pinned"] == ["owner"]
 
 
-def test_what_changes_nothing_writes_nothing(api):
+def test_an_import_without_changes_writes_nothing(api):
     imported(api, HOSTS, "origin=cmdb&whole=true")
     api.db[entities.COLLECTION].update_many({}, {"$unset": dict.fromkeys(entities.CHANGED)})
     before = stored(api)
@@ -105,7 +105,7 @@ def test_a_stale_etag_changes_nothing(api, method):
 
 
 @pytest.mark.parametrize(("headers", "status", "owner"), [({}, 200, "ann"), ({"If-Match": '"0"'}, 412, None)])
-def test_a_write_between_reading_and_writing_is_kept(api, monkeypatch, headers, status, owner):
+def test_a_patch_does_not_overwrite_a_concurrent_write(api, monkeypatch, headers, status, owner):
     from_events(api, "web1")
     write = edits._write_all
 
@@ -118,7 +118,7 @@ def test_a_write_between_reading_and_writing_is_kept(api, monkeypatch, headers, 
     assert (shown(api, WEB1)["team"], shown(api, WEB1).get("owner")) == ("web", owner)
 
 
-def test_later_46_an_integer_stays_one_a_list_is_sorted_an_object_is_refused(api):
+def test_infos_keep_integers_sort_lists_and_reject_objects(api):
     from_events(api, "web1")
     [entity] = api.data("PATCH", path(WEB1), {"infos": {"since": 1592215337, "list": ["b", "a"]}})
     assert entity["infos"] == {"since": 1592215337, "list": ["a", "b"]}
@@ -126,7 +126,7 @@ def test_later_46_an_integer_stays_one_a_list_is_sorted_an_object_is_refused(api
     assert (refused.status, refused.json["field"]) == (400, "infos.deep")
 
 
-def test_later_47_a_host_is_disabled_with_its_services_and_enabled_again(api):
+def test_a_host_is_disabled_with_its_services_and_enabled_again(api):
     imported(api, HOSTS)
     api.data("PATCH", path(WEB1), {"enabled": False})
     assert (listed(api, "enabled:no"), listed(api, "enabled:yes")) == ([WEB1, DISK], ["component:sw1"])
@@ -135,7 +135,7 @@ def test_later_47_a_host_is_disabled_with_its_services_and_enabled_again(api):
     assert listed(api, "enabled:no") == []
 
 
-def test_later_49_update_needs_the_entity_set_makes_it_delete_cleans_links(api):
+def test_import_action_update_needs_an_existing_entity_set_creates_it_and_delete_removes_links(api):
     def ci(action):
         return json.dumps({"cis": [{"action": action, "name": "core", "type": "component"}]})
 
@@ -148,7 +148,7 @@ def test_later_49_update_needs_the_entity_set_makes_it_delete_cleans_links(api):
     assert shown(api, WEB1)["parents"] == ["component:sw1"]
 
 
-def test_2015_h02_the_old_path_of_an_entity_leads_to_its_id(api):
+def test_a_legacy_entity_path_resolves_to_the_current_entity_id(api):
     """An id has no connector here: two pollers that check one disk speak of one entity."""
     from_events(api, "web1", "disk")
     [old] = api.client.get("/context/resource", headers={"X-Canopsis-Authkey": key_of("reader")}).json["data"]
@@ -156,7 +156,7 @@ def test_2015_h02_the_old_path_of_an_entity_leads_to_its_id(api):
     assert shown(api, old["entity_id"])["name"] == "disk"
 
 
-def test_a_deleted_host_takes_its_services_and_comments_and_comes_back_bare(api):
+def test_deleting_a_host_removes_its_services_and_comments_permanently(api):
     imported(api, HOSTS)
     api.data("POST", path(WEB1, "/comments"), {"message": "old"})
     assert api.call("DELETE", path(WEB1)).status == 403
@@ -167,7 +167,7 @@ def test_a_deleted_host_takes_its_services_and_comments_and_comes_back_bare(api)
     assert (again.get("team"), again["parents"], api.data("GET", path(WEB1, "/comments"))) == (None, [], [])
 
 
-def test_a_cycle_is_refused_by_hand_and_in_a_file(api):
+def test_a_parent_cycle_is_rejected_in_an_edit_and_in_an_import(api):
     imported(api, HOSTS)
     before = stored(api)
     assert "cycle" in api.call("PATCH", path("component:sw1"), {"parents": ["web1"]}).json["detail"]
@@ -193,7 +193,7 @@ def test_an_export_with_cycles_that_events_made_loads_on_a_blank_site(api, db, f
     assert outcomes(imported(api, exported)) == {}
 
 
-def test_a_service_shows_and_is_found_by_what_it_inherits(api):
+def test_a_service_shows_and_is_searchable_by_fields_inherited_from_its_host(api):
     imported(api, HOSTS + "web1,db,dba,,\n")
     from_events(api, "web2", silent_since=5.0, tags=["old"])
     assert shown(api, DISK)["inherited"] == {"team": "web", "parents": ["component:sw1"], "infos": {"site": "paris"}}
@@ -217,7 +217,7 @@ def test_comments_are_listed_newest_first_and_deleted_by_their_author_or_an_admi
     assert api.data("GET", below) == [first]
 
 
-def test_a_scope_bounds_every_call(api):
+def test_every_entity_endpoint_enforces_the_users_scope(api):
     api.add_role("web", ["entities:*", "entity_imports:create"], ["web*"])
     imported(api, HOSTS + "db1,,,web1,\n", "origin=cmdb")
     before, other = stored(api), path("component:sw1")
@@ -250,7 +250,7 @@ def test_a_dry_run_shows_what_the_import_then_does(api):
     assert imported(api, "host,team,parents\nweb1,web,sw1\n")["entities"] == dry["entities"]
 
 
-def test_one_bad_row_keeps_out_all_and_every_bad_row_is_named(api, monkeypatch):
+def test_one_bad_row_blocks_the_import_and_every_bad_row_is_reported(api, monkeypatch):
     monkeypatch.setattr(imports, "BATCH", 1)
     answer = send(api, "host,Enabled\na,yes\nb,no\nc,perhaps\na,no\n")
     assert [each.partition(":")[0] for each in answer.json["errors"]] == ["line 4, column Enabled", "line 5, entity"]
@@ -268,7 +268,7 @@ def test_bad_rows_can_be_skipped_also_in_a_large_file(api, monkeypatch):
     assert (listed(api), listed(api, "infos.site:lyon")) == (["component:a", "component:c"], ["component:a"])
 
 
-def test_a_whole_import_does_not_delete_the_host_of_a_skipped_row(api):
+def test_a_full_import_does_not_delete_the_host_of_a_skipped_row(api):
     query = "origin=cmdb&whole=true&skip_bad_rows=true"
     imported(api, "host,enabled\na,yes\nb,yes\n", query)
     report = imported(api, "host,enabled\na,yes\nb,perhaps\n", query)
@@ -278,7 +278,7 @@ def test_a_whole_import_does_not_delete_the_host_of_a_skipped_row(api):
 
 
 @pytest.mark.parametrize("text", ["host,site\n,lyon\n", 'host,site\na,lyon\nb,"nice\nc,paris\n'])
-def test_skipping_does_not_hide_a_file_that_is_bad_as_a_whole(api, text):
+def test_skipping_bad_rows_does_not_accept_an_entirely_invalid_file(api, text):
     assert not send(api, text).json.get("can_skip")
     assert (send(api, text, "skip_bad_rows=true").status, stored(api)) == (400, [])
 
@@ -297,7 +297,7 @@ def test_hosts_that_differ_only_in_case_get_a_warning(api):
     assert send(api, "host\ndb1\n", role="db").json["data"][0]["warnings"] == []
 
 
-def test_a_whole_import_deletes_only_what_its_origin_alone_brought(api):
+def test_a_full_import_deletes_only_entities_known_from_no_other_origin(api):
     from_events(api, "seen")
     imported(api, "host,service,site\nkept,,a\ngone,,a\ngone,ping,\nshared,,a\nwatched,,a\nabove,,a\n", "origin=c.1")
     imported(api, "host\nshared\ntheirs\n", "origin=other")
@@ -311,7 +311,7 @@ def test_a_whole_import_deletes_only_what_its_origin_alone_brought(api):
     assert (len(listed(api)), listed(api, "infos.site:*"), listed(api, "origin:c.1")) == (7, [], ["component:kept"])
 
 
-def test_a_whole_import_of_parents_takes_back_its_parents_and_nothing_else(api):
+def test_a_full_import_of_parents_removes_only_the_parents_it_added_earlier(api):
     def hosts(**parents):
         return "".join(f"define host {{\nhost_name {name}\nparents {above}\n}}\n" for name, above in parents.items())
 
@@ -339,18 +339,18 @@ def test_a_whole_import_of_parents_takes_back_its_parents_and_nothing_else(api):
         ('[{"host": "a", "action": "delete"}, {"host": "a", "service": "b"}]', "", "line 1, item 1, entity"),
     ],
 )
-def test_an_import_that_makes_no_sense_is_refused(api, text, query, field):
+def test_an_invalid_import_request_is_rejected_with_the_field_name(api, text, query, field):
     assert send(api, text, query).json["field"] == field
 
 
-def test_a_row_that_does_not_fit_what_is_stored_is_reported(api):
+def test_a_row_that_conflicts_with_the_stored_entity_is_reported(api):
     from_events(api, "web1", infos={str(number): 1 for number in range(200)})
     report = imported(api, "host,site\nweb1,paris\nweb2,paris\n")
     assert outcomes(report) == {WEB1: "refused", "component:web2": "made"}
     assert report["entities"][0]["reason"].startswith("line 2, infos: '201 infos'")
 
 
-def test_batches_belong_to_who_sent_the_file(api, monkeypatch):
+def test_import_batches_are_accessible_only_to_the_uploader(api, monkeypatch):
     api.add_role("other", ["entity_imports:create"], [])
     monkeypatch.setattr(imports, "BATCH", 2)
     answer = send(api, HOSTS)
@@ -362,7 +362,7 @@ def test_batches_belong_to_who_sent_the_file(api, monkeypatch):
 
 
 @pytest.mark.parametrize("form", ["csv", "csv?separator=semicolon", "json"])
-def test_an_export_changes_nothing_here_and_gives_the_same_elsewhere(api, form):
+def test_an_export_reimports_without_changes_and_recreates_the_entities_on_another_site(api, form):
     imported(api, HOSTS)
     infos = {"n": 42, "text": "42", "yes": True, "list": ["a"], "team": "=1+1", "A.b": "", "id": "007"}
     api.data("POST", "/entities", {"component": "Total", "enabled": False, "tags": ["a,b"], "infos": infos})
@@ -376,7 +376,7 @@ def test_an_export_changes_nothing_here_and_gives_the_same_elsewhere(api, form):
     assert shown(api, "component:Total")["infos"] == infos
 
 
-def test_an_export_changes_nothing_of_the_odd_parents_that_events_gave(api):
+def test_reimporting_an_export_preserves_unusual_parents_set_by_events(api):
     from_events(api, "web1", parents=[WEB1, "component:unknown"])
     assert imported(api, api.call("GET", "/entity-exports/csv").data)["entities"] == []
 
@@ -395,7 +395,7 @@ def run(api, monkeypatch, capsys):
     return lambda *words: (command.main(list(map(str, words))), "".join(capsys.readouterr()))
 
 
-def test_the_command_changes_shows_and_deletes(api, run):
+def test_the_command_edits_shows_and_deletes_entities(api, run):
     assert run("set", "web1", "team=web", "rack=7", "tags=a,b", "parents=sw1") == (0, f"{WEB1}: created\n")
     run("set", "web1/disk /50%", "infos.team=x", "zip=007")
     run("set", DISK, "zip=")

@@ -114,7 +114,7 @@ def ready(web: Web) -> tuple[int, list[str]]:
     return answer.status, answer.json.get("reasons", [])
 
 
-def test_a_whole_site_is_well_and_has_readers(web, engines):
+def test_a_fully_running_site_is_healthy_and_its_queues_have_consumers(web, engines):
     assert engines.running
     found = status(web)
     assert (found["healthy"], found["state"], found["problems"]) == (True, "well", [])
@@ -123,7 +123,7 @@ def test_a_whole_site_is_well_and_has_readers(web, engines):
     eventually(lambda: ready(web) == (200, []))
 
 
-def test_a_skipped_item_and_a_missing_engine_are_named(web, engines, site_db):
+def test_the_status_reports_a_skipped_item_and_a_missing_engine(web, engines, site_db):
     assert engines.running
     rules.put(site_db, rules.RuleUpdate("business-service", {"id": "shop", "members": [{"entity": "web1"}]}))
     site_db[entities.COLLECTION].insert_one({"_id": "component:bad", "wake_at": entities.DUE_NOW, "watch": "damaged"})
@@ -138,7 +138,7 @@ def test_a_skipped_item_and_a_missing_engine_are_named(web, engines, site_db):
         site_db[entities.COLLECTION].delete_one({"_id": "component:bad"})
 
 
-def test_a_site_is_not_well_while_nobody_holds_a_partition(web, engines):
+def test_a_site_is_unhealthy_while_a_partition_has_no_worker(web, engines):
     engines.send("worker", signal.SIGTERM)
     assert problems(web)["process worker"] == ("down", "no instance is running")
     engines.start("worker")
@@ -155,7 +155,7 @@ def test_a_site_is_not_well_while_nobody_holds_a_partition(web, engines):
     assert seen[0]["healthy"] is False
 
 
-def test_a_deleted_queue_is_named(web, rabbitmq, engines):
+def test_the_status_reports_a_deleted_queue(web, rabbitmq, engines):
     for name in engines.running:
         engines.send(name, signal.SIGSTOP)
     rabbitmq.ctl("delete_queue", "-p", "canopsis", "Engine_cleaner_events")
@@ -168,7 +168,7 @@ def test_a_deleted_queue_is_named(web, rabbitmq, engines):
     eventually(lambda: ready(web)[0] == 200)
 
 
-def test_a_deleted_exchange_is_named(web, rabbitmq, engines):
+def test_the_status_reports_a_deleted_exchange(web, rabbitmq, engines):
     link = connect(rabbitmq.settings(), "the test")
     link.channel().exchange_delete(DEAD)
     link.close()
@@ -186,7 +186,7 @@ def test_a_deleted_exchange_is_named(web, rabbitmq, engines):
     ],
     ids=["memory", "disk"],
 )
-def test_a_broker_without_room(web, rabbitmq, engines, full, room):
+def test_the_status_reports_a_broker_resource_alarm(web, rabbitmq, engines, full, room):
     assert engines.running
     rabbitmq.ctl(*full)
     try:
@@ -206,7 +206,7 @@ def test_a_broker_without_room(web, rabbitmq, engines, full, room):
     eventually(lambda: ready(web)[0] == 200)
 
 
-def test_engines_that_the_broker_refuses(web, rabbitmq, engines):
+def test_the_status_reports_engines_that_the_broker_denies_access(web, rabbitmq, engines):
     permit(rabbitmq, "^$")
     try:
         for name in ("cleaner", "worker"):
@@ -222,7 +222,7 @@ def _works(web: Web, pid: int) -> bool:
     return (pid, "running") in [(each.get("pid"), each["state"]) for each in status(web)["engines"]]
 
 
-def test_a_process_that_keeps_dying_is_named(web, engines):
+def test_the_status_reports_a_crash_looping_process(web, engines):
     for _ in range(2):
         engines.send("cleaner", signal.SIGKILL)
         engines.start("cleaner")
@@ -234,7 +234,7 @@ def test_a_process_that_keeps_dying_is_named(web, engines):
     await_told(web, lambda found: not found)
 
 
-def test_a_process_that_is_frozen_or_away_is_missed_until_its_host_is_forgotten(web, engines, site_db):
+def test_a_frozen_or_dead_process_is_reported_until_its_host_is_removed(web, engines, site_db):
     engines.send("worker", signal.SIGSTOP)
     await_told(web, lambda found: "process worker" in found)
     (host,) = (each["host"] for each in status(web)["engines"] if each["process"] == "worker")
@@ -261,7 +261,7 @@ def _long_ago(db: Store) -> Any:
     return found["then"]
 
 
-def test_a_migration_that_is_missing_is_named(web, engines, site_db):
+def test_the_status_reports_a_pending_migration(web, engines, site_db):
     assert engines.running
     there = site_db.meta.find_one({"_id": "schema"})
     assert there is not None

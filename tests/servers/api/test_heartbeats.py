@@ -22,7 +22,7 @@ def backup(web, site_db):
 
 
 @pytest.mark.usefixtures("backup")
-def test_curl_calls_with_and_without_a_body(web, tap):
+def test_a_heartbeat_accepts_curl_calls_with_and_without_a_body(web, tap):
     url = f"http://{HOST}:{web.port}{PATH}?authkey={key_of('operator')}"
     for words in (["-X", "POST", url], ["-d", "", url], ["-d", "disk full", f"{url}&exit=1"]):
         subprocess.run(["curl", "-fsS", "--noproxy", "*", *words], check=True, capture_output=True, timeout=60)

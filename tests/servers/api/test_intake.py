@@ -116,7 +116,7 @@ MENDED: dict[str, tuple[bytes | object, str]] = {
 
 
 @pytest.mark.parametrize("name", MENDED)
-def test_decoration_that_is_wrong_is_told_and_costs_nothing_else(web, tap, name):
+def test_an_invalid_optional_field_gives_a_warning_and_the_event_is_accepted(web, tap, name):
     body, field = MENDED[name]
     answer = web.post(EVENTS, body)
     assert answer.status == 202, answer.data
@@ -138,7 +138,7 @@ def test_the_good_events_of_a_list_are_published(web, tap):
     assert tap.messages() == []
 
 
-def test_a_byte_order_mark_is_taken(web, tap):
+def test_a_body_with_a_byte_order_mark_is_accepted(web, tap):
     assert web.post(EVENTS, b"\xef\xbb\xbf" + text()).status == 202
     assert [each["component"] for each in tap.events()] == ["web1"]
 
@@ -159,7 +159,7 @@ def test_bad_input_is_a_400_that_names_the_field(web, tap, name):
 
 
 @pytest.mark.parametrize("name", ["state 7", "not JSON", "bad UTF-8", "nested 200000 deep"])
-def test_the_form_of_2015_names_it_too(web, tap, name):
+def test_the_legacy_form_endpoint_names_the_invalid_field(web, tap, name):
     body, field = BAD[name]
     data = body if isinstance(body, bytes) else json.dumps(body).encode()
     form = f"event={quote_plus(data)}".encode()
@@ -169,7 +169,7 @@ def test_the_form_of_2015_names_it_too(web, tap, name):
     assert tap.messages() == []
 
 
-def test_one_event_arrives_with_its_key(web, tap):
+def test_a_posted_event_is_published_with_its_routing_key(web, tap):
     answer = web.post(EVENTS, event(resource="disk", event_id="one"))
     assert answer.status == 202
     assert answer.json["data"] == [{"index": 0, "event_id": "one", "status": "accepted"}]
@@ -178,27 +178,27 @@ def test_one_event_arrives_with_its_key(web, tap):
     assert json.loads(body)["event_id"] == "one"
 
 
-def test_a_list_arrives_in_order(web, tap):
+def test_a_list_of_events_is_published_in_order(web, tap):
     answer = web.post(EVENTS, [event(event_id=f"e{n}", component=f"c{n}") for n in range(500)])
     assert answer.status == 202
     assert [each["event_id"] for each in tap.events()] == [f"e{n}" for n in range(500)]
 
 
-def test_a_large_list_arrives_whole(web, tap):
+def test_every_event_of_a_large_list_is_published(web, tap):
     sent = [event(event_id=f"e{n}", output="x" * 3000) for n in range(4000)]
     # A slow disk may need longer for it than the API waits; what came of that try is not looked at.
     eventually(lambda: tap.events() is not None and web.post(EVENTS, sent).status == 202)
     assert [each["event_id"] for each in tap.events()] == [f"e{n}" for n in range(4000)]
 
 
-def test_the_form_of_2015_arrives(web, tap):
+def test_a_legacy_form_encoded_event_is_published(web, tap):
     form = f"event={quote_plus(json.dumps(event(output='50 % é')))}".encode()
     path = f"/event?authkey={key_of('operator')}"
     assert web.call("POST", path, None, form, kind="application/x-www-form-urlencoded").status == 202
     assert tap.events()[0]["output"] == "50 % é"
 
 
-def test_no_queue_no_202(web, tap):
+def test_posting_returns_503_while_no_queue_is_bound(web, tap):
     tap.close()
     answer = web.post(EVENTS, event())
     assert answer.status == 503
@@ -228,7 +228,7 @@ def test_a_body_over_16_mib_in_chunks_is_a_413(web):
         assert b" 413 " in raw.recv(200)
 
 
-def test_who_sends_much_and_is_nobody_hears_it(web):
+def test_a_large_unauthenticated_post_receives_its_401(web):
     assert web.post(EVENTS, b" " * (8 << 20), None).status == 401
 
 
@@ -238,5 +238,5 @@ def test_another_content_type_is_a_415(web, kind):
     assert (answer.status, answer.json["field"]) == (415, "Content-Type")
 
 
-def test_after_all_that_no_worker_was_lost(web):
+def test_no_worker_crashed_during_the_intake_tests(web):
     web.assert_no_worker_was_lost()

@@ -58,7 +58,7 @@ def refusal(issuer: Issuer, found: OpenIdConnect) -> tuple[int, str]:
 class TestKeys:
     """The set of keys that an issuer shows."""
 
-    def test_those_of_an_unknown_kind_or_curve_are_left_out(self, issuer, database):
+    def test_signing_keys_of_an_unknown_type_or_curve_are_ignored(self, issuer, database):
         issuer.key_set = {"keys": [*UNKNOWN, *issuer.shown_key()["keys"]]}
         found = way(issuer, database)
         assert login(issuer, found).name == "ann"
@@ -74,7 +74,7 @@ class TestKeys:
         ],
         ids=["nothing", "null", "unknown", "for encryption"],
     )
-    def test_without_one_that_can_be_used_it_is_said_what_to_set_there(self, issuer, database, shown):
+    def test_an_issuer_without_a_usable_signing_key_gives_an_error_that_recommends_rsa(self, issuer, database, shown):
         issuer.key_set = shown
         found = way(issuer, database)
         status, text = refusal(issuer, found)
@@ -83,7 +83,7 @@ class TestKeys:
 
 
 @pytest.mark.parametrize("offers", [(), ("private_key_jwt", "client_secret_basic"), ("client_secret_post",)], ids=str)
-def test_a_secret_goes_as_the_issuer_takes_it(issuer, database, offers):
+def test_the_client_secret_is_sent_by_a_method_that_the_issuer_supports(issuer, database, offers):
     issuer.offers = offers
     assert login(issuer, way(issuer, database)).name == "ann"
 
@@ -95,15 +95,15 @@ class TestEntraId:
     def _many_groups(self, issuer, request):
         issuer.person = {"sub": "1", "preferred_username": "ann", "roles": ["operations"], **request.param}
 
-    def test_an_administrator_does_not_become_a_reader(self, issuer, database):
+    def test_a_group_overage_denies_login_instead_of_granting_the_default_role(self, issuer, database):
         status, text = refusal(issuer, way(issuer, database, default_role="reader"))
         assert (status, "more groups" in text, "app roles" in text) == (403, True, True)
 
-    def test_app_roles_are_sent_all_the_same(self, issuer, database):
+    def test_app_roles_still_apply_during_a_group_overage(self, issuer, database):
         found = way(issuer, database, groups="roles", roles=(("operations", "admin"),))
         assert login(issuer, found).roles == ["admin"]
 
-    def test_where_groups_give_no_role_they_are_not_missed(self, issuer, database):
+    def test_a_group_overage_is_ignored_when_no_role_depends_on_groups(self, issuer, database):
         assert login(issuer, way(issuer, database, roles=(), default_role="reader")).roles == ["reader"]
 
 
@@ -117,20 +117,20 @@ class TestGoogle:
         issuer.person = {"sub": "1", "email": self.ANN, "email_verified": True, "hd": "example.org"}
 
     @pytest.mark.parametrize(("groups", "group"), [("hd", "example.org"), ("email", ANN)])
-    def test_the_address_is_the_name_and_may_give_roles(self, issuer, database, groups, group):
+    def test_the_email_address_serves_as_user_name_and_can_grant_roles(self, issuer, database, groups, group):
         user = login(issuer, way(issuer, database, groups=groups, roles=((group, "operator"),)))
         assert (user.name, user.roles) == (self.ANN, ["operator"])
 
-    def test_an_address_that_is_not_verified_is_no_name(self, issuer, database):
+    def test_an_unverified_email_address_is_not_accepted_as_user_name(self, issuer, database):
         issuer.person["email_verified"] = False
         status, text = refusal(issuer, way(issuer, database, default_role="reader"))
         assert (status, "preferred_username" in text) == (403, True)
 
-    def test_an_address_that_is_not_verified_gives_no_role(self, issuer, database):
+    def test_an_unverified_email_address_grants_no_role(self, issuer, database):
         issuer.person |= {"email_verified": "false", "preferred_username": "ann"}
         found = way(issuer, database, groups="email", roles=((self.ANN, "admin"),), default_role="reader")
         assert login(issuer, found).roles == ["reader"]
 
-    def test_who_comes_without_groups_is_told_what_to_set(self, issuer, database):
+    def test_a_login_without_groups_is_denied_with_a_hint_about_default_role(self, issuer, database):
         status, text = refusal(issuer, way(issuer, database))
         assert (status, "has no groups" in text, "default_role" in text) == (403, True, True)

@@ -58,7 +58,7 @@ def peaks(web: Web) -> list[int]:
 
 
 @pytest.mark.parametrize("kind", SLOW)
-def test_slow_clients_keep_nobody_waiting(web, kind):
+def test_slow_clients_do_not_block_other_requests(web, kind):
     assert web.get("/api/v1/alarms").status == 200
     with connections(web, *[SLOW[kind]] * 200):
         for path in ("/api/v1/healthz", "/api/v1/alarms") * 5:
@@ -68,7 +68,7 @@ def test_slow_clients_keep_nobody_waiting(web, kind):
     assert web.get("/api/v1/alarms").status == 200
 
 
-def test_what_does_not_come_is_given_up(web):
+def test_an_incomplete_request_times_out_with_408(web):
     post = b"POST /api/v4/event HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 2\r\n"
     post += b"X-Canopsis-Authkey: " + key_of("operator").encode() + b"\r\n\r\n{}"
     slow = SLOW | {"after a post": post + LOGIN}
@@ -83,7 +83,7 @@ def test_what_does_not_come_is_given_up(web):
     assert answers["head"] == answers["nothing"] == b""
 
 
-def test_a_slow_body_in_time_is_taken(web, tap):
+def test_a_slow_body_is_accepted_if_it_arrives_before_the_timeout(web, tap):
     body = b'{"connector": "c", "connector_name": "n", "component": "web1", "state": 0}'
     head = b"POST /api/v1/events HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n"
     head += b"X-Canopsis-Authkey: " + key_of("operator").encode() + b"\r\n"
@@ -95,17 +95,17 @@ def test_a_slow_body_in_time_is_taken(web, tap):
     assert len(tap.events()) == 1
 
 
-def test_more_connections_than_the_server_keeps(web):
+def test_the_server_stays_available_beyond_its_connection_limit(web):
     with connections(web, *[b""] * 1100):
         eventually(lambda: web.get("/api/v1/healthz", None).status == 200, 10)
 
 
-def test_a_login_is_small(web):
+def test_an_oversized_login_body_returns_413(web):
     answer = web.call("POST", "/api/v1/login", None, b"[" * (64 << 10))
     assert (answer.status, answer.json["field"]) == (413, "body")
 
 
-def test_large_logins_cost_no_memory(web):
+def test_oversized_logins_keep_memory_bounded(web):
     body = b"[" + b"[]," * ((MAX_BODY - 4) // 3) + b"1]"
     before = max(peaks(web))
     with ThreadPoolExecutor(16) as pool:
@@ -116,7 +116,7 @@ def test_large_logins_cost_no_memory(web):
 
 @pytest.mark.long
 @pytest.mark.parametrize("part", [b"[],", b"{},", b'{"a":{}},', b"0,", b'"",'])
-def test_hostile_events_have_an_end(web, tap, part):
+def test_huge_json_arrays_are_rejected_with_bounded_memory(web, tap, part):
     body = b"[" + part * ((MAX_BODY - 4) // len(part)) + b"1]"
     with ThreadPoolExecutor(16) as pool:
         answers = list(pool.map(lambda _: web.call("POST", "/api/v1/events", "operator", body).status, range(16)))

@@ -113,7 +113,7 @@ def login(web: Web, name: str, password: str = PASSWORD) -> Answer:
 class TestDirectory:
     """LDAP: name and password of the directory."""
 
-    def test_a_person_of_the_directory_is_known_on_all_hosts(self, hosts, site_db):
+    def test_an_ldap_session_is_valid_on_all_web_servers(self, hosts, site_db):
         answer = login(hosts[0], "ann")
         assert answer.json["data"][0]["roles"] == ["operator"]
         cookie = {"Cookie": answer.headers["Set-Cookie"].split(";")[0]}
@@ -125,14 +125,14 @@ class TestDirectory:
         assert (found.source, found.full_name, found.mail) == ("ldap", "Ann Example", "ann@example.org")
 
     @pytest.mark.parametrize(("name", "password"), [("ann", "wrong"), ("ann", ""), ("*", PASSWORD), ("a)(uid=*", "x")])
-    def test_anything_else_is_refused(self, hosts, name, password):
+    def test_wrong_passwords_and_ldap_filter_injection_are_rejected(self, hosts, name, password):
         assert login(hosts[0], name, password).status == 401
 
-    def test_without_a_group_that_gives_a_role_nobody_is_let_in(self, hosts, site_db):
+    def test_an_ldap_user_without_a_mapped_group_is_denied(self, hosts, site_db):
         assert login(hosts[0], "bob").status == 403
         assert users.get(site_db, "bob") is None
 
-    def test_roles_are_those_of_now(self, hosts, directory):
+    def test_roles_follow_the_current_ldap_groups_at_each_login(self, hosts, directory):
         directory.add_person("eve")
         directory.add_group("new", person("eve"))
         directory.add_group("newer", group("new"))
@@ -140,7 +140,7 @@ class TestDirectory:
         directory.add_member("everybody", person("eve"))
         assert login(hosts[1], "eve").status == 200
 
-    def test_who_is_disabled_here_stays_out(self, hosts, site_db):
+    def test_a_locally_disabled_user_cannot_log_in_through_ldap(self, hosts, site_db):
         assert login(hosts[0], "ann").status == 200
         found = users.get(site_db, "ann")
         assert found is not None
@@ -155,18 +155,18 @@ class TestDirectory:
             directory.delete(person("kim"))
             assert login(hosts[0], "kim").status == 401
 
-    def test_a_user_of_this_site_is_never_taken_over(self, hosts, directory, site_db):
+    def test_an_ldap_user_cannot_take_over_a_local_account(self, hosts, directory, site_db):
         users.save(site_db, User(name="carl", roles=["admin"], password=hash_password("password of here")))
         directory.add_person("carl")
         directory.add_member("everybody", person("carl"))
         assert login(hosts[0], "carl").status == 401
         assert login(hosts[0], "carl", "password of here").json["data"][0]["roles"] == ["admin"]
 
-    def test_http_basic_asks_the_directory_too(self, hosts):
+    def test_http_basic_authentication_works_with_ldap(self, hosts):
         headers = {"Authorization": "Basic " + base64.b64encode(f"ann:{PASSWORD}".encode()).decode()}
         assert hosts[0].call("GET", "/api/v1/me", None, headers=headers).json["data"][0]["via"] == "basic"
 
-    def test_while_it_is_away_the_others_work(self, hosts, directory):
+    def test_local_login_works_while_ldap_is_unavailable(self, hosts, directory):
         directory.kill()
         try:
             answer = login(hosts[0], "ann")
@@ -188,7 +188,7 @@ def problems(web: Web) -> set[str]:
 class TestRedirects:
     """CAS and OpenID Connect: a browser goes to their page and comes back."""
 
-    def test_any_host_takes_the_browser_back(self, hosts, provider):
+    def test_any_web_server_can_handle_the_sso_callback(self, hosts, provider):
         browser = Browser()
         back = browser.leave(hosts[0], provider, "/alarms?state=2")
         assert browser.get(hosts[1], back) == (303, "/alarms?state=2")
@@ -196,7 +196,7 @@ class TestRedirects:
         assert found is not None
         assert (found["name"], found["roles"], found["via"]) == ("ann", ["operator"], "session")
 
-    def test_the_audit_trail_tells_of_it(self, hosts, provider, site_db):
+    def test_an_sso_login_is_recorded_in_the_audit_trail(self, hosts, provider, site_db):
         browser = Browser()
         back = browser.leave(hosts[0], provider)
         site_db[audit.COLLECTION].delete_many({})
@@ -204,20 +204,20 @@ class TestRedirects:
         [entry] = site_db[audit.COLLECTION].find()
         assert (entry["user"], entry["right"], entry["status"]) == ("ann", "sessions:create", 200)
 
-    def test_a_proof_is_good_once(self, hosts, provider):
+    def test_an_sso_callback_works_only_once(self, hosts, provider):
         browser = Browser()
         back = browser.leave(hosts[0], provider)
         kept = dict(browser.cookies)
         assert browser.get(hosts[0], back)[0] == 303
         assert Browser(kept).get(hosts[1], back)[0] == 401
 
-    def test_a_proof_is_good_in_the_browser_that_left(self, hosts, provider):
+    def test_an_sso_callback_works_only_in_the_browser_that_started_the_login(self, hosts, provider):
         back = Browser().leave(hosts[0], provider)
         victim = Browser()
         victim.leave(hosts[0], provider)
         assert victim.get(hosts[0], back)[0] == 401
 
-    def test_a_proof_that_comes_too_late_is_none(self, hosts, provider, site_db):
+    def test_an_expired_sso_callback_is_rejected(self, hosts, provider, site_db):
         browser = Browser()
         back = browser.leave(hosts[0], provider)
         later = [{"$set": {"expires": {"$subtract": ["$expires", int(login_states.LIFETIME_SECONDS * 1000)]}}}]
@@ -225,11 +225,11 @@ class TestRedirects:
         assert browser.get(hosts[0], back)[0] == 401
 
     @pytest.mark.parametrize("place", ["//evil.example", "https://evil.example", "/%5Cevil.example", "/%0d%0aX:1", "x"])
-    def test_it_leads_to_no_other_site(self, hosts, provider, place):
+    def test_login_cannot_redirect_to_another_site(self, hosts, provider, place):
         answer = hosts[0].call("GET", f"/api/v1/login/{provider}?next={place}", None)
         assert (answer.status, answer.json["field"]) == (400, "next")
 
-    def test_a_session_from_before_the_login_is_over(self, hosts, provider):
+    def test_sso_login_replaces_an_existing_session(self, hosts, provider):
         planted = Browser()
         assert planted.login(hosts[0], provider) == 303
         victim = Browser(dict(planted.cookies))
@@ -238,12 +238,12 @@ class TestRedirects:
         assert planted.me(hosts[1]) is None
         assert victim.me(hosts[1]) is not None
 
-    def test_who_is_disabled_here_stays_out(self, hosts, provider, site_db):
+    def test_a_locally_disabled_user_cannot_log_in_through_sso(self, hosts, provider, site_db):
         assert Browser().login(hosts[0], provider) == 303
         site_db.users.update_one({"_id": "ann"}, {"$set": {"enabled": False}})
         assert Browser().login(hosts[0], provider) == 403
 
-    def test_away_and_back(self, hosts, provider, cas, issuer, servers):
+    def test_sso_returns_503_during_a_provider_outage_and_then_recovers(self, hosts, provider, cas, issuer, servers):
         browser = Browser()
         back = browser.leave(hosts[0], provider)
         servers.close()
@@ -253,7 +253,7 @@ class TestRedirects:
             assert browser.login(hosts[0], provider) == 303
 
 
-def test_who_logs_out_at_the_cas_server_is_logged_out_here(hosts):
+def test_logging_out_at_the_cas_server_ends_the_local_session(hosts):
     browser, other = Browser(), Browser()
     assert other.login(hosts[0], "cas") == 303
     back = browser.leave(hosts[0], "cas")
@@ -290,12 +290,12 @@ class TestIssuer:
         issuer.signs_with = new_key()
         assert Browser().login(hosts[0], "oidc") == 401
 
-    def test_new_keys_are_found(self, hosts, issuer):
+    def test_login_works_after_the_issuer_rotates_its_signing_key(self, hosts, issuer):
         assert Browser().login(hosts[0], "oidc") == 303
         issuer.key = new_key()
         assert Browser().login(hosts[0], "oidc") == 303
 
-    def test_the_id_decides_whose_account_it_is(self, hosts, issuer):
+    def test_an_oidc_account_is_identified_by_subject_rather_than_name(self, hosts, issuer):
         assert Browser().login(hosts[0], "oidc") == 303
         issuer.person = issuer.person | {"preferred_username": "ann-married"}
         browser = Browser()
@@ -307,12 +307,12 @@ class TestIssuer:
         assert Browser().login(hosts[0], "oidc") == 403
 
 
-def test_a_proxy_says_who_asks(hosts):
+def test_a_proxy_header_authenticates_the_user(hosts):
     found = hosts[0].call("GET", "/api/v1/me", None, headers={"X-Remote-User": "pat"}).json["data"][0]
     assert (found["name"], found["roles"], found["via"]) == ("pat", ["reader"], "header")
 
 
-def test_the_ways_to_log_in_are_told(hosts):
+def test_the_login_endpoint_lists_the_available_methods(hosts):
     found = {each["name"]: each["url"] for each in hosts[0].call("GET", "/api/v1/login", None).json["data"]}
     assert found["ldap"] == found["local"] == "/api/v1/login"
     assert found["oidc"] == "/api/v1/login/oidc"

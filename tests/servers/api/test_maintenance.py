@@ -43,7 +43,7 @@ def periods(site, since, until, role="reader"):
     return [(each["window"], each["start"], each["stop"]) for each in found]
 
 
-def test_an_operator_makes_a_window_and_the_site_fills_in_the_rest(site):
+def test_a_created_window_gets_defaults_for_omitted_fields(site):
     answer = site.call("POST", PATH, ONCE)
     [made] = answer.json["data"]
     assert (answer.status, answer.headers["Location"]) == (201, f"/api/v1{PATH}/{made['id']}")
@@ -69,13 +69,13 @@ def test_a_replace_keeps_the_filled_fields_that_it_leaves_out(site, several):
     assert found["comments"] == [{"author": "some-operator", "message": "begun", "t": NOW}]
 
 
-def test_the_oldest_comment_gives_way(site):
+def test_the_oldest_comment_is_dropped_at_the_comment_limit(site):
     put(site, "w", ONCE | {"comments": [{"author": "a", "message": str(each), "t": 1} for each in range(200)]})
     [found] = site.data("POST", f"{PATH}/w/comments", {"message": "last"})
     assert [each["message"] for each in found["comments"]] == [*map(str, range(1, 200)), "last"]
 
 
-def test_the_list_parts_windows_by_time(site):
+def test_windows_can_be_filtered_and_ordered_by_when_they_run(site):
     put(site, "running", ONCE)
     put(site, "over", ONCE | {"start": "2026-03-20T10:00:00Z", "stop": "2026-03-20T11:00:00Z"})
     put(site, "later", ONCE | {"start": "2026-03-25T13:00:00Z", "stop": "2026-03-25T15:00:00Z", "type": "inactive"})
@@ -93,7 +93,7 @@ def test_the_list_parts_windows_by_time(site):
     assert (ids(site, "when=active"), ids(site, "when=upcoming")) == (["nightly"], [])
 
 
-def test_ended_windows_cost_nothing(site, db):
+def test_queries_do_not_scan_ended_windows(site, db):
     over = ONCE | {"start": "2026-03-20T10:00:00Z", "stop": "2026-03-20T11:00:00Z"}
     site.data("PUT", PATH, {"data": [over | {"id": f"over{number}"} for number in range(300)]})
     put(site, "nightly", NIGHTLY)
@@ -115,7 +115,7 @@ def test_ended_windows_cost_nothing(site, db):
         ({"hosts": ["web1"], "pattern": {"component": "web2"}}, "pattern"),
     ],
 )
-def test_a_scope_limits_what_its_user_makes_previews_and_sees(site, covers, field):
+def test_a_scope_limits_which_windows_a_user_can_create_preview_and_see(site, covers, field):
     window = covers | {"stop": ONCE["stop"]}
     for path in (PATH, f"{PATH}/preview"):
         answer = site.call("POST", path, window, "web")
@@ -136,7 +136,7 @@ def test_a_user_with_a_scope_cannot_touch_a_window_beyond_it(site):
     assert site.data("GET", f"{PATH}/w")[0]["rev"] == 1
 
 
-def test_periods_follow_the_clock_change_and_say_when_there_are_more(site):
+def test_periods_follow_daylight_saving_time_and_report_truncation(site):
     put(site, "nightly", NIGHTLY)
     put(site, "pause", {"hosts": ["db1"], "type": "pause"})
     assert periods(site, "2026-03-28T12:00:00Z", "2026-03-30T12:00:00Z") == [
@@ -148,7 +148,7 @@ def test_periods_follow_the_clock_change_and_say_when_there_are_more(site):
     assert site.call("GET", "/maintenance-periods?from=2&to=1").json["field"] == "to"
 
 
-def test_ending_keeps_what_has_run(site):
+def test_ending_a_window_preserves_its_elapsed_periods(site):
     put(site, "once", ONCE)
     put(site, "nightly", NIGHTLY)
     assert site.call("POST", f"{PATH}/nightly/end").status == 409
@@ -245,7 +245,7 @@ def preview_behind(site, covers, role="reader"):
         ({"entities": ["resource:sw1/ping"]}, []),
     ],
 )
-def test_the_preview_lists_what_the_window_mutes_behind_its_hosts(site, covers, behind):
+def test_the_preview_lists_muted_entities_that_depend_on_the_covered_hosts(site, covers, behind):
     assert preview_behind(site, covers) == behind
 
 
@@ -262,7 +262,7 @@ def test_the_preview_lists_the_alarms_that_are_grouped_under_a_covered_one(site,
 
 
 @pytest.mark.usefixtures("network")
-def test_the_preview_lists_only_what_is_in_the_scope_behind_a_host(site):
+def test_the_preview_lists_only_dependent_entities_within_the_users_scope(site):
     site.add_role("switch", ["maintenance_windows:*", "alarms:read"], ["sw1", "db1"])
     assert preview_behind(site, {"hosts": ["sw1"]}, "switch") == ["db1/backup"]
     assert preview_behind(site, {"hosts": ["sw1"]}, "planner") == []
@@ -278,7 +278,7 @@ def test_the_preview_names_typos_and_periods_and_saves_nothing(site):
 
 
 @pytest.mark.usefixtures("hosts")
-def test_the_preview_shows_no_alarm_to_who_may_not_read_them(site):
+def test_the_preview_hides_alarms_from_users_who_may_not_read_them(site):
     assert site.data("POST", f"{PATH}/preview", ONCE, "planner")[0]["alarms"]["total"] == 0
 
 

@@ -70,7 +70,7 @@ def run(site, monkeypatch, capsys):
     return command
 
 
-def test_an_operator_plans_saturday_night(run, db):
+def test_an_operator_schedules_a_window_and_is_warned_about_unknown_hosts(run, db):
     db.alarms.insert_one(stored_alarm(1))
     plan = ("web1", "wbe2", "--from", "saturday 22:00", "--until", "06:00", "--repeat", "FREQ=WEEKLY;COUNT=2")
     code, shown, warned = run("maintenance", "preview", *plan)
@@ -268,6 +268,6 @@ def test_a_history_that_takes_too_long_shortens_the_range(site, monkeypatch):
         ("entity_id=component:web1&from=9&to=1", 400, "from"),
     ],
 )
-def test_availability_names_what_is_wrong(site, query, status, field):
+def test_an_invalid_availability_query_is_rejected_with_the_field_name(site, query, status, field):
     answer = site.call("GET", f"/availability?{query}")
     assert (answer.status, answer.json["field"]) == (status, field)

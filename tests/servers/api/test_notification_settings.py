@@ -53,7 +53,7 @@ def test_a_fallback_recipient_cannot_be_deleted_while_it_is_named(web):
     assert [web.call("DELETE", path).status for path in (SETTINGS, receiver)] == [200, 200]
 
 
-def test_the_settings_are_applied_after_what_they_name_and_pruned_before_it(web, monkeypatch, capsys):
+def test_settings_are_applied_after_the_items_they_reference_and_pruned_before_them(web, monkeypatch, capsys):
     items = [
         {"kind": "notification-settings", "id": "default", "fallback": ["contact:ops"]},
         {"kind": "contact", "id": "ops", "to": ["chat"]},

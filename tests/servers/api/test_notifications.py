@@ -12,7 +12,7 @@ SETTINGS = {"url": "https://chat.example.org/T0KEN", "headers": {"Authorization"
 RULE: dict[str, Any] = {"id": "r", "pattern": {"state": 2}, "on": ["opened"], "notifier": "webhook"}
 
 
-def test_secrets_of_a_rule_stay_where_they_are(web, site_db):
+def test_rule_secrets_are_stored_but_masked_in_responses(web, site_db):
     def stored() -> Any:
         found = rules.get(site_db, "notification-rule", "r")
         assert found is not None

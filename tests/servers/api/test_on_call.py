@@ -55,7 +55,7 @@ def refusal(site, method, path, body=None, role="admin"):
     return f"{answer.status} {answer.json['detail']}"
 
 
-def test_an_operator_takes_tonight_and_applying_the_rota_keeps_that(site):
+def test_an_operators_override_survives_reapplying_the_rota(site):
     [added] = site.data("POST", OVERRIDES, TONIGHT)
     assert (added["contact"], added["by"], first(site)) == ("some-operator",) * 3
     assert apply(site, SITE) == []
@@ -77,7 +77,7 @@ def test_an_override_without_a_contact_goes_to_the_contact_of_the_caller(site):
     assert site.data("POST", OVERRIDES, TONIGHT, "admin")[0]["contact"] == "chief"
 
 
-def test_pruning_keeps_the_contact_who_stands_in(site):
+def test_pruning_cannot_delete_a_contact_used_by_an_override(site):
     site.data("POST", OVERRIDES, TONIGHT)
     items = [*PEOPLE[:2], SITE[-1] | {"every": "2w"}]
     assert "first change rota ops" in refusal(site, "POST", "/config/apply", {"items": items, "prune": True})
@@ -101,11 +101,11 @@ def test_an_override_added_meanwhile_is_not_lost(site, monkeypatch):
     ("method", "path", "role"),
     [("POST", OVERRIDES, "reader"), ("PATCH", "/rotas/ops", "operator"), ("POST", OVERRIDES, "web")],
 )
-def test_it_takes_a_right_and_no_scope(site, method, path, role):
+def test_changing_on_call_data_requires_the_right_and_an_unscoped_role(site, method, path, role):
     assert site.call(method, path, TONIGHT, role).status == 403
 
 
-def test_what_is_named_exists_and_stays(site):
+def test_referenced_contacts_and_rotas_must_exist_and_cannot_be_deleted(site):
     assert "members[1]: 'bbo'" in refusal(site, "PATCH", "/rotas/ops", {"members": ["alice", "bbo"]})
     assert "make nights first" in refusal(site, "POST", "/contacts", {"id": "team", "to": ["rota:nights"]})
     assert "make some-admin first" in refusal(site, "POST", OVERRIDES, TONIGHT)
@@ -121,7 +121,7 @@ def test_what_is_named_exists_and_stays(site):
     assert [each["contact"] for each in site.data("GET", "/rotas/ops")[0]["overrides"]] == ["bob"]
 
 
-def test_a_circle_is_refused(site):
+def test_a_cycle_between_contacts_and_rotas_is_rejected(site):
     site.data("POST", "/contacts", {"id": "team", "to": ["rota:ops/2"]}, "admin")
     said = refusal(site, "PATCH", "/contacts/bob", {"to": ["contact:team"]})
     assert "contact:bob > contact:team > rota:ops > contact:bob is a circle" in said
@@ -150,11 +150,11 @@ def test_one_file_makes_and_prunes_a_team_its_rota_and_its_members(site):
         ("/on-call-calendar?rota=none", "404 there is no rota"),
     ],
 )
-def test_a_bad_question_is_told_why(site, path, said):
+def test_an_invalid_on_call_query_is_rejected_with_the_reason(site, path, said):
     assert said in refusal(site, "GET", path)
 
 
-def test_a_new_rota_counts_covered_turns_and_a_stored_one_keeps_its_counting(site, db):
+def test_a_new_rota_defaults_to_counting_covered_turns_and_a_stored_rota_keeps_its_mode(site, db):
     desk = {
         "members": ["alice", "bob"],
         "start": "2026-03-23T09:00:00Z",
@@ -199,7 +199,7 @@ def run(site, monkeypatch, capsys):
     return command
 
 
-def test_the_command_stands_in_over_a_clock_change(run, site, monkeypatch):
+def test_the_command_adds_an_override_across_a_daylight_saving_change(run, site, monkeypatch):
     site.data("POST", "/rotas", {"id": "vendor"}, "admin")
     monkeypatch.setattr(on_call, "_PAGE", 1)
     assert run()[1][1:] == [
@@ -217,7 +217,7 @@ def test_the_command_stands_in_over_a_clock_change(run, site, monkeypatch):
     assert run("overrides", "ops")[1] == ["ops has no overrides"]
 
 
-def test_the_command_names_what_relies_on_a_deleted_user(run, site):
+def test_the_command_warns_about_contacts_that_refer_to_a_deleted_user(run, site):
     site.data("PUT", "/users/alice", {}, "admin")
     site.data("DELETE", "/users/alice", role="admin")
     warning = "is not notified, because the user alice is deleted. This affects: rota ops"

@@ -73,7 +73,7 @@ def busy(ask: Callable[[int], Answer], count: int = 40) -> list[Answer]:
 
 
 @pytest.mark.long
-def test_the_broker_is_killed_and_comes_back(web, tap, broker_away):
+def test_event_intake_recovers_after_the_broker_is_killed_and_restarted(web, tap, broker_away):
     assert web.post(EVENTS, event("before")).status == 202
     assert [each["event_id"] for each in tap.events()] == ["before"]
     broker_away.kill()
@@ -93,7 +93,7 @@ def test_the_broker_is_killed_and_comes_back(web, tap, broker_away):
 
 
 @pytest.mark.long
-def test_the_broker_is_restarted_between_two_requests(web, tap, broker_away):
+def test_a_broker_restart_between_requests_loses_no_event(web, tap, broker_away):
     for answer in busy(lambda number: web.post(EVENTS, event(f"a{number}"))):
         assert answer.status == 202
     broker_away.kill()
@@ -106,7 +106,7 @@ def test_the_broker_is_restarted_between_two_requests(web, tap, broker_away):
 
 
 @pytest.mark.long
-def test_the_broker_says_nothing(web, tap, broker_away):
+def test_a_frozen_broker_causes_timely_503_responses_until_it_recovers(web, tap, broker_away):
     assert web.post(EVENTS, event("before")).status == 202
     with broker_away.frozen():
         for answer in busy(lambda number: web.post(EVENTS, event(f"silent{number}")), 10):
@@ -118,7 +118,7 @@ def test_the_broker_says_nothing(web, tap, broker_away):
 
 
 @pytest.mark.long
-def test_what_a_frozen_broker_got_has_the_ids_of_the_answers(web, tap, broker_away):
+def test_events_sent_to_a_frozen_broker_keep_the_ids_given_in_the_error_response(web, tap, broker_away):
     unnamed = [{name: value for name, value in event("").items() if name != "event_id"} for _ in range(2)]
     with broker_away.frozen():
         answers = busy(lambda _: web.post(EVENTS, unnamed), 16)
@@ -145,7 +145,7 @@ def test_what_a_frozen_broker_got_has_the_ids_of_the_answers(web, tap, broker_aw
 
 
 @pytest.mark.long
-def test_the_broker_has_no_memory_left(web, tap, broker_away):
+def test_event_intake_recovers_after_a_broker_memory_alarm(web, tap, broker_away):
     assert web.post(EVENTS, event("before")).status == 202
     broker_away.ctl("set_vm_memory_high_watermark", "absolute", "1MB")
     try:
@@ -158,7 +158,7 @@ def test_the_broker_has_no_memory_left(web, tap, broker_away):
 
 
 @pytest.mark.long
-def test_the_database_is_killed_and_comes_back(web, tap, database_away):
+def test_the_api_recovers_after_the_database_is_killed_and_restarted(web, tap, database_away):
     assert web.get("/api/v1/alarms").status == 200
     assert web.post(EVENTS, event("before")).status == 202
     database_away.kill()
@@ -181,7 +181,7 @@ def test_the_database_is_killed_and_comes_back(web, tap, database_away):
     assert [each["event_id"] for each in tap.events()] == ["before"]
 
 
-def test_a_known_sender_is_not_held_up_by_the_database(web, tap, database_away):
+def test_a_sender_with_a_cached_key_can_post_during_a_database_outage(web, tap, database_away):
     for _ in range(10):
         assert web.post(EVENTS, event("before")).status == 202
     database_away.kill()
@@ -194,7 +194,7 @@ def test_a_known_sender_is_not_held_up_by_the_database(web, tap, database_away):
     eventually(lambda: web.get("/api/v1/alarms").status == 200)
 
 
-def test_the_database_says_nothing(web, database_away):
+def test_a_frozen_database_causes_503_responses_until_it_recovers(web, database_away):
     assert web.get("/api/v1/alarms").status == 200
     with database_away.frozen():
         for answer in busy(lambda _: web.get("/api/v1/alarms"), 10):
@@ -205,7 +205,7 @@ def test_the_database_says_nothing(web, database_away):
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["rabbitmq", "mongodb"])
-def test_the_web_server_starts_while_a_server_is_away(web, broker_away, database_away, name):
+def test_the_web_server_starts_while_the_broker_or_database_is_unavailable(web, broker_away, database_away, name):
     servers: dict[str, Server] = {"rabbitmq": broker_away, "mongodb": database_away}
     server = servers[name]
     web.stop()
@@ -217,5 +217,5 @@ def test_the_web_server_starts_while_a_server_is_away(web, broker_away, database
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
 
 
-def test_after_all_that_no_worker_was_lost(web):
+def test_no_worker_crashed_during_the_outage_tests(web):
     web.assert_no_worker_was_lost()

@@ -63,7 +63,7 @@ def names(response):
     return [each["name"] for each in response.json["data"]]
 
 
-def test_problems_are_counted_by_cause_with_the_worst_state_behind_it(web):
+def test_problems_are_counted_by_root_cause_with_the_worst_state_of_the_group(web):
     found = web.get(f"{API}/problems").json
     assert [(x["name"], x["state"], x["unhandled"], x["is_handled"]) for x in found["data"]] == [
         ("sw", 2, 2, True),
@@ -72,7 +72,7 @@ def test_problems_are_counted_by_cause_with_the_worst_state_behind_it(web):
     assert [found[name] for name in ("total", "alarms", "critical", "warning")] == [2, 3, 1, 1]
 
 
-def test_the_trend_has_every_hour(web):
+def test_the_alarm_trend_has_an_entry_for_each_of_24_hours(web):
     hours = web.get(f"{API}/alarm-trend").json["data"]
     assert (len(hours), sum(each["opened"] for each in hours)) == (24, 4)
 

@@ -47,7 +47,7 @@ def stored(site):
     return site.data("GET", "/maintenance-windows?sort=id")
 
 
-def test_the_calls_of_the_connector_make_comment_and_end_a_window_however_often_they_come(site):
+def test_connector_calls_to_create_comment_and_end_a_window_are_idempotent(site):
     assert "Default maintenance" in [each["_id"] for each in site.data("GET", "/api/v4/pbehavior-types")]
     for _ in range(2):
         assert site.call("POST", ONE, downtime("Disk-//web1")).json == {"_id": NAME}
@@ -75,7 +75,7 @@ def test_the_bulk_call_makes_windows_and_ends_them_by_name(site, method):
     assert [each["next"] for each in stored(site)] == [None] * 2
 
 
-def test_a_recurring_one_ends_for_good(site):
+def test_deleting_a_recurring_pbehavior_ends_all_future_periods(site):
     site.call("POST", ONE, downtime(rrule="FREQ=DAILY", timezone="Europe/Paris"))
     site.now += 60
     site.call("DELETE", f"{ONE}?name={NAME}")
@@ -100,14 +100,14 @@ def test_a_recurring_one_ends_for_good(site):
         (COMMENTS, {"pbehavior": NAME, "message": "late"}, "operator", "no maintenance window"),
     ],
 )
-def test_what_will_never_succeed_is_refused_in_a_200(site, path, body, role, said):
+def test_a_permanently_invalid_request_returns_200_with_an_error(site, path, body, role, said):
     answer = site.call("POST", path, body, role)
     assert (answer.status, stored(site)) == (200, [])
     assert said in answer.json["error"]
 
 
 @pytest.mark.parametrize("role", ["sender", "web"])
-def test_a_window_of_others_is_not_ended(site, role):
+def test_a_user_cannot_end_a_window_outside_their_rights_or_scope(site, role):
     site.call("POST", ONE, downtime("db1"))
     assert site.call("DELETE", f"{ONE}?name={NAME}", role=role).status == 200
     assert stored(site)[0]["rev"] == 1
@@ -118,13 +118,13 @@ def test_a_refusal_is_logged_because_the_connector_does_not_read_it(site, caplog
     assert f"the pbehavior {NAME} of some-sender is refused" in caplog.text
 
 
-def test_latin_1_costs_no_window(site):
+def test_a_latin_1_encoded_request_still_creates_its_window(site):
     for path, body in ((ONE, downtime(author="René")), (COMMENTS, {"pbehavior": NAME, "message": "été"})):
         assert site.call("POST", path, json.dumps(body, ensure_ascii=False).encode("latin-1")).json == {"_id": NAME}
     assert [(each["requested_by"], each["reason"]) for each in stored(site)] == [("Ren\ufffd", "\ufffdt\ufffd")]
 
 
-def test_other_conditions_are_translated(site):
+def test_pbehavior_pattern_conditions_cover_the_matching_entities(site):
     groups = [
         [condition("name", "begin_with", "a."), condition("_id", "neq", "a.2/web1")],
         [condition("component_infos.site", "is_one_of", ["paris"]), condition("type", "eq", "component")],

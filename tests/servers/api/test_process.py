@@ -130,7 +130,7 @@ def test_a_process_with_fewer_connections_gets_the_next_ones(web):
         assert abs(held(web, idle) - held(web, busy)) <= 2
 
 
-def test_a_reload_refuses_nobody(web, tap):
+def test_a_reload_rejects_no_request(web, tap):
     assert web.process is not None
     before = all_workers(web)
     with Sender(web) as sender:
@@ -140,7 +140,7 @@ def test_a_reload_refuses_nobody(web, tap):
     assert set(sender.accepted) <= {each["event_id"] for each in tap.events()}
 
 
-def test_a_request_under_way_is_finished_before_the_end(web, tap):
+def test_a_request_in_progress_completes_before_shutdown(web, tap):
     body = json.dumps(event("last")).encode()
     head = f"POST {EVENTS} HTTP/1.1\r\nHost: x\r\nX-Canopsis-Authkey: {key_of('operator')}\r\n"
     head += f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
@@ -161,7 +161,7 @@ def is_refused(port: int) -> bool:
         return probe.connect_ex((HOST, port)) == errno.ECONNREFUSED
 
 
-def test_a_server_that_ends_refuses_new_senders_and_answers_the_one_that_waits(tmp_path, rabbitmq, mongodb, site_db):
+def test_a_stopping_server_refuses_new_connections_and_serves_the_waiting_one(tmp_path, rabbitmq, mongodb, site_db):
     assert site_db.name
     ask = b"GET /api/v1/healthz HTTP/1.1\r\nHost: x\r\n"
     with Web(tmp_path, options=("--workers", "1")).running(rabbitmq, mongodb) as web, ExitStack() as stack:
@@ -180,7 +180,7 @@ def test_a_server_that_ends_refuses_new_senders_and_answers_the_one_that_waits(t
             assert each.recv(4096).startswith(b"HTTP/1.1 200")
 
 
-def test_the_port_opens_when_the_code_is_loaded(tmp_path):
+def test_the_port_stays_closed_until_the_application_is_loaded(tmp_path):
     port = free_port()
     probing = f"import socket\nprint('connect:', socket.socket().connect_ex({(HOST, port)}))\nraise SystemExit(3)"
     (tmp_path / "probing.py").write_text(probing)

@@ -81,7 +81,7 @@ def prometheus(web, tmp_path):
 
 
 @pytest.mark.long
-def test_it_scrapes_and_judges(web, prometheus, site_db):
+def test_prometheus_scrapes_the_metrics_and_evaluates_the_alert_rules(web, prometheus, site_db):
     site_db[alarms.COLLECTION].insert_many([an_alarm("a", 2), an_alarm("b", 1)])
     eventually(lambda: prometheus.ask('up{job="canopsis"} == 1'))
     found = prometheus.ask('canopsis_alarms_open{state="critical", acknowledged="false", snoozed="false"} > 0')
@@ -94,7 +94,7 @@ def test_it_scrapes_and_judges(web, prometheus, site_db):
     assert web.get("/metrics", None).status == 401
 
 
-def test_each_process_of_a_web_server_tells_the_answers_of_all(web):
+def test_each_worker_exports_the_response_counts_of_all_workers(web):
     def answered() -> float:
         text = web.get("/metrics").data.decode()
         families = {each.name: each.samples for each in text_string_to_metric_families(text)}
@@ -108,7 +108,7 @@ def test_each_process_of_a_web_server_tells_the_answers_of_all(web):
     assert min(answered() for _ in range(ASKED)) >= wanted
 
 
-def test_the_rules_are_good():
+def test_the_alert_rules_pass_promtool():
     command = [str(locate("prometheus", "bin/promtool")), "check", "rules", str(RULES)]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -61,7 +61,7 @@ LONG = b"x" * 9000
         (b"GET /api/v1/alarms HTTP/1.1\r\n" + b"A: b\r\n" * 200 + b"\r\n", 431),
     ],
 )
-def test_what_is_too_long_gets_a_problem_document(web, data, status):
+def test_an_oversized_request_gets_a_problem_json_response(web, data, status):
     answer = talk(web, data)
     assert answer.startswith(b"HTTP/1.1 %d " % status), answer
     assert b"Content-Type: application/problem+json" in answer
@@ -97,7 +97,7 @@ def test_half_a_body_publishes_nothing(web, tap):
     assert tap.messages() == []
 
 
-def test_a_client_that_goes_leaves_the_others_be(web):
+def test_clients_that_disconnect_early_do_not_affect_other_requests(web):
     for _ in range(20):
         with socket.create_connection((HOST, web.port)) as raw:
             raw.sendall(head("Content-Length: 100000"))
@@ -137,7 +137,7 @@ def test_strange_paths_are_not_found(web, path):
         ("/api/v1/events?from=9999999999999999", "from"),
     ],
 )
-def test_strange_parameters_are_named(web, path, field):
+def test_malformed_parameters_return_400_with_the_field_name(web, path, field):
     answer = web.get(path)
     assert (answer.status, answer.json["field"]) == (400, field)
 
@@ -165,5 +165,5 @@ def test_no_key_is_in_any_log(web):
         assert key not in (web.prefix / name).read_text()
 
 
-def test_after_all_that_there_is_no_traceback(web):
+def test_no_worker_crashed_during_the_protocol_tests(web):
     web.assert_no_worker_was_lost()

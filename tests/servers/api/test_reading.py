@@ -92,7 +92,7 @@ def ids(web: Web, path: str) -> list[str]:
 class TestAlarms:
     """``GET /alarms``."""
 
-    def test_open_ones_newest_first(self, web):
+    def test_open_alarms_are_listed_newest_first(self, web):
         assert ids(web, "/api/v1/alarms") == [f"a{number}" for number in reversed(range(9))]
 
     @pytest.mark.parametrize(
@@ -121,14 +121,14 @@ class TestAlarms:
             ("from=1004&to=1006", {4, 5}),
         ],
     )
-    def test_filters(self, web, query, found):
+    def test_alarm_filters_return_only_matching_alarms(self, web, query, found):
         assert set(ids(web, f"/api/v1/alarms?{query}")) == {f"a{number}" for number in found}
 
     @pytest.mark.parametrize(
         ("sort", "first"),
         [("created", "a0"), ("-created", "a8"), ("component", "a0")],
     )
-    def test_order(self, web, sort, first):
+    def test_alarms_are_ordered_by_the_sort_parameter(self, web, sort, first):
         assert ids(web, f"/api/v1/alarms?sort={sort}")[0] == first
 
     def test_every_sort_that_is_offered_works(self, web):
@@ -152,17 +152,17 @@ class TestAlarms:
         assert "next" not in answer
         assert len(seen) == len(set(seen)) == 9
 
-    def test_no_row_only_the_total(self, web):
+    def test_limit_zero_returns_only_the_total(self, web):
         answer = web.get("/api/v1/alarms?limit=0").json
         assert (answer["total"], answer["data"]) == (9, [])
 
-    def test_a_list_has_no_steps_an_alarm_has(self, web):
+    def test_steps_are_included_in_a_single_alarm_but_not_in_the_list(self, web):
         assert "steps" not in web.get("/api/v1/alarms?limit=1").json["data"][0]
         [found] = web.get("/api/v1/alarms/a1").json["data"]
         assert found["steps"][0]["e"] == "e1"
 
     @pytest.mark.parametrize("name", ["ack", "cancel", "comment"])
-    def test_an_action_is_an_event_on_the_exchange(self, web, tap, name):
+    def test_an_alarm_action_is_published_as_an_event(self, web, tap, name):
         answer = web.post(f"/api/v1/alarms/a1/{name}", {"message": "looking"})
         assert answer.status == 202, answer.data
         [(key, _)] = [
@@ -174,7 +174,7 @@ class TestAlarms:
 class TestEvents:
     """``GET /events``."""
 
-    def test_latest_received_first(self, web):
+    def test_events_are_listed_most_recently_received_first(self, web):
         assert ids(web, "/api/v1/events?limit=3") == ["e0", "e1", "e2"]
 
     @pytest.mark.parametrize(
@@ -190,15 +190,15 @@ class TestEvents:
             ("search=te*t&not=event_type:log&not=web0", 4),
         ],
     )
-    def test_filters(self, web, query, count):
+    def test_event_filters_return_only_matching_events(self, web, query, count):
         assert len(ids(web, f"/api/v1/events?{query}")) == count
 
-    def test_times_are_written_as_dates(self, web):
+    def test_the_received_time_of_an_event_is_in_iso_format(self, web):
         [found] = web.get("/api/v1/events?limit=1").json["data"]
         assert datetime.fromisoformat(found["received"]) == NOW
 
 
-def test_entities_are_found(web):
+def test_entities_can_be_filtered_by_type_name_and_search_text(web):
     assert len(ids(web, "/api/v1/entities?type=component&limit=3")) == 3
     assert ids(web, "/api/v1/entities?name=web2") == ["component:web2"]
     assert ids(web, "/api/v1/entities?search=WEB3") == ["component:web3"]
@@ -209,7 +209,7 @@ def test_entities_are_found(web):
 class TestMetrics:
     """``GET /metrics``."""
 
-    def test_which_there_are(self, web):
+    def test_metrics_can_be_listed_by_entity_and_searched(self, web):
         answer = web.get(f"/api/v1/metrics?entity_id={quote(ENTITY)}").json
         assert {(each["entity_id"], each["metric"], each["unit"]) for each in answer["data"]} == {
             (ENTITY, "/", "%"),
@@ -218,7 +218,7 @@ class TestMetrics:
         assert web.get("/api/v1/metrics?search=used").json["total"] == 1
 
     @pytest.mark.parametrize("path", ["%2F", "/"])
-    def test_points(self, web, path):
+    def test_metric_points_are_returned_in_time_order(self, web, path):
         answer = web.get(f"{PATH}/{path}?{WINDOW}")
         assert answer.status == 200, answer.data
         points = answer.json["data"]
@@ -226,14 +226,14 @@ class TestMetrics:
         assert [value for _, value in points] == [95.0 + number for number in range(60)]
         assert points == sorted(points)
 
-    def test_a_name_with_everything_in_it(self, web):
+    def test_a_metric_name_may_contain_special_characters(self, web):
         answer = web.get(f"{PATH}/C%3A%5C%20used.%25?{WINDOW}")
         assert [value for _, value in answer.json["data"]] == [1.0]
 
     @pytest.mark.parametrize(
         ("aggregation", "value"), [("count", 60.0), ("min", 95.0), ("max", 154.0), ("avg", 124.5), ("last", 154.0)]
     )
-    def test_an_interval_makes_one_of_many(self, web, aggregation, value):
+    def test_an_interval_aggregates_the_metric_points_within_it(self, web, aggregation, value):
         answer = web.get(f"{PATH}/%2F?{WINDOW}&interval=400d&aggregation={aggregation}")
         assert [each for _, each in answer.json["data"]] == [value]
 
@@ -241,30 +241,30 @@ class TestMetrics:
         answer = web.get(f"{PATH}/%2F?from=-30d&interval=1")
         assert (answer.status, answer.json["field"]) == (400, "interval")
 
-    def test_an_unknown_metric(self, web):
+    def test_an_unknown_metric_returns_404(self, web):
         assert web.get(f"{PATH}/nothing").status == 404
 
 
 class TestDeadLetters:
     """``/dead-letters``."""
 
-    def test_a_list_without_bodies(self, web):
+    def test_the_dead_letter_list_omits_message_bodies(self, web):
         assert ids(web, "/api/v1/dead-letters") == ["d0", "d1", "d2"]
         assert "body" not in web.get("/api/v1/dead-letters").json["data"][0]
 
-    def test_filters(self, web):
+    def test_dead_letters_can_be_filtered_by_text_time_and_engine(self, web):
         assert ids(web, "/api/v1/dead-letters?search=2") == ["d2"]
         minutes = 30 + (datetime.now(UTC) - NOW) // timedelta(minutes=1)
         assert ids(web, f"/api/v1/dead-letters?from=-{minutes}m") == ["d0"]
         assert ids(web, "/api/v1/dead-letters?engine=alarm") == []
 
-    def test_one_with_its_body(self, web):
+    def test_a_single_dead_letter_includes_its_body_as_text_or_base64(self, web):
         [text] = web.get("/api/v1/dead-letters/d0").json["data"]
         assert (text["body"], text["body_encoding"]) == ('{"a": ', "utf-8")
         [binary] = web.get("/api/v1/dead-letters/d1").json["data"]
         assert base64.b64decode(binary["body"]) == b"\xff\x00"
 
-    def test_a_replay_brings_the_bytes_back(self, web, tap):
+    def test_replaying_a_dead_letter_publishes_the_original_bytes(self, web, tap):
         answer = web.call("POST", "/api/v1/dead-letters/d1/replay")
         assert answer.status == 202, answer.data
         assert tap.messages() == [("a.b.check.component.c", b"\xff\x00")]
@@ -273,14 +273,14 @@ class TestDeadLetters:
         assert ids(web, "/api/v1/dead-letters?replayed=true") == ["d1"]
         assert ids(web, "/api/v1/dead-letters?replayed=false") == ["d0", "d2"]
 
-    def test_an_operator_may_not(self, web):
+    def test_an_operator_cannot_replay_a_dead_letter(self, web):
         assert web.post("/api/v1/dead-letters/d0/replay").status == 403
 
 
 class TestStatus:
     """``GET /status``, ``/readyz``."""
 
-    def test_the_site_at_a_glance(self, web, site_db):
+    def test_the_status_reports_health_engines_and_partitions(self, web, site_db):
         leases.announce(site_db, "worker", "h1", 1, {"pid": 5, "engines": ["alarm"], "partitions": [0, 1]})
         [found] = web.get("/api/v1/status").json["data"]
         assert found["healthy"] is True
@@ -298,12 +298,12 @@ class TestStatus:
         assert [each["where"] for each in found["problems"]] == ["queue Engine_missing.00"]
         site_db.leases.delete_one({"_id": "chain"})
 
-    def test_ready(self, web, tap):
+    def test_readyz_returns_200_on_a_working_site(self, web, tap):
         assert tap.messages() == []
         eventually(lambda: web.get("/api/v1/readyz", None).status == 200)
 
 
-def test_a_script_of_2015_finds_a_metric_its_points_and_the_last_event(web):
+def test_the_legacy_api_returns_a_metric_its_points_and_the_last_event(web):
     asked = {"_filter": {"component": "web1", "resource": "disk/root"}}
     metrics = {each["name"]: each["_id"] for each in web.post("/context/metric", asked, "reader").json["data"]}
     [series] = web.post("/perfdata", {"metric_id": metrics["/"]}, "reader").json["data"]

@@ -155,7 +155,7 @@ def demand_event(tap, source):
     assert "/=95%" in event["perf_data"]
 
 
-def test_nagios_sends_what_it_checks(busy, tap, folder):
+def test_nagios_check_results_arrive_as_events(busy, tap, folder):
     own, objects, _ = pasted("nagios", busy)
     (folder / "results").mkdir()
     (folder / "nagios.cfg").write_text(own + NAGIOS.format(folder, USER, GROUP))
@@ -246,7 +246,7 @@ def test_the_curl_examples_retry(busy, tap, page, states):
     assert [each["state"] for each in tap.events()] == states
 
 
-def test_alertmanager_retries(busy, tap, tmp_path):
+def test_alertmanager_retries_until_a_busy_server_accepts_the_alert(busy, tap, tmp_path):
     [receiver] = yaml.safe_load(pasted("prometheus", busy)[0])["receivers"]
     webhooks = f"webhook_configs: {json.dumps(receiver['webhook_configs'])}"
     with Alertmanager(tmp_path / "alertmanager", receiver=webhooks).running() as alertmanager:
@@ -297,7 +297,7 @@ def configure_zabbix_opsgenie(zabbix, url):
     return found["mediatypeid"]
 
 
-def test_zabbix_sends_problems_and_recoveries_by_the_webhook_and_as_to_opsgenie(web, busy, tap, tmp_path):
+def test_zabbix_sends_problems_and_recoveries_through_the_webhook_and_opsgenie_endpoints(web, busy, tap, tmp_path):
     for mapper in yaml.safe_load_all((ROOT / "docs/mappers/zabbix.yml").read_text()):
         del mapper["kind"]
         assert web.post("/api/v1/mappers", mapper, "admin").status == 201

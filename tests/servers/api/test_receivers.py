@@ -50,7 +50,7 @@ def test_only_an_admin_changes_a_receiver_and_nobody_reads_its_secret(web, site_
     assert rules.get(site_db, "receiver", "bot")["settings"] == {"token": "1:S3CRET", "chat": -6}
 
 
-def test_what_an_address_names_exists_and_stays(web):
+def test_a_recipient_referenced_by_a_rule_must_exist_and_cannot_be_deleted(web):
     rule = RULE | {"to": ["alarm:team", "a@example.org"], "escalate": [{"after": "5m", "to": ["bot"]}]}
     server = "/api/v1/mail-servers/default"
     for field, (place, missing) in {"to[1]": (server, SERVER), "escalate[0].to[0]": (f"{PATH}/bot", BOT)}.items():

@@ -19,7 +19,7 @@ def version(db: Store) -> int:
     return found.versions[KIND.name]
 
 
-def test_the_life_of_a_rule(web, site_db):
+def test_a_rule_can_be_created_updated_and_deleted(web, site_db):
     posted = web.call("POST", PATH, "admin", RULE)
     assert (posted.status, posted.json["data"][0]["rev"], posted.json["data"][0]["pattern"]) == (
         201,
@@ -41,7 +41,7 @@ def test_the_life_of_a_rule(web, site_db):
     assert version(site_db) == before + 2
 
 
-def test_several_rules_are_made_by_one_request_and_what_is_refused_keeps_out_no_other(web, site_db):
+def test_a_bulk_request_saves_the_valid_rules_despite_rejected_ones(web, site_db):
     before = version(site_db)
     sent = [RULE | {"id": "one"}, {"id": "bad", "type": "no"}, RULE | {"id": "two"}]
     told = web.call("PUT", PATH, "admin", {"data": sent})
@@ -60,7 +60,7 @@ def test_several_rules_are_made_by_one_request_and_what_is_refused_keeps_out_no_
         assert web.call("DELETE", f"{PATH}/{name}", "admin").status == 200
 
 
-def test_a_secret_that_is_sent_as_it_is_shown_stays_when_several_are_sent(web, site_db):
+def test_a_bulk_update_with_a_masked_secret_keeps_the_stored_secret(web, site_db):
     path = "/api/v1/notification-rules"
     rule = {
         "id": "hook",
@@ -79,7 +79,7 @@ def test_a_secret_that_is_sent_as_it_is_shown_stays_when_several_are_sent(web, s
         web.call("DELETE", f"{path}/{name}", "admin")
 
 
-def test_a_trial_on_an_event_that_is_stored(web, site_db):
+def test_a_rule_can_be_dry_run_against_a_stored_event(web, site_db):
     log(site_db, [made("tried", 1.7e9, component="web1", state=2)], 1.7e9)
     told = web.call("POST", f"{PATH}/try", "operator", {"rules": [RULE], "event_ids": ["tried"]})
     assert (told.status, told.json["data"][0]["outcome"], told.json["data"][0]["trail"][0]["rule"]) == (

@@ -44,7 +44,7 @@ def send(web, alarm: str, receiver: str = "desk", role: str = "operator"):
 
 
 @pytest.mark.parametrize(("alarm", "receiver"), [("a1", "desk"), ("a4", "room"), ("a5", "room")])
-def test_the_dispatcher_hears_of_it(web, heard, alarm, receiver):
+def test_a_manual_send_request_reaches_the_dispatcher(web, heard, alarm, receiver):
     answer = send(web, alarm, receiver)
     assert answer.status == 202
     event_id = answer.json["data"][0]["event_id"]
@@ -63,13 +63,13 @@ def test_the_dispatcher_hears_of_it(web, heard, alarm, receiver):
         (("a5",), 409, "it was sent before"),
     ],
 )
-def test_what_is_refused_says_why(web, heard, asked, status, why):
+def test_a_rejected_send_request_explains_why_and_publishes_nothing(web, heard, asked, status, why):
     answer = send(web, *asked)
     assert (answer.status, heard()) == (status, [])
     assert why in answer.json["detail"]
 
 
-def test_a_scope_bounds_the_alarms_but_not_the_choice_of_systems(web, site_db, heard):
+def test_a_scope_limits_the_alarms_to_send_but_not_the_receivers(web, site_db, heard):
     role = {"rights": ["alarms:read", "alarms:act"], "perimeter": ["web2"]}
     assert web.call("PUT", "/api/v1/roles/web2", body=role).status == 201
     key = AuthKey("main", hashlib.sha256(key_of("web2").encode()).hexdigest())

@@ -61,7 +61,7 @@ def test_a_silence_can_be_expired_twice(site, when):
         assert times(site, made) == ("expired", "12:10" if when else "12:00", "12:10")
 
 
-def test_a_change_keeps_the_window_unless_it_would_rewrite_what_has_run(site):
+def test_editing_a_silence_keeps_its_id_unless_that_would_rewrite_the_past(site):
     made = add(site, SILENCE | {"startsAt": "2020-01-01T00:00:00Z"})
     site.now += 600
     assert add(site, shown(site, made) | {"endsAt": "2026-03-25T15:00:00Z"}) == made
@@ -72,7 +72,7 @@ def test_a_change_keeps_the_window_unless_it_would_rewrite_what_has_run(site):
     assert (window["hosts"], "pattern" in window) == (["web1"], False)
 
 
-def test_a_pending_silence_is_changed_in_place_and_an_expired_one_is_made_anew(site):
+def test_editing_updates_a_pending_silence_in_place_and_recreates_an_expired_one(site):
     made = add(site, SILENCE | LATER)
     assert add(site, shown(site, made) | {"matchers": [TEAM]}) == made
     assert shown(site, made)["matchers"] == [TEAM]
@@ -98,7 +98,7 @@ def test_matchers_are_not_shown_once_the_window_covers_something_else(site):
     assert shown(site, made)["matchers"] == [WEB1]
 
 
-def test_a_recurring_window_loses_one_period_and_cannot_be_changed(site):
+def test_expiring_a_recurring_window_ends_one_period_and_editing_it_is_rejected(site):
     daily = {"start": "2026-03-01T11:00:00Z", "stop": "2026-03-01T13:00:00Z", "rrule": "FREQ=DAILY"}
     site.data("PUT", f"{WINDOWS}/daily", daily | {"hosts": ["web1"]})
     assert site.call("POST", "/api/v2/silences", shown(site, "daily")).status == 400

@@ -130,7 +130,7 @@ def opened_now(server: Web, role: str) -> int:
         return stream.status
 
 
-def test_a_folded_stream_hides_followers_only_while_their_cause_is_in_the_list(server, site_db):
+def test_a_grouped_stream_hides_alarms_only_while_their_root_cause_is_in_the_list(server, site_db):
     own, asked = {"component": "folded", "cause": {"alarm_id": "switch"}}, "?component=folded&acked=false&fold=true"
     add(site_db, "switch", component="folded")
     with closing(Stream(server, asked)) as stream:
@@ -149,7 +149,7 @@ def test_a_folded_stream_hides_followers_only_while_their_cause_is_in_the_list(s
         assert again.until(lambda each: each.event == "reset")[-1].data == {"reason": "causes"}
 
 
-def test_a_client_is_told_what_changes_as_the_list_shows_it(server, site_db):
+def test_a_client_receives_alarm_changes_in_the_same_form_as_the_list(server, site_db):
     with closing(Stream(server, "?component=web1&state=2")) as stream:
         first = stream.read()
         assert first is not None
@@ -168,7 +168,7 @@ def test_a_client_is_told_what_changes_as_the_list_shows_it(server, site_db):
         assert stream.told("new")[-1].data == {"changed": [], "gone": ["new"]}
 
 
-def test_a_client_goes_on_where_it_was_though_the_process_is_another_one(server, rabbitmq, mongodb, site_db):
+def test_a_client_resumes_its_stream_on_another_process(server, rabbitmq, mongodb, site_db):
     with closing(Stream(server)) as stream:
         add(site_db, "known")
         stream.told("known")
@@ -182,7 +182,7 @@ def test_a_client_goes_on_where_it_was_though_the_process_is_another_one(server,
         assert late.until(lambda each: each.event == "reset")[0].data == {"reason": "too old"}
 
 
-def test_an_outage_of_the_database_costs_no_change(server, mongodb, site_db):
+def test_a_database_outage_loses_no_streamed_change(server, mongodb, site_db):
     with closing(Stream(server)) as stream:
         add(site_db, "before")
         stream.told("before")
@@ -197,7 +197,7 @@ def test_an_outage_of_the_database_costs_no_change(server, mongodb, site_db):
         assert stream.until(lambda each: each.event == "pulse")[-1].data["behind"] == 0.0
 
 
-def test_what_is_beyond_the_perimeter_is_never_told(server, site_db):
+def test_alarms_outside_the_users_scope_are_never_streamed(server, site_db):
     add_role(site_db, "web-team", "web*")
     add_user(site_db, "ann", "web-team")
     eventually(lambda: opened_now(server, "ann") == 200)  # new roles are known after three seconds
@@ -212,7 +212,7 @@ def test_what_is_beyond_the_perimeter_is_never_told(server, site_db):
         assert "theirs" not in str(found)
 
 
-def test_a_scope_by_facts_follows_its_entities(server, site_db):
+def test_a_stream_scoped_by_entity_fields_follows_entity_changes(server, site_db):
     rules.put(site_db, RuleUpdate(KIND.name, {"id": "net", "rights": ["alarms:read"], "facts": ["team:net"]}))
     host = {"_id": "component:sw1", "type": "component", "name": "sw1", "component": "sw1", "team": "net"}
     site_db.entities.insert_one(host)
@@ -226,7 +226,7 @@ def test_a_scope_by_facts_follows_its_entities(server, site_db):
         stream.until(lambda each: each.data == {"reason": "access"})
 
 
-def test_one_stream_tells_of_several_lists(server, site_db):
+def test_one_stream_carries_changes_for_several_views(server, site_db):
     views = "?view=component%3Dtabs%26state%3D2&view=component%3Dnone&view=component%3Dtabs%26state%3D1"
     with closing(Stream(server, views, "operator")) as stream:
         assert stream.read().event == "reset"
@@ -244,7 +244,7 @@ def test_a_wrong_view_is_refused(server, query, field):
         assert (stream.status, json.loads(stream.answer.read())["field"]) == (400, field)
 
 
-def test_nobody_takes_the_streams_of_others(server, site_db):
+def test_one_user_cannot_exhaust_the_stream_slots(server, site_db):
     add_user(site_db, "greedy", "reader")
     with ExitStack() as stack:
 
@@ -260,7 +260,7 @@ def test_nobody_takes_the_streams_of_others(server, site_db):
 
 
 @pytest.mark.long
-def test_a_stream_ends_with_the_rights_that_it_began_with(server, site_db):
+def test_a_stream_closes_when_the_users_rights_change(server, site_db):
     add_role(site_db, "some-team", "web*")
     add_user(site_db, "mover", "some-team")
     add_user(site_db, "leaver", "reader")

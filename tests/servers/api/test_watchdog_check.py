@@ -17,7 +17,7 @@ def check_site(folder, *ports, key):
     return site_check.SiteCheck(Prefix(folder), "h1").run(0.0).failures
 
 
-def test_a_rejected_key_is_a_finding(web, tmp_path):
+def test_the_watchdog_reports_a_rejected_api_key(web, tmp_path):
     assert check_site(tmp_path, web.port, key="an-old-key-0123456789")[API_KEY] == [site_check.KEY_IS_REJECTED]
 
 

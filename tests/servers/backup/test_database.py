@@ -43,7 +43,7 @@ def copied(db, after_each=lambda _part: None):
     return parts
 
 
-def test_ids_of_every_type_values_options_and_indexes_come_back(db, other):
+def test_a_restore_preserves_all_id_types_values_options_and_indexes(db, other):
     ids = [*range(9), *"abcdefghi", None, 1.5, ObjectId(), Binary(b"\0x"), {"a": 1, "b": [2]}, datetime.now(UTC)]
     db.things.insert_many(
         {"_id": id_, "n": Int64(n), "d": Decimal128("1.10"), "a.b": {"$c": 1}} for n, id_ in enumerate(ids)
@@ -58,7 +58,7 @@ def test_ids_of_every_type_values_options_and_indexes_come_back(db, other):
 
 
 @pytest.mark.parametrize("seed", range(2))
-def test_what_changes_between_two_pages_is_in_the_copy(db, other, seed):
+def test_writes_made_during_a_dump_are_included_in_the_backup(db, other, seed):
     dice, turns = random.Random(seed), iter(range(20))
     for name in "ab":
         db[name].insert_many({"_id": n, "steps": []} for n in range(0, 160, 2))
@@ -76,7 +76,7 @@ def test_what_changes_between_two_pages_is_in_the_copy(db, other, seed):
     assert content(other) == content(db)
 
 
-def test_under_transactions_that_never_end_the_copy_shows_one_moment(db, other):
+def test_a_dump_is_consistent_under_continuous_transactions(db, other):
     for name in "az":
         db[name].insert_one({"_id": 1, "turns": 0})
 
@@ -91,7 +91,7 @@ def test_under_transactions_that_never_end_the_copy_shows_one_moment(db, other):
 
 @pytest.mark.long
 @pytest.mark.own_server("mongodb")
-def test_a_copy_goes_on_after_the_database_was_killed(db, other, mongodb):
+def test_a_dump_resumes_after_the_database_is_killed(db, other, mongodb):
     db.things.insert_many({"_id": n} for n in range(50))
     turns = iter(range(1000))
 
@@ -105,7 +105,7 @@ def test_a_copy_goes_on_after_the_database_was_killed(db, other, mongodb):
     assert content(other) == content(db)
 
 
-def test_what_cannot_be_copied_is_refused(db):
+def test_a_dump_fails_on_views_and_on_dropped_or_renamed_collections(db):
     db.things.insert_one({})
     with pytest.raises(SiteError, match="dropped or renamed"):
         copied(db, lambda part: part.kind == "insert" and db.things.drop())
@@ -114,7 +114,7 @@ def test_what_cannot_be_copied_is_refused(db):
         copied(db)
 
 
-def test_a_restore_that_stopped_holds_engines_and_migration_back_until_it_is_run_again(db, other):
+def test_an_interrupted_restore_blocks_engines_and_migration_until_it_is_rerun(db, other):
     db.things.insert_many({"_id": n} for n in range(20))
     for each in (db, other):
         each.meta.insert_one({"_id": "schema", "version": migrations.VERSION})
@@ -147,7 +147,7 @@ def changes(db, position, until):
     return parts
 
 
-def test_the_oplog_brings_a_copy_to_a_later_time_byte_for_byte(db, other):
+def test_oplog_replay_restores_a_later_point_in_time_exactly(db, other):
     db.things.insert_many({"_id": n, "n": n, "list": [1, {"a": 2}, 3], "pad": "x" * 300} for n in range(20))
     db.things.create_index("n", unique=True)
     dump.site_id(db)

@@ -36,7 +36,7 @@ def write(address, access, year, *, keep=0, site="5" * 32, data=b"a secret"):
     return storage.write(address, keep, access, fill).address
 
 
-def test_an_archive_of_several_blocks_comes_back_and_only_the_newest_of_its_site_stay(server, access):
+def test_a_multi_block_archive_round_trips_and_only_the_newest_of_its_site_are_kept(server, access):
     address, data = server.address("new folder/below"), random.Random(1).randbytes(9 << 20)
     other = write(address, access, 2020, site="6" * 32)
     (server.files("new folder/below") / "notes.txt").write_text("not ours")
@@ -49,7 +49,7 @@ def test_an_archive_of_several_blocks_comes_back_and_only_the_newest_of_its_site
     assert list(access.spool.iterdir()) == []
 
 
-def test_an_archive_that_the_server_changes_is_deleted_and_costs_no_older_one(server, access, monkeypatch):
+def test_a_corrupted_upload_is_deleted_and_older_archives_are_kept(server, access, monkeypatch):
     address, place = server.address("changed"), s3.S3 if isinstance(server, S3Server) else sftp.Sftp
     old, put = write(address, access, 2030), place.put
 
@@ -64,7 +64,7 @@ def test_an_archive_that_the_server_changes_is_deleted_and_costs_no_older_one(se
     assert [path.name for path in server.files("changed").iterdir()] == [old.rpartition("/")[2]]
 
 
-def test_the_commands_read_from_an_address_and_show_no_key_when_they_are_refused(server, access, tmp_path, capsys):
+def test_commands_read_a_remote_archive_and_never_print_the_key_when_denied(server, access, tmp_path, capsys):
     archive = write(server.address("read"), access, 2030)
 
     def verify(address, *change):

@@ -42,7 +42,7 @@ def test_a_migration_indexes_a_filled_collection_without_the_stopped_member(db):
     assert "index alarms.one_open" in migrations.ensure(db)
 
 
-def test_the_rehearsal_fails_while_no_majority_replicates_and_then_leaves_nothing_behind(db, members, monkeypatch):
+def test_a_trial_restore_fails_without_a_replicating_majority_and_cleans_up(db, members, monkeypatch):
     # A locked secondary still votes, so the primary stays and answers reads.
     with members[1].client() as secondary, monkeypatch.context() as patch:
         patch.setattr(load, "_REHEARSAL_SECONDS", 2.0)

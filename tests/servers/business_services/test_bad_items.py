@@ -21,7 +21,7 @@ def run_once(shop, engine):
     return engine.failed_items.names()
 
 
-def test_a_computed_metric(shop):
+def test_a_failing_computed_metric_does_not_block_the_others(shop):
     shop.now += 1
     shop.check(0, "web1/http", perf_data="load=1")
     damage_segment(shop, -1, v=b"damaged")
@@ -33,7 +33,7 @@ def test_a_computed_metric(shop):
     assert shop.skipped("computed_metrics") == ["computed metric bad"]
 
 
-def test_an_entity_that_is_checked_for_silence(shop):
+def test_a_damaged_entity_does_not_block_silence_checks_of_the_others(shop):
     shop.db[entities.COLLECTION].update_one({"_id": "component:web1"}, {"$set": {"watch": "damaged"}})
     shop.save("silence-rule", "hosts", pattern={"component": {"$in": ["web1", "web2"]}}, after="5m")
     shop.run_for(600)
@@ -41,7 +41,7 @@ def test_an_entity_that_is_checked_for_silence(shop):
     assert shop.skipped("context") == ["entity component:web1"]
 
 
-def test_the_sla_of_a_business_service(shop):
+def test_a_damaged_sla_history_does_not_block_other_business_services(shop):
     shop.db[history.VERSIONS].update_many({"service": "shop"}, {"$set": {"name": ["damaged"]}})
     shop.wait(DAY)
     shop.run_for(120)
@@ -49,7 +49,7 @@ def test_the_sla_of_a_business_service(shop):
     assert shop.skipped("business_services") == ["SLA of business service shop"]
 
 
-def test_metric_values_that_are_compacted(shop):
+def test_damaged_metric_values_do_not_block_compaction_of_the_others(shop):
     shop.now += 1
     shop.check(0, "web1/http", perf_data="load=1")
     damage_segment(shop, -1, v=b"damaged")
@@ -60,7 +60,7 @@ def test_metric_values_that_are_compacted(shop):
     assert shop.db[metrics.HOURLY].distinct("_id.e") == ["resource:web2/http"]
 
 
-def test_segments_that_are_merged(shop):
+def test_a_damaged_event_log_segment_does_not_block_merging_of_the_others(shop):
     damage_segment(shop, 0, z=b"damaged")
     log = shop.db[event_log.COLLECTION]
     in_first_hour = log.count_documents({})

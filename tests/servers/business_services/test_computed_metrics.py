@@ -35,7 +35,7 @@ def test_a_formula_over_a_pool_opens_and_clears_an_alarm(shop):
     assert [value for _, value in points] == [2, 12, 0]
 
 
-def test_old_values_are_not_used_and_deleting_it_resolves_its_alarm(shop):
+def test_a_computed_metric_ignores_stale_values_and_deleting_it_resolves_its_alarm(shop):
     measure(shop, 1, 2, 3)
     shop.save("computed-metric", "rate", **RATE, window="30s")
     shop.run_for(60)

@@ -17,7 +17,7 @@ def apply(web, /, **items):
     return web.call("POST", "/config/apply", {"items": sent}, "admin")
 
 
-def test_the_state_comes_with_the_definition_and_may_be_sent_back(shop):
+def test_a_business_service_is_returned_with_its_state_and_can_be_saved_back_as_is(shop):
     shop.report(2, "db1/postgres")
     [shown] = shop.get("/business-services?problems=true")
     assert (shown["id"], shown["state"], shown["since"]) == ("shop", 2, shop.now)

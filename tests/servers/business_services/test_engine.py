@@ -66,7 +66,7 @@ def test_a_deleted_entity_is_no_candidate_for_membership(shop):
     assert members.by_ids(shop.db, ["resource:web2/http"]) == [members.Candidate("resource:web2/http")]
 
 
-def test_planned_work_on_a_member_is_excused_and_pages_nobody(shop):
+def test_maintenance_on_a_member_is_not_downtime_and_pages_nobody(shop):
     shop.window("patch", 100, hosts=["db1"])
     shop.report(2, "db1/postgres")
     shop.run_for(50)
@@ -83,7 +83,7 @@ def test_a_window_on_a_failed_member_does_not_end_the_alarm(shop):
     assert (shop.health()["maintenance"], shop.open_alarm()["state"]) == (True, 2)
 
 
-def test_a_window_that_does_not_excuse_mutes_and_still_counts_as_down(shop):
+def test_a_window_that_is_not_excluded_from_the_sla_mutes_alarms_but_counts_as_downtime(shop):
     shop.window("mute", 600, business_services=["shop"], excuses_downtime=False)
     shop.report(2, "db1/postgres")
     shop.run_for(30)
@@ -129,7 +129,7 @@ def test_the_time_in_which_the_engine_did_not_run_has_no_data(shop):
     assert (shop.health()["state"], shop.seconds()["no_data"]) == (0, 609)
 
 
-def test_the_tree_opens_to_the_failing_check_now_and_in_the_past(shop):
+def test_the_tree_shows_the_failing_check_now_and_at_a_past_time(shop):
     shop.report(2, "web1/http", output="502")
     shop.wait(10)
     shop.report(1, "web2/http")
@@ -160,7 +160,7 @@ def test_the_preview_shows_the_members_and_the_state_and_saves_nothing(shop):
     assert [each["id"] for each in shop.get("/business-services")] == ["shop", "web"]
 
 
-def test_what_if_includes_the_hosts_behind_the_failing_one(shop):
+def test_a_what_if_analysis_includes_hosts_that_depend_on_the_failing_one(shop):
     for host, parents in {"sw1": [], "web1": ["sw1"], "web2": ["sw1"], "web3": ["sw1", "sw2"]}.items():
         shop.report(0, host, parents=parents)
 
@@ -175,7 +175,7 @@ def test_what_if_includes_the_hosts_behind_the_failing_one(shop):
     assert shop.call("GET", "/what-if?host=nowhere").status == 404
 
 
-def test_a_budget_that_burns_too_fast_opens_an_alarm(shop):
+def test_a_high_error_budget_burn_rate_opens_an_alarm(shop):
     # 99.99 % of the 8 days that are left of October are 69 seconds.
     shop.save("business-service", "shop", **SHOP, sla={"target": 99.99})
     shop.report(2, "db1/postgres")
@@ -229,7 +229,7 @@ def test_deleting_all_business_services_leaves_only_their_history(shop):
         ("computed-metric", {"inputs": [{"name": "a", "metric": "a", "entity": "a"}], "formula": "a", "critical": 1}),
     ],
 )
-def test_deleting_one_whose_first_check_is_still_queued_leaves_no_open_alarm(shop, monkeypatch, kind, fields):
+def test_deleting_a_definition_whose_first_check_is_still_queued_leaves_no_open_alarm(shop, monkeypatch, kind, fields):
     queued = []
     with monkeypatch.context() as backlog:
         backlog.setattr(shop, "send", lambda *events: queued.append(events))
