@@ -13,12 +13,14 @@ import msgspec
 from canopsis.cli import rules
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
 from canopsis.core.reports.report import PeriodReport, Workload
-from canopsis.core.reports.report_schedule import KIND, Format, Language
+from canopsis.core.reports.report_schedule import KIND, Format
+from canopsis.core.reports.report_texts import ENGLISH
 from canopsis.core.reports.subjects import KINDS
 from canopsis.core.reports.tables import document_of
 from canopsis.core.schedules.periods import PERIODS
 from canopsis.errors import InputError, SiteError
 from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.translations import LANGUAGES, translate
 
 EXAMPLES = """
 canopsis reports show                                    last week
@@ -48,9 +50,7 @@ def main(argv: Sequence[str] | None = None) -> int:
                 f"--{kind.replace('_', '-')}", metavar="NAME", help=f"only the alarms of this {kind.replace('_', ' ')}"
             )
         verb.add_argument("--people", action="store_true", help="add each person's pages and hours on call")
-        verb.add_argument(
-            "--language", choices=get_args(Language), default="en", help="the language (default: %(default)s)"
-        )
+        verb.add_argument("--language", choices=LANGUAGES, default="en", help="the language (default: %(default)s)")
     for verb, run in ((show, _show), (export, _export), (send, _send)):
         verb.set_defaults(run=run)
     return rules.run_verb(parse.parse_args(argv))
@@ -67,7 +67,9 @@ def _show(api: Api, args: argparse.Namespace) -> int:
         show_json(report | ({"people": people} if args.people else {}))
         return DONE
     document = document_of(
-        msgspec.convert(report, PeriodReport), msgspec.convert(people, list[Workload]), args.language
+        msgspec.convert(report, PeriodReport),
+        msgspec.convert(people, list[Workload]),
+        translate(ENGLISH, args.language),
     )
     sections = [f"{each.title}\n{table(each.header, each.rows)}" for each in document.tables]
     print_line("\n\n".join([document.summary(), *sections, document.words["definitions"]]))

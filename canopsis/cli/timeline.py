@@ -7,10 +7,10 @@ from collections.abc import Sequence
 from canopsis.cli.common import DONE, command, parser, write_export
 from canopsis.cli.maintenance import times
 from canopsis.cli.why.command import ALARM, alarm_named
-from canopsis.core.reports.incident_texts import LANGUAGES
 from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
+from canopsis.translations import LANGUAGES
 
 EXAMPLES = """
 canopsis timeline sw-par-01 > incident.md       the newest alarm of a host, with the alarms grouped under it

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from typing import TypeGuard
+from typing import Literal, TypeGuard
+
+Language = Literal["en", "fr"]
 
 MAX_NAME = 255
 """Maximum characters of a name, an author, a tag or a metric name."""

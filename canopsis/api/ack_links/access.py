@@ -7,7 +7,6 @@ from http import HTTPStatus
 
 import msgspec
 
-from canopsis.api.ack_links.texts import Texts
 from canopsis.api.auth import Identity
 from canopsis.api.grouping import members
 from canopsis.api.http.call import Call
@@ -22,6 +21,7 @@ from canopsis.store import alarms, rules
 from canopsis.store.access import users
 from canopsis.store.access.users import User
 from canopsis.store.notifications import ack_links
+from canopsis.translations import Texts
 
 RIGHT = "alarms:act"
 

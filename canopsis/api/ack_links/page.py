@@ -7,20 +7,17 @@ from http import HTTPStatus
 
 from flask import Response, render_template, request
 
-from canopsis.api.ack_links.texts import LANGUAGES, format_duration
+from canopsis.api.ack_links.texts import ENGLISH, format_duration
 from canopsis.api.http.pages import html_response, preferred_language
 from canopsis.api.http.responses import root_of
 from canopsis.core.status import STATES
-
-
-def choose_language() -> str:
-    return preferred_language(LANGUAGES)
+from canopsis.translations import translate
 
 
 def render_page(status: HTTPStatus, **values: object) -> Response:
     """Return the HTML page of an acknowledgement link; ``values`` are the template variables."""
-    language = choose_language()
-    texts = LANGUAGES[language]
+    language = preferred_language()
+    texts = translate(ENGLISH, language)
     style = render_template("ack_link.css")
     html = render_template(
         "ack_link.html",

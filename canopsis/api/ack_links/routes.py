@@ -14,17 +14,19 @@ from flask import Response, request
 from canopsis.api.access.login_logout import StatusMessage
 from canopsis.api.ack_links.access import Grant, LinkError, authorize, load_link
 from canopsis.api.ack_links.actions import Choice, perform, select_alarms
-from canopsis.api.ack_links.page import choose_language, render_page
-from canopsis.api.ack_links.texts import ENGLISH, LANGUAGES, Texts, format_duration
+from canopsis.api.ack_links.page import render_page
+from canopsis.api.ack_links.texts import ENGLISH, format_duration
 from canopsis.api.http.body import FORM, JSON, SMALL_BODY, body_of, object_in, read_struct, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.pages import preferred_language
 from canopsis.api.http.responses import one
 from canopsis.core.notifications.ack_links import PATH, AckLink
 from canopsis.core.parameters import INVISIBLE_CHARACTERS
 from canopsis.errors import StoreError
 from canopsis.notifiers.phones import twiml
 from canopsis.store.notifications import ack_links
+from canopsis.translations import LANGUAGES, Texts, translate
 
 SnoozeSeconds = Literal["900", "3600", "14400"]
 
@@ -124,7 +126,7 @@ def act(call: Call) -> Response:
 
     form: AckLinkForm = call.body
     choice = Choice("snooze" if form.snooze else "ack", float(form.snooze or 0), form.name.strip())
-    texts = LANGUAGES[choose_language()]
+    texts = translate(ENGLISH, preferred_language())
     wants_page = "text/html" in request.accept_mimetypes.values()
     link = None
     try:
@@ -156,11 +158,11 @@ def act(call: Call) -> Response:
 )
 def take_key_press(call: Call) -> Response:
     """Return TwiML for a key press. The status is always 200, because Twilio would not read out an error response."""
-    language: twiml.Language = "fr" if call.path["language"] == "fr" else "en"
+    language = call.path["language"] if call.path["language"] in LANGUAGES else "en"
     if call.body.digits != twiml.ACK_KEY:
         return Response(twiml.ask_for_acknowledgement("", language), mimetype="text/xml")
 
-    status, line = _acknowledge(call, Choice("ack"), LANGUAGES[language])
+    status, line = _acknowledge(call, Choice("ack"), translate(ENGLISH, language))
     can_retry = status == HTTPStatus.SERVICE_UNAVAILABLE
     document = twiml.ask_for_acknowledgement(line, language) if can_retry else twiml.speak(line, language)
     return Response(document, mimetype="text/xml")

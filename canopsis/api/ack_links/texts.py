@@ -1,15 +1,8 @@
-"""English and French texts of the page on which a notification's recipient acknowledges an alarm.
-
-The page runs no JavaScript, so it cannot use the translations of the web console.
-"""
-
-# ruff: noqa: RUF001 - French uses the typographic apostrophe
+"""The texts of the page on which a notification's recipient acknowledges an alarm."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-
-Texts = Mapping[str, str]
+from canopsis.translations import Texts
 
 ENGLISH: Texts = {
     "ok": "OK",
@@ -46,44 +39,6 @@ ENGLISH: Texts = {
     "unavailable": "Canopsis could not confirm the request. The link still works: try again in a moment.",
     "try_again": "Try again",
 }
-
-FRENCH: Texts = {
-    "ok": "OK",
-    "warning": "Alerte",
-    "critical": "Critique",
-    "unknown": "Inconnu",
-    "started": "Début il y a {duration}",
-    "team": "Équipe : {team}",
-    "followers": "Alarmes liées : {count}. Votre action s’y applique aussi.",
-    "acknowledged_by": "{author} l’a acquittée plus tôt. Cela ne couvre pas tout ce qui est actif maintenant.",
-    "snoozed_by": "Mise en veille par {author}.",
-    "acting_as": "Vous agissez en tant que {name}.",
-    "your_name": "Votre nom (facultatif)",
-    "sent_to": "Ce lien a été envoyé à {name}.",
-    "acknowledge": "Acquitter",
-    "snooze_for": "Ou mettre en veille pendant",
-    "open_console": "Ouvrir dans Canopsis",
-    "minutes": "{count} min",
-    "hours": "{count} h",
-    "days": "{count} jours",
-    "nothing_changed": "Rien n’a été modifié",
-    "done_ack": "Acquittée par {author}.",
-    "done_snooze": "Mise en veille pendant {duration} par {author}.",
-    "invalid": "Ce lien n’est pas valide : il est incomplet, modifié ou révoqué. Connectez-vous à Canopsis.",
-    "expired": "Ce lien a expiré. Utilisez un message plus récent, ou connectez-vous à Canopsis.",
-    "used_to_ack": "Ce lien a déjà servi : {author} a acquitté l’alarme.",
-    "used_to_snooze": "Ce lien a déjà servi : {author} a mis l’alarme en veille.",
-    "user_disabled": "Le compte {name} est désactivé. Contactez un administrateur.",
-    "recipient_deleted": "Ce lien a été envoyé à {name}, qui n’existe plus. Connectez-vous à Canopsis.",
-    "not_allowed": "{name} n’a pas le droit d’agir sur cette alarme. Contactez un administrateur.",
-    "resolved": "Cette alarme est résolue. Il n’y a rien à faire.",
-    "already_acknowledged": "{author} a déjà acquitté cette alarme.",
-    "already_snoozed": "{author} a déjà mis cette alarme en veille.",
-    "unavailable": "Canopsis n’a pas pu confirmer la demande. Le lien reste valide : réessayez dans un instant.",
-    "try_again": "Réessayer",
-}
-
-LANGUAGES: Mapping[str, Texts] = {"en": ENGLISH, "fr": FRENCH}
 
 
 def format_duration(seconds: float, texts: Texts) -> str:

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import hashlib
 from base64 import b64encode
-from collections.abc import Collection
 
 from flask import Response, request
 
+from canopsis.translations import LANGUAGES
 
-def preferred_language(offered: Collection[str]) -> str:
-    """Return the first offered language in the request's ``Accept-Language`` header, or English."""
+
+def preferred_language() -> str:
+    """Return the first supported language in the request's ``Accept-Language`` header, or English."""
     # Not best_match: it ranks an exact `en` above a preferred `fr-FR`.
     for tag, _quality in request.accept_languages:
         language = tag.partition("-")[0].lower()
-        if language in offered:
+        if language in LANGUAGES:
             return language
     return "en"
 

@@ -15,11 +15,12 @@ from canopsis.core.entities.selection import Selection, Term
 from canopsis.core.facts import INFOS
 from canopsis.core.parameters import choice, flag, period, text
 from canopsis.core.reports.report import ReportRequest
-from canopsis.core.reports.report_schedule import Format, Language
+from canopsis.core.reports.report_schedule import Format
 from canopsis.core.reports.report_settings import ReportSettings
 from canopsis.core.reports.subjects import KINDS, Subject
 from canopsis.core.schedules.periods import CalendarPeriod
 from canopsis.core.schedules.zones import local
+from canopsis.core.text import Language
 from canopsis.errors import InputError, RequestError, bounded
 from canopsis.formats.reports import export
 from canopsis.store.reports import reading, sums

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal, cast
+from typing import Annotated, cast
 
 import msgspec
 from flask import Response
@@ -17,19 +17,21 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.notifications.address_masking import mask_addresses
 from canopsis.core.notifications.why.explanation import Delivery
 from canopsis.core.parameters import choice, text
-from canopsis.core.reports.incident_texts import LANGUAGES
+from canopsis.core.reports.incident_texts import ENGLISH
 from canopsis.core.reports.incident_timeline import Incident, markdown_of
 from canopsis.core.schedules.zones import zone_of
+from canopsis.core.text import Language
 from canopsis.errors import RequestError
 from canopsis.store import alarms, notifications
 from canopsis.store.notifications import about_alarm
+from canopsis.translations import LANGUAGES, translate
 
 MAX_FOLLOWERS = 100
 
 
 class IncidentQuery(msgspec.Struct, frozen=True):
     timezone: Annotated[str, text("The zone of its times, such as Europe/Paris.", 64)] = "UTC"
-    language: Annotated[Literal["en", "fr"], choice("The language of its headings.", tuple(LANGUAGES))] = "en"
+    language: Annotated[Language, choice("The language of its headings.", LANGUAGES)] = "en"
 
 
 class IncidentTimeline(msgspec.Struct):
@@ -65,7 +67,7 @@ def incident_timeline(call: Call) -> Response:
         deliveries[alarm.id] = [*map(_masked, found)] if is_masked else found
         is_complete &= not is_cut and not alarm.older
     incident = Incident(cause, followers, len(follower_ids), deliveries, is_complete)
-    return one(IncidentTimeline(cause.id, markdown_of(incident, zone, query.language)))
+    return one(IncidentTimeline(cause.id, markdown_of(incident, zone, translate(ENGLISH, query.language))))
 
 
 def _masked(delivery: Delivery) -> Delivery:

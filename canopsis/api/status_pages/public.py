@@ -20,12 +20,13 @@ from canopsis.api.http import compression
 from canopsis.api.http.call import Call
 from canopsis.api.http.pages import html_response, preferred_language, restrict_to_style
 from canopsis.api.status_pages.content import PAGE_SECONDS, PageContent
-from canopsis.api.status_pages.texts import LANGUAGES
+from canopsis.api.status_pages.texts import ENGLISH
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.rules.rule import ID
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.schedules.zones import local, zone_of
 from canopsis.errors import RequestError, StoreError
+from canopsis.translations import translate
 
 _LOG = logging.getLogger(__name__)
 
@@ -58,7 +59,7 @@ def show_feed(call: Call) -> Response:
 
 
 def _respond(call: Call, template: str) -> Response:
-    language = preferred_language(LANGUAGES)
+    language = preferred_language()
     try:
         content = _content(call)
     except RequestError as error:
@@ -109,7 +110,7 @@ def _content(call: Call) -> PageContent:
 
 
 def _render(template: str, content: PageContent, language: str) -> str:
-    texts, zone = LANGUAGES[language], zone_of(content.page.timezone)
+    texts, zone = translate(ENGLISH, language), zone_of(content.page.timezone)
     text = render_template(
         template,
         content=content,
@@ -127,7 +128,7 @@ def _render(template: str, content: PageContent, language: str) -> str:
 
 
 def _error_page(status: int, language: str) -> Response:
-    message = LANGUAGES[language][_ERROR_TEXTS.get(status, "unavailable")]
+    message = translate(ENGLISH, language)[_ERROR_TEXTS.get(status, "unavailable")]
     html = render_template("status_page.html", content=None, language=language, style=_style(), message=message)
     return html_response(html, _style(), status)
 

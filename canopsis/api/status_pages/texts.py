@@ -1,4 +1,4 @@
-"""The words of a status page, in English and French."""
+"""The words of a status page."""
 
 from __future__ import annotations
 
@@ -34,38 +34,3 @@ ENGLISH = {
     "unavailable": "The status page is unavailable. Try again in a minute.",
     "decimal": ".",
 }
-
-FRENCH = {
-    "operational": "Opérationnel",
-    "degraded": "Dégradé",
-    "outage": "Panne",
-    "maintenance": "Maintenance",
-    "no_data": "Pas de données",
-    "all_operational": "Tous les services sont opérationnels.",
-    "all_degraded": "Certains services sont dégradés.",
-    "all_outage": "Certains services sont en panne.",
-    "all_maintenance": "Une maintenance est en cours.",
-    "all_no_data": "L\u2019état de certains services est inconnu.",
-    "investigating": "Analyse en cours",
-    "identified": "Cause identifiée",
-    "monitoring": "Sous surveillance",
-    "resolved": "Résolu",
-    "services": "Services",
-    "planned": "Maintenances prévues",
-    "past": "Incidents passés",
-    "period": "Du {start} au {stop}",
-    "open_period": "Depuis le {start}",
-    "available": "Disponible à {percent} %",
-    "down": "en panne pendant {duration}",
-    "days": "90 derniers jours : {outage} avec une panne, {degraded} en mode dégradé.",
-    "first_day": "Il y a 90 jours",
-    "today": "Aujourd\u2019hui",
-    "updated": "Mis à jour le {time}. Fuseau horaire : {zone}.",
-    "feed": "S\u2019abonner (Atom)",
-    "missing": "Cette page de statut n\u2019existe pas, ou le lien n\u2019est plus valable.",
-    "private": "Cette page de statut est privée. Connectez-vous à la console, puis rouvrez-la.",
-    "unavailable": "La page de statut est indisponible. Réessayez dans une minute.",
-    "decimal": ",",
-}
-
-LANGUAGES = {"en": ENGLISH, "fr": FRENCH}

@@ -1,4 +1,4 @@
-"""The words of an incident timeline, in English and French. Keys that begin with ``step_`` name a type of step."""
+"""The words of an incident timeline. Keys that begin with ``step_`` name a type of step."""
 
 from __future__ import annotations
 
@@ -47,51 +47,3 @@ ENGLISH = {
     "step_pbhleave": "Maintenance ended",
     "step_resolve": "Resolved",
 }
-
-FRENCH = {
-    "title": "Incident : {name}",
-    "alarm": "Alarme",
-    "began": "Début",
-    "acknowledged": "Acquittement",
-    "acknowledged_by": "après {duration}, par {author}",
-    "not_acknowledged": "non",
-    "recovered": "Retour à la normale",
-    "recovered_after": "{time}, après {duration}",
-    "not_recovered": "non",
-    "followers": "Conséquences",
-    "business_services": "Services métier concernés",
-    "tickets": "Tickets",
-    "timeline": "Chronologie",
-    "timeline_columns": "Heure ({zone})|Quoi|Qui|Détails",
-    "follower_columns": "Alarme|Début|Retour à la normale|Premier message",
-    "first_follower": "Début de la première conséquence",
-    "last_follower": "Fin de la dernière conséquence",
-    "sent": "Notification envoyée",
-    "failed": "Échec de la notification",
-    "waiting": "Notification en attente",
-    "folded": "Notification en attente de résumé",
-    "withdrawn": "Notification retirée",
-    "more_followers": "{count} autres conséquences ne sont pas listées, ni leurs actions et notifications.",
-    "incomplete": "Des étapes ou des notifications manquent : elles sont trop nombreuses, ou ont expiré.",
-    "state_0": "OK",
-    "state_1": "Avertissement",
-    "state_2": "Critique",
-    "state_3": "Inconnu",
-    "step_ack": "Acquittée",
-    "step_ackremove": "Acquittement retiré",
-    "step_assign": "Attribuée",
-    "step_unassign": "Attribution retirée",
-    "step_assocticket": "Ticket associé",
-    "step_declareticket": "Ticket demandé",
-    "step_cancel": "Annulée",
-    "step_uncancel": "Annulation retirée",
-    "step_changestate": "État forcé",
-    "step_comment": "Commentaire",
-    "step_snooze": "Mise en veille",
-    "step_unsnooze": "Fin de la veille",
-    "step_pbhenter": "Début de maintenance",
-    "step_pbhleave": "Fin de maintenance",
-    "step_resolve": "Résolue",
-}
-
-LANGUAGES = {"en": ENGLISH, "fr": FRENCH}

@@ -12,7 +12,6 @@ from canopsis.core.alarms.alarm import SYSTEM, Alarm
 from canopsis.core.alarms.worst_state import STATE_STEPS
 from canopsis.core.notifications.why.explanation import Delivery
 from canopsis.core.notifications.wording import one_line
-from canopsis.core.reports.incident_texts import LANGUAGES
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.schedules.zones import local
 
@@ -45,8 +44,9 @@ class _Entry(NamedTuple):
     details: str
 
 
-def markdown_of(incident: Incident, zone: ZoneInfo, language: str) -> str:
-    texts, cause = LANGUAGES[language], incident.cause
+def markdown_of(incident: Incident, zone: ZoneInfo, texts: Mapping[str, str]) -> str:
+    """Return the timeline as Markdown. ``texts`` is ``incident_texts.ENGLISH`` or a translation of it."""
+    cause = incident.cause
 
     def time(moment: float | None) -> str:
         return "" if moment is None else f"{local(moment, zone):%Y-%m-%d %H:%M:%S}"

@@ -13,14 +13,13 @@ from canopsis.core.reports.subjects import Subject
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.schedules.periods import CalendarPeriod
 from canopsis.core.schedules.zones import local
-from canopsis.core.text import MAX_NAME
+from canopsis.core.text import MAX_NAME, Language
 from canopsis.errors import InputError
 
 OUTBOX_PREFIX = "report:"
 """In the outbox, the rule of a report's mail is this prefix and the id of the schedule. No real rule has a colon."""
 
 Format = Literal["pdf", "csv", "json"]
-Language = Literal["en", "fr"]
 
 
 class ReportSchedule(ConfigObject, kw_only=True):

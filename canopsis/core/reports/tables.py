@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date
 from typing import NamedTuple, TypeVar
 
 from canopsis.core.business_services.figures import SlaFigures
 from canopsis.core.reports.report import PeriodReport, ReportFigures, TimeFigures, Workload, WorkloadFigures
-from canopsis.core.reports.report_texts import LANGUAGES
 from canopsis.core.reports.subjects import KINDS
 from canopsis.core.schedules.periods import CalendarPeriod
 from canopsis.core.schedules.zones import local, zone_of
@@ -47,7 +46,7 @@ class ReportDocument:
     notes: list[str]
     headlines: list[Headline]
     tables: list[Table]
-    words: dict[str, str]
+    words: Mapping[str, str]
 
     def summary(self) -> str:
         """Return the heading, the main figures and the notes as plain text."""
@@ -58,8 +57,9 @@ class ReportDocument:
         return "\n".join([self.title, self.period, "", *figures, "", *self.notes])
 
 
-def document_of(report: PeriodReport, people: Sequence[Workload] | None, language: str) -> ReportDocument:
-    writer = _Writer(report, LANGUAGES[language])
+def document_of(report: PeriodReport, people: Sequence[Workload] | None, texts: Mapping[str, str]) -> ReportDocument:
+    """Lay out a report. ``texts`` is ``report_texts.ENGLISH`` or a translation of it."""
+    writer = _Writer(report, texts)
     sections = (
         *(writer.sla(), writer.response_times(), writer.funnel(), writer.outages(), writer.noisiest()),
         writer.people(people or ()),
@@ -80,7 +80,7 @@ def _compared(current: T, previous: T | None, show: Callable[[T], str]) -> str:
 
 
 class _Writer:
-    def __init__(self, report: PeriodReport, words: dict[str, str]) -> None:
+    def __init__(self, report: PeriodReport, words: Mapping[str, str]) -> None:
         self.words = words
         self._report = report
         self._zone = zone_of(report.timezone)

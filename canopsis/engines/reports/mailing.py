@@ -8,6 +8,7 @@ from canopsis.core.reports import tables
 from canopsis.core.reports.report import ReportRequest
 from canopsis.core.reports.report_schedule import ReportSchedule
 from canopsis.core.reports.report_settings import ReportSettings
+from canopsis.core.reports.report_texts import ENGLISH
 from canopsis.core.schedules.periods import CalendarPeriod
 from canopsis.formats.reports import export
 from canopsis.runtime.contract import Context, Effects
@@ -16,6 +17,7 @@ from canopsis.store import notifications
 from canopsis.store.mongo.operations import Delete, Insert
 from canopsis.store.reports import mails, progress, reading
 from canopsis.store.reports.progress import ScheduleState
+from canopsis.translations import translate
 
 MAIL_DELAY = 6 * 3600
 """A report is mailed this long after its period, when most problems of the last night have ended."""
@@ -54,7 +56,7 @@ def _outbox_entry(schedule: ReportSchedule, request: ReportRequest, occasion: st
     report = ctx.ask(reading.report, request)
     people = ctx.ask(reading.workloads, request) if schedule.people else None
     # The text leaves people out, because everybody who may read notifications can read it.
-    document = tables.document_of(report, None, schedule.language)
+    document = tables.document_of(report, None, translate(ENGLISH, schedule.language))
     return mails.outbox_entry(
         schedule.id,
         occasion,

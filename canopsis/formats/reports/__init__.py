@@ -10,8 +10,10 @@ import msgspec
 from canopsis.core.notifications.message import Attachment
 from canopsis.core.reports.report import PeriodReport, Workload
 from canopsis.core.reports.report_schedule import Format
+from canopsis.core.reports.report_texts import ENGLISH
 from canopsis.core.reports.tables import document_of
 from canopsis.formats.reports import spreadsheet
+from canopsis.translations import translate
 
 
 def export(report: PeriodReport, people: Sequence[Workload] | None, kind: Format, language: str) -> Attachment:
@@ -25,4 +27,5 @@ def export(report: PeriodReport, people: Sequence[Workload] | None, kind: Format
         return Attachment(name, "application/json", msgspec.json.format(msgspec.json.encode(content)) + b"\n")
     from canopsis.formats.reports import pdf  # noqa: PLC0415 - a large library that most processes never need
 
-    return Attachment(name, "application/pdf", pdf.write(report, document_of(report, people, language)))
+    document = document_of(report, people, translate(ENGLISH, language))
+    return Attachment(name, "application/pdf", pdf.write(report, document))

@@ -14,6 +14,7 @@ from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED, RESOLVED
 from canopsis.core.notifications.message import Message
+from canopsis.core.text import Language
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.http_call import HttpSettings, basic, check_token, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret, setting
@@ -43,7 +44,7 @@ class TwilioVoiceSettings(HttpSettings, frozen=True):
     caller: Annotated[str, setting("The calling number: one of your Twilio numbers, or a verified caller ID.")]
     account: Annotated[str, setting("The account SID; it starts with AC.")]
     token: Annotated[str, secret("The auth token of the account.")]
-    language: Annotated[twiml.Language, setting("The language of the voice.")] = "en"
+    language: Annotated[Language, setting("The language of the voice.")] = "en"
     ring: Annotated[int, setting("Seconds to let the phone ring.", ge=5, le=40)] = 30
     detect_voicemail: Annotated[
         bool, setting("Count a call that goes to voicemail as unanswered. Twilio charges for this.")

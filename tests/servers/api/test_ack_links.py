@@ -12,7 +12,6 @@ from xml.etree import ElementTree
 import msgspec
 import pytest
 
-from canopsis.api.ack_links.texts import ENGLISH, FRENCH
 from canopsis.api.app import build_app
 from canopsis.api.backend.interfaces import Backend
 from canopsis.api.http.call import EXTENSION, create_site
@@ -327,7 +326,6 @@ def test_a_user_with_a_scope_sees_and_acknowledges_only_their_followers(site):
 
 
 def test_the_page_follows_the_language_of_the_browser(site):
-    assert FRENCH.keys() == ENGLISH.keys()
     path = site.issue()
     assert "Acquitter" in site.client.get(path, headers={"Accept-Language": "fr-FR,en;q=0.8"}).text
     assert "Acknowledge" in site.client.get(path, headers={"Accept-Language": "de"}).text

@@ -5,7 +5,6 @@ from dataclasses import replace
 import pytest
 
 from canopsis.api.backend.database import MongoDatabase
-from canopsis.core.reports.incident_texts import ENGLISH, FRENCH
 from canopsis.store import notifications
 from tests.servers.store.clockwork import Clockwork
 from tests.support.clocked import Clocked
@@ -63,5 +62,5 @@ def test_it_says_in_french_what_it_leaves_out(site, monkeypatch):
     monkeypatch.setattr("canopsis.api.reports.timeline.MAX_FOLLOWERS", 1)
     site.web.now += notifications.KEPT
     text = timeline(site, "sw1", "language=fr")
-    assert (FRENCH["more_followers"].format(count=1) in text, FRENCH["incomplete"] in text) == (True, True)
-    assert FRENCH.keys() == ENGLISH.keys()
+    assert "1 autres conséquences ne sont pas listées" in text
+    assert "Des étapes ou des notifications manquent" in text

@@ -4,6 +4,7 @@ from zoneinfo import ZoneInfo
 
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.notifications.why.explanation import Delivery
+from canopsis.core.reports.incident_texts import ENGLISH
 from canopsis.core.reports.incident_timeline import Incident, markdown_of
 from tests.unit.core.lifecycle.test_circumstances import Life
 
@@ -20,7 +21,7 @@ def alarm(name, *steps, **fields):
 
 def markdown(cause, *followers, unlisted=0, deliveries=(), is_complete=True):
     incident = Incident(cause, followers, len(followers) + unlisted, {cause.id: deliveries}, is_complete)
-    return markdown_of(incident, ZoneInfo("UTC"), "en").replace("1970-01-01 00:", "")
+    return markdown_of(incident, ZoneInfo("UTC"), ENGLISH).replace("1970-01-01 00:", "")
 
 
 def test_the_timeline_is_in_order_and_shows_an_action_on_the_group_once():

@@ -6,6 +6,7 @@ from canopsis.core.on_call.contact import Contact
 from canopsis.core.reports.report import Coverage, ReportRequest, SlaResult, build_report, build_workloads
 from canopsis.core.reports.report_schedule import ReportSchedule
 from canopsis.core.reports.report_settings import DEFAULT_SETTINGS, ReportSettings
+from canopsis.core.reports.report_texts import ENGLISH
 from canopsis.core.reports.subjects import EVERYTHING, Subject
 from canopsis.core.reports.sums import PersonSums, Sums
 from canopsis.core.reports.tables import UNKNOWN, document_of
@@ -31,7 +32,7 @@ def document(period="2026-06", *, team="", hidden="", sla=(), people=None, **cov
         is_visible=lambda entity_id: entity_id != hidden,
     )
     known = Coverage(**{"counted_until": JULY, "history_since": 0} | coverage)
-    return document_of(build_report(request, (CURRENT, PREVIOUS), known, sla), people, "en")
+    return document_of(build_report(request, (CURRENT, PREVIOUS), known, sla), people, ENGLISH)
 
 
 def rows(title, **options):

@@ -1,0 +1,34 @@
+"""Translates the texts of pages, reports and calls, with the console's catalogues in ``web/languages``."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from functools import cache
+from pathlib import Path
+from typing import get_args
+
+from canopsis.core.text import Language
+
+LANGUAGES: tuple[Language, ...] = get_args(Language)
+
+Texts = Mapping[str, str]
+"""The texts of one feature in one language, by name."""
+
+
+def translate(english: Texts, language: str) -> Texts:
+    """Return the texts in ``language``. A text without a translation stays in English.
+
+    A catalogue's keys are the English texts. The key ``TEXT [NAME]`` translates only the text of that name, for words
+    that have several meanings.
+    """
+    if language == "en":
+        return english
+    catalogue = load_catalogue(language)
+    return {name: catalogue.get(f"{text} [{name}]") or catalogue.get(text, text) for name, text in english.items()}
+
+
+@cache
+def load_catalogue(language: str) -> Mapping[str, str]:
+    path = Path(__file__).parent / "web" / "languages" / f"{language}.json"
+    return dict(json.loads(path.read_bytes()))

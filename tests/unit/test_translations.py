@@ -1,0 +1,27 @@
+"""Texts that the server renders are translated with the console's catalogues."""
+
+import pytest
+
+from canopsis.api.ack_links import texts as ack_link_texts
+from canopsis.api.status_pages import texts as status_page_texts
+from canopsis.core.reports import incident_texts, report_texts
+from canopsis.notifiers.phones import twiml
+from canopsis.translations import LANGUAGES, load_catalogue, translate
+
+
+@pytest.mark.parametrize("language", [each for each in LANGUAGES if each != "en"])
+@pytest.mark.parametrize("module", [ack_link_texts, status_page_texts, incident_texts, report_texts, twiml])
+def test_every_text_is_translated_with_all_items_of_its_list(module, language):
+    catalogue, translated = load_catalogue(language), translate(module.ENGLISH, language)
+    for name, text in module.ENGLISH.items():
+        assert text in catalogue or f"{text} [{name}]" in catalogue
+        assert translated[name].count("|") == text.count("|")
+
+
+def test_a_word_can_have_another_translation_under_one_name():
+    french = translate({"acknowledged": "Acknowledged", "step_ack": "Acknowledged"}, "fr")
+    assert french == {"acknowledged": "Acquittement", "step_ack": "Acquittée"}
+
+
+def test_a_text_without_a_translation_stays_in_english():
+    assert translate({"greeting": "Good morning"}, "fr") == {"greeting": "Good morning"}
