@@ -62,7 +62,7 @@ def events(flow: Iterator[tuple[str, bytes]], count: int) -> list[Any]:
     return found
 
 
-def test_there_are_as_many_entities_as_promised(all_bodies):
+def test_load_has_20000_distinct_entities(all_bodies):
     assert len(all_bodies) == load.ENTITIES == 20_000
     assert len({body.routing_key for body in all_bodies}) == load.ENTITIES
 
@@ -74,13 +74,13 @@ def test_an_event_is_a_check_with_two_metrics(all_bodies):
     assert event.timestamp > 1.7e9
 
 
-def test_warm_up_touches_every_entity_and_opens_what_is_repeated(all_bodies):
+def test_warm_up_touches_every_entity_and_opens_the_repeating_alarms(all_bodies):
     found = events(load.warm_up(mix("normal", all_bodies)), load.ENTITIES)
     assert len({event.entity_id for event in found}) == load.ENTITIES
     assert sum(event.state != 0 for event in found) == load.REPEATING
 
 
-def test_normal_mix_is_90_9_1(all_bodies):
+def test_normal_mix_is_90_percent_ok_9_repeats_and_1_changes(all_bodies):
     flow = load.normal(random.Random(3))
     opened = set(range(load.REPEATING))
     kinds: Counter[str] = Counter()
@@ -92,7 +92,7 @@ def test_normal_mix_is_90_9_1(all_bodies):
     assert len(all_bodies) == load.ENTITIES
 
 
-def test_changes_do_change(all_bodies):
+def test_change_events_differ_from_the_previous_state(all_bodies):
     last: dict[int, int] = {}
     for number, state in islice(load.normal(random.Random(5)), 50_000):
         if load.REPEATING <= number < load.REPEATING + load.CHANGING:
@@ -138,7 +138,7 @@ def test_listeners_of_a_port_are_found():
     assert figures.listeners(port) == []
 
 
-def test_percentiles():
+def test_percentile_picks_the_ranked_value_or_nan_for_no_data():
     values = [float(value) for value in range(1, 101)]
     assert figures.percentile(values, 0.5) == 51.0
     assert figures.percentile(values, 0.99) == 100.0
@@ -146,7 +146,7 @@ def test_percentiles():
     assert math.isnan(figures.percentile([], 0.5))
 
 
-def test_table_lines_up_and_shouts_what_is_wrong():
+def test_table_aligns_columns_and_highlights_failures():
     text = figures.table([{"case": "a", "rate": 12345.6, "ok": True}, {"case": "bb", "rate": 1.5, "ok": False}])
     head, rule, first, second = text.splitlines()
     assert len({len(line) for line in (head, rule, first, second)}) == 1

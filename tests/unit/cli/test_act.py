@@ -31,13 +31,13 @@ def posted(api: FakeApi) -> dict[str, Any]:
     return found
 
 
-def test_alarms_by_their_ids(done, capsys):
+def test_alarms_can_be_selected_by_id(done, capsys):
     assert act.main(["ack", "a1", "a2", "--message", "on it"]) == 0
     assert posted(done) == {"action": "ack", "parameters": {"message": "on it"}, "alarm_ids": ["a1", "a2"]}
     assert capsys.readouterr().out == "ack: 2 alarms, 2 changed, 0 failed\n"
 
 
-def test_an_alarm_by_the_name_that_is_shown_and_a_time_with_its_unit(done):
+def test_snooze_accepts_a_display_name_and_a_duration_with_a_unit(done):
     found = ApiResponse(200, "OK", json.dumps({"data": [{"_id": "a1"}]}).encode())
     others = done.respond
     done.respond = lambda asked: found if "K7QX" in asked.path else others(asked)
@@ -51,13 +51,13 @@ def test_durations_may_have_several_units(done):
     assert posted(done)["parameters"] == {"duration": 5400}
 
 
-def test_who_called_sudo_is_named(done, monkeypatch):
+def test_sudo_user_is_recorded_as_the_author(done, monkeypatch):
     monkeypatch.setenv("SUDO_USER", "ann")
     act.main(["ack", "a1"])
     assert posted(done)["parameters"] == {"author": "ann"}
 
 
-def test_fields_of_an_action_have_their_types(done):
+def test_action_options_are_converted_to_their_field_types(done):
     act.main(["snooze", "a1", "--duration", "3600"])
     assert posted(done)["parameters"] == {"duration": 3600}
     done.asked.clear()
@@ -68,12 +68,12 @@ def test_fields_of_an_action_have_their_types(done):
     assert posted(done)["parameters"] == {"ticket": "4711"}
 
 
-def test_alarms_by_what_they_are(done):
+def test_alarms_can_be_selected_by_filter_options(done):
     assert act.main(["ack", "--component", "web1", "--in-state", "critical", "--not-acked", "--yes"]) == 0
     assert posted(done)["filter"] == {"component": "web1", "state": "2", "acked": "false"}
 
 
-def test_alarms_by_a_search(done):
+def test_alarms_can_be_selected_by_a_search_query(done):
     assert act.main(["ack", "--query", "team:network infos.site:paris", "--yes"]) == 0
     assert posted(done)["filter"] == {"q": "team:network infos.site:paris"}
 
@@ -89,13 +89,13 @@ def test_alarms_by_a_search(done):
         (["changestate", "a1", "--state", "warning,critical"], "one state"),
     ],
 )
-def test_what_cannot_be_meant_is_refused(done, capsys, argv, text):
+def test_invalid_arguments_are_rejected_before_any_request(done, capsys, argv, text):
     assert act.main(argv) == 2
     assert text in capsys.readouterr().err
     assert done.asked == []
 
 
-def test_it_asks_before_it_changes_many(api, monkeypatch):
+def test_bulk_action_asks_for_confirmation(api, monkeypatch):
     api.answer([TASK], total=70)
     stdin = io.StringIO("y\n")
     monkeypatch.setattr(stdin, "isatty", lambda: True)
@@ -105,14 +105,14 @@ def test_it_asks_before_it_changes_many(api, monkeypatch):
     assert act.main(["ack", "--component", "web1"]) == 1, "no answer is no"
 
 
-def test_where_nobody_can_be_asked_it_wants_yes(api, capsys, monkeypatch):
+def test_bulk_action_without_a_terminal_requires_the_yes_flag(api, capsys, monkeypatch):
     api.answer([TASK], total=70)
     monkeypatch.setattr(sys, "stdin", io.StringIO())
     assert act.main(["ack", "--component", "web1"]) == 1
     assert "ack: 70 alarms; use --yes" in capsys.readouterr().err
 
 
-def test_it_waits_for_what_comes_of_it_and_says_why_not(api, capsys):
+def test_command_waits_for_the_task_and_reports_failures(api, capsys):
     states = [
         TASK | {"pending": 2, "applied": 0},
         TASK | {"pending": 1, "applied": 1},
@@ -129,7 +129,7 @@ def test_it_waits_for_what_comes_of_it_and_says_why_not(api, capsys):
     assert "a2: gone" in err
 
 
-def test_who_does_not_wait_gets_the_task(api, capsys):
+def test_zero_wait_prints_the_pending_task_id(api, capsys):
     api.answer([TASK | {"pending": 2, "applied": 0}])
     assert act.main(["ack", "a1", "a2", "--wait", "0"]) == 1
     assert "2 pending (task t1)" in capsys.readouterr().out

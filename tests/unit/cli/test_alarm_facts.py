@@ -12,7 +12,7 @@ def words(capsys) -> list[list[str]]:
     return [line.split() for line in capsys.readouterr().out.splitlines()]
 
 
-def test_columns_are_those_that_are_asked_for(api, capsys):
+def test_columns_option_selects_the_table_columns(api, capsys):
     api.answer([ALARM | {"infos": INFOS, "maintenance": {"window": "sunday"}}, ALARM | {"pending_until": 5.0}])
     assert alarms.main(["--columns", "status,team,parents,maintenance,infos.rack row,infos.backup,owner"]) == 0
     assert words(capsys)[1:3] == [
@@ -42,7 +42,7 @@ def test_unnotified_alarms_are_filtered_and_marked_in_the_status_column(api, cap
     assert [line[1] for line in words(capsys)[:3]] == ["STATUS", "ongoing,UNNOTIFIED", "resolved"]
 
 
-def test_groups_are_counted_by_the_site(api, capsys):
+def test_group_counts_from_the_api_are_printed_as_a_table(api, capsys):
     groups = [{"value": each, "count": 5, "state": 2, "unhandled": 1} for each in ("paris", None)]
     api.answer(groups, total=3)
     assert alarms.main(["infos.rack row:b 2", "--group-by", "infos.site"]) == 0

@@ -50,14 +50,14 @@ def test_list_ends_at_its_limit(api, capsys):
     assert len(api.asked) == 1
 
 
-def test_the_help_on_roles_speaks_of_roles(capsys):
+def test_role_help_does_not_mention_rules(capsys):
     for argv in (["--help"], ["apply", "--help"], ["list", "--help"]):
         with pytest.raises(SystemExit):
             role.main(argv)
     assert "rule" not in capsys.readouterr().out
 
 
-def test_roles_need_not_say_that_they_are(api, capsys, tmp_path):
+def test_role_file_needs_no_kind_field(api, capsys, tmp_path):
     file = tmp_path / "roles.yml"
     file.write_text("{id: web-team, rights: ['*:read'], perimeter: [web*]}")
     made = {"kind": "role", "id": "web-team", "action": "create"}

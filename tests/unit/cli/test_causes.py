@@ -19,7 +19,7 @@ def answer(found: dict[str, Any]) -> ApiResponse:
     return ApiResponse(200, "OK", json.dumps(found).encode())
 
 
-def test_a_folded_list_tells_the_worst_state_the_reason_and_both_counts(api, capsys):
+def test_grouped_list_shows_worst_state_reason_and_counts(api, capsys):
     api.respond = lambda _asked: answer(FOLDED)
     assert alarms.main(["--fold"]) == 0
     _, line, counter = capsys.readouterr().out.splitlines()
@@ -29,7 +29,7 @@ def test_a_folded_list_tells_the_worst_state_the_reason_and_both_counts(api, cap
     assert (api.asked[0].query["fold"], api.asked[0].query["sort"]) == ("true", "-followers")
 
 
-def test_a_list_that_could_be_folded_says_so(api, capsys):
+def test_list_with_grouped_alarms_suggests_the_fold_option(api, capsys):
     api.respond = lambda asked: answer(FOLDED if "fold" in asked.query else {"total": 481, "data": [FOLLOWER]})
     assert alarms.main(["--columns", "what,group"]) == 0
     assert capsys.readouterr().out.splitlines()[1:] == [
@@ -44,7 +44,7 @@ def test_the_followers_of_a_cause_are_found_by_its_name(api):
     assert (api.asked[0].path, api.asked[1].query["cause"]) == ("/api/v1/alarms/K7QX-27AB", "c")
 
 
-def test_an_action_is_for_the_followers_too_if_asked(api, capsys):
+def test_action_can_include_the_followers(api, capsys):
     api.answer([{"task_id": "t", "total": 1, "pending": 0, "applied": 1, "failed": 0, "failures": []}])
     assert act.main(["ack", "c", "--with-followers"]) == 0
     assert api.asked[0].json["with_followers"] is True
@@ -57,7 +57,7 @@ def test_until_ok_is_a_flag_without_a_value(api):
     assert api.asked[0].json["parameters"]["until_ok"] is True
 
 
-def test_a_follower_is_made_the_cause(api, monkeypatch):
+def test_lead_command_promotes_a_follower_to_cause(api, monkeypatch):
     monkeypatch.delenv("SUDO_USER", raising=False)
     api.answer([{"alarm_id": "f"}])
     assert act.main(["lead", "f", "--message", "a loop"]) == 0

@@ -29,14 +29,14 @@ def test_bad_input_is_not_sent(api, capsys, tmp_path, case):
     assert (why in capsys.readouterr().err, api.asked) == (True, [])
 
 
-def test_a_kind_that_is_left_out_is_named_and_its_file_is_kept(api, capsys, tmp_path):
+def test_export_reports_a_skipped_kind_and_keeps_its_file(api, capsys, tmp_path):
     (tmp_path / "roles.yml").write_text("mine")
     api.answer([{"kind": "role", "name": "roles.yml", "count": 0, "left_out": "no right"}])
     assert config.main(["export", str(tmp_path)]) == 0
     assert (capsys.readouterr().err, (tmp_path / "roles.yml").read_text()) == ("role is left out: no right\n", "mine")
 
 
-def test_an_export_says_where_it_cannot_write(api, capsys, tmp_path):
+def test_export_reports_an_unwritable_path(api, capsys, tmp_path):
     (tmp_path / "file").touch()
     api.answer([])
     assert config.main(["export", str(tmp_path / "file" / "site.yml")]) == 1

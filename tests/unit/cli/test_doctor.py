@@ -54,12 +54,12 @@ def findings(capsys, code):
 
 
 @pytest.mark.usefixtures("host")
-def test_all_is_well(capsys):
+def test_healthy_site_has_no_findings(capsys):
     assert doctor.main([]) == 0
     assert capsys.readouterr().out == "all is well\n"
 
 
-def test_a_cause_comes_first_with_what_follows_from_it(api, host, capsys):
+def test_root_cause_is_listed_first_with_its_consequences(api, host, capsys):
     host.states["rabbitmq-server"] = "STOPPED"
     says(
         api,
@@ -84,14 +84,14 @@ def test_a_cause_comes_first_with_what_follows_from_it(api, host, capsys):
     ]
 
 
-def test_a_small_fault_here_does_not_explain_a_large_one(api, host, capsys):
+def test_minor_local_fault_is_not_treated_as_the_cause_of_an_outage(api, host, capsys):
     host.states["collectd"] = "FATAL"
     says(api, ("down", "queue q", "does not exist", "the engines create it; do: service amqp2engines restart"))
     found = [(each["severity"], each["command"]) for each in findings(capsys, 3)]
     assert found == [("down", "service amqp2engines restart"), ("degraded", "service collectd start")]
 
 
-def test_a_full_disk_and_a_broken_file_lead_and_are_said_once(prefix, host, capsys):
+def test_full_disk_and_invalid_config_are_listed_first_and_once(prefix, host, capsys):
     prefix.log.mkdir(parents=True)
     host.free, host.states["webserver"] = 0, "BACKOFF"
     change(prefix, "client.conf", "[api]", "[api]\ntimeout = soon")
@@ -100,14 +100,14 @@ def test_a_full_disk_and_a_broken_file_lead_and_are_said_once(prefix, host, caps
 
 
 @pytest.mark.usefixtures("host")
-def test_files_without_which_there_is_no_status(prefix, capsys):
+def test_config_errors_that_prevent_a_status_check_are_reported(prefix, capsys):
     write(prefix, "hypcontrol.conf", "nonsense")
     write(prefix, "engines/worker.conf", "nonsense")
     assert [each["where"] for each in findings(capsys, 1)] == ["etc/hypcontrol.conf", "program files"]
 
 
 @pytest.mark.usefixtures("host")
-def test_without_the_api_the_servers_are_asked(api, monkeypatch, capsys):
+def test_servers_are_checked_directly_when_the_api_is_unavailable(api, monkeypatch, capsys):
     def refuse(error):
         def ask(*_account):
             raise error
@@ -124,7 +124,7 @@ def test_without_the_api_the_servers_are_asked(api, monkeypatch, capsys):
     ]
 
 
-def test_a_supervisord_that_hangs(host, monkeypatch, capsys):
+def test_hung_supervisord_gets_a_kill_and_restart_suggestion(host, monkeypatch, capsys):
     host.states = dict.fromkeys(NAMES, "UNKNOWN")
     monkeypatch.setattr(daemon, "unresponsive_pid", lambda _prefix: 77)
     assert [each["command"] for each in findings(capsys, 1)] == ["kill -9 77 && hypcontrol start"]
@@ -132,7 +132,7 @@ def test_a_supervisord_that_hangs(host, monkeypatch, capsys):
 
 @pytest.mark.usefixtures("host")
 @pytest.mark.parametrize(("age", "told"), [(3, ("starting", "")), (300, ("degraded", "service webserver restart"))])
-def test_a_program_that_runs_and_does_not_answer(prefix, monkeypatch, capsys, age, told):
+def test_running_but_unresponsive_program_is_reported(prefix, monkeypatch, capsys, age, told):
     write(prefix, "supervisord.d/webstream.conf", "[program:webstream]\ncommand=x\n")
     running = [Program("webstream", "webstream", "RUNNING", start=0, now=age)]
     monkeypatch.setattr(checks.Supervisor, "programs", lambda _self: running)
@@ -141,13 +141,13 @@ def test_a_program_that_runs_and_does_not_answer(prefix, monkeypatch, capsys, ag
 
 
 @pytest.mark.usefixtures("host")
-def test_a_near_limit_is_a_warning(api, capsys):
+def test_resource_forecast_is_reported_as_a_warning(api, capsys):
     api.answer([SITE | {"forecasts": [{"host": "db9", "kind": "memory", "name": "", "left": 0, "state": "critical"}]}])
     assert [(each["where"], each["what"]) for each in findings(capsys, 0)] == [("host db9", "the memory has run out")]
 
 
 @pytest.mark.usefixtures("host")
-def test_a_keeper_that_does_not_measure(prefix, monkeypatch, capsys):
+def test_stale_forecast_measurements_get_a_keeper_restart_suggestion(prefix, monkeypatch, capsys):
     monkeypatch.setattr(daemon, "keepers", lambda _prefix: [SimpleNamespace(pid=77)])
     prefix.run.mkdir(parents=True)
     prefix.pid_file.touch()
@@ -179,7 +179,9 @@ def test_an_informational_log_line_is_not_a_finding(prefix, host, capsys, line, 
     ("this_side", "other_side", "command"),
     [(["a"], ["b", "c"], "service rabbitmq-server restart"), (["a", "b"], ["c"], ""), (["a"], ["b"], "")],
 )
-def test_only_the_smaller_side_of_a_split_is_told_to_restart(host, capsys, this_side, other_side, command):
+def test_restart_is_suggested_only_on_the_minority_side_of_a_cluster_split(
+    host, capsys, this_side, other_side, command
+):
     assert findings(capsys, 0) == []
     host.cluster_status.return_value = {
         "disk_nodes": this_side + other_side,
@@ -190,7 +192,7 @@ def test_only_the_smaller_side_of_a_split_is_told_to_restart(host, capsys, this_
     assert (finding["what"], finding["command"]) == (f"the cluster is split: a lost {', '.join(other_side)}", command)
 
 
-def test_the_status_shows_a_split_too(host, capsys):
+def test_status_command_reports_a_cluster_split(host, capsys):
     host.cluster_status.return_value = {"disk_nodes": ["a", "b"], "running_nodes": ["a"], "partitions": {"a": ["b"]}}
     assert main(["status"]) == 1
     assert "the cluster is split: a lost b" in capsys.readouterr().out

@@ -52,7 +52,7 @@ def events(api):
 
 
 @pytest.mark.usefixtures("disk")
-def test_what_is_measured(prefix):
+def test_disk_memory_and_queue_headroom_are_measured(prefix):
     assert [(each.kind, each.name, each.room) for each in gauges.read(prefix, SITE)] == [
         ("disk", "var/log", 99.5 * GB),
         ("memory", "", 500 * 1024),
@@ -65,14 +65,14 @@ def test_a_database_outside_the_prefix_is_measured(prefix, tmp_path):
     assert [path for path, _ in free_disk.disks(prefix)] == [tmp_path]
 
 
-def test_a_new_site_raises_nothing_however_full_its_host_is(api, disk, capsys):
+def test_new_site_raises_no_alarm_even_with_a_full_disk(api, disk, capsys):
     disk.free = 0
     assert forecast.main(["--record"]) == 0
     assert "disk var/log: no end in sight" in capsys.readouterr().out
     assert [asked.path for asked in api.asked if asked.method != "GET"] == [f"/api/v1/forecasts/{socket.gethostname()}"]
 
 
-def test_an_alarm_opens_and_is_ended_once(prefix, api, disk):
+def test_forecast_alarm_opens_and_clears_once(prefix, api, disk):
     fill(prefix, disk, NOW)
     last = normalise(events(api)[-1], now=NOW)
     assert (last.resource, last.state, last.alert_ends) == ("forecast disk var/log", 1, NOW + HOUR)
@@ -97,7 +97,7 @@ def test_a_host_measures_while_the_api_is_down_and_ends_its_alarm_later(prefix, 
     assert events(api)[-1]["state"] == 0
 
 
-def test_status_names_the_limit_and_stays_well(prefix, disk, monkeypatch, capsys):
+def test_status_shows_a_forecast_without_reporting_a_problem(prefix, disk, monkeypatch, capsys):
     write(prefix, "hypcontrol.conf", "")
     monkeypatch.setattr(services, "status", lambda _prefix: [])
     monkeypatch.setattr(time, "time", lambda: NOW)
@@ -110,7 +110,7 @@ def test_status_names_the_limit_and_stays_well(prefix, disk, monkeypatch, capsys
 
 
 @pytest.mark.usefixtures("disk")
-def test_other_hosts_are_as_they_reported_and_this_one_as_it_is(prefix):
+def test_reported_forecasts_are_used_only_for_other_hosts(prefix):
     told = [
         {"host": host, "kind": "memory", "name": "", "left": 5, "state": "critical"}
         for host in ("elsewhere", socket.gethostname())
@@ -121,7 +121,7 @@ def test_other_hosts_are_as_they_reported_and_this_one_as_it_is(prefix):
 
 
 @pytest.mark.usefixtures("disk")
-def test_a_damaged_history_and_a_clock_that_is_set_back(prefix):
+def test_recording_survives_corrupt_history_and_a_clock_set_back(prefix):
     history.path_of(prefix).parent.mkdir()
     history.path_of(prefix).write_text('{"at": 17')
     watch.record(prefix, NOW)
@@ -136,7 +136,7 @@ def certificate(name, issuer, days):
     return made.sign(key, None).public_bytes(serialization.Encoding.PEM).decode()
 
 
-def test_certificates_count_while_tls_is_on(prefix):
+def test_certificate_expiry_is_forecast_when_tls_is_enabled(prefix):
     write(prefix, "ssl/host.pem", certificate("h1", "between", 30) + certificate("between", "root", 9))
     write(prefix, "ssl/ca.pem", certificate("other", "other", -5) + certificate("root", "root", 400))
     assert list(certificates.limits(prefix, NOW)) == []
@@ -146,7 +146,7 @@ def test_certificates_count_while_tls_is_on(prefix):
     assert next(certificates.limits(prefix, NOW + 10 * DAY)).left == 0
 
 
-def test_the_keeper_measures_and_says_a_failure_once(prefix):
+def test_keeper_records_forecasts_and_logs_a_repeated_failure_once(prefix):
     command = prefix.path / "bin" / "canopsis"
     command.parent.mkdir()
     command.write_text(f'#!/bin/sh\necho "$@" >> {prefix.path}/calls\necho no API >&2\nexit 1\n')

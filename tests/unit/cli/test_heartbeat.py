@@ -7,7 +7,7 @@ import pytest
 from canopsis.cli.heartbeat import main
 
 
-def test_without_a_job_it_only_calls_and_prints_nothing(api, capfd):
+def test_heartbeat_without_a_job_is_sent_silently(api, capfd):
     api.answer([], 202)
     assert main(["backup", "--state", "warning", "--message", "skipped 3"]) == 0
     [asked] = api.asked
@@ -35,7 +35,7 @@ def test_the_exit_code_of_the_job_is_reported_and_kept(api, job, code, said):
 
 
 @pytest.mark.parametrize(("own", "code"), [(0, 1), (23, 23)])
-def test_a_refused_call_is_said_and_hides_no_failure(api, capfd, own, code):
+def test_rejected_heartbeat_is_reported_without_hiding_a_job_failure(api, capfd, own, code):
     api.refuse(404, "there is no heartbeat backup")
     assert main(["backup", "--", "sh", "-c", f"exit {own}"]) == code
     assert "there is no heartbeat backup" in capfd.readouterr().err

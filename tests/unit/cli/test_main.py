@@ -44,13 +44,13 @@ def test_every_command_has_help_with_examples(capsys, name):
 
 
 @pytest.mark.parametrize("name", EVERY)
-def test_every_command_refuses_an_option_that_is_not_there(name):
+def test_every_command_rejects_an_unknown_option(name):
     with pytest.raises(SystemExit) as caught:
         EVERY[name](["--no-such-option"])
     assert caught.value.code == 2
 
 
-def test_a_name_that_the_terminal_has_no_letters_for(monkeypatch):
+def test_non_ascii_output_is_escaped_on_an_ascii_terminal(monkeypatch):
     out = io.TextIOWrapper(io.BytesIO(), encoding="ascii")
     monkeypatch.setattr(sys, "stdout", out)
 
@@ -73,7 +73,7 @@ def test_a_name_that_the_terminal_has_no_letters_for(monkeypatch):
         ([], "commands: status, "),
     ],
 )
-def test_an_unknown_command(capsys, argv, text):
+def test_unknown_command_exits_with_2_and_suggests_a_close_match(capsys, argv, text):
     assert main.main(argv) == 2
     assert capsys.readouterr().err.startswith(f"error: {text}")
 
@@ -84,7 +84,7 @@ def test_arguments_come_from_the_command_line(capsys, monkeypatch):
     assert f"canopsis    {__version__}" in capsys.readouterr().out
 
 
-def test_version_as_json_and_as_an_option(capsys):
+def test_version_is_available_as_json_and_as_a_flag(capsys):
     assert version.main(["--json"]) == 0
     assert f'"canopsis": "{__version__}"' in capsys.readouterr().out
     assert main.main(["--version"]) == 0
@@ -102,7 +102,7 @@ def test_version_as_json_and_as_an_option(capsys):
         (InputError("field", "value", "allowed"), 2),
     ],
 )
-def test_errors_are_a_line_and_an_exit_code(capsys, error, code):
+def test_known_error_prints_one_line_and_sets_the_exit_code(capsys, error, code):
     @common.command
     def broken(_argv: Sequence[str] | None = None) -> int:
         raise error
@@ -111,7 +111,7 @@ def test_errors_are_a_line_and_an_exit_code(capsys, error, code):
     assert capsys.readouterr().err == f"error: {error}\n"
 
 
-def test_ctrl_c_is_no_traceback(capsys):
+def test_ctrl_c_exits_with_130_without_a_traceback(capsys):
     @common.command
     def interrupted(_argv: Sequence[str] | None = None) -> int:
         raise KeyboardInterrupt
@@ -120,7 +120,7 @@ def test_ctrl_c_is_no_traceback(capsys):
     assert capsys.readouterr().err == "interrupted\n"
 
 
-def test_ctrl_c_says_that_the_same_command_again_heals(capsys, monkeypatch):
+def test_ctrl_c_suggests_rerunning_a_resumable_command(capsys, monkeypatch):
     def interrupted():
         raise KeyboardInterrupt
 
@@ -130,7 +130,7 @@ def test_ctrl_c_says_that_the_same_command_again_heals(capsys, monkeypatch):
         assert capsys.readouterr().err == "interrupted: run the same command again to continue\n"
 
 
-def test_a_bug_is_not_hidden():
+def test_unexpected_exception_propagates():
     @common.command
     def buggy(_argv: Sequence[str] | None = None) -> int:
         raise ZeroDivisionError
@@ -139,7 +139,7 @@ def test_a_bug_is_not_hidden():
         buggy([])
 
 
-def test_a_reader_that_goes_away_is_no_traceback():
+def test_broken_pipe_exits_with_141_without_a_traceback():
     code = "import sys; from canopsis.cli.config import main; sys.exit(main(['explain', '--markdown']))"
     reading, writing = os.pipe()
     os.close(reading)
@@ -149,21 +149,21 @@ def test_a_reader_that_goes_away_is_no_traceback():
     assert done.stderr == b""
 
 
-def test_table():
+def test_table_aligns_its_columns():
     text = table(("A", "LONG", "LAST"), [("1", 22, "three"), ("four", "", "5")])
     assert text.splitlines() == ["A     LONG  LAST", "1     22    three", "four        5"]
 
 
-def test_table_without_rows():
+def test_empty_table_prints_only_the_header():
     assert table(("A", "B"), []) == "A  B"
 
 
-def test_json_on_one_line(capsys):
+def test_json_lines_mode_prints_one_line(capsys):
     common.show_json({"a": "é"}, lines=True)
     assert capsys.readouterr().out == '{"a": "é"}\n'
 
 
-def test_progress_goes_beside_the_output(capsys):
+def test_progress_is_printed_to_stderr(capsys):
     common.print_progress("working")
     assert capsys.readouterr() == ("", "working\n")
 
@@ -171,13 +171,13 @@ def test_progress_goes_beside_the_output(capsys):
 @pytest.mark.parametrize(
     "argv", [[], ["mongodb"], ["mongodb", "explode"], ["--status-all", "mongodb"], ["a", "start", "b"]]
 )
-def test_wrong_usage_of_service(argv):
+def test_invalid_service_arguments_exit_with_2(argv):
     with pytest.raises(SystemExit) as caught:
         service.main(argv)
     assert caught.value.code == 2
 
 
-def test_commands_without_a_site_say_so(capsys, monkeypatch):
+def test_commands_report_a_missing_canopsis_prefix(capsys, monkeypatch):
     monkeypatch.delenv("CANOPSIS_PREFIX", raising=False)
     monkeypatch.setattr(sys, "stdin", io.StringIO(""))
     for name, argv in {

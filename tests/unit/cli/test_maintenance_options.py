@@ -36,7 +36,7 @@ def window(*argv):
         (("--type", "pause"), None, None),
     ],
 )
-def test_typed_times(options, start, stop):
+def test_time_options_set_the_start_and_stop_of_the_window(options, start, stop):
     found = window("web1", *options)
     assert (found.get("start"), found.get("stop"), found["timezone"]) == (start, stop, "Europe/Paris")
 
@@ -55,7 +55,7 @@ def test_typed_times(options, start, stop):
         *((("--for", "1h", "--where", each), "--where") for each in ("site:paris", "team:a -x", "acked:no", " ")),
     ],
 )
-def test_what_is_unclear_is_refused(argv, field):
+def test_missing_or_ambiguous_options_are_rejected(argv, field):
     with pytest.raises(InputError) as refused:
         window(*argv)
     assert refused.value.field == field
@@ -79,7 +79,7 @@ def test_a_search_becomes_a_pattern():
     }
 
 
-def test_the_zone_is_that_of_the_machine(monkeypatch, tmp_path):
+def test_time_zone_defaults_to_the_system_zone(monkeypatch, tmp_path):
     monkeypatch.setattr(times, "LOCALTIME", tmp_path / "localtime")
     monkeypatch.setattr(times, "TIMEZONE", tmp_path / "timezone")
     monkeypatch.delenv("TZ", raising=False)

@@ -328,7 +328,7 @@ def test_opsgenie_account_is_imported_with_delays_between_steps(service, run):
 
 
 @pytest.mark.parametrize(("weekend_counts", "on_second_monday"), [(True, "bob"), (False, "cy")])
-def test_turns_outside_the_hours_count_as_the_service_counts_them(run, weekend_counts, on_second_monday):
+def test_rotation_outside_restricted_hours_matches_the_source_service(run, weekend_counts, on_second_monday):
     weekdays = [number for number in range(100) if number % 7 < 5]
     shifts = [
         (USERS[(each if weekend_counts else turn) % 3], day(each), day(each + 1)) for turn, each in enumerate(weekdays)

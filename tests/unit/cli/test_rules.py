@@ -56,7 +56,7 @@ def file(tmp_path):
     return path
 
 
-def test_list(api, capsys):
+def test_list_prints_rules_and_tables(api, capsys):
     api.answer([SHOWN])
     assert rules.main(["list"]) == 0
     assert capsys.readouterr().out.splitlines()[1].split() == ["100", "r", "drop", "yes", "7", "7", "1", "too", "loud"]
@@ -71,7 +71,7 @@ def test_list(api, capsys):
     assert capsys.readouterr().out == "no rule of the event filter\n"
 
 
-def test_show_is_a_file_that_apply_takes(api, capsys, tmp_path):
+def test_show_prints_a_rule_in_the_format_that_apply_accepts(api, capsys, tmp_path):
     api.answer([SHOWN])
     assert rules.main(["show", "r"]) == 0
     shown = capsys.readouterr().out
@@ -87,7 +87,7 @@ def test_show_is_a_file_that_apply_takes(api, capsys, tmp_path):
     assert json.loads(capsys.readouterr().out) == SHOWN
 
 
-def test_apply_sends_what_several_documents_hold(api, capsys, file):
+def test_apply_sends_every_yaml_document(api, capsys, file):
     api.respond = taken
     assert rules.main(["apply", str(file.parent)]) == 0
     (asked,) = api.asked
@@ -101,7 +101,7 @@ def test_apply_sends_what_several_documents_hold(api, capsys, file):
     ]
 
 
-def test_many_rules_go_in_few_requests(api, tmp_path, capsys, monkeypatch):
+def test_apply_batches_rules_by_request_size(api, tmp_path, capsys, monkeypatch):
     api.respond = taken
     path = tmp_path / "many.json"
     path.write_text(json.dumps([RULE | {"id": f"r{number}"} for number in range(450)]))
@@ -114,14 +114,14 @@ def test_many_rules_go_in_few_requests(api, tmp_path, capsys, monkeypatch):
     assert [len(asked.json["items"]) for asked in api.asked[1:]] == [2, 1]
 
 
-def test_apply_from_the_standard_input(api, capsys, monkeypatch):
+def test_apply_reads_from_stdin(api, capsys, monkeypatch):
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(json.dumps(RULE).encode())))
     api.respond = lambda _asked: applied({"kind": "event-filter", "id": "r", "action": "change"})
     assert rules.main(["apply", "-", "--json"]) == 0
     assert json.loads(capsys.readouterr().out) == [{"rule": "event-filter r", "done": True, "result": "replaced"}]
 
 
-def test_what_is_refused_is_said_and_the_rest_is_done(api, capsys, file):
+def test_apply_reports_rejected_rules_and_applies_the_rest(api, capsys, file):
     api.respond = lambda _asked: applied(
         {"kind": "event-filter", "id": "r", "action": "refuse", "reason": "type: no"},
         {"kind": "event-filter", "id": "listed", "action": "change"},
@@ -144,7 +144,7 @@ def test_what_is_refused_is_said_and_the_rest_is_done(api, capsys, file):
         ("a:\n\tb: 1", "cannot start any token at line 2, column 1"),
     ],
 )
-def test_a_file_that_is_wrong_changes_nothing(api, capsys, file, text, why):
+def test_invalid_file_prevents_any_change(api, capsys, file, text, why):
     bad = file.parent / "bad.yml"
     bad.write_text(text)
     assert rules.main(["apply", str(file), str(bad)]) == 2
@@ -154,14 +154,14 @@ def test_a_file_that_is_wrong_changes_nothing(api, capsys, file, text, why):
     assert api.asked == []
 
 
-def test_delete(api, capsys):
+def test_delete_removes_each_named_rule(api, capsys):
     api.answer([{"id": "r", "status": "deleted"}])
     assert rules.main(["delete", "r", "a/b"]) == 0
     assert [asked.path for asked in api.asked] == ["/api/v1/event-filters/r", "/api/v1/event-filters/a%2Fb"]
     assert capsys.readouterr().out.splitlines() == ["event-filter r: deleted", "event-filter a/b: deleted"]
 
 
-def test_try_tells_the_trail(api, capsys, file, tmp_path):
+def test_try_prints_the_effect_of_each_rule(api, capsys, file, tmp_path):
     events = tmp_path / "events.json"
     events.write_text('[{"component": "web"}, {"component": "db"}]')
     step = {"rule": "a", "type": "enrich", "outcome": "pass", "changes": {"tags": {"from": None, "to": ["x"]}}}
@@ -218,14 +218,14 @@ def test_mappers_are_listed_and_tried_on_payloads(api, capsys, tmp_path):
 
 
 @pytest.mark.parametrize("words", [[], ["--event", "a", "--payload", "b"], ["--stored", "a", "--payload", "b"]])
-def test_try_wants_what_one_kind_is_tried_on(api, capsys, words):
+def test_try_requires_one_kind_of_input(api, capsys, words):
     with pytest.raises(SystemExit):
         rules.main(["try", *words])
     assert "--event FILE, --payload FILE, --stored EVENT_ID or --alarm ALARM" in capsys.readouterr().err
     assert api.asked == []
 
 
-def test_a_file_is_sent_as_it_was_typed(api, tmp_path):
+def test_yaml_scalars_are_sent_without_implicit_conversion(api, tmp_path):
     api.respond = taken
     (tmp_path / "t.yml").write_text("kind: table\nid: t\nrows: {007: {country: NO, opens: 12:30}}")
     assert rules.main(["apply", str(tmp_path / "t.yml")]) == 0

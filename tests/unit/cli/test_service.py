@@ -80,35 +80,35 @@ def host(prefix, monkeypatch):
 
 
 class TestService:
-    def test_start(self, host, capsys):
+    def test_service_start_starts_the_program(self, host, capsys):
         assert service.main(["mongodb", "start"]) == 0
         assert host.calls == ["start mongodb"]
         assert capsys.readouterr().out == "mongodb: running\n"
 
-    def test_stop(self, host, capsys):
+    def test_service_stop_stops_the_program(self, host, capsys):
         host.running = {"mongodb"}
         assert service.main(["mongodb", "stop"]) == 0
         assert capsys.readouterr().out == "mongodb: stopped\n"
         assert host.running == set()
 
-    def test_restart(self, host):
+    def test_service_restart_stops_then_starts_the_program(self, host):
         assert service.main(["mongodb", "restart"]) == 0
         assert host.calls == ["stop mongodb", "start mongodb"]
 
     @pytest.mark.parametrize("verb", ["start", "stop"])
-    def test_as_json(self, host, capsys, verb):
+    def test_service_result_can_be_printed_as_json(self, host, capsys, verb):
         assert service.main(["mongodb", verb, "--json"]) == 0
         (told,) = json.loads(capsys.readouterr().out)
         assert (told["program"], told["changed"], told["seconds"]) == ("mongodb", verb == "start", 0.5)
         assert host.calls == [f"{verb} mongodb"]
 
-    def test_a_failure(self, host, capsys):
+    def test_failed_start_prints_the_state_and_log_and_exits_with_1(self, host, capsys):
         host.broken = {"mongodb"}
         assert service.main(["mongodb", "start"]) == 1
         assert capsys.readouterr().err == "error: mongodb failed to start: FATAL\n  log: x\n"
 
     @pytest.mark.parametrize(("running", "code"), [({"mongodb"}, 0), (set(), 1)])
-    def test_status(self, host, running, code, capsys):
+    def test_service_status_prints_the_state_and_sets_the_exit_code(self, host, running, code, capsys):
         host.running = running
         assert service.main(["mongodb", "status"]) == code
         header, line = capsys.readouterr().out.splitlines()
@@ -116,7 +116,7 @@ class TestService:
         assert line.split()[:2] == ["mongodb", "RUNNING" if running else "STOPPED"]
 
     @pytest.mark.parametrize(("running", "code"), [(set(HOST), 0), ({"mongodb"}, 1)])
-    def test_status_of_all(self, host, running, code, capsys):
+    def test_status_all_lists_every_program(self, host, running, code, capsys):
         host.running = running
         assert service.main(["--status-all"]) == code
         assert len(capsys.readouterr().out.splitlines()) == 1 + len(HOST)
@@ -126,7 +126,7 @@ class TestService:
 
 
 class TestHypcontrol:
-    def test_start(self, host, capsys):
+    def test_hypcontrol_starts_sections_in_order(self, host, capsys):
         self.without_engines(host)
         assert hypcontrol.main(["start"]) == 0
         assert host.calls[0] == "ensure"
@@ -150,7 +150,7 @@ class TestHypcontrol:
         text = "".join(f"[{name}]\nservices={names}\n" for name, names in sections.items())
         write(prefix, "hypcontrol.conf", text)
 
-    def test_stop(self, host, capsys):
+    def test_hypcontrol_stops_sections_in_reverse_order(self, host, capsys):
         self.without_engines(host)
         host.running = set(HOST)
         assert hypcontrol.main(["stop"]) == 0
@@ -159,12 +159,12 @@ class TestHypcontrol:
         assert host.calls[4:] == ["shutdown"]
         assert "Stopping backend: rabbitmq-server, mongodb\n" in capsys.readouterr().out
 
-    def test_restart(self, host):
+    def test_hypcontrol_restart_shuts_down_before_starting(self, host):
         self.without_engines(host)
         assert hypcontrol.main(["restart"]) == 0
         assert host.calls.index("shutdown") < host.calls.index("ensure")
 
-    def test_a_failed_section_ends_the_start(self, host, capsys):
+    def test_failed_section_aborts_the_start(self, host, capsys):
         self.without_engines(host)
         host.broken = {"rabbitmq-server"}
         assert hypcontrol.main(["start"]) == 1
@@ -173,14 +173,14 @@ class TestHypcontrol:
         assert "  KO  rabbitmq-server failed to start: FATAL\n  log: x\n" in out
         assert "middleware" not in out
 
-    def test_a_failed_stop_stops_the_others(self, host):
+    def test_remaining_programs_are_stopped_after_one_fails_to_stop(self, host):
         self.without_engines(host)
         host.running, host.broken = set(HOST), {"collectd"}
         assert hypcontrol.main(["stop"]) == 1
         assert host.running == {"collectd"}
         assert host.calls[-1] == "shutdown"
 
-    def test_a_failed_stop_is_not_forgotten_by_a_restart(self, host):
+    def test_restart_exits_with_1_if_the_stop_failed(self, host):
         write(Prefix.find(), "hypcontrol.conf", "[backend]\nservices=mongodb\n")
         host.running = {"mongodb"}
         stopped = host.stop
@@ -195,7 +195,7 @@ class TestHypcontrol:
         assert host.running == {"mongodb"}
 
     @pytest.mark.parametrize(("missing", "code"), [("", 0), ("collectd", 1)])
-    def test_status(self, host, missing, code, capsys):
+    def test_hypcontrol_status_lists_programs_and_sets_the_exit_code(self, host, missing, code, capsys):
         self.without_engines(host)
         host.running = set(HOST) - {missing}
         assert hypcontrol.main(["status"]) == code
@@ -207,19 +207,19 @@ class TestHypcontrol:
         ]
         assert host.calls == []
 
-    def test_status_as_json(self, host, capsys):
+    def test_hypcontrol_status_can_be_printed_as_json(self, host, capsys):
         self.without_engines(host)
         assert hypcontrol.main(["status", "--json"]) == 1
         assert [each["state"] for each in json.loads(capsys.readouterr().out)] == ["STOPPED"] * 4
 
-    def test_a_service_without_a_file(self, host, capsys):
+    def test_service_without_a_program_file_is_rejected(self, host, capsys):
         write(Prefix.find(), "hypcontrol.conf", "[backend]\nservices=mongod\n")
         assert hypcontrol.main(["start"]) == 2
         assert "mongod has no program file" in capsys.readouterr().err
         assert host.calls == []
 
     @pytest.mark.parametrize("argv", [[], ["explode"], ["start", "stop"]])
-    def test_wrong_usage(self, argv):
+    def test_invalid_hypcontrol_arguments_exit_with_2(self, argv):
         with pytest.raises(SystemExit) as caught:
             hypcontrol.main(argv)
         assert caught.value.code == 2

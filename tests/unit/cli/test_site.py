@@ -25,12 +25,12 @@ KEY = "k" * 20
 
 
 class TestConfig:
-    def test_check_of_a_good_site(self, prefix, capsys):
+    def test_config_check_accepts_a_valid_configuration(self, prefix, capsys):
         assert prefix.path.is_dir()
         assert config.main(["check"]) == 0
         assert capsys.readouterr().out == "the configuration is valid\n"
 
-    def test_check_tells_every_problem(self, prefix, capsys):
+    def test_config_check_reports_every_problem(self, prefix, capsys):
         change(prefix, "amqp.conf", "virtual_host", "virtualhost")
         change(prefix, "amqp2engines.conf", "next = eventstore", "next = event_filter")
         assert config.main(["check"]) == 2
@@ -38,7 +38,7 @@ class TestConfig:
         assert "etc/amqp.conf [master] virtualhost: unknown key" in err
         assert "events go in a circle: event_filter -> alarm -> event_filter" in err
 
-    def test_check_as_json(self, prefix, capsys):
+    def test_config_check_can_print_json(self, prefix, capsys):
         assert config.main(["check", "--json"]) == 0
         assert json.loads(capsys.readouterr().out) == {"good": True, "problems": []}
         change(prefix, "storage.conf", "events = 7d", "events = 7 months")
@@ -48,7 +48,7 @@ class TestConfig:
         (problem,) = told["problems"]
         assert (problem["file"], problem["section"], problem["key"]) == ("etc/storage.conf", "retention", "events")
 
-    def test_check_knows_every_engine_there_is(self, prefix):
+    def test_config_check_accepts_every_registered_engine(self, prefix):
         write(prefix, "amqp2engines.conf", "".join(f"[engine:{name}]\n" for name in registry()))
         assert config.main(["check"]) == 0
 
@@ -60,7 +60,7 @@ class TestConfig:
         assert not [secret for secret in SECRETS if secret in out]
         assert explain.MASK in out
 
-    def test_show_as_a_table(self, prefix, capsys):
+    def test_config_show_prints_each_value_with_its_origin(self, prefix, capsys):
         prefix.etc("webserver.conf").unlink()
         config.main(["show"])
         lines = [line.split() for line in capsys.readouterr().out.splitlines()]
@@ -68,7 +68,7 @@ class TestConfig:
         assert ["amqp.conf", "[master]", "heartbeat", "30s", "default"] in lines
         assert not any(line[0] == "webserver.conf" for line in lines)
 
-    def test_show_one_file(self, prefix, capsys):
+    def test_config_show_can_be_limited_to_one_file(self, prefix, capsys):
         assert prefix.path.is_dir()
         config.main(["show", "client.conf", "--json"])
         shown = json.loads(capsys.readouterr().out)
@@ -83,17 +83,17 @@ class TestConfig:
             }
         }
 
-    def test_show_of_a_file_that_is_none(self, prefix, capsys):
+    def test_config_show_suggests_a_match_for_an_unknown_file(self, prefix, capsys):
         assert prefix.path.is_dir()
         assert config.main(["show", "clients.conf"]) == 2
         assert "did you mean client.conf?" in capsys.readouterr().err
 
-    def test_explain_says_what_is_in_effect_here(self, prefix, capsys):
+    def test_config_explain_shows_the_effective_value(self, prefix, capsys):
         assert prefix.path.is_dir()
         assert config.main(["explain", "resolve_delay"]) == 0
         assert capsys.readouterr().out.endswith("\n  here:    5m (from the file)\n")
 
-    def test_explain_needs_no_site(self, monkeypatch, capsys):
+    def test_config_explain_works_without_an_installation(self, monkeypatch, capsys):
         monkeypatch.delenv("CANOPSIS_PREFIX", raising=False)
         assert config.main(["explain", "partitions"]) == 0
         assert "here:" not in capsys.readouterr().out
@@ -101,21 +101,21 @@ class TestConfig:
         out = capsys.readouterr().out
         assert all(entry.key.name in out for entry in explain.entries())
 
-    def test_explain_as_json(self, capsys):
+    def test_config_explain_can_print_json(self, capsys):
         config.main(["explain", "partitions", "--json"])
         (facts,) = json.loads(capsys.readouterr().out)
         assert facts["default"] == "8"
 
-    def test_explain_what_is_not_there(self, capsys):
+    def test_config_explain_suggests_a_match_for_an_unknown_key(self, capsys):
         assert config.main(["explain", "partition"]) == 2
         assert "did you mean partitions?" in capsys.readouterr().err
 
-    def test_the_reference_page(self, capsys):
+    def test_config_explain_prints_the_markdown_reference(self, capsys):
         assert config.main(["explain", "--markdown"]) == 0
         assert capsys.readouterr().out.strip() == explain.reference().strip()
 
     @pytest.mark.parametrize("name", FILES)
-    def test_samples(self, capsys, name):
+    def test_config_sample_prints_an_example_of_each_file(self, capsys, name):
         assert config.main(["sample", name]) == 0
         text = capsys.readouterr().out
         assert text.startswith(f"# etc/{name}: ")
@@ -160,7 +160,7 @@ def programs(prefix, monkeypatch):
 
 
 class TestStatus:
-    def test_all_is_well(self, api, programs, capsys):
+    def test_status_of_a_healthy_site_exits_with_0(self, api, programs, capsys):
         assert programs == PROGRAMS
         api.answer([SITE])
         assert status.main([]) == 0
@@ -173,7 +173,7 @@ class TestStatus:
         assert ["Engine_event_filter.00", "12"] in lines
         assert "Engine_cleaner_events" not in out
 
-    def test_a_program_is_down(self, api, programs, capsys):
+    def test_status_reports_a_failed_program_with_its_start_command(self, api, programs, capsys):
         api.answer([SITE])
         programs[2] = state("mongodb", "FATAL")
         assert status.main([]) == 1
@@ -181,7 +181,7 @@ class TestStatus:
             "\n\nwhat is wrong:\n  mongodb: is FATAL (mongodb is FATAL); do: service mongodb start\n"
         )
 
-    def test_what_the_api_found_is_told_with_its_exit_code(self, api, programs, capsys):
+    def test_status_reports_api_problems_and_sets_the_exit_code(self, api, programs, capsys):
         assert programs == PROGRAMS
         blocked = SITE["servers"][0] | {"blocked": "low on disk"}
         problem = {"severity": "down", "where": "queue q", "what": "does not exist", "todo": "restart it"}
@@ -191,13 +191,13 @@ class TestStatus:
         assert out.endswith("\n\nthe site is down:\n  queue q: does not exist; restart it\n")
         assert ["mongodb", "BLOCKED", "6.0.5", "127.0.0.1:1"] in [line.split() for line in out.splitlines()]
 
-    def test_a_site_that_starts_is_not_well(self, api, programs, capsys):
+    def test_status_of_a_starting_site_exits_with_1(self, api, programs, capsys):
         assert programs == PROGRAMS
         api.answer([SITE | {"problems": [{"severity": "starting", "where": "worker", "what": "no partitions yet"}]}])
         assert status.main([]) == 1
         assert capsys.readouterr().out.endswith("\n\nthe site is starting:\n  worker: no partitions yet\n")
 
-    def test_the_end_of_a_log_names_the_cause(self, api, prefix, programs, capsys):
+    def test_status_shows_the_last_log_line_of_a_crashing_program(self, api, prefix, programs, capsys):
         log = prefix.path / "worker.log"
         log.write_text("first\nValueError: year -2\n")
         prefix.etc("engines").mkdir(exist_ok=True)
@@ -207,14 +207,14 @@ class TestStatus:
         assert status.main([]) == 1
         assert f"engine-worker: its log ends with: ValueError: year -2; see {log}" in capsys.readouterr().out
 
-    def test_a_web_server_of_several_that_is_away(self, api, prefix, programs, monkeypatch):
+    def test_status_reports_one_unreachable_web_server_among_several(self, api, prefix, programs, monkeypatch):
         assert programs == PROGRAMS
         change(prefix, "client.conf", "url = http://127.0.0.1:8082", "url = http://h1:8082,http://h2:8082")
         monkeypatch.setattr(status.Api, "silent", lambda _self: {"http://h2:8082": "no API"})
         api.answer([SITE])
         assert [p.where for p in status.collect_report(prefix).problems] == ["web server http://h2:8082"]
 
-    def test_what_only_the_broker_knows(self, api, prefix, programs, monkeypatch):
+    def test_status_includes_queue_details_and_errors_from_rabbitmqctl(self, api, prefix, programs, monkeypatch):
         assert programs == PROGRAMS
         api.answer([SITE])
         queues = [{"name": "q", "messages": 46, "messages_ready": 0, "messages_unacknowledged": 0}]
@@ -229,7 +229,7 @@ class TestStatus:
             "rabbitmq-server: rabbitmqctl does not answer"
         ]
 
-    def test_the_api_is_away(self, api, programs, capsys):
+    def test_status_exits_with_3_when_the_api_is_unavailable(self, api, programs, capsys):
         assert programs == PROGRAMS
         api.refuse(503, "the database does not answer now")
         assert status.main(["--json"]) == 3
@@ -239,13 +239,13 @@ class TestStatus:
         assert told["problems"] == ["the API: GET /api/v1/status: 503 Refused: the database does not answer now"]
         assert [program["program"] for program in told["programs"]] == [p.program for p in PROGRAMS]
 
-    def test_a_host_without_the_api_is_not_asked(self, api, prefix, programs):
+    def test_status_skips_the_api_without_a_client_config(self, api, prefix, programs):
         assert programs == PROGRAMS
         prefix.etc("client.conf").unlink()
         assert status.main([]) == 0
         assert api.asked == []
 
-    def test_a_queue_that_is_not_known(self):
+    def test_unknown_queue_depth_is_shown_as_a_question_mark(self):
         text = render(
             status.HealthReport(PROGRAMS, SITE | {"queues": [{"name": "q", "messages": None, "exists": None}]})
         )
@@ -253,7 +253,7 @@ class TestStatus:
 
 
 class TestEngine:
-    def test_what_a_process_is_told(self, prefix, monkeypatch):
+    def test_engine_run_passes_settings_and_engines_to_the_process(self, prefix, monkeypatch):
         assert prefix.path.is_dir()
         told: list[Any] = []
 
@@ -276,13 +276,13 @@ class TestEngine:
         assert engine.main(["run", "worker"]) == 0
         assert [each.url for each in proxies] == ["http://127.0.0.1:3"]
 
-    def test_a_process_that_no_engine_has(self, prefix, capsys):
+    def test_engine_run_rejects_an_unknown_process(self, prefix, capsys):
         assert prefix.path.is_dir()
         assert engine.main(["run", "workr"]) == 2
         err = capsys.readouterr().err
         assert "no engine has process=workr; processes: cleaner, worker; did you mean worker?" in err
 
-    def test_a_broken_chain(self, prefix, capsys):
+    def test_engine_run_rejects_a_circular_chain(self, prefix, capsys):
         change(prefix, "amqp2engines.conf", "next = eventstore", "next = event_filter")
         assert engine.main(["run", "worker"]) == 2
         assert "amqp2engines.conf" in capsys.readouterr().err
@@ -297,7 +297,7 @@ class TestMigrate:
         return running
 
     @pytest.mark.usefixtures("database")
-    def test_engines_of_earlier_releases_are_named(self, engines, monkeypatch, capsys):
+    def test_migrate_lists_hosts_running_engines_of_an_earlier_release(self, engines, monkeypatch, capsys):
         engines += [{"host": "first"}, {"host": "second", "schema": migrations.VERSION - 1}]
         monkeypatch.setattr(migrations, "ensure", lambda _db, _retention, **_options: [])
         assert migrate.main(["--json"]) == 0
@@ -305,7 +305,7 @@ class TestMigrate:
         assert migrate.main([]) == 0
         assert "earlier release run on first, second: stop them all" in capsys.readouterr().out
 
-    def test_changes_are_told(self, database, monkeypatch, capsys):
+    def test_migrate_prints_its_changes(self, database, monkeypatch, capsys):
         told: list[Any] = []
 
         def ensure(db: object, retention: object, **_options: bool) -> list[str]:
@@ -318,7 +318,7 @@ class TestMigrate:
         assert told[0][0] is database
         assert told[0][1].events == 7 * 86400
 
-    def test_nothing_to_do(self, database, monkeypatch, capsys):
+    def test_migrate_reports_an_up_to_date_database_as_unchanged(self, database, monkeypatch, capsys):
         assert database == {}
         monkeypatch.setattr(migrations, "ensure", lambda _db, _retention, **_options: [])
         assert migrate.main([]) == 0
@@ -332,7 +332,7 @@ class TestMigrate:
             "retention_cuts": [],
         }
 
-    def test_a_database_that_is_away(self, database, monkeypatch, capsys):
+    def test_migrate_fails_when_the_database_is_unavailable(self, database, monkeypatch, capsys):
         assert database == {}
 
         def ensure(_db: object, _retention: object, **_options: bool) -> list[str]:

@@ -60,7 +60,7 @@ def sent(api, field="component"):
         (None, ["--retry-for", "9"], 2),
     ],
 )
-def test_a_command_tries_again_when_it_is_told_to(api, monkeypatch, first, options, requests):
+def test_command_retries_according_to_its_options(api, monkeypatch, first, options, requests):
     monkeypatch.setattr("canopsis.ops.client.sending._PAUSE", 0.01)
     api.respond = lambda asked: TAKEN if len(api.asked) > 1 else first or away(asked)
     assert check.main([*options, "--", "true"]) == (0 if requests == 2 else 1)
@@ -112,7 +112,7 @@ def test_parallel_jobs_send_each_event_once_and_the_old_ones_first(api, folder):
     assert list(folder.iterdir()) == []
 
 
-def test_jobs_do_not_pile_up_behind_one_that_hangs(api, folder, monkeypatch):
+def test_hung_sender_does_not_block_other_jobs(api, folder, monkeypatch):
     answered = threading.Event()
     api.respond = lambda _asked: answered.wait(20) and TAKEN
     monkeypatch.setattr(spool, "LOCK_TIMEOUT", 0.01)
@@ -125,7 +125,7 @@ def test_jobs_do_not_pile_up_behind_one_that_hangs(api, folder, monkeypatch):
 
 
 @pytest.mark.parametrize("content", [b"", b'[{"compo', b"\xff\0\0", b"[1]", b"null"])
-def test_a_bad_file_is_put_aside_and_holds_up_no_other(api, folder, capsys, content):
+def test_corrupt_spool_file_is_set_aside_without_blocking_others(api, folder, capsys, content):
     keep(api, folder, "a", "b")
     bad = min(folder.iterdir())
     bad.write_bytes(content)
@@ -135,7 +135,7 @@ def test_a_bad_file_is_put_aside_and_holds_up_no_other(api, folder, capsys, cont
     assert f"{bad.with_suffix('.bad')} cannot be read" in capsys.readouterr().err
 
 
-def test_a_kept_event_that_is_refused_is_put_aside_and_can_be_sent_by_hand(api, folder, capsys):
+def test_rejected_spooled_event_is_set_aside_and_can_be_resent_manually(api, folder, capsys):
     keep(api, folder, "a")
     api.refuse(400, "state: 7 is refused")
     assert send(folder, "b") == 1
@@ -146,14 +146,14 @@ def test_a_kept_event_that_is_refused_is_put_aside_and_can_be_sent_by_hand(api, 
 
 
 @pytest.mark.parametrize("status", [200, 301, 403, 404, 500])
-def test_a_wrong_address_or_right_is_an_error_and_loses_nothing(api, folder, status):
+def test_unexpected_http_response_fails_and_keeps_the_event_spooled(api, folder, status):
     api.refuse(status, "no")
     assert (send(folder, "a"), flush(folder)) == (1, 1)
     keep(api, folder)
     assert (flush(folder), sent(api)) == (0, ["a"])
 
 
-def test_a_long_input_is_kept_whole_after_one_attempt(api, folder, tmp_path, capsys):
+def test_entire_input_is_spooled_after_one_failed_attempt(api, folder, tmp_path, capsys):
     (tmp_path / "in").write_text('{"component": "a"}\n' * 3)
     api.respond = away
     assert send_event.main(["--spool", str(folder), "--batch", "1", str(tmp_path / "in")]) == 0

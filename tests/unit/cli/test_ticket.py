@@ -30,7 +30,7 @@ def answer(api, *answers: list[dict[str, str]]):
         ),
     ],
 )
-def test_it_waits_for_the_result_of_its_own_message(api, capsys, result, code, said):
+def test_command_waits_for_the_result_of_its_own_notification(api, capsys, result, code, said):
     answer(api, [{"_id": "a1"}], [ACCEPTED], [ANOTHER, WAITING], [ANOTHER, WAITING | result])
     assert ticket.main(["k7qx-27ab", "desk"]) == code
     assert (api.asked[1].path, api.asked[1].json) == ("/api/v1/alarms/a1/send", {"receiver": "desk"})
@@ -38,13 +38,13 @@ def test_it_waits_for_the_result_of_its_own_message(api, capsys, result, code, s
 
 
 @pytest.mark.parametrize(("seconds", "code"), [("0", 0), ("0.01", 1)])
-def test_without_a_result_it_fails_only_if_it_was_to_wait(api, capsys, seconds, code):
+def test_pending_ticket_is_a_failure_only_when_waiting_was_requested(api, capsys, seconds, code):
     answer(api, [ACCEPTED], [])
     assert ticket.main(["a1", "desk", "--wait", seconds]) == code
     assert "desk: queued" in capsys.readouterr()[code]
 
 
-def test_a_refusal_is_shown(api, capsys):
+def test_api_error_is_printed(api, capsys):
     api.refuse(409, "it has the ticket OPS-7 there")
     assert ticket.main(["a1", "desk"]) == 1
     assert "OPS-7" in capsys.readouterr().err

@@ -20,7 +20,7 @@ def asked(api: Api, query: str) -> AlarmQuery:
     return found
 
 
-def test_by_default_the_open_ones_latest_first(api):
+def test_list_defaults_to_the_first_page_of_open_alarms(api):
     assert asked(api, "") == AlarmQuery(paging=Paging(0, 50))
 
 
@@ -59,7 +59,7 @@ def test_the_total_counts_more_than_the_page(api):
     assert (answer["total"], answer["success"], len(answer["data"])) == (70, True, 1)
 
 
-def test_a_total_that_may_be_more_says_so(api):
+def test_approximate_total_is_marked_as_inexact(api):
     api.database.page = Page(1000, [alarm()], exact=False)
     assert api.get("/api/v1/alarms").json["exact"] is False
     api.database.page = Page(1000, [alarm()])
@@ -69,7 +69,7 @@ def test_a_total_that_may_be_more_says_so(api):
 @pytest.mark.parametrize(
     "query", ["stat=1", "state=critical", "limit=5000", "sort=nothing", "show=closed", "acked=perhaps"]
 )
-def test_a_wrong_parameter_is_named_with_what_is_allowed(api, query):
+def test_invalid_parameter_is_reported_with_its_allowed_values(api, query):
     answer = api.get(f"/api/v1/alarms?{query}")
     assert answer.status_code == 400
     assert answer.json["field"] == query.partition("=")[0]
@@ -83,7 +83,7 @@ def test_one_alarm_comes_with_its_steps(api):
     assert answer["data"][0]["steps"] == STEPS
 
 
-def test_an_alarm_that_a_client_has_is_not_sent_again(api):
+def test_unchanged_alarm_is_not_resent_to_a_client_with_its_etag(api):
     api.database.documents["a1"] = alarm()
     tag = api.get("/api/v1/alarms/a1").headers["ETag"]
     assert api.get("/api/v1/alarms/a1", headers={"If-None-Match": tag}).status_code == 304
@@ -167,13 +167,13 @@ def test_an_action_takes_the_fields_of_its_event(api):
         ("assocticket", {"ticket": 5}, "ticket"),
     ],
 )
-def test_a_wrong_field_of_an_action_is_named(api, path, body, field):
+def test_invalid_action_field_is_named_in_the_400_response(api, path, body, field):
     api.database.documents["a1"] = alarm()
     answer = api.post(f"/api/v1/alarms/a1/{path}", body, "operator")
     assert (answer.status_code, answer.json["field"]) == (400, field)
 
 
-def test_nobody_acts_as_another(api):
+def test_action_cannot_be_attributed_to_another_user(api):
     api.database.documents["a1"] = alarm()
     assert api.post("/api/v1/alarms/a1/ack", {"writer": "ann"}, "operator").json["field"] == "writer"
 
@@ -200,7 +200,7 @@ def test_a_comment_needs_its_text(api):
         *((name, {"open": False} | facts, "it is resolved") for name, facts in ACTIONS.items()),
     ],
 )
-def test_an_action_that_makes_no_sense_is_a_409(api, name, facts, why):
+def test_action_that_conflicts_with_the_alarm_state_returns_409(api, name, facts, why):
     api.database.documents["a1"] = alarm(**facts)
     answer = api.post(f"/api/v1/alarms/a1/{name}", {"message": "because"}, "operator")
     assert answer.status_code == 409
@@ -226,14 +226,14 @@ def test_an_action_on_an_unknown_alarm_is_a_404(api, name):
         ("text", "body"),
     ],
 )
-def test_a_wrong_body_of_an_action_is_named(api, body, field):
+def test_invalid_action_body_returns_400_and_publishes_nothing(api, body, field):
     api.database.documents["a1"] = alarm()
     answer = api.post("/api/v1/alarms/a1/ack", body, "operator")
     assert (answer.status_code, answer.json["field"]) == (400, field)
     assert api.broker.published == []
 
 
-def test_a_broken_body_of_an_action_is_named(api):
+def test_malformed_json_in_an_action_returns_400(api):
     answer = api.call("POST", "/api/v1/alarms/a1/ack", "operator", data=b"{", content_type="application/json")
     assert (answer.status_code, answer.json["field"]) == (400, "body")
 
@@ -256,7 +256,7 @@ STEPS = [
 COUNTER = {"type": "statecounter", "t": 3.0, "author": "canopsis", "message": "", "value": 4, "e": "", "counts": {}}
 
 
-def test_steps_are_read_part_by_part_newest_first(api, monkeypatch):
+def test_steps_are_paginated_newest_first(api, monkeypatch):
     monkeypatch.setattr(resource, "MAX_STEPS_PER_PAGE", 3)
     api.database.documents["a1"] = alarm(_id="a1", steps=[COUNTER, *STEPS[4:]], older="s2")
     api.database.segments["s2"] = {"_id": "s2", "alarm_id": "a1", "older": "s1", "steps": STEPS[2:4]}
@@ -270,14 +270,14 @@ def test_steps_are_read_part_by_part_newest_first(api, monkeypatch):
     assert found == STEPS[::-1]
 
 
-def test_an_alarm_of_before_has_all_its_steps_in_one_part(api):
+def test_alarm_with_only_embedded_steps_returns_them_in_one_page(api):
     api.database.documents["a1"] = alarm(_id="a1", steps=STEPS)
     answer = api.get("/api/v1/alarms/a1/steps").json
     assert (answer["total"], answer["older"], answer["data"]) == (6, None, STEPS[::-1])
 
 
 @pytest.mark.parametrize("older", ["nothing", "s9"])
-def test_a_part_of_another_alarm_is_none_of_this_one(api, older):
+def test_steps_cursor_of_another_alarm_returns_404(api, older):
     api.database.documents["a1"] = alarm(_id="a1", steps=STEPS)
     api.database.segments["s9"] = {"_id": "s9", "alarm_id": "other", "older": "", "steps": STEPS}
     answer = api.get(f"/api/v1/alarms/a1/steps?older={older}")

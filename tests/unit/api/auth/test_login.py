@@ -53,7 +53,7 @@ def cookie(answer: Any) -> str:
 class TestLogin:
     """``/login``, ``/logout``, ``/me``."""
 
-    def test_a_right_password_begins_a_session(self, api):
+    def test_correct_password_starts_a_session(self, api):
         answer = login(api)
         assert answer.status_code == 200
         [found] = answer.json["data"]
@@ -71,17 +71,17 @@ class TestLogin:
         assert (response.status_code, api.broker.events) == (403, [])
         assert "only with an API key" in response.json["detail"]
 
-    def test_the_cookie_is_kept_from_scripts_and_other_sites(self, api):
+    def test_session_cookie_is_httponly_and_samesite(self, api):
         found = cookie(login(api))
         assert "HttpOnly" in found
         assert "SameSite=Lax" in found
         assert "Secure" not in found
 
-    def test_over_https_the_cookie_stays_there(self, api):
+    def test_session_cookie_is_secure_over_https(self, api):
         answer = api.post(LOGIN, {"username": "ann", "password": PASSWORD}, None, base_url="https://site")
         assert "Secure" in cookie(answer)
 
-    def test_the_database_never_sees_the_token(self, api):
+    def test_session_token_is_not_stored_in_the_database(self, api):
         token = cookie(login(api)).split("=", 1)[1].split(".")[0]
         assert len(token) >= 40
         assert token not in "".join(api.database.sessions)
@@ -89,7 +89,7 @@ class TestLogin:
     @pytest.mark.parametrize(
         ("name", "password"), [("ann", "wrong"), ("bob", PASSWORD), ("ann", ""), ("some-admin", "")]
     )
-    def test_a_wrong_one_is_refused_without_saying_which(self, api, name, password):
+    def test_failed_login_does_not_reveal_whether_the_user_exists(self, api, name, password):
         answer = login(api, name, password)
         assert answer.status_code == 401
         assert answer.json["detail"] == login(api, "nobody", "x").json["detail"]
@@ -121,12 +121,12 @@ class TestLogin:
         assert api.call("POST", "/api/v1/logout", None).status_code == 200
 
     @pytest.mark.parametrize("value", ["", "junk", "a.b", "é", "x" * 4000])
-    def test_a_cookie_of_ours_alone_counts(self, api, value):
+    def test_malformed_session_cookie_is_ignored(self, api, value):
         api.client.set_cookie(COOKIE, value)
         assert api.get("/api/v1/me", None).status_code == 401
         assert api.get("/api/v1/me", "reader").status_code == 200
 
-    def test_a_cookie_signed_elsewhere_does_not_count(self, api):
+    def test_cookie_signed_with_another_secret_is_rejected(self, api):
         other = Api(secret="another secret")
         other.database.users["ann"] = api.database.users["ann"]
         login(other)
@@ -144,7 +144,7 @@ class TestLogin:
             {"roles": ["reader"], "password": "made anew", "authkeys": []},
         ],
     )
-    def test_a_session_ends_with_its_password(self, api, change):
+    def test_changing_a_users_credentials_ends_their_session(self, api, change):
         login(api)
         old = api.database.users["ann"]
         api.database.users["ann"] = msgspec.structs.replace(old, **change)
@@ -161,7 +161,7 @@ class TestLogin:
         assert login(api).status_code == 401
         assert api.database.sessions == {}
 
-    def test_a_session_whose_user_is_gone_does_not_count(self, api):
+    def test_session_of_a_deleted_user_is_rejected(self, api):
         login(api)
         del api.database.users["ann"]
         assert api.get("/api/v1/me", None).status_code == 401
@@ -175,43 +175,43 @@ class TestLogin:
             ([], "body"),
         ],
     )
-    def test_a_wrong_body_is_named(self, api, body, field):
+    def test_invalid_login_body_returns_400_naming_the_field(self, api, body, field):
         answer = api.post(LOGIN, body, None)
         assert (answer.status_code, answer.json["field"]) == (400, field)
 
     def test_a_form_of_another_site_cannot_log_in(self, api):
         assert api.call("POST", LOGIN, None, data={"username": "ann", "password": PASSWORD}).status_code == 415
 
-    def test_without_the_provider_there_is_no_login(self):
+    def test_login_returns_404_when_the_local_provider_is_disabled(self):
         api = Api(providers=("authkey",))
         answer = api.post(LOGIN, {"username": "ann", "password": PASSWORD}, None)
         assert answer.status_code == 404
         assert "turned off" in answer.json["detail"]
         assert api.call("POST", "/api/v1/logout", None).status_code == 404
 
-    def test_many_wrong_passwords_have_to_wait(self, api):
+    def test_repeated_wrong_passwords_are_rate_limited(self, api):
         answers = [login(api, password="wrong") for _ in range(7)]
         assert [answer.status_code for answer in answers[:5]] == [401] * 5
         assert answers[-1].status_code == 429
         assert int(answers[-1].headers["Retry-After"]) >= 1
         assert login(api).status_code == 429
 
-    def test_a_name_may_have_the_domain_of_windows_before_it(self, api):
+    def test_username_may_have_a_windows_domain_prefix(self, api):
         assert login(api, r"EXAMPLE\ann").json["data"][0]["name"] == "ann"
         api.database.users[r"EXAMPLE\ann"] = User(name=r"EXAMPLE\ann", password=HASH)
         assert login(api, r"EXAMPLE\ann").json["data"][0]["name"] == r"EXAMPLE\ann"
 
-    def test_guesses_with_many_domains_are_guesses_of_one_name(self, api):
+    def test_varying_the_domain_prefix_does_not_avoid_the_rate_limit(self, api):
         found = [login(api, rf"D{number}\ann", "wrong").status_code for number in range(7)]
         assert (found[:5], found[-1]) == ([401] * 5, 429)
 
-    def test_right_ones_at_once_do_not_wait(self, api):
+    def test_concurrent_valid_logins_are_not_rate_limited(self, api):
         for _ in range(2):
             with ThreadPoolExecutor(4) as pool:
                 answers = list(pool.map(lambda _: api.app.test_client().post(LOGIN, json=RIGHT), range(4)))
             assert {answer.status_code for answer in answers} == {200}
 
-    def test_guesses_at_once_learn_nothing_after_the_first(self, api, monkeypatch):
+    def test_concurrent_password_guesses_are_rate_limited(self, api, monkeypatch):
         monkeypatch.setattr("canopsis.api.auth.providers.local.verify", lambda _stored, password: password == PASSWORD)
         guesses = [{"username": "ann", "password": f"guess {number}"} for number in range(30)] + [RIGHT]
         with ThreadPoolExecutor(12) as pool:
@@ -221,7 +221,7 @@ class TestLogin:
         assert found.count(401) < 5 + 12
         assert 200 not in found
 
-    def test_no_database_no_login(self, api):
+    def test_login_returns_503_while_the_database_is_unavailable(self, api):
         api.database.away = "gone"
         assert login(api).status_code == 503
 
@@ -233,7 +233,7 @@ class TestSameSite:
         "headers",
         [{"X-Requested-With": "XMLHttpRequest"}, {"Origin": "http://localhost"}],
     )
-    def test_a_page_of_this_site_may_write(self, api, headers):
+    def test_same_origin_write_with_a_session_is_allowed(self, api, headers):
         login(api)
         assert api.call("POST", "/api/v1/alarms/zz/ack", None, headers=headers).status_code == 404
 
@@ -247,16 +247,16 @@ class TestSameSite:
             {"Origin": "https://localhost"},
         ],
     )
-    def test_a_page_of_another_site_may_not(self, api, headers):
+    def test_cross_origin_write_with_a_session_is_denied(self, api, headers):
         login(api)
         answer = api.call("POST", "/api/v1/alarms/zz/ack", None, headers=headers)
         assert (answer.status_code, answer.json["field"]) == (403, "X-Requested-With")
 
-    def test_reading_needs_no_proof(self, api):
+    def test_read_request_needs_no_csrf_header(self, api):
         login(api)
         assert api.get("/api/v1/alarms", None).status_code == 200
 
-    def test_a_key_needs_no_proof(self, api):
+    def test_request_with_an_api_key_needs_no_csrf_header(self, api):
         assert api.call("POST", "/api/v1/alarms/zz/ack", "operator").status_code == 404
 
 
@@ -274,7 +274,7 @@ class TestBasic:
         api.database.users["ann"] = User(name="ann", roles=["operator"], password=HASH)
         return api
 
-    def test_a_right_password_is_enough(self, api):
+    def test_basic_auth_accepts_a_correct_password(self, api):
         [found] = api.get("/api/v1/me", None, headers=basic("ann")).json["data"]
         assert (found["name"], found["roles"], found["via"]) == ("ann", ["operator"], "basic")
 
@@ -290,19 +290,19 @@ class TestBasic:
             {"Authorization": "Basic " + base64.b64encode(b"ann:\xff").decode()},
         ],
     )
-    def test_anything_else_is_refused(self, api, headers):
+    def test_basic_auth_rejects_invalid_credentials(self, api, headers):
         answer = api.get("/api/v1/me", None, headers=headers)
         assert answer.status_code == 401
         assert answer.headers["WWW-Authenticate"].startswith("Basic")
 
-    def test_who_says_nothing_is_told_all_ways(self, api):
+    def test_anonymous_request_gets_a_list_of_authentication_methods(self, api):
         answer = api.get("/api/v1/me", None)
         assert answer.headers["WWW-Authenticate"] == 'Bearer realm="canopsis", Basic realm="canopsis", charset="UTF-8"'
         assert "X-Canopsis-Authkey" in answer.json["detail"]
         assert "HTTP Basic" in answer.json["detail"]
         assert "basic" in api.get("/api/v1/openapi.json").json["components"]["securitySchemes"]
 
-    def test_a_right_one_is_remembered_however_the_name_is_typed(self, api, monkeypatch):
+    def test_basic_auth_is_cached_for_a_username_with_a_domain_prefix(self, api, monkeypatch):
         verified: list[str] = []
         monkeypatch.setattr(
             "canopsis.api.auth.providers.local.verify", lambda _stored, password: verified.append(password) or True
@@ -312,11 +312,11 @@ class TestBasic:
             assert found["name"] == "ann"
         assert verified == [PASSWORD]
 
-    def test_wrong_ones_have_to_wait(self, api):
+    def test_basic_auth_failures_are_rate_limited(self, api):
         found = [api.get("/api/v1/me", None, headers=basic("ann", "wrong")).status_code for _ in range(7)]
         assert (found[:5], found[-1]) == ([401] * 5, 429)
 
-    def test_a_right_one_is_verified_once_until_its_user_changes(self, api, monkeypatch):
+    def test_basic_auth_is_cached_until_the_user_changes(self, api, monkeypatch):
         verified: list[str] = []
 
         def verify(_stored: str, password: str) -> bool:
@@ -342,7 +342,7 @@ class TestBasic:
             ({"Sec-Fetch-Site": "cross-site"}, 403),
         ],
     )
-    def test_a_page_of_another_site_may_not_write(self, api, headers, status):
+    def test_cross_origin_write_with_basic_auth_is_denied(self, api, headers, status):
         answer = api.call("POST", "/api/v1/alarms/zz/ack", None, headers=basic("ann") | headers)
         assert answer.status_code == status
 
@@ -362,10 +362,10 @@ class TestThrottle:
                 assert int(refused.headers["Retry-After"]) >= 1
         return let
 
-    def test_five_are_free(self):
+    def test_throttle_allows_five_attempts_without_delay(self):
         assert self.let_in(Throttle(FakeDatabase()), [("ann", "a")] * 20) == 5
 
-    def test_the_wait_doubles(self):
+    def test_throttle_delay_doubles_after_each_failure(self):
         database = FakeDatabase()
         throttle = Throttle(database)
         self.let_in(throttle, [("ann", "a")] * 5)
@@ -375,22 +375,22 @@ class TestThrottle:
             database.clock += 0.2
             assert self.let_in(throttle, [("ann", "a")]) == 1
 
-    def test_a_right_password_begins_anew(self):
+    def test_successful_login_resets_the_throttle(self):
         throttle = Throttle(FakeDatabase())
         self.let_in(throttle, [("ann", "a")] * 4)
         throttle.succeeded("ann", "a")
         assert self.let_in(throttle, [("ann", "a")] * 20) == 5
 
-    def test_another_address_of_the_account_has_its_own_wait(self):
+    def test_throttling_one_ip_address_does_not_block_another(self):
         throttle = Throttle(FakeDatabase())
         self.let_in(throttle, [("ann", "a")] * 20)
         throttle.check("ann", "b")
 
-    def test_an_account_is_slowed_over_all_addresses(self):
+    def test_account_is_throttled_across_ip_addresses(self):
         attempts = [("ann", f"10.0.0.{number}") for number in range(20)] * 2
         assert self.let_in(Throttle(FakeDatabase()), attempts) == 10
 
-    def test_an_address_that_was_right_once_does_not_wait_for_strangers(self):
+    def test_ip_address_with_an_earlier_login_is_exempt_from_the_account_throttle(self):
         throttle = Throttle(FakeDatabase())
         throttle.succeeded("ann", "desk")
         self.let_in(throttle, [("ann", f"10.0.0.{number}") for number in range(20)] * 2)
@@ -398,10 +398,10 @@ class TestThrottle:
         with pytest.raises(RequestError):
             throttle.check("ann", "elsewhere")
 
-    def test_an_address_is_slowed_over_all_accounts(self):
+    def test_ip_address_is_throttled_across_accounts(self):
         assert self.let_in(Throttle(FakeDatabase()), [(f"user{number}", "a") for number in range(60)]) == 20
 
-    def test_of_many_at_once_each_is_told_by_itself(self):
+    def test_attempt_in_flight_gets_429_once_concurrent_failures_reach_the_limit(self):
         database = FakeDatabase()
         throttle = Throttle(database)
         for _ in range(5):
@@ -430,12 +430,12 @@ class TestProxies:
             ("::ffff:10.0.0.1", "::ffff:198.51.100.7", "198.51.100.7"),
         ],
     )
-    def test_the_address_is_the_clients(self, peer, forwarded, address):
+    def test_forwarded_client_address_is_used_only_from_a_trusted_proxy(self, peer, forwarded, address):
         request = Request({"REMOTE_ADDR": peer, "HTTP_X_FORWARDED_FOR": forwarded})
         assert client_address(request, self.TRUSTED) == address
 
     @pytest.mark.parametrize(("peer", "scheme"), [("10.0.0.1", "https"), ("192.0.2.1", "http")])
-    def test_the_scheme_is_what_a_trusted_one_says(self, peer, scheme):
+    def test_forwarded_scheme_is_used_only_from_a_trusted_proxy(self, peer, scheme):
         environ = {"REMOTE_ADDR": peer, "HTTP_X_FORWARDED_PROTO": "https", "wsgi.url_scheme": "http"}
         assert scheme_of(Request(environ), self.TRUSTED) == scheme
 
@@ -443,7 +443,7 @@ class TestProxies:
 class TestProxyHeader:
     """A header that says who asks."""
 
-    def test_only_a_trusted_proxy_is_believed(self):
+    def test_header_login_is_accepted_only_from_a_trusted_proxy(self):
         settings = {"logins": (HeaderSettings(default_role="admin"),), "trusted_proxies": (ip_network("10.0.0.1"),)}
         api = Api(providers=("authkey", "header"), **settings)
         headers = {"X-Remote-User": "ann"}
@@ -452,7 +452,7 @@ class TestProxyHeader:
             assert answer.status_code == status
 
 
-def test_a_way_that_is_not_on_is_told(api):
+def test_disabled_login_provider_returns_404(api):
     for path in ("/api/v1/login/cas", "/api/v1/login/cas/callback"):
         answer = api.get(path, None)
         assert (answer.status_code, answer.json["field"]) == (404, "provider")
@@ -473,7 +473,7 @@ class TestLookups:
 
         return LookupCache(lookup, lambda: clock[0]), clock, names, away
 
-    def test_fresh_answers_are_not_asked_again(self):
+    def test_user_lookup_is_cached_until_its_ttl_expires(self):
         lookups, clock, asked, _ = self.make()
         lookups.get("ann")
         clock[0] = CACHE_TTL - 0.1
@@ -483,13 +483,13 @@ class TestLookups:
         lookups.get("ann")
         assert asked == ["ann", "ann"]
 
-    def test_that_there_is_nobody_is_remembered_too(self):
+    def test_lookup_of_an_unknown_user_is_cached(self):
         lookups, _, asked, _ = self.make()
         assert lookups.get("nobody") is None
         assert lookups.get("nobody") is None
         assert asked == ["nobody"]
 
-    def test_a_known_one_is_still_known_while_the_database_is_away(self):
+    def test_stale_cached_user_is_served_while_the_database_is_unavailable(self):
         lookups, clock, _, away = self.make()
         lookups.get("ann")
         away[0] = True
@@ -501,7 +501,7 @@ class TestLookups:
         with pytest.raises(StoreError):
             lookups.get("ann")
 
-    def test_a_known_one_does_not_wait_for_a_silent_database_and_follows_its_late_answer(self, monkeypatch):
+    def test_stale_cached_user_is_served_until_a_slow_lookup_completes(self, monkeypatch):
         monkeypatch.setattr("canopsis.api.backend.background_call.MAX_WAIT", 0.01)
         clock, asked, speaks = [0.0], [], threading.Event()
 
@@ -519,7 +519,7 @@ class TestLookups:
                 thread.join()
         assert (lookups.get("ann"), asked) == ("out", ["ann", "ann"])
 
-    def test_an_answer_that_took_long_does_not_undo_a_younger_one(self):
+    def test_slow_lookup_does_not_overwrite_a_newer_result(self):
         clock = [0.0]
 
         def lookup(key):
@@ -534,20 +534,20 @@ class TestLookups:
         clock[0] = 1.5
         assert lookups.get("ann") == "revoked"
 
-    def test_who_takes_no_old_answer_waits_for_a_slow_database(self, monkeypatch):
+    def test_lookup_that_forbids_stale_results_waits_for_a_slow_database(self, monkeypatch):
         monkeypatch.setattr("canopsis.api.backend.background_call.MAX_WAIT", 0.0)
         answers = iter(("old", "new"))
         lookups = LookupCache(lambda _key: threading.Event().wait(0.05) or next(answers))
         assert [lookups.get("ann", 0.0), lookups.get("ann", 0.0)] == ["old", "new"]
 
-    def test_an_unknown_one_is_not_taken_for_nobody(self):
+    def test_expired_negative_lookup_raises_while_the_database_is_unavailable(self):
         lookups, clock, _, away = self.make()
         lookups.get("nobody")
         clock[0], away[0] = CACHE_TTL + 1, True
         with pytest.raises(StoreError):
             lookups.get("nobody")
 
-    def test_what_is_remembered_has_an_end(self, monkeypatch):
+    def test_lookup_cache_size_is_bounded(self, monkeypatch):
         monkeypatch.setattr("canopsis.api.auth.cache._MAX_ENTRIES", 3)
         lookups, _, _, _ = self.make()
         for number in range(10):
@@ -555,7 +555,7 @@ class TestLookups:
         assert len(lookups._known) <= 3
 
 
-def test_a_request_does_not_wait_until_the_use_of_its_key_is_noted(monkeypatch):
+def test_request_does_not_wait_for_key_usage_to_be_recorded(monkeypatch):
     monkeypatch.setattr("canopsis.api.backend.background_call.MAX_WAIT", 0.01)
     api, speaks, noted = Api(), threading.Event(), threading.Event()
     api.database.answers[note_key] = lambda *_use: (speaks.wait(30), noted.set())
@@ -569,17 +569,17 @@ class TestPasswords:
     """argon2."""
 
     @pytest.mark.parametrize("password", ["", "1234567", "x" * 1025])
-    def test_too_short_and_too_long_are_refused(self, password):
+    def test_too_short_or_too_long_password_is_rejected(self, password):
         with pytest.raises(InputError) as refused:
             passwords.hash_password(password)
         assert refused.value.field == "password"
         assert password not in str(refused.value) or not password
 
     @pytest.mark.parametrize("stored", ["", "junk", "$argon2id$junk", pytest.param(HASH[:-5], id="cut off")])
-    def test_what_is_no_hash_is_never_right(self, stored):
+    def test_malformed_password_hash_never_verifies(self, stored):
         assert not passwords.verify(stored, "sixteen bytes!!!")
 
-    def test_what_is_stored_is_argon2id_as_dear_as_the_stand_in(self):
+    def test_passwords_are_hashed_with_the_same_argon2id_cost_as_the_dummy_hash(self):
         stored = passwords.hash_password(PASSWORD)
         assert (
             stored.rpartition("$")[0].rpartition("$")[0] == passwords._DUMMY_HASH.rpartition("$")[0].rpartition("$")[0]
@@ -587,11 +587,11 @@ class TestPasswords:
         assert passwords.verify(stored, PASSWORD)
         assert not passwords.verify(stored, PASSWORD + " ")
 
-    def test_the_stand_in_hash_is_a_hash(self):
+    def test_dummy_hash_rejects_an_arbitrary_password(self):
         assert not passwords.verify(passwords._DUMMY_HASH, "anything")
         assert "verify" not in passwords._DUMMY_HASH
 
-    def test_only_so_many_at_once(self, monkeypatch):
+    def test_password_verification_returns_503_when_all_slots_are_busy(self, monkeypatch):
         slots = threading.BoundedSemaphore(1)
         monkeypatch.setattr(passwords, "_SLOTS", slots)
         slots.acquire()
@@ -604,7 +604,7 @@ class TestPasswords:
         assert not passwords.verify(HASH, "wrong")
 
 
-def test_passwords_are_verified_where_a_site_runs_with_a_low_priority():
+def test_password_verification_works_in_a_low_priority_process():
     code = """
 import os
 from canopsis.api.auth.passwords import verify

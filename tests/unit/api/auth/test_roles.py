@@ -55,11 +55,11 @@ def person(api: Api, roles: list[str], limit: str | None = None) -> str:
         ([], ("GET", "/api/v1/alarms/a1"), False),
     ],
 )
-def test_a_user_may_do_what_one_of_their_roles_may(api, roles, right, allowed):
+def test_user_has_the_rights_of_all_their_roles(api, roles, right, allowed):
     assert (status(api, roles, *right) != 403) is allowed
 
 
-def test_a_key_gives_no_more_than_its_own_role_and_its_user_has(api):
+def test_key_is_limited_by_both_its_own_role_and_its_users_roles(api):
     ack = ("POST", "/api/v1/alarms/a1/ack")
     assert status(api, ["admin"], *ack, limit="reader") == 403
     assert status(api, ["reader"], *ack, limit="admin") == 403
@@ -67,21 +67,21 @@ def test_a_key_gives_no_more_than_its_own_role_and_its_user_has(api):
     assert status(api, ["databases"], "GET", "/api/v1/alarms/a1", limit="web-team") == 404
 
 
-def test_what_is_beyond_the_perimeter_is_not_there(api):
+def test_alarm_outside_the_perimeter_is_hidden(api):
     assert status(api, ["web-team"], "GET", "/api/v1/alarms/a1") == 200
     assert status(api, ["databases"], "GET", "/api/v1/alarms/a1") == 404
     assert status(api, ["databases", "web-team"], "GET", "/api/v1/alarms/a1") == 200
     assert status(api, ["databases", "reader"], "GET", "/api/v1/alarms/a1") == 200
 
 
-def test_a_source_sends_events_of_its_perimeter_alone(api):
+def test_events_outside_the_senders_perimeter_are_rejected(api):
     assert status(api, ["web-team"], "POST", "/api/v1/events", json=event()) == 202
     assert status(api, ["web-team"], "POST", "/api/v1/events", json=event(component="db1")) == 400
     answer = api.call("POST", "/api/v1/events", person(api, ["web-team"]), json=[event(), event(component="db1")])
     assert [each["status"] for each in answer.json["data"]] == ["accepted", "refused"]
 
 
-def test_a_scope_by_facts_holds_for_items_actions_and_events(api):
+def test_fact_based_scope_applies_to_reads_actions_and_events(api):
     api.database.answers[members.find] = lambda found: Members(frozenset({found.text.removeprefix("team:")}))
     for host, statuses in (("web1", [200, 202, 202]), ("db1", [404, 404, 400])):
         api.database.roles[host] = Role(id=host, rights=["*:*"], facts=[f"team:{host}"])
@@ -93,7 +93,7 @@ def test_a_scope_by_facts_holds_for_items_actions_and_events(api):
     assert status(api, ["web1"], "GET", "/api/v1/dead-letters") == 403
 
 
-def test_a_scope_with_too_many_members_gives_nothing(api):
+def test_scope_with_too_many_members_denies_access(api):
     def refuse(_selection: object):
         raise InputError("team", "all", "a rarer one")
 
@@ -103,7 +103,7 @@ def test_a_scope_with_too_many_members_gives_nothing(api):
     assert (answer.status_code, answer.json["field"]) == (403, "facts")
 
 
-def test_what_is_about_the_whole_site_is_closed_to_who_has_a_perimeter(api):
+def test_site_wide_endpoints_are_denied_to_a_user_with_a_perimeter(api):
     api.database.roles["web-team"] = Role(id="web-team", rights=["*:*"], perimeter=["web*"])
     assert status(api, ["web-team"], "GET", "/api/v1/dead-letters") == 403
     assert status(api, ["looking"], "GET", "/api/v1/dead-letters") == 200
@@ -111,7 +111,7 @@ def test_what_is_about_the_whole_site_is_closed_to_who_has_a_perimeter(api):
     assert "dead_letters:read" in me["bounded"]
 
 
-def test_what_is_ones_own_takes_no_right_and_views_have_no_perimeter(api):
+def test_own_keys_and_sessions_need_no_right_and_views_ignore_the_perimeter(api):
     for path in ("keys", "sessions"):
         assert status(api, ["databases"], "GET", f"/api/v1/me/{path}") == 200
         assert status(api, ["databases"], "GET", f"/api/v1/{path}") == 403
@@ -119,7 +119,7 @@ def test_what_is_ones_own_takes_no_right_and_views_have_no_perimeter(api):
     assert status(api, ["databases"], "GET", "/api/v1/views") == 200
 
 
-def test_calls_of_one_right_have_one_lowest_role():
+def test_endpoints_that_share_a_right_must_declare_the_same_role():
     facts = {"summary": "", "handler": lambda _call: None, "service": "alarms"}
     one = Endpoint("GET", "/a", role="reader", **facts)
     other = Endpoint("GET", "/b", role="admin", **facts)
@@ -128,7 +128,7 @@ def test_calls_of_one_right_have_one_lowest_role():
 
 
 @pytest.mark.parametrize("path", ["/api/v1/events", "/event", "/api/v4/event"])
-def test_a_downtime_takes_the_rights_for_windows_on_its_entity(api, path):
+def test_downtime_event_requires_maintenance_window_rights_on_its_entity(api, path):
     api.database.roles["planner"] = Role(id="planner", rights=["maintenance_windows:*"], perimeter=["web1", "db1"])
     api.database.roles["sender"] = Role(id="sender", rights=["*:create"])
     for roles, host, is_taken in (

@@ -34,7 +34,7 @@ def once(matched: int = 1) -> Counts:
     return {("mapper", "m"): RuleCount(matched, at=1.0)}
 
 
-def test_many_requests_are_one_write():
+def test_counts_from_many_requests_are_batched_into_one_write():
     writes, counting = Writes(), RuleCountBuffer(0.05)
     for _ in range(5):
         counting.add(once(), cast(Database, writes))
@@ -42,7 +42,7 @@ def test_many_requests_are_one_write():
     assert writes.counted == [once(5)]
 
 
-def test_what_could_not_be_written_is_written_later():
+def test_failed_write_of_counts_is_retried():
     writes, counting = Writes(away=2), RuleCountBuffer(0.01)
     counting.add(once(), cast(Database, writes))
     assert writes.done.wait(10)

@@ -23,7 +23,7 @@ from canopsis.store.mongo.query import Page
 from tests.unit.api.api_fakes import NOW, alarm, sha256
 
 
-def test_a_page_of_large_alarms_that_ends_early_is_not_the_last_one(api):
+def test_alert_list_continues_after_a_short_database_page(api):
     following: dict[str, tuple[str, str | None]] = {"": ("a1", "x"), "x": ("a2", "y"), "y": ("a3", None)}
 
     def listing(query: AlarmQuery) -> Page:
@@ -60,7 +60,7 @@ SILENCE = {"matchers": [{"name": "instance", "value": "web1"}], "endsAt": "2025-
 
 @pytest.mark.usefixtures("three")
 class TestClients:
-    def test_what_is_back_to_ok_is_no_alert(self, api):
+    def test_recovered_alarm_is_not_listed_as_an_alert(self, api):
         assert [each["labels"]["alertname"] for each in api.get("/api/v2/alerts").json] == ["a", "b"]
         groups = api.get("/api/v2/alerts/groups?silenced=false").json
         assert [(each["labels"], len(each["alerts"])) for each in groups] == [({"alertname": "a"}, 1)]
@@ -68,7 +68,7 @@ class TestClients:
         assert api.get("/api/v2/alerts?receiver=other").json == []
         assert len(api.get('/api/v2/alerts?filter="alertname"="a"').json) == 1
 
-    def test_a_user_without_the_right_for_windows_snoozes_the_alarms_that_match(self, api):
+    def test_silence_falls_back_to_snoozing_without_the_maintenance_window_right(self, api):
         answer = api.post("/api/v2/silences", SILENCE, "bob")
         assert answer.status_code == 200
         events = [(each["event_type"], each["resource"], each["output"]) for each in sent(api)]
@@ -78,7 +78,7 @@ class TestClients:
         assert answer.json == {"silenceID": id_of(snooze)}
 
     @pytest.mark.parametrize(("comment", "said"), [("later", "later (ann)"), ("", "(ann)")])
-    def test_a_silence_says_who_made_it_where_that_is_not_who_asks(self, api, comment, said):
+    def test_silence_records_its_creator_when_different_from_the_caller(self, api, comment, said):
         answer = api.post("/api/v2/silences", SILENCE | {"createdBy": "ann", "comment": comment}, "bob")
         assert {each["output"] for each in sent(api)} == {said}
         assert answer.json == {"silenceID": id_of(SnoozeMark("bob", said, NOW, NOW + 3600 * 24))}
@@ -106,7 +106,7 @@ class TestClients:
             ({"matchers": []}, 400, "matchers"),
         ],
     )
-    def test_an_error_is_a_text(self, api, changed, status, said):
+    def test_errors_are_returned_as_a_json_string(self, api, changed, status, said):
         answer = api.post("/api/v2/silences", SILENCE | changed, "bob")
         assert (answer.status_code, answer.mimetype) == (status, "application/json")
         assert said in answer.json
@@ -118,7 +118,7 @@ class TestClients:
 
 
 @pytest.mark.usefixtures("three")
-def test_the_standard_parameters_and_quoted_names_are_taken(api):
+def test_standard_parameters_and_quoted_label_names_are_accepted(api):
     answer = api.get('/api/v2/alerts?muted=true&unprocessed=false&receiver=can.*&filter="alertname"="a"')
     assert answer.status_code == 200
     assert [(each["fingerprint"], each["status"]["mutedBy"]) for each in answer.json] == [("a", [])]
@@ -144,13 +144,13 @@ LABELLED = [
 ]
 
 
-def test_the_fields_of_an_alarm_come_before_its_infos_and_these_before_its_tags():
+def test_labels_prefer_alarm_fields_over_infos_and_infos_over_tags():
     found = [[labels_of(each).get(name) for name in ("team", "site", "rack", "severity")] for each in LABELLED[2:4]]
     assert found == [["ops", "paris", None, "critical"], ["db", "lyon", "42", "critical"]]
 
 
 @pytest.mark.parametrize("name", ["alertname", "instance", "severity", "team", "site", "unknown"])
-def test_the_pattern_of_a_matcher_finds_the_alarms_whose_label_passes(name):
+def test_matcher_pattern_selects_the_alarms_whose_labels_match(name):
     texts = ["", "ops", "db", "lyon", "web1", "disk", "warning", "a|b"]
     expressions = [*texts, ".*", ".+", "^(ops|lyon)$", "^o.s$|^l.*", "(?i)^OPS", r"a\.b|a\|b", "ops|", "[^o].*", "w.*"]
     for value, is_regex in [*((each, False) for each in texts), *((each, True) for each in expressions)]:
@@ -163,5 +163,5 @@ def test_the_pattern_of_a_matcher_finds_the_alarms_whose_label_passes(name):
 
 
 @pytest.mark.parametrize("text", ["rack=42", 'spare="true"', 'rack=~"41|42"'])
-def test_an_info_that_is_no_text_is_matched_as_its_label_is_written(text):
+def test_non_string_info_is_matched_by_its_label_text(text):
     assert list(filter(pattern.compile(pattern_of([read(text)])), LABELLED)) == [LABELLED[3]]

@@ -34,7 +34,7 @@ def add_user(api: Api, **limits: Any):
     api.database.users["ann"] = User(name="ann", password=hash_password("correct horse"), authkeys=[key])
 
 
-def test_a_form_logs_in_and_the_session_ends_by_get(api):
+def test_form_login_starts_a_session_and_get_logout_ends_it(api):
     add_user(api)
     answer = api.call("POST", "/auth", None, data={"username": "ann", "password": "correct horse"})
     assert answer.status_code == 200
@@ -50,13 +50,13 @@ def test_a_form_logs_in_and_the_session_ends_by_get(api):
     ("key of ann", {"role": "reader"}, 403),
     ("key of ann", {"until": NOW + 60}, 403),
 ])  # fmt: skip
-def test_a_key_begins_a_session_that_may_no_more_than_the_key(api, key, limits, status):
+def test_autologin_session_cannot_exceed_the_rights_of_its_key(api, key, limits, status):
     add_user(api, **limits)
     assert api.get(f"/autologin/{key}", None).status_code == status
     assert api.get("/api/v1/me", None).status_code == (200 if status == 200 else 401)
 
 
-def test_a_refused_key_of_an_address_stays_out_of_the_audit_trail(api):
+def test_rejected_autologin_key_is_masked_in_the_audit_trail(api):
     key = AuthKey("wall", sha256("s3cret-of-the-wall"), until=NOW - 1)
     api.database.users["ann"] = User(name="ann", authkeys=[key])
     assert api.get("/autologin/s3cret-of-the-wall", None).status_code == 401
@@ -78,7 +78,7 @@ def test_events_are_records_with_their_routing_key(api):
     assert api.get('/rest/events/event?filter={"state": {"$gt": 0}}').status_code == 400
 
 
-def test_the_context_names_metrics_by_which_their_points_are_found(api):
+def test_metric_ids_from_the_context_endpoint_can_be_used_to_fetch_points(api):
     api.database.answers[entities.known] = lambda ids: dict.fromkeys(ids, ENTITY)
     api.database.page = Page(1, [{"_id": {"e": ENTITY["_id"], "m": "usage"}, "u": "%"}])
     found = api.post("/context/metric", {"_filter": {"component": "web1", "resource": "disk"}}).json["data"]
@@ -96,12 +96,12 @@ def test_the_context_names_metrics_by_which_their_points_are_found(api):
     (id_of("web1"), "/"),
     (id_of("a/b", "50% full"), "/var/log"),
 ])  # fmt: skip
-def test_the_old_id_of_a_metric_leads_back_to_it(entity, name):
+def test_legacy_metric_id_round_trips(entity, name):
     shown = legacy_formats.metric({"_id": {"e": entity, "m": name}}, {})
     assert legacy_formats.series(shown["_id"]) == (entity, name)
 
 
-def test_an_old_call_takes_the_right_of_what_it_shows_and_keeps_to_the_perimeter(api):
+def test_legacy_endpoints_enforce_rights_and_the_perimeter(api):
     api.database.roles = {"web": Role(id="web", rights=["metrics:read"], perimeter=["web*"])}
     key = AuthKey("main", sha256("key of ann"))
     api.database.users["ann"] = User(name="ann", roles=["web"], authkeys=[key])
@@ -113,7 +113,7 @@ def test_an_old_call_takes_the_right_of_what_it_shows_and_keeps_to_the_perimeter
         assert len(series["points"]) == points
 
 
-def test_centreon_hears_2xx_for_what_it_must_not_send_again(api):
+def test_centreon_gets_2xx_for_events_that_it_must_not_retry(api):
     sent = [
         event(state=3),
         event(state=7),

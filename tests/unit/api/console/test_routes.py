@@ -21,13 +21,13 @@ from tests.unit.api.api_fakes import DOCUMENT, alarm
 BROWSER = {"Accept": "text/html"}
 
 
-def test_a_browser_is_led_to_the_console(api):
+def test_browser_is_redirected_to_the_console(api):
     assert api.get("/", None, headers=BROWSER).headers["Location"] == console.PAGE
     wall = api.get("/?board=1&search=%C3%A9", None, headers=BROWSER)
     assert (wall.status_code, wall.headers["Location"]) == (303, f"{console.PAGE}?board=1&search=%C3%A9")
 
 
-def test_the_page_names_files_that_there_are_and_runs_nothing_else(api):
+def test_console_page_loads_only_its_own_existing_files(api):
     answer = api.get(f"{console.PAGE}?screen=events&any=thing", None)
     assert answer.status_code == 200
     assert "unsafe" not in answer.headers["Content-Security-Policy"]
@@ -38,7 +38,7 @@ def test_the_page_names_files_that_there_are_and_runs_nothing_else(api):
     assert f'src="../{named[-1]}"' in api.get(f"{console.PAGE}/", None).text
 
 
-def test_a_file_is_sent_packed_and_once(api):
+def test_static_file_supports_gzip_and_etag(api):
     path = f"{console.PAGE}/1/app.js"
     packed = api.get(path, None, headers={"Accept-Encoding": "gzip"})
     assert gzip.decompress(packed.data) == api.get(path, None).data
@@ -46,7 +46,7 @@ def test_a_file_is_sent_packed_and_once(api):
     assert api.get(path, None, headers=again).status_code == 304
 
 
-def test_the_description_of_the_api_is_sent_packed_and_once(api):
+def test_openapi_document_supports_gzip_and_etag(api):
     path = "/api/v1/openapi.json"
     packed = api.get(path, headers={"Accept-Encoding": "gzip"})
     assert gzip.decompress(packed.data) == api.get(path).data
@@ -54,7 +54,7 @@ def test_the_description_of_the_api_is_sent_packed_and_once(api):
     assert (again.status_code, again.data) == (304, b"")
 
 
-def test_a_long_answer_is_packed_for_who_takes_that(api):
+def test_large_response_is_gzipped_if_the_client_accepts_it(api):
     api.database.answers[alarms.listing] = lambda _query: Page(99, [alarm(_id=f"a{number}") for number in range(99)])
     plain, packed = (api.get("/api/v1/alarms", headers=given) for given in ({}, {"Accept-Encoding": "gzip"}))
     assert gzip.decompress(packed.data) == plain.data
@@ -65,16 +65,16 @@ def test_a_long_answer_is_packed_for_who_takes_that(api):
 
 
 @pytest.mark.parametrize("name", ["nothing.js", "../api/app.py", "tsconfig.json", "vendor/LICENSES.md"])
-def test_nothing_else_is_served(api, name):
+def test_files_other_than_console_assets_return_404(api, name):
     assert api.get(f"{console.PAGE}/1/{name}", None).status_code == 404
 
 
 @pytest.mark.parametrize(("spoken", "language"), [("fr-CH, fr;q=0.9", "fr"), ("de", "en"), ("en-GB", "en")])
-def test_the_page_is_in_a_language_of_the_reader(api, spoken, language):
+def test_page_language_follows_accept_language(api, spoken, language):
     assert f'<html lang="{language}"' in api.get(console.PAGE, None, headers={"Accept-Language": spoken}).text
 
 
-def test_only_files_of_this_release_are_kept_unasked(api):
+def test_only_assets_of_the_current_release_are_cached_as_immutable(api):
     kept = api.get(f"{console.PAGE}/{console.release()}/app.js", None).headers["Cache-Control"]
     assert "immutable" in kept
     assert api.get(f"{console.PAGE}/older/app.js", None).headers["Cache-Control"] == "no-cache"

@@ -45,7 +45,7 @@ def test_a_bare_call_is_an_ok_check_and_is_not_audited(api):
         ("?state=0&exit=24", 0, "The job ran (exit code 24)"),
     ],
 )
-def test_how_the_job_ended(api, query, state, output):
+def test_job_result_sets_the_state_and_output_of_the_event(api, query, state, output):
     found = called(api, query)
     assert (found["state"], found["output"]) == (state, output)
 
@@ -60,14 +60,14 @@ def test_a_call_carries_the_team_of_its_heartbeat(api):
     assert called(api, "?exit=1")["team"] == "dba"
 
 
-def test_what_is_wrong_is_named(api):
+def test_invalid_exit_code_and_unknown_heartbeat_are_reported(api):
     assert api.call("POST", f"{PATH}?exit=no").json["field"] == "exit"
     unknown = api.call("POST", "/api/v1/heartbeats/other")
     assert (unknown.status_code, api.broker.events) == (404, [])
     assert "canopsis api PUT /api/v1/heartbeats/other" in unknown.json["detail"]
 
 
-def test_without_the_database_a_known_one_is_taken_and_another_is_not_denied(api):
+def test_database_outage_accepts_cached_heartbeats_and_returns_503_for_others(api):
     api.call("POST", "/api/v1/heartbeats/other", "operator")
     api.database.away = "no primary"
     assert called(api)["resource"] == "backup"
@@ -77,7 +77,7 @@ def test_without_the_database_a_known_one_is_taken_and_another_is_not_denied(api
 @pytest.mark.parametrize(
     ("right", "scope", "status"), [("events:create", "db*", 202), ("events:create", "web*", 400), ("*:read", "*", 403)]
 )
-def test_it_takes_the_right_to_send_events_of_its_entity(api, right, scope, status):
+def test_heartbeat_call_requires_the_right_to_send_events_for_its_entity(api, right, scope, status):
     api.database.roles["own"] = Role(id="own", rights=[right], perimeter=[scope])
     api.database.users["job"] = User(name="job", roles=["own"], authkeys=[AuthKey("main", sha256("key of job"))])
     assert api.call("POST", PATH, "job").status_code == status

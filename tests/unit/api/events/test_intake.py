@@ -37,27 +37,27 @@ def test_one_event_is_accepted_and_published_with_its_routing_key(api):
     assert message.content_type == "application/json"
 
 
-def test_an_event_goes_on_as_it_came_with_its_id_and_time(api):
+def test_event_is_published_unchanged_with_an_added_id_and_timestamp(api):
     sent = event(customer="ACME", perf_data="a=1")
     api.post(EVENTS, sent, "operator")
     assert api.broker.events == [sent | {"event_id": "id0", "timestamp": NOW}]
 
 
-def test_what_the_sender_gives_stays(api):
+def test_senders_event_id_and_timestamp_are_preserved(api):
     api.post(EVENTS, event(event_id="mine-1", timestamp=NOW - 5), "operator")
     [published] = api.broker.events
     assert published["event_id"] == "mine-1"
     assert published["timestamp"] == NOW - 5
 
 
-def test_a_list_has_a_result_for_each_in_order(api):
+def test_batch_returns_one_result_per_event_in_order(api):
     answer = api.post(EVENTS, [event(event_id="a"), event(), event(event_id="c")], "operator")
     assert answer.status_code == 202
     assert [(each["index"], each["event_id"]) for each in answer.json["data"]] == [(0, "a"), (1, "id0"), (2, "c")]
     assert answer.json["total"] == 3
 
 
-def test_a_list_is_one_message_under_what_its_events_have_in_common(api):
+def test_batch_is_published_as_one_message_with_a_common_routing_key(api):
     api.post(EVENTS, [event(), event(component="web2"), event(component="web3", state=0)], "operator")
     [message] = api.broker.published
     assert message.routing_key == "shell.test.check.resource._.disk"
@@ -72,7 +72,7 @@ def test_a_long_list_is_cut_into_messages_of_about_a_mebibyte(api):
     assert [each["event_id"] for each in api.broker.events] == [str(number) for number in range(600)]
 
 
-def test_a_list_of_events_is_answered_one_by_one(api):
+def test_events_in_a_batch_are_accepted_or_rejected_individually(api):
     sent = [event(event_id="a"), event(state=7), event(component=None), event(event_id="d", timestamp=0)]
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 207
@@ -89,7 +89,7 @@ def test_a_list_of_events_is_answered_one_by_one(api):
 
 
 @pytest.mark.parametrize("sent", [[event(state=7), event(component=None)], [event(state=7)]])
-def test_when_all_are_refused_it_is_a_400(api, sent):
+def test_batch_with_only_invalid_events_returns_400(api, sent):
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 400
     assert (answer.json["index"], answer.json["field"], answer.json["refused"]) == (0, "state", len(sent))
@@ -98,7 +98,7 @@ def test_when_all_are_refused_it_is_a_400(api, sent):
 
 
 @pytest.mark.parametrize("path", [EVENTS, "/event"])
-def test_all_or_nothing_for_who_asks_for_it(api, path):
+def test_atomic_batch_is_rejected_if_any_event_is_invalid(api, path):
     answer = api.post(f"{path}?atomic=true", [event(), event(state=7), event(component=None), event()], "operator")
     assert answer.status_code == 400
     assert api.broker.published == []
@@ -113,7 +113,7 @@ def test_all_or_nothing_for_who_asks_for_it(api, path):
     assert api.post(f"{path}?atomic=true", [event(), event()], "operator").status_code == 202
 
 
-def test_what_is_left_out_is_told_for_each_event(api):
+def test_ignored_fields_produce_warnings_for_each_event(api):
     sent = [event(event_id="a"), event(event_id="b", perf_data="a=1 b=x", timestamp=[1])]
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 202
@@ -123,7 +123,7 @@ def test_what_is_left_out_is_told_for_each_event(api):
     assert api.broker.events[1] == sent[1], "it goes on as it came: the engines mend it the same way"
 
 
-def test_an_id_of_another_form_is_replaced_and_told_and_kept(api):
+def test_malformed_event_id_is_replaced_with_a_warning_and_kept_as_sent_event_id(api):
     answer = api.post(EVENTS, event(event_id="a b"), "operator")
     [told] = answer.json["data"]
     assert told["event_id"] == "id0"
@@ -133,13 +133,13 @@ def test_an_id_of_another_form_is_replaced_and_told_and_kept(api):
 
 
 @pytest.mark.parametrize("value", [0, 0.0, ""])
-def test_a_time_that_is_not_known_is_the_time_of_receipt(api, value):
+def test_unset_timestamp_defaults_to_the_time_of_receipt(api, value):
     answer = api.post(EVENTS, event(timestamp=value), "operator")
     assert "warnings" not in answer.json["data"][0]
     assert normalise(api.broker.events[0], NOW + 5).timestamp in {NOW, NOW + 5}
 
 
-def test_a_time_a_day_ahead_is_taken_and_told(api):
+def test_future_timestamp_is_accepted_with_a_warning(api):
     answer = api.post(EVENTS, event(timestamp=NOW + 90_000), "operator")
     assert answer.status_code == 202
     [text] = answer.json["data"][0]["warnings"]
@@ -147,7 +147,7 @@ def test_a_time_a_day_ahead_is_taken_and_told(api):
     assert api.broker.events[0]["timestamp"] == NOW + 90_000
 
 
-def test_the_scale_of_states_of_a_request(api):
+def test_state_scale_can_be_set_by_a_query_parameter(api):
     sent = [event(event_id="a", state=3), event(event_id="b", state=3, state_scale="nagios")]
     assert api.post(f"{EVENTS}?state_scale=severity", sent, "operator").status_code == 202
     assert [normalise(each, NOW).state for each in api.broker.events] == [2, 3]
@@ -157,7 +157,7 @@ def test_the_scale_of_states_of_a_request(api):
     assert api.post(f"/event?state_scale={'x' * 2000}", sent, "operator").status_code == 400
 
 
-def test_the_scale_of_states_of_a_key(api):
+def test_state_scale_of_the_api_key_applies_unless_the_request_sets_one(api):
     key = AuthKey("main", sha256("key of poller"), state_scale="canopsis4")
     api.database.users["poller"] = User(name="poller", roles=["operator"], authkeys=[key])
     api.post(EVENTS, event(state=3), "poller")
@@ -165,7 +165,7 @@ def test_the_scale_of_states_of_a_key(api):
     assert [normalise(each, NOW).state for each in api.broker.events] == [2, 3]
 
 
-def test_a_byte_that_is_not_utf_8_is_replaced_and_told(api):
+def test_invalid_utf8_byte_is_replaced_with_a_warning(api):
     data = json.dumps(event(output="caf#", event_id="a")).encode().replace(b"#", b"\xe9")
     for path, body, kind in (
         (EVENTS, data, "application/json"),
@@ -180,7 +180,7 @@ def test_a_byte_that_is_not_utf_8_is_replaced_and_told(api):
         assert (mended.output, len(mended.warnings)) == ("caf\ufffd", 1)
 
 
-def test_a_byte_order_mark_is_taken(api):
+def test_byte_order_mark_is_accepted(api):
     data = b"\xef\xbb\xbf" + json.dumps(event()).encode()
     assert send_bytes(api, data).status_code == 202
     assert send_bytes(api, data, path="/event").status_code == 202
@@ -189,21 +189,21 @@ def test_a_byte_order_mark_is_taken(api):
     assert len(api.broker.events) == 3
 
 
-def test_all_the_refusals_of_a_long_list_are_known(api):
+def test_large_batch_reports_the_status_of_every_rejected_event(api):
     answer = api.post(EVENTS, [event(), *[event(state=7)] * 1500], "operator")
     assert answer.status_code == 207
     assert [each["status"] for each in answer.json["data"]] == ["accepted", *["refused"] * 1500]
     assert sum("detail" in each for each in answer.json["data"]) == 1000
 
 
-def test_an_answer_lists_a_thousand_refusals_and_counts_all(api):
+def test_error_response_lists_1000_rejections_and_counts_all(api):
     answer = api.post(EVENTS, [{}] * 1500, "operator")
     assert answer.status_code == 400
     assert answer.json["refused"] == 1500
     assert len(answer.json["errors"]) == 1000
 
 
-def test_the_id_of_another_event_is_an_answer_for_that_event_only(api):
+def test_conflicting_event_id_rejects_only_that_event(api):
     sent = [event(event_id="a"), event(event_id="b"), event(event_id="a", state=0)]
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 207
@@ -219,7 +219,7 @@ def test_the_same_event_twice_counts_once(api):
     assert len(api.broker.events) == 1
 
 
-def test_nobody_resolves_an_alarm_from_outside(api):
+def test_resolve_event_from_a_client_is_rejected(api):
     answer = api.post(EVENTS, event(event_type="resolve"), "operator")
     assert answer.status_code == 400
     assert answer.json["field"] == "event_type"
@@ -231,7 +231,7 @@ def test_too_many_events_are_refused(api, monkeypatch):
     assert api.post(EVENTS, [event()] * 3, "operator").status_code == 202
 
 
-def test_a_broker_that_does_not_confirm_is_a_503_that_claims_nothing(api):
+def test_unconfirmed_publish_returns_503_with_unknown_event_status(api):
     api.broker.away = "no confirm"
     answer = api.post(EVENTS, [event(), event(event_id="own"), event(state=7)], "operator")
     assert answer.status_code == 503
@@ -245,7 +245,7 @@ def test_a_broker_that_does_not_confirm_is_a_503_that_claims_nothing(api):
 @pytest.mark.parametrize(
     "data", [b"{", b"nothing", b"\xff\xfe", b'{"a":NaN}', b'{"event":5}', b'"text"', b"5", b"[[{}]]", b"[]", b"null"]
 )
-def test_what_is_not_events_is_refused(api, data):
+def test_body_without_events_returns_400(api, data):
     answer = send_bytes(api, data)
     assert answer.status_code == 400
     assert answer.json["field"]
@@ -258,7 +258,7 @@ def test_an_empty_body_is_refused(api):
 
 
 @pytest.mark.parametrize("kind", ["text/plain", "application/x-www-form-urlencoded", "multipart/form-data", "", "json"])
-def test_another_content_type_is_refused_and_the_right_one_named(api, kind):
+def test_unsupported_content_type_returns_415_naming_the_supported_one(api, kind):
     answer = send_bytes(api, json.dumps(event()).encode(), kind)
     assert answer.status_code == 415
     assert answer.json["field"] == "Content-Type"
@@ -272,7 +272,7 @@ def test_a_content_type_may_name_utf_8(api, kind):
     assert send_bytes(api, json.dumps(event()).encode(), kind).status_code == 202
 
 
-def test_another_charset_is_refused(api):
+def test_charset_other_than_utf8_returns_415(api):
     answer = send_bytes(api, b"{}", "application/json; charset=latin-1")
     assert (answer.status_code, answer.json["field"]) == (415, "charset")
 
@@ -290,7 +290,7 @@ def test_a_body_over_16_mib_is_refused(api):
     assert str(16 << 20) in answer.json["allowed"]
 
 
-def test_a_body_of_16_mib_is_taken(api):
+def test_body_of_exactly_16_mib_is_accepted(api):
     data = json.dumps(event()).encode()
     assert send_bytes(api, data + b" " * ((16 << 20) - len(data))).status_code == 202
 
@@ -304,7 +304,7 @@ def test_an_unknown_parameter_of_a_write_is_refused(api):
 class TestFormOf2015:
     """``POST /event``."""
 
-    def test_the_field_of_a_form(self, api):
+    def test_legacy_endpoint_reads_the_event_from_a_form_field(self, api):
         text = json.dumps(event(output="50 % + é & more"))
         answer = send_bytes(
             api, f"other=1&event={quote_plus(text)}".encode(), "application/x-www-form-urlencoded", "/event"
@@ -315,19 +315,19 @@ class TestFormOf2015:
     @pytest.mark.parametrize(
         "wrap", [lambda one: one, lambda one: {"event": one}, lambda one: [one], lambda one: {"event": [one]}]
     )
-    def test_json_bare_or_under_event(self, api, wrap):
+    def test_legacy_endpoint_accepts_bare_and_wrapped_json(self, api, wrap):
         assert api.post("/event", wrap(event()), "operator").status_code == 202
         assert api.broker.events[0]["component"] == "web1"
 
-    def test_a_form_without_the_field(self, api):
+    def test_form_without_an_event_field_returns_400(self, api):
         answer = send_bytes(api, b"evnt={}", "application/x-www-form-urlencoded", "/event")
         assert (answer.status_code, answer.json["field"]) == (400, "event")
 
     @pytest.mark.parametrize("data", [b"event=%FF", b"event=", b"event=%7B", b"event"])
-    def test_a_form_with_a_broken_field(self, api, data):
+    def test_form_with_a_malformed_event_field_returns_400(self, api, data):
         assert send_bytes(api, data, "application/x-www-form-urlencoded", "/event").status_code == 400
 
-    def test_the_key_in_the_query_as_then(self, api):
+    def test_legacy_endpoint_accepts_the_api_key_in_the_query(self, api):
         data = f"event={quote_plus(json.dumps(event()))}"
         answer = api.call(
             "POST",
@@ -349,7 +349,7 @@ API = Api()
         max_leaves=8,
     )
 )
-def test_no_json_is_answered_with_5xx(value):
+def test_arbitrary_json_returns_400_instead_of_a_server_error(value):
     api = API
     answer = send_bytes(api, msgspec.json.encode(value))
     assert answer.status_code == 400

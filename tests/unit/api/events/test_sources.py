@@ -8,7 +8,7 @@ def alert(instance: str, team: str) -> dict[str, object]:
     return {"labels": labels, "startsAt": "2025-06-15T15:00:00Z"}
 
 
-def test_alerts_that_become_one_alarm_are_told(api):
+def test_alerts_that_map_to_the_same_alarm_produce_a_warning(api):
     alerts = [alert("web1:9100", "web"), alert("web1:9100", "ops"), alert("web2:9100", "web")]
     answer = api.post("/api/v1/sources/alertmanager/am1", {"version": "4", "alerts": alerts})
     warnings = [each.get("warnings", []) for each in answer.json["data"]]

@@ -46,13 +46,13 @@ def sent(api: Api, *fields: str) -> list[Any]:
     return [tuple(each.get(name) for name in fields) if fields else each["alarm_id"] for each in api.broker.events]
 
 
-def test_a_folded_list_tells_lines_and_alarms(api):
+def test_grouped_list_reports_both_row_and_alarm_counts(api):
     api.database.page = Page(1, [alarm()], counts={"alarms": 481})
     answer = api.get("/api/v1/alarms?fold=true").json
     assert (answer["total"], answer["alarms"], api.database.query.fold) == (1, 481, True)
 
 
-def test_65_an_action_reaches_the_followers_only_if_asked_to(api):
+def test_action_applies_to_followers_only_on_request(api):
     api.post("/api/v1/alarms/sw/ack")
     assert sent(api) == ["sw"]
     api.broker.published.clear()
@@ -62,7 +62,7 @@ def test_65_an_action_reaches_the_followers_only_if_asked_to(api):
 
 
 @pytest.mark.parametrize("path", ["sw/ack", "actions"])
-def test_only_what_a_follower_gets_with_its_cause_is_marked_so(api, path):
+def test_only_actions_inherited_from_the_cause_are_marked_with_cause(api, path):
     bulk = {"action": "ack", "alarm_ids": ["sw"]} if path == "actions" else {}
     api.post(f"/api/v1/alarms/{path}", ALL | bulk)
     api.post("/api/v1/alarms/a/ack", ALL)
@@ -104,7 +104,7 @@ def test_an_ack_can_be_extended_until_ok_once(api, how):
     assert acknowledge(api, how, "c", {"until_ok": True}) == []
 
 
-def test_a_cause_that_is_acknowledged_does_not_keep_its_new_followers_from_it(api):
+def test_new_followers_can_be_acknowledged_through_an_acknowledged_cause(api):
     api.database.documents["sw"]["ack"] = MARK
     assert api.post("/api/v1/alarms/sw/ack", ALL).status_code == 202
     assert sent(api) == ["a", "b"]
@@ -125,7 +125,7 @@ def test_a_retry_sends_each_follower_the_same_event(api):
     assert (ids, len(set(ids))) == ([each["event_id"] for each in failed["data"]], 4)
 
 
-def test_a_task_takes_each_member_once_and_fails_only_for_what_was_named_alone(api):
+def test_bulk_task_deduplicates_members_and_fails_only_for_explicitly_listed_alarms(api):
     body = ALL | {"action": "ack", "alarm_ids": ["c", "a", "sw", "past", "none"]}
     [task] = api.post(BULK, body).json["data"]
     assert sent(api) == ["sw", "a", "b"]
@@ -160,14 +160,14 @@ def test_a_cause_is_named_by_its_id_or_its_short_name(api):
         ("a", 409, "use lead on A"),
     ],
 )
-def test_what_cannot_be_the_cause_is_refused(api, cause, status, text):
+def test_grouping_under_an_invalid_cause_is_rejected(api, cause, status, text):
     answer = api.post("/api/v1/alarms/sw/group", {"cause": cause})
     assert (answer.status_code, text in answer.json["detail"]) == (status, True)
     assert text in api.post(BULK, {"action": "group", "alarm_ids": ["sw"], "parameters": {"cause": cause}}).text
     assert sent(api) == []
 
 
-def test_a_follower_that_takes_the_lead_leaves_its_cause_and_is_followed_by_it(api):
+def test_lead_action_swaps_a_follower_with_its_cause(api):
     assert api.post("/api/v1/alarms/a/lead", {"message": "a loop"}, "operator").status_code == 202
     assert sent(api, "event_type", "alarm_id", "cause", "output") == [
         ("ungroup", "a", None, "a loop"),
@@ -175,7 +175,7 @@ def test_a_follower_that_takes_the_lead_leaves_its_cause_and_is_followed_by_it(a
     ]
 
 
-def test_only_a_follower_of_an_open_cause_takes_the_lead(api):
+def test_lead_action_requires_a_follower_of_an_open_cause(api):
     api.database.documents["sw"]["open"] = False
     for name, text in {"other": "follows no other", "past": "it is resolved", "a": "its cause is resolved"}.items():
         answer = api.post(f"/api/v1/alarms/{name}/lead")

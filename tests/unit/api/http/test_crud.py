@@ -134,7 +134,7 @@ def one(answer: TestResponse) -> Any:
     return found
 
 
-def test_a_thing_is_made_shown_listed_and_deleted(api):
+def test_item_can_be_created_read_listed_and_deleted(api):
     made = make(api, colour="red")
     assert one(made) == {"id": "a b", "colour": "red", "weight": 0, "place": {}, "rev": 1, "author": "some-admin"}
     assert made.headers["Location"] == f"{PATH}/a%20b"
@@ -145,13 +145,13 @@ def test_a_thing_is_made_shown_listed_and_deleted(api):
     assert api.get(f"{PATH}/a%20b").status_code == 404
 
 
-def test_one_that_is_there_is_not_made_again(api):
+def test_creating_an_existing_item_returns_409(api):
     make(api)
     answer = api.post(PATH, {"id": "a b"})
     assert (answer.status_code, answer.json["field"], answer.json["value"]) == (409, "id", "a b")
 
 
-def test_put_makes_and_replaces(api):
+def test_put_creates_or_replaces_an_item(api):
     answer = api.call("PUT", f"{PATH}/n", json={"weight": 3})
     assert (answer.status_code, answer.headers["Location"]) == (201, f"{PATH}/n")
     again = api.call("PUT", f"{PATH}/n", json={"id": "n", "colour": "red"})
@@ -160,7 +160,7 @@ def test_put_makes_and_replaces(api):
     assert (other.status_code, other.json["field"]) == (400, "id")
 
 
-def test_patch_changes_what_it_names(api):
+def test_patch_changes_only_the_given_fields(api):
     make(api, "n", colour="red", weight=2, place={"room": "1", "shelf": "2"})
     patch = b'{"weight": 5, "colour": null, "place": {"shelf": null, "box": "3"}}'
     answer = api.call("PATCH", f"{PATH}/n", data=patch, content_type="application/merge-patch+json")
@@ -182,18 +182,18 @@ def test_patch_changes_what_it_names(api):
         ([], "body", "a JSON object"),
     ],
 )
-def test_what_is_wrong_is_named_with_what_is_allowed(api, sent, field, allowed):
+def test_invalid_field_is_reported_with_its_allowed_values(api, sent, field, allowed):
     answer = api.post(PATH, sent)
     assert answer.status_code == 400
     assert (answer.json["field"].partition(".")[0], answer.json["allowed"]) == (field, allowed)
 
 
-def test_what_types_do_not_tell_is_parsed(notes):
+def test_custom_parser_can_reject_a_well_typed_item(notes):
     answer = serving(notes, replace(NOTES, parse=parse)).post(PATH, {"id": "a", "colour": "octarine"})
     assert (answer.status_code, answer.json["field"]) == (400, "colour")
 
 
-def test_what_a_client_has_is_not_sent_again(api):
+def test_matching_etag_returns_304(api):
     tag = make(api, "n").headers["ETag"]
     known = api.get(f"{PATH}/n", headers={"If-None-Match": tag})
     assert (known.status_code, known.data, known.headers["ETag"]) == (304, b"", tag)
@@ -201,7 +201,7 @@ def test_what_a_client_has_is_not_sent_again(api):
 
 
 @pytest.mark.parametrize("method", ["PUT", "PATCH", "DELETE"])
-def test_a_write_over_what_the_client_did_not_see_is_refused(api, method):
+def test_write_with_a_stale_etag_is_rejected(api, method):
     tag = make(api, "n").headers["ETag"]
     api.call("PATCH", f"{PATH}/n", json={"weight": 1})
     body = None if method == "DELETE" else {"weight": 2}
@@ -213,20 +213,20 @@ def test_a_write_over_what_the_client_did_not_see_is_refused(api, method):
 
 
 @pytest.mark.parametrize("method", ["PUT", "PATCH", "DELETE"])
-def test_a_write_that_another_one_overtakes_is_refused(api, notes, method):
+def test_conditional_write_that_loses_a_race_returns_412(api, notes, method):
     tag = make(api, "n").headers["ETag"]
     notes.meanwhile = lambda: notes.stored["n"].update(rev=7)
     body = None if method == "DELETE" else {"weight": 2}
     assert api.call(method, f"{PATH}/n", json=body, headers={"If-Match": tag}).status_code == 412
 
 
-def test_a_patch_that_another_write_overtakes_is_to_be_sent_again(api, notes):
+def test_patch_that_loses_a_race_returns_409(api, notes):
     make(api, "n")
     notes.meanwhile = lambda: notes.stored["n"].update(rev=notes.stored["n"]["rev"] + 1)
     assert api.call("PATCH", f"{PATH}/n", json={"weight": 2}).status_code == 409
 
 
-def test_put_may_be_told_to_replace_nothing_or_something(api):
+def test_put_honours_wildcard_if_match_and_if_none_match(api):
     assert api.call("PUT", f"{PATH}/n", json={}, headers={"If-Match": "*"}).status_code == 412
     assert api.call("PUT", f"{PATH}/n", json={}, headers={"If-None-Match": "*"}).status_code == 201
     assert api.call("PUT", f"{PATH}/n", json={}, headers={"If-None-Match": "*"}).status_code == 412
@@ -241,11 +241,11 @@ def test_a_reader_and_an_operator_may_not_write(api, method, path):
         assert api.call(method, path, role, json={"id": "n"}).status_code == 403
 
 
-def test_the_address_tells_which_methods_it_takes(api):
+def test_allow_header_lists_the_supported_methods(api):
     assert api.call("POST", f"{PATH}/n", json={}).headers["Allow"] == "DELETE, GET, PATCH, PUT"
 
 
-def test_a_merge_patch_does_what_the_rfc_says():
+def test_merge_patch_follows_the_rfc_examples():
     assert merged({"a": "b", "c": {"d": "e", "f": "g"}}, {"a": "z", "c": {"f": None}}) == {"a": "z", "c": {"d": "e"}}
     assert merged({"a": {"b": "c"}}, {"a": [1]}) == {"a": [1]}
     assert merged({"a": "b"}, {"a": {"bb": {"ccc": None}}}) == {"a": {"bb": {}}}

@@ -52,11 +52,11 @@ def path_of(endpoint: Endpoint) -> str:
     )
 
 
-def test_only_these_are_open_to_anybody():
+def test_only_the_expected_endpoints_are_public():
     assert {endpoint.path for endpoint in ENDPOINTS if endpoint.role is None} == OPEN
 
 
-def test_what_writes_takes_more_than_a_reader():
+def test_write_endpoints_require_operator_or_admin():
     personal = [endpoint for endpoint in GUARDED if endpoint.own or endpoint.service == "views"]
     reading = [endpoint for endpoint in GUARDED if endpoint.method == "GET" or endpoint.verb == "read"]
     writing = [endpoint for endpoint in GUARDED if endpoint not in personal and endpoint not in reading]
@@ -65,7 +65,7 @@ def test_what_writes_takes_more_than_a_reader():
 
 
 @pytest.mark.parametrize("endpoint", GUARDED, ids=name_of)
-def test_nobody_is_asked_who_they_are(api, endpoint):
+def test_anonymous_request_returns_401(api, endpoint):
     answer = api.call(endpoint.method, path_of(endpoint), None)
     assert answer.status_code == 401
     assert answer.headers["WWW-Authenticate"].startswith("Bearer")
@@ -78,7 +78,7 @@ def test_nobody_is_asked_who_they_are(api, endpoint):
 
 @pytest.mark.parametrize("role", ROLES)
 @pytest.mark.parametrize("endpoint", GUARDED, ids=name_of)
-def test_each_role_may_do_what_is_declared(api, endpoint, role):
+def test_each_endpoint_enforces_its_declared_role(api, endpoint, role):
     assert endpoint.role is not None
     answer = api.call(endpoint.method, path_of(endpoint), role)
     allowed = ROLES.index(role) >= ROLES.index(endpoint.role)
@@ -91,7 +91,7 @@ def test_each_role_may_do_what_is_declared(api, endpoint, role):
 
 @pytest.mark.parametrize("service", SERVICES)
 @pytest.mark.full
-def test_a_service_that_is_off_says_so(service):
+def test_disabled_service_returns_404_with_an_explanation(service):
     api = Api(services=frozenset(SERVICES) - {service})
     of_service = [endpoint for endpoint in ENDPOINTS if endpoint.service == service]
     assert of_service
@@ -102,7 +102,7 @@ def test_a_service_that_is_off_says_so(service):
         assert "webserver.conf" in answer.text
 
 
-def test_the_other_services_are_not_off(api):
+def test_enabled_service_works_while_others_are_disabled(api):
     api = Api(services=frozenset({"alarms"}))
     assert api.get("/api/v1/alarms").status_code == 200
     assert api.get("/api/v1/healthz").status_code == 200
@@ -117,12 +117,12 @@ def test_the_other_services_are_not_off(api):
         {"Authorization": "bearer key of reader"},
     ],
 )
-def test_a_key_comes_in_a_header(api, headers):
+def test_api_key_is_accepted_in_a_header(api, headers):
     [found] = api.get("/api/v1/me", None, headers=headers).json["data"]
     assert (found["name"], found["roles"], found["via"]) == ("some-reader", ["reader"], "authkey")
 
 
-def test_a_key_comes_in_the_query(api):
+def test_api_key_is_accepted_in_the_query(api):
     assert api.get("/api/v1/alarms?authkey=key%20of%20reader", None).status_code == 200
 
 
@@ -147,7 +147,7 @@ def test_the_key_of_a_disabled_user_is_refused(api):
     assert api.get("/api/v1/alarms", None, headers={"X-Canopsis-Authkey": "a key"}).status_code == 401
 
 
-def test_a_key_may_less_than_its_user(api):
+def test_api_key_can_have_fewer_rights_than_its_user(api):
     keys = [AuthKey("wall", sha256("wall"), role="reader"), AuthKey("more", sha256("more"), role="admin")]
     api.database.users["ann"] = User(name="ann", roles=["operator"], authkeys=keys)
     for key, may_act in (("wall", False), ("more", True)):
@@ -159,7 +159,7 @@ def test_a_key_may_less_than_its_user(api):
     assert api.post("/api/v1/events", event(), None, headers={"X-Canopsis-Authkey": "wall"}).status_code == 403
 
 
-def test_a_key_ends(api):
+def test_expired_api_key_is_rejected(api):
     api.database.users["ann"] = User(name="ann", authkeys=[AuthKey("wall", sha256("wall"), until=NOW + 60)])
     asked = {"X-Canopsis-Authkey": "wall"}
     assert api.get("/api/v1/me", None, headers=asked).status_code == 200
@@ -169,40 +169,40 @@ def test_a_key_ends(api):
     assert "the key wall of ann has expired" in answer.json["detail"]
 
 
-def test_who_has_a_key_is_asked_once_in_a_few_seconds(api):
+def test_api_key_lookup_is_cached(api):
     for _ in range(5):
         assert api.get("/api/v1/alarms").status_code == 200
     assert len(api.database.calls_of(users.by_key)) == 1
 
 
-def test_events_still_come_in_while_the_database_is_away(api):
+def test_events_are_accepted_while_the_database_is_unavailable(api):
     assert api.post("/api/v1/events", event(), "operator").status_code == 202
     api.database.away = "gone"
     assert api.post("/api/v1/events", event(), "operator").status_code == 202
     assert api.get("/api/v1/alarms", "operator").status_code == 503
 
 
-def test_an_unknown_key_while_the_database_is_away_is_not_called_wrong(api):
+def test_uncached_key_returns_503_while_the_database_is_unavailable(api):
     api.database.away = "gone"
     answer = api.get("/api/v1/alarms", "reader")
     assert answer.status_code == 503
     assert int(answer.headers["Retry-After"]) > 0
 
 
-def test_a_provider_that_is_off_lets_nobody_in():
+def test_api_key_is_rejected_when_its_provider_is_disabled():
     api = Api(providers=("local",))
     assert api.get("/api/v1/alarms").status_code == 401
 
 
 @pytest.mark.parametrize("path", ["/api/v1/nothing", "/api/v2/alarms", "/admin", "/api/v1/", "/api"])
-def test_an_unknown_address_is_a_problem_document(api, path):
+def test_unknown_path_returns_a_problem_document(api, path):
     answer = api.get(path)
     assert answer.status_code == (200 if path == "/api/v1/" else 404)
     assert answer.mimetype == ("application/json" if path == "/api/v1/" else "application/problem+json")
 
 
 @pytest.mark.parametrize("path", ["/", "/api/v1"])
-def test_an_index_names_every_call(api, path):
+def test_index_lists_every_endpoint(api, path):
     answer = api.get(path, None)
     assert answer.status_code == 200
     found = {(each["method"], each["path"]) for each in answer.json["data"]}
@@ -222,20 +222,20 @@ def test_an_index_names_every_call(api, path):
         ("GET", "/api/v1/dead_letters", "/api/v1/dead-letters"),
     ],
 )
-def test_an_address_of_another_version_is_told_the_right_one(api, method, path, right):
+def test_path_with_a_wrong_api_version_suggests_the_correct_path(api, method, path, right):
     answer = api.call(method, path)
     assert (answer.status_code, answer.json["allowed"]) == (404, right)
     assert f"did you mean {right}?" in answer.json["detail"]
 
 
 @pytest.mark.parametrize("path", ["/admin", "/api/v1/nothing", "/favicon.ico", "/" + "a" * 5000])
-def test_an_address_that_is_like_none_is_told_the_index(api, path):
+def test_path_without_a_close_match_points_to_the_index(api, path):
     answer = api.get(path)
     assert (answer.status_code, answer.json["allowed"]) == (404, "GET /api/v1 lists all paths")
 
 
 @pytest.mark.parametrize("method", ["PUT", "DELETE", "PATCH", "OPTIONS"])
-def test_a_wrong_method_names_the_right_ones(api, method):
+def test_unsupported_method_returns_405_with_the_allowed_methods(api, method):
     answer = api.call(method, "/api/v1/events")
     assert answer.status_code == 405
     assert answer.json["allowed"] == "GET, POST"
@@ -247,7 +247,7 @@ def test_a_slash_at_the_end_does_not_matter(api):
 
 
 @pytest.mark.parametrize("path", ["/api/v1/healthz", "/api/v1/alarms", "/api/v1/alarms/none", "/nothing"])
-def test_every_answer_has_the_security_headers(api, path):
+def test_every_response_has_the_security_headers(api, path):
     headers = api.get(path).headers
     assert headers["X-Content-Type-Options"] == "nosniff"
     assert headers["X-Frame-Options"] == "DENY"
@@ -255,7 +255,7 @@ def test_every_answer_has_the_security_headers(api, path):
     assert "default-src 'none'" in headers["Content-Security-Policy"]
 
 
-def test_a_bug_is_a_problem_without_a_traceback(api):
+def test_unhandled_exception_returns_a_problem_document_without_a_traceback(api):
     def broken(_alarm_id: str):
         raise ZeroDivisionError("inner workings")
 
@@ -275,7 +275,7 @@ def test_a_request_is_logged_without_its_key(caplog):
     assert "key" not in caplog.text
 
 
-def test_the_name_of_the_user_goes_with_an_action(api):
+def test_action_records_the_user_as_its_author(api):
     api.database.documents["a1"] = alarm()
     api.post("/api/v1/alarms/a1/ack", role="operator")
     assert api.broker.events[0]["author"] == "some-operator"

@@ -29,7 +29,7 @@ def that_keeps_answers():
     return api
 
 
-def test_the_same_request_is_done_once_for_each_user(api):
+def test_repeated_request_is_executed_once_per_user(api):
     first, again, other = (
         api.post(EVENTS, event(), role, headers={"Idempotency-Key": "k"}) for role in ("operator", "operator", "admin")
     )
@@ -38,7 +38,7 @@ def test_the_same_request_is_done_once_for_each_user(api):
     assert len(api.broker.events) == 2
 
 
-def test_another_request_under_the_key_is_refused(api):
+def test_reusing_a_key_for_a_different_request_is_rejected(api):
     headers = {"Idempotency-Key": "k"}
     api.post(EVENTS, event(), headers=headers)
     assert api.post(EVENTS, event(state=0), headers=headers).status_code == 422
@@ -47,25 +47,25 @@ def test_another_request_under_the_key_is_refused(api):
     assert len(api.broker.events) == 1
 
 
-def test_a_request_that_is_not_answered_yet_is_not_done_again(api):
+def test_duplicate_of_a_request_in_progress_returns_409(api):
     api.database.answers[idempotency_keys.begin] = lambda _key, digest, _now: StoredResponse(digest)
     answer = api.post(EVENTS, event(), headers={"Idempotency-Key": "k"})
     assert (answer.status_code, answer.headers["Retry-After"]) == (409, "2")
     assert api.broker.events == []
 
 
-def test_what_failed_is_done_anew(api):
+def test_key_of_a_failed_request_can_be_reused(api):
     headers = {"Idempotency-Key": "k"}
     assert api.post(EVENTS, event(state=9), headers=headers).status_code == 400
     assert api.post(EVENTS, event(), headers=headers).status_code == 202
 
 
-def test_a_request_without_a_key_costs_nothing(api):
+def test_request_without_a_key_skips_the_idempotency_store(api):
     api.post(EVENTS, event())
     assert api.database.calls_of(idempotency_keys.begin) == []
 
 
-def test_the_secret_of_a_new_key_is_not_kept(api):
+def test_api_key_creation_is_not_saved_in_the_idempotency_store(api):
     headers = {"Idempotency-Key": "k"}
     api.post("/api/v1/keys", {"id": "wall", "user": "nobody"}, headers=headers)
     assert api.post("/api/v1/tables", {"id": ""}, headers=headers).status_code == 400

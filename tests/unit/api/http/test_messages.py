@@ -35,7 +35,7 @@ def backend() -> Backend:
 
 
 @given(EVENTS)
-def test_one_event_travels_under_its_own_key(raw):
+def test_single_event_is_published_with_its_own_routing_key(raw):
     taken = event_intake.validate_events([raw], backend()).taken
     [message] = event_intake.messages(taken)
     assert message.routing_key == routing_key(normalise(raw, NOW))
@@ -43,7 +43,7 @@ def test_one_event_travels_under_its_own_key(raw):
 
 
 @given(st.lists(EVENTS, min_size=2, max_size=8))
-def test_a_list_keeps_its_order_and_its_key_fits(raws):
+def test_batch_keeps_its_order_and_has_a_bounded_routing_key(raws):
     taken = event_intake.validate_events(raws, backend()).taken
     messages = list(event_intake.messages(taken))
     found = [each for message in messages for each in msgspec.json.decode(message.body)]
@@ -54,13 +54,13 @@ def test_a_list_keeps_its_order_and_its_key_fits(raws):
 
 
 @given(EVENTS, st.integers(2, 5))
-def test_equal_events_travel_under_the_key_of_each(raw, count):
+def test_batch_of_identical_events_keeps_their_routing_key(raw, count):
     taken = event_intake.validate_events([raw] * count, backend()).taken
     assert {message.routing_key for message in event_intake.messages(taken)} == {routing_key(taken[0].event)}
 
 
 @given(EVENTS)
-def test_what_is_published_is_accepted_again(raw):
+def test_published_event_passes_validation_unchanged(raw):
     [first] = event_intake.validate_events([raw], backend()).taken
     [second] = event_intake.validate_events([first.raw], backend()).taken
     assert second.raw == first.raw
@@ -68,7 +68,7 @@ def test_what_is_published_is_accepted_again(raw):
 
 
 @given(st.lists(EVENTS, min_size=1, max_size=5), st.integers(0, 4))
-def test_one_bad_event_anywhere_and_nothing_of_an_atomic_request_is_published(raws, place):
+def test_atomic_request_with_one_invalid_event_publishes_nothing(raws, place):
     place %= len(raws)
     site = backend()
     with pytest.raises(RequestError) as refused:

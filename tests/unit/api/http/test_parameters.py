@@ -40,7 +40,7 @@ def read(*pairs: tuple[str, str]) -> dict[str, Any]:
     return values | {"sort": found.paging.sort, "limit": found.paging.limit, "start": found.paging.skip}
 
 
-def test_what_is_not_given_has_its_default():
+def test_omitted_parameters_use_their_defaults():
     found = read()
     assert found["which"] == "open"
     assert found["sort"] == "-created"
@@ -74,11 +74,11 @@ def test_what_is_not_given_has_its_default():
         ("start", "100000", 100_000),
     ],
 )
-def test_a_good_value_is_read(name, text, value):
+def test_valid_value_is_parsed(name, text, value):
     assert read((name, text))[name] == value
 
 
-def test_several_values_may_come_in_several_parameters():
+def test_repeated_list_parameter_is_merged():
     assert read(("state", "1,2"), ("state", "3"))["state"] == [1, 2, 3]
 
 
@@ -122,7 +122,7 @@ def test_several_values_may_come_in_several_parameters():
         ("start", "100001"),
     ],
 )
-def test_a_wrong_value_is_refused_by_name(name, text):
+def test_invalid_value_is_rejected_naming_the_parameter(name, text):
     with pytest.raises(InputError) as refused:
         read((name, text))
     assert refused.value.field == name
@@ -137,7 +137,7 @@ def test_an_unknown_parameter_is_refused_and_the_known_ones_are_named():
     assert "limit" in refused.value.allowed
 
 
-def test_where_there_are_no_parameters_the_error_says_so():
+def test_endpoint_without_parameters_rejects_any_parameter():
     with pytest.raises(InputError, match="none"):
         arguments.read(None, MultiDict([("limit", "1")]), NOW)
 
@@ -148,12 +148,12 @@ def test_a_parameter_given_twice_is_refused():
     assert (refused.value.field, refused.value.allowed) == ("limit", "one value")
 
 
-def test_the_key_may_stand_in_any_query():
+def test_authkey_is_allowed_in_any_query():
     assert read(("authkey", "secret"))["limit"] == 50
 
 
 @given(st.sampled_from(list(arguments.parameters_of(Wanted).values())), st.text(max_size=40))
-def test_no_text_raises_anything_but_its_own_error(parameter, text):
+def test_arbitrary_text_raises_only_input_error(parameter, text):
     try:
         read((parameter.name, text))
     except InputError as refused:
@@ -161,7 +161,7 @@ def test_no_text_raises_anything_but_its_own_error(parameter, text):
 
 
 @given(st.floats(min_value=0, max_value=2.5e11, allow_nan=False), st.sampled_from("smhd"), st.integers(0, 10_000))
-def test_before_now_is_that_much_before_now(now, unit, number):
+def test_relative_time_is_subtracted_from_now(now, unit, number):
     span = number * {"s": 1, "m": 60, "h": 3600, "d": 86400}[unit]
     if span <= now:
         assert parameters.read_moment(f"-{number}{unit}", now) == pytest.approx(now - span)
@@ -170,7 +170,7 @@ def test_before_now_is_that_much_before_now(now, unit, number):
             parameters.read_moment(f"-{number}{unit}", now)
 
 
-def test_a_plus_that_became_a_blank_is_told():
+def test_unescaped_plus_in_a_timestamp_gets_an_encoding_hint():
     with pytest.raises(InputError, match="write \\+ as %2B in a URL"):
         read(("from", "2026-02-28T12:00:00 01:00"))
     for text in ("2026-02-28 12:00", "a b"):

@@ -29,20 +29,20 @@ class TestBreaker:
         clock = [0.0]
         return CircuitBreaker(StoreError, lambda: clock[0]), clock
 
-    def test_it_lets_through_what_works(self):
+    def test_closed_circuit_breaker_allows_calls(self):
         breaker, _ = self.make()
         breaker.check()
         breaker.reset()
         breaker.check()
 
-    def test_it_answers_at_once_with_the_reason(self):
+    def test_open_circuit_breaker_fails_fast_with_the_reason(self):
         breaker, clock = self.make()
         breaker.trip("no primary")
         clock[0] = RETRY_INTERVAL / 2
         with pytest.raises(StoreError, match="no primary"):
             breaker.check()
 
-    def test_after_the_pause_one_asks_again(self):
+    def test_circuit_breaker_allows_one_probe_after_the_retry_interval(self):
         breaker, clock = self.make()
         breaker.trip("no primary")
         clock[0] = RETRY_INTERVAL * 1.1
@@ -50,20 +50,20 @@ class TestBreaker:
         with pytest.raises(StoreError):
             breaker.check()
 
-    def test_what_was_long_ago_holds_nobody_up(self):
+    def test_circuit_breaker_forgets_an_old_failure(self):
         breaker, clock = self.make()
         breaker.trip("no primary")
         clock[0] = FAILURE_TTL + 0.1
         for _ in range(3):
             breaker.check()
 
-    def test_a_good_answer_closes_it(self):
+    def test_reset_closes_the_circuit_breaker(self):
         breaker, _ = self.make()
         breaker.trip("no primary")
         breaker.reset()
         breaker.check()
 
-    def test_of_many_threads_one_asks(self):
+    def test_circuit_breaker_lets_only_one_thread_probe(self):
         breaker, clock = self.make()
         breaker.trip("no primary")
         clock[0] = RETRY_INTERVAL * 1.1
@@ -87,7 +87,7 @@ class TestBreaker:
 class TestSeldom:
     """An outage is a line now and then, not one a request."""
 
-    def test_each_thing_once_in_a_while(self):
+    def test_log_throttle_allows_each_topic_once_per_interval(self):
         clock = [0.0]
         seldom = LogThrottle(5.0, lambda: clock[0])
         assert [seldom.allows("broker") for _ in range(3)] == [True, False, False]
@@ -129,11 +129,11 @@ class TestAccessLog:
             ("", ""),
         ],
     )
-    def test_the_key_is_cut(self, text, shown):
+    def test_api_key_is_masked_in_log_text(self, text, shown):
         assert hide_keys(text) == shown
 
     @pytest.mark.parametrize("name", ["key", "token", "apikey", "access_token"])
-    def test_a_key_under_another_name_is_hidden(self, name):
+    def test_api_key_is_masked_under_any_parameter_name(self, name):
         assert hide_keys(f"GET /api/v1/me?{name}=S3CRET&limit=5") == f"GET /api/v1/me?{name}=***&limit=5"
         assert hide_keys(f"GET /x/{new_key('main', None, None, 0.0)[1]}/y") == "GET /x/***/y"
 
@@ -141,16 +141,16 @@ class TestAccessLog:
         st.text(alphabet=st.characters(whitelist_categories=["Lu", "Ll", "Nd"]), min_size=8, max_size=20),
         st.text(max_size=20),
     )
-    def test_whatever_stands_before_it(self, key, before):
+    def test_api_key_is_masked_after_any_preceding_text(self, key, before):
         assert key not in hide_keys(f"{before.replace(key, '')}&authkey={key}")
 
-    def test_a_line_has_what_was_asked_and_answered(self, tmp_path):
+    def test_access_log_file_records_request_and_response(self, tmp_path):
         config, log = Config(), tmp_path / "access.log"
         config.set("accesslog", str(log))
         self._ask(config)
         self._has_the_line(log.read_text())
 
-    def test_so_has_a_syslog(self):
+    def test_access_log_is_written_to_syslog(self):
         config = Config()
         with socket.socket(type=socket.SOCK_DGRAM) as syslog:
             syslog.bind(("127.0.0.1", 0))

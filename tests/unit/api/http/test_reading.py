@@ -42,7 +42,7 @@ def asked(api: Api, path: str) -> Any:
         ("sort=-timestamp&limit=2&after=3.0/a", {"paging": Paging(0, 2, "-timestamp", after="3.0/a")}),
     ],
 )
-def test_filters_of_events(api, query, facts):
+def test_event_filters_reach_the_database_query(api, query, facts):
     assert asked(api, f"/api/v1/events?{query}") == EventQuery(**{"paging": Paging(0, 50)} | facts)
 
 
@@ -56,7 +56,7 @@ def test_filters_of_events(api, query, facts):
         ("sort=-created", {"paging": Paging(0, 50, "-created")}),
     ],
 )
-def test_filters_of_entities(api, query, facts):
+def test_entity_filters_reach_the_database_query(api, query, facts):
     assert asked(api, f"/api/v1/entities?{query}") == EntityQuery(**{"paging": Paging(0, 50, "_id")} | facts)
 
 
@@ -70,13 +70,13 @@ def test_filters_of_entities(api, query, facts):
         ("from=0&to=86400", {"since": 0.0, "until": 86400.0}),
     ],
 )
-def test_filters_of_dead_letters(api, query, facts):
+def test_dead_letter_filters_reach_the_database_query(api, query, facts):
     expected = DeadLetterQuery(**{"paging": Paging(0, 50, "-received")} | facts)
     assert asked(api, f"/api/v1/dead-letters?{query}") == expected
 
 
 @pytest.mark.parametrize("path", ["events", "entities", "metrics", "dead-letters", "alarms", "status", "me"])
-def test_every_list_names_an_unknown_parameter(api, path):
+def test_every_list_endpoint_rejects_an_unknown_parameter(api, path):
     answer = api.get(f"/api/v1/{path}?colour=red")
     assert (answer.status_code, answer.json["field"], answer.json["value"]) == (400, "colour", "'red'")
 
@@ -84,13 +84,13 @@ def test_every_list_names_an_unknown_parameter(api, path):
 class TestMetrics:
     """``/metrics``."""
 
-    def test_which_there_are(self, api):
+    def test_metrics_are_listed_with_entity_and_unit(self, api):
         api.database.page = Page(1, [{"_id": {"e": "component:a", "m": "load"}, "u": None}])
         answer = api.get("/api/v1/metrics?entity_id=component:a&search=lo&limit=3").json
         assert answer["data"] == [{"entity_id": "component:a", "metric": "load", "unit": None}]
         assert api.database.query == MetricQuery(entity_id="component:a", search="lo", paging=Paging(0, 3, "_id"))
 
-    def test_points_are_pairs(self, api):
+    def test_metric_points_are_time_value_pairs(self, api):
         api.database.points = Series("component:a", "load", None, [(1.0, 0.5), (2.0, 1.5)])
         answer = api.get("/api/v1/metrics/component:a/load").json
         assert answer == {"total": 2, "success": True, "data": [[1.0, 0.5], [2.0, 1.5]]}
@@ -105,7 +105,7 @@ class TestMetrics:
             ("interval=5m&aggregation=max", (NOW - 3600, NOW, 300.0, "max")),
         ],
     )
-    def test_the_window(self, api, query, window):
+    def test_metric_time_window_reaches_the_database_query(self, api, query, window):
         api.database.points = Series("component:a", "load", None, [])
         assert asked(api, f"/api/v1/metrics/component:a/load?{query}") == "component:a"
         [_, _, _, *bounds] = api.database.asked[-1]
@@ -121,7 +121,7 @@ class TestMetrics:
             ("aggregation=median", "aggregation"),
         ],
     )
-    def test_a_wrong_window_is_named(self, api, query, field):
+    def test_invalid_metric_time_window_returns_400(self, api, query, field):
         answer = api.get(f"/api/v1/metrics/component:a/load?{query}")
         assert (answer.status_code, answer.json["field"]) == (400, field)
 
@@ -151,12 +151,12 @@ class TestMetrics:
             ("component:a/100%25", "component:a", "100%"),
         ],
     )
-    def test_any_id_and_name_may_stand_in_a_path(self, api, path, entity, metric):
+    def test_metric_path_supports_special_characters(self, api, path, entity, metric):
         api.database.points = Series(entity, metric, None, [])
         asked(api, f"/api/v1/metrics/{path}")
         assert api.database.asked[-1][1:3] == (entity, metric)
 
-    def test_a_server_that_hides_the_raw_path_still_works(self, api):
+    def test_metric_path_is_parsed_without_a_raw_uri(self, api):
         api.database.points = Series("", "", None, [])
         path = "/api/v1/metrics/resource:a/disk/100%25"
         assert api.get(path, environ_overrides={"RAW_URI": ""}).status_code == 200
@@ -173,7 +173,7 @@ class TestMetrics:
             ("component:%FF/load", "path"),
         ],
     )
-    def test_a_wrong_path_is_named(self, api, path, field):
+    def test_invalid_metric_path_returns_400(self, api, path, field):
         answer = api.get(f"/api/v1/metrics/{path}")
         assert (answer.status_code, answer.json["field"]) == (400, field)
 
@@ -187,13 +187,13 @@ NAMES = st.text(min_size=1, max_size=12).map(lambda text: text.replace("%", "%25
     two=NAMES,
     metric=st.text(min_size=1, max_size=12),
 )
-def test_an_encoded_path_gives_back_id_and_metric(kind, one, two, metric):
+def test_encoded_metric_path_round_trips(kind, one, two, metric):
     entity = f"{kind}:{one}" if kind == "component" else f"{kind}:{one}/{two}"
     assert split_path(f"{quote(entity, safe='')}/{quote(metric, safe='')}") == (entity, metric)
 
 
 @given(st.text(max_size=40))
-def test_no_path_raises_anything_but_its_own_error(path):
+def test_arbitrary_metric_path_raises_only_input_error(path):
     try:
         entity, metric = split_path(path)
     except InputError as refused:
@@ -220,17 +220,17 @@ LETTER: dict[str, Any] = {
 class TestDeadLetters:
     """``/dead-letters``."""
 
-    def test_a_readable_body_is_shown_as_text(self, api):
+    def test_utf8_dead_letter_body_is_returned_as_text(self, api):
         api.database.documents["d1"] = LETTER
         [letter] = api.get("/api/v1/dead-letters/d1").json["data"]
         assert (letter["body"], letter["body_encoding"]) == ('{"a": ', "utf-8")
 
-    def test_another_body_is_shown_in_base64(self, api):
+    def test_binary_dead_letter_body_is_returned_as_base64(self, api):
         api.database.documents["d1"] = LETTER | {"body": b"\xff\x00"}
         [letter] = api.get("/api/v1/dead-letters/d1").json["data"]
         assert (letter["body"], letter["body_encoding"]) == ("/wA=", "base64")
 
-    def test_a_replay_publishes_the_bytes_where_they_came_in(self, api):
+    def test_replay_publishes_the_dead_letter_to_its_original_exchange(self, api):
         api.database.documents["d1"] = LETTER
         answer = api.post("/api/v1/dead-letters/d1/replay")
         assert answer.status_code == 202
@@ -260,12 +260,12 @@ class TestDeadLetters:
             ({"exchange": "canopsis.dead", "headers": {"x-death": "forged"}}, "canopsis.events", "a.b.c"),
         ],
     )
-    def test_a_letter_goes_to_a_door_that_the_web_server_may_open(self, api, letter, exchange, key):
+    def test_replay_uses_an_exchange_that_the_web_server_may_publish_to(self, api, letter, exchange, key):
         api.database.documents["d1"] = LETTER | letter
         assert api.post("/api/v1/dead-letters/d1/replay").status_code == 202
         assert (api.broker.published[0].exchange, api.broker.published[0].routing_key) == (exchange, key)
 
-    def test_what_a_message_cannot_carry_is_left_out(self, api):
+    def test_replay_omits_properties_that_amqp_cannot_carry(self, api):
         strange = "\ufffd" * 255
         headers = {"\\xff" * 255: 1, "good": "é", "large": "x" * 70_000, "late": 1, "CC": "x", "none": None}
         api.database.documents["d1"] = LETTER | {
@@ -283,11 +283,11 @@ class TestDeadLetters:
         )
         assert message.headers == {"good": "é"}
 
-    def test_an_alert_is_no_event(self, api):
+    def test_dead_letter_from_the_alerts_exchange_cannot_be_replayed(self, api):
         api.database.documents["d1"] = LETTER | {"exchange": "canopsis.alerts"}
         assert api.post("/api/v1/dead-letters/d1/replay").status_code == 409
 
-    def test_a_mended_body_takes_the_place_of_the_bytes(self, api):
+    def test_replay_can_replace_the_dead_letter_body(self, api):
         api.database.documents["d1"] = LETTER | {"cut_from_bytes": 20_000_000}
         answer = api.post("/api/v1/dead-letters/d1/replay", {"body": '{"a": "é"}'})
         assert answer.status_code == 202
@@ -295,7 +295,7 @@ class TestDeadLetters:
         [[_, user, mended]] = api.database.calls_of(dead_letters.mark_replayed)
         assert (user, mended) == ("some-admin", True)
 
-    def test_a_letter_can_be_discarded(self, api):
+    def test_dead_letter_can_be_discarded(self, api):
         api.database.documents["d1"] = LETTER
         assert api.post("/api/v1/dead-letters/d1/discard", {"comment": "a test"}).json["data"] == [
             {"_id": "d1", "status": "discarded"}
@@ -307,30 +307,30 @@ class TestDeadLetters:
         ]
         assert api.broker.published == []
 
-    def test_a_letter_of_unknown_origin_goes_to_the_events(self, api):
+    def test_dead_letter_of_unknown_origin_is_replayed_to_the_events_exchange(self, api):
         api.database.documents["d1"] = {"_id": "d1", "body": b"x"}
         api.post("/api/v1/dead-letters/d1/replay")
         assert api.broker.published[0].exchange == "canopsis.events"
 
-    def test_a_replay_that_the_broker_does_not_take_is_not_noted(self, api):
+    def test_failed_replay_is_not_marked_as_replayed(self, api):
         api.database.documents["d1"] = LETTER
         api.broker.away = "gone"
         assert api.post("/api/v1/dead-letters/d1/replay").status_code == 503
         assert api.database.calls_of(dead_letters.mark_replayed) == []
 
-    def test_the_message_id_goes_along(self, api):
+    def test_replay_preserves_the_message_id(self, api):
         api.database.documents["d1"] = LETTER | {"message_id": "m-1"}
         api.post("/api/v1/dead-letters/d1/replay")
         assert api.broker.published[0].message_id == "m-1"
 
-    def test_a_letter_that_is_replayed_after_a_doubtful_answer_is_the_same_message(self, api):
+    def test_retry_of_an_unconfirmed_replay_reuses_the_message_id(self, api):
         api.database.documents["d1"] = LETTER | {"message_id": ""}
         for replays in (None, None, 1):
             api.database.documents["d1"] |= {"replays": replays} if replays else {}
             api.post("/api/v1/dead-letters/d1/replay")
         assert [message.message_id for message in api.broker.published] == ["d1.0", "d1.0", "d1.1"]
 
-    def test_a_letter_that_was_cut_cannot_be_replayed(self, api):
+    def test_truncated_dead_letter_cannot_be_replayed(self, api):
         api.database.documents["d1"] = LETTER | {"cut_from_bytes": 20_000_000}
         assert api.post("/api/v1/dead-letters/d1/replay").status_code == 409
         assert api.broker.published == []
@@ -338,7 +338,7 @@ class TestDeadLetters:
     @pytest.mark.parametrize(
         "path", ["/api/v1/dead-letters/no", "/api/v1/dead-letters/no/replay", "/api/v1/dead-letters/no/discard"]
     )
-    def test_an_unknown_letter_is_a_404(self, api, path):
+    def test_unknown_dead_letter_returns_404(self, api, path):
         answer = api.call("GET" if path.endswith("no") else "POST", path)
         assert (answer.status_code, answer.json["field"]) == (404, "letter_id")
 
@@ -359,15 +359,15 @@ CHAIN = (Process("cleaner", ("Engine_cleaner_events",)), Process("worker", ("Eng
 class TestHealth:
     """``/healthz``, ``/readyz`` and ``/status``."""
 
-    def test_a_process_is_alive_whatever_is_away(self, api):
+    def test_healthz_succeeds_without_broker_and_database(self, api):
         api.broker.away = api.database.away = "gone"
         assert api.get("/api/v1/healthz", None).status_code == 200
 
-    def test_ready_when_both_answer(self, api):
+    def test_readyz_succeeds_when_broker_and_database_respond(self, api):
         assert api.get("/api/v1/readyz", None).json["data"] == [{"status": "ready"}]
 
     @pytest.mark.parametrize("away", [("broker",), ("database",), ("database", "broker")])
-    def test_not_ready_names_what_is_away_and_not_why(self, api, away):
+    def test_readyz_names_unavailable_servers_without_error_details(self, api, away):
         names = {"broker": "rabbitmq-server", "database": "mongodb"}
         for each in away:
             getattr(api, each).away = "secret reason"
@@ -377,7 +377,7 @@ class TestHealth:
         assert "Retry-After" in answer.headers
         assert "secret reason" not in answer.text
 
-    def test_the_servers_are_asked_once_a_second(self, api):
+    def test_server_checks_are_cached_for_a_second(self, api):
         clock = [0.0]
         ready = readiness.Readiness(api.app.extensions["canopsis"].backend, clock=lambda: clock[0])
         assert not any(server.error for server in ready.servers())
@@ -409,7 +409,7 @@ class TestHealth:
             ("rabbitmq-server", "3.10.8", True),
         ]
 
-    def test_status_answers_while_the_servers_are_away(self, api):
+    def test_status_responds_while_the_servers_are_unavailable(self, api):
         assert api.get("/api/v1/me", "reader").status_code == 200
         api.broker.away = api.database.away = "gone"
         [found] = api.get("/api/v1/status", "reader").json["data"]
@@ -417,11 +417,11 @@ class TestHealth:
         assert [server["error"] for server in found["servers"]] == ["gone", "gone"]
         assert found["engines"] == []
 
-    def test_no_engine_is_not_healthy(self, api):
+    def test_status_is_unhealthy_without_engines(self, api):
         assert api.get("/api/v1/status").json["data"][0]["healthy"] is False
 
 
-def test_what_bson_has_and_json_has_not_is_written():
+def test_bson_types_are_encoded_as_json():
     moment = datetime(2026, 1, 1, tzinfo=UTC)
     found = encode([Int64(5), Binary(b"ab"), b"ab", ObjectId("0" * 24), moment, float("nan")])
     assert found == b'[5,"YWI=","YWI=","000000000000000000000000","2026-01-01T00:00:00Z",null]'

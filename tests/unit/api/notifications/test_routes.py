@@ -63,7 +63,7 @@ def test_a_rule_is_shown_without_its_secrets(api, stored):
     assert api.get(f"{PATH}/old", "reader").json["data"][0]["settings"] == {"url": MASK}
 
 
-def test_what_cannot_be_used_is_refused_without_its_secrets(api):
+def test_invalid_rule_is_rejected_without_leaking_its_secrets(api):
     answer = api.post(PATH, rule(settings=SETTINGS | {"headers": {"Host": "S3CRET"}}))
     assert (answer.status_code, answer.json["field"]) == (400, "settings.headers.Host")
     assert "S3CRET" not in answer.text
@@ -76,7 +76,7 @@ def test_a_rule_that_the_database_cannot_hold_is_refused(api):
     assert api.database.calls_of(notification_rules_routes.RULES.put) == []
 
 
-def test_a_trial_tells_who_would_be_told_what(api, stored):
+def test_dry_run_previews_notifications_without_sending_them(api, stored):
     stored += [rule("stored"), rule("other", pattern={"component": "db"}), rule("replaced", on=["ack"])]
     new = [rule("replaced", body="{{ output }}"), rule("bad", body="{{ nothing }}")]
     told = api.post(f"{PATH}/try", {"alarm_ids": ["a1"], "rules": new}, "operator").json["data"]
@@ -95,13 +95,13 @@ def test_a_trial_tells_who_would_be_told_what(api, stored):
 
 
 @pytest.mark.usefixtures("stored")
-def test_a_rule_is_checked_without_any_alarm(api):
+def test_dry_run_validates_a_rule_without_alarms(api):
     assert api.post(f"{PATH}/try", {"rules": [rule()]}, "operator").json["data"] == []
     answer = api.post(f"{PATH}/try", {"rules": [rule(on=["opened", "cloesd"])]}, "operator")
     assert (answer.status_code, answer.json["field"]) == (400, "on[1]")
 
 
-def test_a_test_message_goes_by_the_outbox(api, stored):
+def test_rule_test_message_is_queued_in_the_outbox(api, stored):
     stored.append(rule())
     answer = api.post(f"{PATH}/r/test")
     ((write,),) = api.database.calls_of(notifications.add)
@@ -112,7 +112,7 @@ def test_a_test_message_goes_by_the_outbox(api, stored):
     assert api.post(f"{PATH}/r/test", role="operator").status_code == 403
 
 
-def test_a_test_message_goes_to_all_that_the_addresses_mean_now(api, stored):
+def test_rule_test_message_goes_to_all_current_recipients(api, stored):
     stored.append({"id": "ops", "pattern": {"state": 2}, "to": ["chat", "rota:ops", "rota:ops/2"]})
     stored.append({"id": "void", "pattern": {"state": 2}, "to": ["rota:ops/2", "alarm:team"]})
     queued = api.post(f"{PATH}/ops/test").json["data"]
@@ -124,7 +124,7 @@ def test_a_test_message_goes_to_all_that_the_addresses_mean_now(api, stored):
     assert "nobody is on call for rota:ops/2; alarm:team names nobody" in answer.json["detail"]
 
 
-def test_the_kinds_of_notifiers_tell_their_settings(api):
+def test_notifier_kinds_are_listed_with_their_settings_schemas(api):
     found = {each["kind"]: each["settings"] for each in api.get("/api/v1/notifiers", "reader").json["data"]}
     assert set(found) == set(notifiers().things)
     assert "url" in found["webhook"]["$defs"]["WebhookSettings"]["properties"]

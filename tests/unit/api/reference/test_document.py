@@ -25,7 +25,7 @@ def as_served(api):
     return found
 
 
-def test_every_route_of_the_application_is_in_it(api, served):
+def test_document_lists_every_route(api, served):
     shown = {endpoint.path: endpoint.shown_path for endpoint in ENDPOINTS}
     routes = {
         (shown[rule.rule], method.lower())
@@ -39,31 +39,31 @@ def test_every_route_of_the_application_is_in_it(api, served):
     assert len(routes) > 20
 
 
-def test_it_lists_the_parameters_that_the_handlers_read(served):
+def test_document_lists_the_query_parameters_of_handlers(served):
     names = {each["name"] for each in served["paths"]["/api/v1/alarms"]["get"]["parameters"]}
     assert {"show", "state", "search", "sort", "limit", "after"} <= names
 
 
-def test_every_segment_of_a_path_is_a_parameter(served):
+def test_every_path_placeholder_is_declared_as_a_parameter(served):
     for path, calls in served["paths"].items():
         for call in calls.values():
             named = {each["name"] for each in call["parameters"] if each["in"] == "path"}
             assert named == set(re.findall(r"{(\w+)}", path))
 
 
-def test_every_call_has_its_own_id_a_summary_and_answers(served):
+def test_every_operation_has_a_unique_id_a_summary_and_responses(served):
     calls = [call for calls in served["paths"].values() for call in calls.values()]
     assert len({call["operationId"] for call in calls}) == len(calls)
     assert all(call["summary"] and call["responses"] for call in calls)
     assert all(call["responses"].keys() & {"200", "201", "202", "207", "303"} for call in calls)
 
 
-def test_roles_are_in_it(served):
+def test_operations_declare_their_required_role(served):
     assert served["paths"]["/api/v1/events"]["post"]["x-role"] == "operator"
     assert served["paths"]["/api/v1/healthz"]["get"]["security"] == []
 
 
-def test_every_reference_leads_somewhere(served):
+def test_every_schema_reference_resolves(served):
     references: list[str] = []
 
     def walk(node: object):
@@ -81,20 +81,20 @@ def test_every_reference_leads_somewhere(served):
         assert reference.removeprefix("#/components/schemas/") in served["components"]["schemas"]
 
 
-def test_the_schema_of_an_event_shows_what_is_sent_not_what_is_computed(served):
+def test_event_schema_omits_computed_fields(served):
     properties = served["components"]["schemas"]["Event"]["properties"]
     assert {"connector", "component", "state", "perf_data", "perf_data_array", "event_type"} <= set(properties)
     assert "entity_id" not in properties
 
 
-def test_making_it_twice_gives_the_same():
+def test_document_generation_is_deterministic():
     assert document(ENDPOINTS, {}) == document(ENDPOINTS, {})
 
 
 PAGES = "".join(path.read_text() for path in [ROOT / "docs" / "api.md", *sorted(ROOT.glob("docs/api/*.md"))])
 
 
-def test_the_manual_names_no_call_that_is_not_there():
+def test_manual_mentions_only_existing_endpoints():
     named = re.findall(r"`([A-Z]+ /[^`?]*)", PAGES)
     run = [f"{verb.upper()} /api/v1/{path}" for verb, path in re.findall(r"(?m)^(get|post) '?([^\s?']+)", PAGES)]
     assert named
@@ -124,7 +124,7 @@ def schemas(node: object) -> Iterator[dict[str, Any]]:
 
 
 @pytest.mark.full
-def test_every_schema_is_one_and_has_its_own_defaults_and_examples(served):
+def test_every_schema_is_valid_and_accepts_its_defaults_and_examples(served):
     found = list(schemas(served))
     assert len(found) > 200
     for schema in found:
@@ -136,7 +136,7 @@ def test_every_schema_is_one_and_has_its_own_defaults_and_examples(served):
     assert validator(example["schema"]).is_valid(example["example"])
 
 
-def test_every_answer_says_what_its_data_are(served):
+def test_every_success_response_has_a_typed_data_schema(served):
     answers = [
         (f"{method} {path}", content["schema"])
         for path, calls in served["paths"].items()
@@ -148,13 +148,13 @@ def test_every_answer_says_what_its_data_are(served):
     assert [call for call, schema in answers if schema.get("properties") == {"data": {"items": {}}}] == []
 
 
-def test_the_document_itself_is_no_envelope(served):
+def test_openapi_document_matches_its_own_response_schema(served):
     told = served["paths"]["/api/v1/openapi.json"]["get"]["responses"]["200"]["content"]["application/json"]
     assert validator(told["schema"]).is_valid(served)
 
 
 @pytest.mark.parametrize("status", ["400", "414", "431", "500"])
-def test_every_call_may_be_refused_by_the_server_itself(served, status):
+def test_every_operation_documents_the_generic_http_errors(served, status):
     for calls in served["paths"].values():
         for call in calls.values():
             assert "application/problem+json" in call["responses"][status]["content"]
@@ -184,7 +184,7 @@ REFUSED: list[dict[str, Any]] = [
 
 
 @pytest.mark.parametrize("facts", REFUSED, ids=str)
-def test_what_the_code_refuses_the_schema_of_an_event_refuses(api, facts):
+def test_event_schema_rejects_events_that_the_api_rejects(api, facts):
     sent = event(**facts)
     assert api.post("/api/v1/events", sent).status_code == 400
     assert not EVENT.is_valid(sent)
@@ -206,7 +206,7 @@ def test_what_the_code_refuses_the_schema_of_an_event_refuses(api, facts):
     ],
     ids=str,
 )
-def test_what_the_code_takes_without_a_word_the_schema_takes(facts):
+def test_event_schema_accepts_events_that_normalise_without_warnings(facts):
     sent = event(**facts)
     assert normalise(sent, NOW).warnings == []
     assert list(EVENT.iter_errors(sent)) == []
@@ -233,19 +233,19 @@ def each_of(table: list[tuple[str, list[str]]]) -> list[tuple[str, str]]:
 
 
 @pytest.mark.parametrize(("name", "text"), each_of(WRONG))
-def test_what_the_code_refuses_the_schema_of_a_parameter_refuses(name, text):
+def test_parameter_schema_rejects_values_that_the_parser_rejects(name, text):
     with pytest.raises((ValueError, OverflowError)):
         PARAMETERS[name].read(text, NOW)
     assert not validator(dict(PARAMETERS[name].schema)).is_valid(text)
 
 
 @pytest.mark.parametrize(("name", "text"), each_of(RIGHT))
-def test_what_the_code_takes_the_schema_of_a_parameter_takes(name, text):
+def test_parameter_schema_accepts_values_that_the_parser_accepts(name, text):
     PARAMETERS[name].read(text, NOW)
     assert validator(dict(PARAMETERS[name].schema)).is_valid(text)
 
 
-def test_a_rule_tells_what_each_of_its_fields_means_and_which_type_has_it(served):
+def test_rule_schemas_describe_each_field_and_the_rule_types_that_use_it(served):
     schemas = served["components"]["schemas"]
     for name in ("FilterRule", "NotificationRule", "Mapper", "Table", "Role", "Set", "Lookup", "Tags"):
         told = {field: schema.get("description") for field, schema in schemas[name]["properties"].items()}

@@ -37,13 +37,13 @@ def write(prefix: Prefix, name: str, content: str):
     prefix.etc(name).write_text(content)
 
 
-def test_the_application_is_made_without_any_server(prefix):
+def test_application_starts_without_broker_and_database(prefix):
     client = webserver.make(prefix).test_client()
     assert client.get("/api/v1/healthz").status_code == 200
     assert client.get("/api/v1/alarms").status_code == 401
 
 
-def test_it_follows_the_file(prefix):
+def test_application_uses_the_settings_in_webserver_conf(prefix):
     write(
         prefix,
         "webserver.conf",
@@ -58,7 +58,7 @@ def test_it_follows_the_file(prefix):
     assert [type(each) for each in site.providers] == [AuthKeys]
 
 
-def test_it_uses_the_outbound_proxy_of_the_host(prefix, request):
+def test_application_uses_the_outbound_proxy_of_the_host(prefix, request):
     request.addfinalizer(lambda: set_site_proxy(NO_PROXY))
     write(prefix, "proxy.conf", "[proxy]\nurl=http://127.0.0.1:3\n")
     with mock.patch.dict(os.environ):
@@ -66,7 +66,7 @@ def test_it_uses_the_outbound_proxy_of_the_host(prefix, request):
     assert site_proxy().url == "http://127.0.0.1:3"
 
 
-def test_the_processes_are_those_of_the_chain(prefix):
+def test_expected_processes_are_read_from_the_engine_chain(prefix):
     assert webserver.chain(prefix) == (
         Process("cleaner", ("Engine_cleaner_events", "Engine_dead_letters")),
         Process("worker", ("Engine_alarm.00", "Engine_alarm.01", "Engine_alarm.02"), 3),
@@ -74,7 +74,7 @@ def test_the_processes_are_those_of_the_chain(prefix):
 
 
 @pytest.mark.parametrize("content", [None, "[engine:party]\n", "nonsense"])
-def test_a_host_without_a_chain_takes_it_as_noted_and_serves(prefix, content):
+def test_application_serves_without_a_usable_engine_chain_file(prefix, content):
     if content is None:
         prefix.etc("amqp2engines.conf").unlink()
     else:
@@ -84,13 +84,13 @@ def test_a_host_without_a_chain_takes_it_as_noted_and_serves(prefix, content):
 
 
 @pytest.mark.parametrize("name", ["amqp.conf", "storage.conf", "webserver.conf"])
-def test_a_missing_file_is_named(prefix, name):
+def test_missing_config_file_is_named_in_the_error(prefix, name):
     prefix.etc(name).unlink()
     with pytest.raises(ConfigError, match=name):
         webserver.make(prefix)
 
 
-def test_gunicorn_ends_with_the_reason(prefix, monkeypatch):
+def test_invalid_config_exits_with_the_reason(prefix, monkeypatch):
     monkeypatch.setenv("CANOPSIS_PREFIX", str(prefix.path))
     assert webserver.application().test_client().get("/api/v1/healthz").status_code == 200
     write(prefix, "webserver.conf", "[session]\nsecret=s\nlifetime=for ever\n")
@@ -98,7 +98,7 @@ def test_gunicorn_ends_with_the_reason(prefix, monkeypatch):
         webserver.application()
 
 
-def test_without_a_prefix_gunicorn_ends_with_the_reason(monkeypatch):
+def test_missing_prefix_exits_with_the_reason(monkeypatch):
     monkeypatch.delenv("CANOPSIS_PREFIX", raising=False)
     with pytest.raises(SystemExit, match="CANOPSIS_PREFIX"):
         webserver.application()

@@ -41,7 +41,7 @@ def text_of_the_page(api):
     return api.get(PAGE, None).get_data(as_text=True)
 
 
-def test_it_shows_each_call_with_a_line_that_does_it(api, text):
+def test_page_shows_each_endpoint_with_a_curl_example(api, text):
     for endpoint in api.endpoints:
         assert f"<b>{endpoint.method}</b> <code>{endpoint.shown_path}</code>" in text
         for parameter in endpoint.parameters:
@@ -49,7 +49,7 @@ def test_it_shows_each_call_with_a_line_that_does_it(api, text):
     assert "curl -X POST -H &#34;X-Canopsis-Authkey: $KEY&#34; -H &#39;Content-Type: application/json&#39;" in text
 
 
-def test_every_link_leads_somewhere(api, text):
+def test_every_link_resolves(api, text):
     found = Found(text)
     assert len(found.ids) == len(set(found.ids))
     assert {link[1:] for link in found.links if link.startswith("#")} <= set(found.ids)
@@ -58,7 +58,7 @@ def test_every_link_leads_somewhere(api, text):
         assert link.startswith("#") or api.get(link, "reader").status_code == 200
 
 
-def test_it_needs_no_script_and_may_have_none(api, text):
+def test_page_has_no_scripts_and_its_csp_forbids_them(api, text):
     found = Found(text)
     assert not found.tags & {"script", "style", "iframe"}
     assert found.inline == []
@@ -75,7 +75,7 @@ def test_it_needs_no_script_and_may_have_none(api, text):
         (None, 200),
     ],
 )
-def test_a_browser_is_led_there_where_the_console_is_off(accept, status):
+def test_browser_is_redirected_to_the_reference_when_the_console_is_disabled(accept, status):
     answer = Api(services=frozenset(SERVICES) - {"console"}).get(
         "/", None, headers={"Accept": accept} if accept else {}
     )

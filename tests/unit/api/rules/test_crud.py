@@ -47,7 +47,7 @@ def stored(api):
     return found
 
 
-def test_a_rule_is_made(api, stored):
+def test_post_creates_a_rule(api, stored):
     whole = rule(start="2026-05-01T00:00:00Z", description="why")
     answer = api.post(PATH, whole)
     assert (answer.status_code, answer.headers["Location"]) == (201, f"{PATH}/r")
@@ -68,7 +68,7 @@ def test_a_rule_is_made(api, stored):
         ),
     ],
 )
-def test_a_rule_that_cannot_be_used_is_refused(api, sent, field, allowed):
+def test_invalid_rule_is_rejected(api, sent, field, allowed):
     answer = api.post(PATH, sent)
     assert (answer.status_code, answer.json["field"]) == (400, field)
     assert allowed in answer.json["allowed"]
@@ -82,7 +82,7 @@ def test_a_rule_that_the_database_cannot_hold_is_refused(api, value, field):
 
 
 @pytest.mark.usefixtures("stored")
-def test_a_large_table_is_taken(api):
+def test_large_lookup_table_is_accepted(api):
     rows = {f"host{number}": {"team": "x" * 50} for number in range(2000)}
     assert api.post("/api/v1/tables", {"id": "t", "rows": rows}).status_code == 201
     assert api.post("/api/v1/tables", {"id": "t", "rows": [1]}).json["field"] == "rows"
@@ -95,7 +95,7 @@ class TestTrial:
         found: list[Any] = answer.json["data"]
         return found
 
-    def test_given_rules_stand_beside_stored_ones(self, api, stored):
+    def test_dry_run_combines_submitted_and_stored_rules(self, api, stored):
         tag = {"type": "tags", "add": ["seen"]}
         stored["event-filter"] += [rule("stored", "enrich", actions=[tag], priority=1), rule("replaced")]
         new = rule("replaced", "break", priority=2)
@@ -106,7 +106,7 @@ class TestTrial:
         (alone,) = self.tried(api, rules=[rule("only")], events=[event()], alone=True)
         assert (alone["outcome"], alone["reason"], len(alone["trail"])) == ("dropped", "type drop", 1)
 
-    def test_tables_are_tried_too(self, api, stored):
+    def test_dry_run_uses_submitted_lookup_tables(self, api, stored):
         stored["table"].append({"id": "t", "rows": {"web1": {"team": "old"}}})
         lookup = {"type": "lookup", "table": "t", "key": "{{ component }}", "fields": {"team": "infos.team"}}
         found = self.tried(
@@ -117,12 +117,12 @@ class TestTrial:
         )
         assert found[0]["event"]["extra"]["infos"] == {"team": "new"}
 
-    def test_a_stored_event(self, api, stored):
+    def test_dry_run_accepts_the_id_of_a_stored_event(self, api, stored):
         assert stored["event-filter"] == []
         (told,) = self.tried(api, event_ids=["e9"])
         assert (told["outcome"], told["event"]["_id"], told["event"]["component"]) == ("forwarded", "e9", "stored")
 
-    def test_a_database_without_rules(self, api, stored):
+    def test_dry_run_works_without_stored_rules(self, api, stored):
         api.database.answers[rules.changed] = lambda _kinds, _known: None
         assert self.tried(api, events=[event()])[0]["trail"] == []
         assert stored["event-filter"] == []
@@ -139,11 +139,11 @@ class TestTrial:
             ({"nothing": 1}, "nothing"),
         ],
     )
-    def test_what_cannot_be_tried(self, api, sent, field):
+    def test_dry_run_rejects_invalid_input(self, api, sent, field):
         answer = api.post(f"{PATH}/try", sent, "operator")
         assert (answer.status_code, answer.json["field"]) == (400, field)
 
-    def test_time_is_that_of_the_request(self, api, stored):
+    def test_dry_run_evaluates_rules_at_the_time_of_the_request(self, api, stored):
         stored["event-filter"].append(rule(start=datetime.fromtimestamp(NOW + 60, UTC)))
         assert self.tried(api, events=[event()])[0]["outcome"] == "forwarded"
         api.now = NOW + 60

@@ -32,7 +32,7 @@ def pool(patience: float = 0.01, waiting: int = 4) -> Pool:
 class TestPool:
     """A pool, and leases of it."""
 
-    def test_a_holder_gets_a_share(self):
+    def test_pool_limits_each_holder_to_its_share(self):
         found = pool()
         found.take("a", 2)
         with pytest.raises(RequestError) as refused:
@@ -45,11 +45,11 @@ class TestPool:
         found.take("c")
         assert found.taken == 4
 
-    def test_what_no_pool_has_is_refused_at_once(self):
+    def test_oversized_pool_request_is_rejected_without_waiting(self):
         with pytest.raises(RequestError):
             pool(patience=1000.0).take("a", 3)
 
-    def test_who_waits_gets_what_is_given_back(self):
+    def test_waiter_acquires_released_capacity(self):
         found = pool(patience=30.0)
         found.take("a", 2)
         with ThreadPoolExecutor(1) as threads:
@@ -58,7 +58,7 @@ class TestPool:
             waiting.result()
         assert found.taken == 2
 
-    def test_only_so_many_wait_and_of_one_holder_half_of_them(self):
+    def test_one_holder_may_fill_only_half_of_the_wait_queue(self):
         found = pool(patience=30.0, waiting=2)
         found.take("a", 2)
         begun = threading.Event()
@@ -77,7 +77,7 @@ class TestPool:
             found.give("a")
             waiting.result()
 
-    def test_a_lease_gives_all_back_once(self):
+    def test_lease_releases_its_capacity_exactly_once(self):
         found = pool()
         lease = Lease(found, "a")
         lease.grow(1)
@@ -87,7 +87,7 @@ class TestPool:
         lease.end()
         assert found.taken == 0
 
-    def test_held_is_given_back_after_an_error(self):
+    def test_capacity_is_released_after_an_exception(self):
         found = pool()
         with pytest.raises(KeyError), found.held("a"):
             raise KeyError
@@ -97,41 +97,41 @@ class TestPool:
 class TestBodies:
     """What a body may be is known before it is decoded."""
 
-    def test_many_values_are_refused(self, api, monkeypatch):
+    def test_json_body_with_too_many_values_returns_413(self, api, monkeypatch):
         monkeypatch.setattr(body, "MAX_ELEMENTS", 100)
         answer = api.call("POST", EVENTS, data=b"[" + b"[]," * 60 + b"1]", content_type="application/json")
         assert (answer.status_code, answer.json["field"]) == (413, "body")
         assert "at most 100 values" in answer.json["allowed"]
 
-    def test_so_are_they_in_a_form(self, api, monkeypatch):
+    def test_form_body_with_too_many_values_returns_413(self, api, monkeypatch):
         monkeypatch.setattr(body, "MAX_ELEMENTS", 100)
         assert api.call("POST", "/event", data={"event": "[" + "[]," * 60 + "1]"}).status_code == 413
 
     @pytest.mark.parametrize(
         ("path", "size"), [("/api/v1/login", 20_000), ("/api/v1/alarms/a/ack", 60_000), (EVENTS, body.MAX_BODY + 1)]
     )
-    def test_each_route_has_its_limit(self, api, path, size):
+    def test_each_route_enforces_its_body_size_limit(self, api, path, size):
         answer = api.call("POST", path, data=b" " * size, content_type="application/json")
         assert (answer.status_code, answer.json["field"]) == (413, "body")
 
-    def test_the_longest_login_fits(self, api):
+    def test_longest_credentials_fit_the_login_body_limit(self, api):
         smile = "\\ud83d\\ude00"
         text = f'{{"username": "{smile * 128}", "password": "{smile * 1024}"}}'
         assert api.call("POST", "/api/v1/login", None, data=text, content_type="application/json").status_code == 401
 
-    def test_memory_is_given_back(self, api):
+    def test_memory_budget_is_released_after_each_request(self, api):
         site = api.app.extensions["canopsis"]
         for text in (b"[1]", b"{", b"[" * 1000):
             api.call("POST", EVENTS, data=text, content_type="application/json")
         api.get("/api/v1/openapi.json").close()
         assert (site.memory.taken, site.slots.taken) == (0, 0)
 
-    def test_without_memory_it_is_503(self, api):
+    def test_exhausted_memory_budget_returns_503(self, api):
         api.app.extensions["canopsis"].memory.total = 10
         answer = api.call("POST", EVENTS, data=b"[" + b" " * 100, content_type="application/json")
         assert (answer.status_code, answer.headers["Retry-After"]) == (503, "2")
 
-    def test_what_is_read_of_the_database_takes_memory(self, api):
+    def test_database_reads_count_against_the_memory_budget(self, api):
         letter = {"_id": "d1", "engine": "alarm", "reason": "no", "received": datetime(2026, 1, 1, tzinfo=UTC)}
         api.database.documents["d1"] = letter | {"body": b"x"}
         api.database.size = 30 << 20
@@ -141,12 +141,12 @@ class TestBodies:
         assert api.get("/api/v1/dead-letters/d1").status_code == 200
         assert api.app.extensions["canopsis"].memory.taken == 0
 
-    def test_a_page_that_ended_early_says_where_to_go_on(self, api):
+    def test_short_page_returns_a_next_cursor(self, api):
         api.database.page = Page(70, [alarm()], next=1)
         assert api.get("/api/v1/alarms").json["next"] == 1
         assert "next" not in api.get("/api/v1/status").json
 
-    def test_health_needs_no_slot(self, api):
+    def test_health_check_works_without_free_request_slots(self, api):
         api.app.extensions["canopsis"].slots.total = 0
         assert api.get("/api/v1/healthz", None).status_code == 200
 
@@ -154,7 +154,7 @@ class TestBodies:
 class TestWorker:
     """Which connections give way, and what gunicorn says itself."""
 
-    def test_the_oldest_of_the_address_with_the_most_gives_way(self):
+    def test_oldest_connections_of_the_busiest_address_are_dropped_first(self):
         def conn(address: str, since: float) -> Any:
             return SimpleNamespace(address=address, since=since, timeout=None)
 
@@ -179,7 +179,7 @@ class TestWorker:
             (ValueError("x"), 500),
         ],
     )
-    def test_what_is_no_http_gets_a_problem_without_what_was_sent(self, error, status):
+    def test_http_parse_error_does_not_echo_the_request(self, error, status):
         found, detail = status_and_detail(error)
         assert found == status
         assert "SECRET" not in detail
@@ -198,14 +198,14 @@ class TestWorker:
             "/x?authkey: SECRET",
         ],
     )
-    def test_a_key_is_hidden(self, text):
+    def test_api_keys_are_masked_in_log_text(self, text):
         assert "SECRET" not in hide_keys(text)
 
     @pytest.mark.parametrize("text", ["GET /x?a=1&b=2 HTTP/1.1", "/authkeys?monkey=1", "http://host/a@b", "a: b"])
-    def test_nothing_else_is_hidden(self, text):
+    def test_log_text_without_keys_is_unchanged(self, text):
         assert hide_keys(text) == text
 
-    def test_a_line_of_the_log_has_no_key_and_an_end(self):
+    def test_log_line_is_masked_and_truncated(self):
         text = "authkey=SECRET " + "x" * 100_000 + " X-Canopsis-Authkey: SECRET"
         line = MaskingFormatter("%(message)s").format(logging.makeLogRecord({"msg": text}))
         assert "SECRET" not in line

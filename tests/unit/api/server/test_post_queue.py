@@ -19,7 +19,7 @@ def queued(queue, addresses, arrived=0.0):
     return posts
 
 
-def test_addresses_take_turns_for_the_threads():
+def test_threads_are_shared_fairly_between_client_addresses():
     queue = PostQueue(lambda _: None, 2)
     posts = queued(queue, "aaab")
     assert list(queue.for_threads()) == [posts[0], posts[3]]
@@ -27,7 +27,7 @@ def test_addresses_take_turns_for_the_threads():
     assert list(queue.for_threads()) == [posts[1]]
 
 
-def test_a_lone_post_goes_at_once_and_those_that_come_meanwhile_together():
+def test_first_post_is_sent_immediately_and_later_posts_are_batched():
     queue = PostQueue(lambda _: "known", 2)
     queued(queue, "a")
     assert len(queue.batch(1.0)) == 1
@@ -62,7 +62,7 @@ def test_the_first_post_of_a_burst_opens_the_fast_path_for_the_others():
 
 
 @pytest.mark.parametrize("admission", [None, "known"])
-def test_only_what_waited_longer_than_a_client_does_is_refused(admission):
+def test_only_posts_past_the_maximum_wait_are_overdue(admission):
     queue = PostQueue(lambda _: admission, 0)
     old, new = queued(queue, "ab"), queued(queue, "a", 5.0)
     assert [list(queue.overdue(MAX_WAIT + more)) for more in (0, 1, 6)] == [[], old, new]
@@ -103,5 +103,5 @@ def test_a_bulk_load_waits_for_the_engines(monkeypatch, size, said, asked):
 
 
 @pytest.mark.timeout(30)
-def test_engines_that_stay_behind_refuse_nobody():
+def test_backpressure_wait_ends_even_if_the_engines_keep_lagging():
     assert backpressure.Backpressure(SimpleNamespace(ask=lambda *_: True)).wait(SMALL_POST + 1) is None

@@ -10,7 +10,7 @@ from tests.unit.api.status.test_routes import working
 DISK = {"kind": "disk", "name": "var/log", "left": 60}
 
 
-def test_a_forecast_is_shown_and_the_site_stays_well():
+def test_forecast_is_reported_without_making_the_site_unhealthy():
     api = working()
     found = [forecast.build_forecast("h1", Limit(**DISK)), forecast.build_forecast("h1", Limit("memory"))]
     api.database.answers[forecasts.current] = lambda: found
@@ -22,7 +22,7 @@ def test_a_forecast_is_shown_and_the_site_stays_well():
     assert 'canopsis_forecast_seconds{host="h1",kind="memory",name=""} +Inf' in metrics
 
 
-def test_an_operator_reports_and_a_reader_does_not():
+def test_submitting_forecasts_requires_the_operator_role():
     api = working()
     assert api.call("PUT", "/api/v1/forecasts/h1", "reader", json={"limits": [DISK]}).status_code == 403
     assert api.call("PUT", "/api/v1/forecasts/h1", "operator", json={"limits": [DISK]}).status_code == 200
@@ -38,6 +38,6 @@ def test_an_operator_reports_and_a_reader_does_not():
         ("h1", [DISK] * 21, "limits"),
     ],
 )
-def test_what_is_refused(host, limits, field):
+def test_invalid_forecast_returns_400(host, limits, field):
     answer = working().call("PUT", f"/api/v1/forecasts/{host}", "operator", json={"limits": limits})
     assert (answer.status_code, answer.json["field"]) == (400, field)

@@ -42,7 +42,7 @@ def scraped(api: Api) -> dict[str, Samples]:
 
 
 class TestFigures:
-    def test_a_site_in_which_all_is_well(self):
+    def test_healthy_site_exports_the_expected_metrics(self):
         api = working()
         counters = {"alarm": {"in": 9, "forwarded": 6, "dropped": 2, "dead": 1, "seconds": 0.5}}
         api.database.living[1] |= {"counters": counters, "sources": [{"source": "nagios/n1", "late": 3}]}
@@ -72,7 +72,7 @@ class TestFigures:
         assert found["canopsis_web_seconds_total"][()] >= 0.5
         assert (found["canopsis_dead_letters_recent"], found["canopsis_notifications_waiting"]) == ({(): 5}, {(): 7})
 
-    def test_a_silent_source(self):
+    def test_silent_source_is_exported_and_counted_as_a_warning(self):
         api = working()
         api.database.answers[entities.silent_sources] = lambda: [SilentSource("nagios", "n1", 17.0)]
         found = scraped(api)
@@ -86,11 +86,11 @@ class TestFigures:
         api.database.answers[alarms.count_unnotified] = lambda: groups
         assert scraped(api)["canopsis_alarms_unnotified"] == {(): 4}
 
-    def test_partitions_that_nobody_works_on(self):
+    def test_partitions_without_a_worker_are_counted(self):
         api = working(chain=(*CHAIN[:1], Process("worker", ("Engine_alarm.00",), 4)))
         assert scraped(api)["canopsis_partitions_unread"] == {("worker",): 3}
 
-    def test_while_the_database_is_away_what_is_not_known_is_not_there(self):
+    def test_metrics_from_an_unavailable_server_are_omitted(self):
         api = working()
         key = api.database.users
         api.database.away = "no primary"
@@ -109,7 +109,7 @@ class TestFigures:
         monkeypatch.setattr(readiness, "COUNTS_TTL", 0.0)
         assert scraped(api)["canopsis_notifications_waiting"] == {(): 3}
 
-    def test_who_may_not_read_gets_nothing(self):
+    def test_metrics_require_authentication_and_an_enabled_service(self):
         assert working().get("/metrics", None).status_code == 401
         off = working(services=frozenset())
         assert off.get("/metrics", "reader").status_code == 404
@@ -118,20 +118,20 @@ class TestFigures:
 class TestShipped:
     """What stands in ``docs/prometheus`` names metrics that there are."""
 
-    def test_the_page_tells_each_metric(self):
+    def test_manual_documents_every_metric(self):
         text = (DOCS / "monitoring-canopsis.md").read_text()
         for figure in METRICS:
             labels = ", ".join(f"`{each}`" for each in figure.labels)
             assert f"| `{figure.metric}` | {figure.kind} | {labels} | {figure.description} |" in text
 
     @pytest.mark.parametrize("name", ["rules.yml", "dashboard.json"])
-    def test_each_expression(self, name):
+    def test_shipped_promql_expressions_use_only_exported_metrics(self, name):
         text = (DOCS / "prometheus" / name).read_text()
         found = set(re.findall(r"\bcanopsis_[a-z_]+", "\n".join(_expressions(yaml.safe_load(text)))))
         assert found
         assert found <= LABELS.keys()
 
-    def test_the_dashboard_is_json(self):
+    def test_dashboard_is_valid_json_with_unique_panel_ids(self):
         found = json.loads((DOCS / "prometheus" / "dashboard.json").read_text())
         assert found["uid"] == "canopsis"
         assert len({panel["id"] for panel in found["panels"]}) == len(found["panels"])

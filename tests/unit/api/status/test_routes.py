@@ -43,13 +43,13 @@ def told(api: Api) -> list[tuple[str, str]]:
 class TestStatus:
     """What ``/status`` names."""
 
-    def test_all_is_well_only_when_it_is(self):
+    def test_healthy_site_is_ready_and_reports_no_problems(self):
         api = working()
         assert told(api) == []
         assert api.get("/api/v1/status").json["data"][0]["state"] == "well"
         assert api.get("/api/v1/readyz", None).status_code == 200
 
-    def test_blocked_publishers_are_told_and_take_the_web_server_out(self):
+    def test_blocked_broker_is_reported_and_fails_readiness(self):
         api = working()
         api.broker.blocked = "low on disk"
         assert told(api) == [("down", "rabbitmq-server (127.0.0.1:1)")]
@@ -58,33 +58,33 @@ class TestStatus:
         assert answer.json["reasons"] == ["rabbitmq-server takes no messages"]
         assert "low on disk" not in answer.text
 
-    def test_a_deleted_queue_and_exchange(self):
+    def test_missing_queue_and_exchange_are_reported_as_down(self):
         api = working()
         del api.broker.waiting["Engine_cleaner_events"]
         api.broker.missing = ("canopsis.dead",)
         assert told(api) == [("down", "exchange canopsis.dead"), ("down", "queue Engine_cleaner_events")]
         assert api.get("/api/v1/readyz", None).json["reasons"] == ["the queue of new events is missing"]
 
-    def test_a_broker_of_several_and_a_migration_that_is_missing(self):
+    def test_unreachable_broker_node_and_missing_migration_are_reported(self):
         api = working()
         api.broker.silent = {"h2:5672": "Connection refused"}
         api.database.version = 0
         assert told(api) == [("down", "the database"), ("degraded", "rabbitmq-server on h2:5672")]
         assert api.get("/api/v1/readyz", None).status_code == 200
 
-    def test_the_chain_of_a_host_without_its_file_is_that_which_the_engines_noted(self):
+    def test_host_without_a_chain_file_uses_the_chain_recorded_by_the_engines(self):
         api = working(chain=())
         assert told(api) == []
         api.database.noted = {"cleaner": {"queues": ["Engine_x"], "partitions": 0}}
         assert told(api) == [("down", "queue Engine_x")]
 
-    def test_an_instance_of_another_host_that_said_no_goodbye(self):
+    def test_stale_instance_marks_its_host_as_degraded(self):
         api = working()
         api.database.living.append(WORKING[1] | {"_id": "instance:worker:h2:1", "host": "h2", "age": 11.0})
         assert told(api) == [("degraded", "host h2")]
         assert api.get("/api/v1/readyz", None).status_code == 200
 
-    def test_a_process_that_keeps_dying(self):
+    def test_crash_looping_process_is_reported_with_its_last_error(self):
         api = working()
         api.database.living[0] |= {"starts": [200.0, 100.0, 5.0], "error": "ValueError: year -2"}
         [found] = api.get("/api/v1/status", "reader").json["data"]
@@ -135,18 +135,18 @@ class TestStatus:
         [problem] = api.get("/api/v1/status", person(api, ["monitor"])).json["data"][0]["problems"]
         assert (problem["where"], problem["what"].endswith("550 a***@***")) == ("mail to a***@***", True)
 
-    def test_dead_letters_that_grow(self):
+    def test_many_recent_dead_letters_are_reported_as_degraded(self):
         api = working()
         api.database.letters = (10, "not JSON")
         assert told(api) == [("degraded", "dead letters")]
 
-    def test_a_broker_that_goes_between_two_questions(self):
+    def test_broker_failure_during_the_status_check_is_reported(self):
         api = working()
         api.broker.look = api.broker.depth = _gone
         assert told(api) == [("down", "rabbitmq-server (127.0.0.1:1)")]
         assert api.get("/api/v1/readyz", None).json["reasons"] == ["a server is becoming unavailable"]
 
-    def test_a_database_that_goes_between_two_questions(self):
+    def test_database_failure_during_the_status_check_is_reported(self):
         api = working()
         api.database.answers[leases.all_instances] = _away
         assert told(api) == [("down", "mongodb (127.0.0.1:2)")]
@@ -164,7 +164,7 @@ class TestStatus:
         clock[0] += 2
         assert ready.refusals() == []
 
-    def test_what_only_time_shows_of_a_queue(self):
+    def test_queue_tracker_measures_durations_across_samples(self):
         watch = readiness.QueueTracker()
         assert watch.see("q", QueueDepth(5, 0), 0.0) == Queue("q", 5, 0, 0.0, 0.0)
         assert watch.see("q", QueueDepth(6, 0), 7.0) == Queue("q", 6, 0, 7.0, 7.0)

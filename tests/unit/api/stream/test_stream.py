@@ -32,7 +32,7 @@ EVERYTHING = View(AlarmQuery(), None)
         ({"Host": "[::1]:8082"}, "http://[::1]:9000"),
     ],
 )
-def test_the_web_server_leads_to_the_port_of_the_streams(headers, place):
+def test_web_server_redirects_to_the_stream_port(headers, place):
     api = Api(stream_port=9000, trusted_proxies=(ip_network("127.0.0.0/8"),))
     answer = api.get("/api/v1/stream?state=2,3&search=a%20b", "reader", headers=headers)
     assert (answer.status_code, answer.headers["Location"]) == (307, f"{place}/api/v1/stream?state=2,3&search=a%20b")
@@ -56,7 +56,7 @@ def the_process_of_the_streams():
         ("null", False, False),
     ],
 )
-def test_pages_of_the_same_host_read_with_their_session(streaming, origin, may_read, with_cookies):
+def test_cors_allows_session_cookies_from_the_same_host(streaming, origin, may_read, with_cookies):
     told = streaming.get("/api/v1/healthz", headers={"Host": "web1:8083", "Origin": origin}).headers
     assert (told.get("Access-Control-Allow-Origin") == origin) is may_read
     assert (told.get("Access-Control-Allow-Credentials") == "true") is with_cookies
@@ -68,7 +68,7 @@ def told(batch: history.Batch, view: View = EVERYTHING) -> dict[str, Any]:
     return json.loads(text.split("\ndata: ")[1]) if text else {}
 
 
-def test_an_alarm_is_told_once_as_it_is_now():
+def test_history_returns_each_changed_alarm_once_in_its_latest_state():
     known = History("1")
     known.add(ChangedAlarms("2", {"a1": alarm(state=1), "a2": alarm(_id="a2")}))
     known.add(ChangedAlarms("3", {"a1": alarm(state=2)}))
@@ -77,7 +77,7 @@ def test_an_alarm_is_told_once_as_it_is_now():
     assert told(known.after("3", 0)) == {}
 
 
-def test_who_missed_more_than_is_kept_begins_anew(monkeypatch):
+def test_history_is_incomplete_for_a_client_that_missed_too_many_changes(monkeypatch):
     monkeypatch.setattr(history, "MAX_HISTORY_BYTES", 1000)
     known = History("1")
     for position in range(2, 9):
@@ -86,7 +86,7 @@ def test_who_missed_more_than_is_kept_begins_anew(monkeypatch):
     assert known.after("7", 0).whole
 
 
-def test_what_is_gone_is_told_to_who_may_have_seen_it():
+def test_removed_alarm_is_reported_only_to_clients_that_could_have_seen_it():
     known = History("1")
     known.add(ChangedAlarms("2", {"a1": alarm(open=False), "deleted": None}))
     batch = known.after("1", 0)

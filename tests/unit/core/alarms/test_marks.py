@@ -34,12 +34,12 @@ def after_states(alarm, *states):
 
 @each_mark
 @pytest.mark.parametrize(("before", "after"), [(WARNING, CRITICAL), (WARNING, UNKNOWN), (UNKNOWN, CRITICAL)])
-def test_a_worse_state_ends_the_mark(mark, before, after):
+def test_worse_state_clears_ack_snooze_and_cancel(mark, before, after):
     alarm = after_states(marked(mark, before), after)
     assert (getattr(alarm, mark), alarm.status) == (None, ONGOING)
 
 
-def test_each_ended_mark_has_a_step_that_says_why():
+def test_each_cleared_mark_adds_a_step_with_the_reason():
     alarm = alarm_after(act(Snooze, 2, "s"), act(Cancel, 3, "c"), alarm=marked("ack", WARNING))
     change = apply(check(CRITICAL, 4, "worse"), alarm)
     assert [(step.type, step.author, step.message) for step in change.steps[2:]] == [
@@ -68,7 +68,7 @@ def test_a_state_that_an_operator_sets_keeps_the_mark(mark):
 
 
 @each_mark
-def test_a_mark_of_an_earlier_release_counts_from_the_state_before_the_change(mark):
+def test_mark_without_a_stored_severity_is_compared_with_the_previous_state(mark):
     alarm = structs.replace(marked(mark, UNKNOWN), mark_states={})
     assert getattr(after_states(alarm, WARNING), mark) is not None
     assert getattr(after_states(alarm, CRITICAL), mark) is None
@@ -92,14 +92,14 @@ def test_until_ok_does_not_pass_to_the_next_ack():
 
 
 @pytest.mark.parametrize(("sent", "kept", "warns"), [(True, True, 0), ("true", True, 0), (0, False, 0), ([], False, 1)])
-def test_until_ok_is_read_as_scripts_send_it(sent, kept, warns):
+def test_until_ok_accepts_loosely_typed_values(sent, kept, warns):
     raw = {"connector": "c", "connector_name": "n", "component": "web", "event_type": "ack", "until_ok": sent}
     event = normalise(raw, NOW)
     assert (event.until_ok, len(event.warnings)) == (kept, warns)
 
 
 @pytest.mark.parametrize(("state", "is_snoozed"), [(WARNING, True), (CRITICAL, False)])
-def test_a_silence_ends_a_snooze_only_if_it_makes_the_state_worse(state, is_snoozed):
+def test_no_events_timeout_ends_a_snooze_only_if_it_worsens_the_state(state, is_snoozed):
     silence = NoEvents(connector="c", connector_name="n", component="web", timestamp=NOW + 5, state=state)
     assert (apply(silence, marked("snooze", WARNING)).alarm.snooze is not None) == is_snoozed
 
