@@ -134,7 +134,7 @@ def test_the_setting_overrides_the_option_and_no_address_means_no_links(site):
         pytest.param(replace(message_about(), folded=(DigestItem("n", "a1", "", ()),)), False, id="digest"),
     ],
 )
-def test_only_a_message_about_an_untaken_problem_has_a_link(site, message, has_link):
+def test_only_a_message_about_an_unacknowledged_problem_has_a_link(site, message, has_link):
     linked = site.add_links(message)
     assert linked.link
     assert bool(linked.ack_link) == has_link
@@ -192,7 +192,7 @@ def test_snooze_takes_one_of_the_offered_durations(site):
 @pytest.mark.parametrize(
     ("contact", "name", "author"), [("", "", "room"), ("", "alice", "alice (via room)"), ("alice", "bob", "alice")]
 )
-def test_a_typed_name_never_passes_for_a_user(site, contact, name, author):
+def test_a_name_typed_on_the_link_page_cannot_impersonate_a_user(site, contact, name, author):
     site.client.post(site.issue(contact), data={"name": name})
     assert site.published("author") == [(author,)]
 
@@ -297,13 +297,13 @@ def test_a_database_outage_is_explained_on_the_page(site, monkeypatch):
     assert (page.status_code, page.mimetype, "Try again" in page.text) == (503, "text/html", True)
 
 
-def test_acknowledging_a_cause_includes_its_followers(site):
+def test_acknowledging_a_root_cause_includes_the_alarms_grouped_under_it(site):
     site.save_alarm(2, cause=CAUSE)
     site.client.post(site.issue())
     assert site.published("alarm_id", "with_cause") == [("a1", None), ("a2", True)]
 
 
-def test_an_acknowledged_cause_is_acknowledged_again_only_for_active_followers(site):
+def test_an_acknowledged_cause_can_be_acknowledged_again_only_if_it_has_active_grouped_alarms(site):
     site.save_alarm(1, ack=ACK)
     site.save_alarm(2, cause=CAUSE, ack=ACK, with_cause=["ack"])
     site.save_alarm(3, cause=CAUSE, state=0)
@@ -314,7 +314,7 @@ def test_an_acknowledged_cause_is_acknowledged_again_only_for_active_followers(s
     assert site.published("alarm_id") == [("a1",), ("a3",)]
 
 
-def test_a_user_with_a_scope_sees_and_acknowledges_only_their_followers(site):
+def test_a_scoped_user_sees_and_acknowledges_only_grouped_alarms_in_their_scope(site):
     site.save_alarm(2, cause=CAUSE)
     site.save_alarm(3, cause=CAUSE)
     limit_alice_to(site, "web3")

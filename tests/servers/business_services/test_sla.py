@@ -90,7 +90,7 @@ def test_overlapping_failures_of_two_members_are_one_outage(web, needs, hours, p
     assert ([each["seconds"] for each in found["outages"]], found["availability"]) == ([hours * HOUR], percent)
 
 
-def test_excused_time_is_neither_up_nor_down(web):
+def test_excluded_maintenance_time_counts_as_neither_uptime_nor_downtime(web):
     found = measured(
         web,
         ("06-10 00:00", "06-10 03:30", EXCUSED),
@@ -110,7 +110,7 @@ def test_only_service_hours_count(web, holidays, hours, percent):
 
 
 @pytest.mark.parametrize(("day", "down", "month", "percent"), [("03-29", 2, 743, 99.731), ("10-25", 4, 745, 99.463)])
-def test_a_clock_change_counts_the_real_hours(web, day, down, month, percent):
+def test_downtime_across_a_daylight_saving_change_counts_elapsed_hours(web, day, down, month, percent):
     found = measured(web, (f"{day} 01:00", f"{day} 04:00", DOWN), period=f"2026-{day[:2]}")
     assert (found["seconds"]["down"], found["stop"] - found["start"]) == (down * HOUR, month * HOUR)
     assert found["availability"] == percent
@@ -140,7 +140,7 @@ def test_the_sla_says_how_unknown_and_warning_count(web, terms, percent, coverag
     assert (found["availability"], found["coverage"]) == (percent, coverage)
 
 
-def test_a_member_that_joins_does_not_change_the_past_except_in_the_what_if(web):
+def test_adding_a_member_changes_past_availability_only_in_a_what_if_report(web):
     failures = [("06-10 10:00", "06-10 13:00"), ("06-20 10:00", "06-20 12:00")]
     for host in "ab":
         names = {"_id": f"component:{host}", "type": "component", "name": host, "component": host}
@@ -229,7 +229,7 @@ def test_a_business_service_is_measured_while_it_exists(web):
         assert web.call("GET", f"/business-services/shop/sla?period={period}").status == 404
 
 
-def test_an_outage_across_two_months_is_in_both_and_a_longer_period_adds_seconds(web):
+def test_an_outage_spanning_two_months_counts_in_both_and_longer_periods_sum_the_seconds(web):
     june, july = measured(web, ("06-30 23:00", "07-01 02:00", DOWN)), report(web, "2026-07")
     assert (june["availability"], july["availability"], june["outage_count"], july["outage_count"]) == (
         99.861,
@@ -295,7 +295,7 @@ def category_by_hand(moment, terms, statuses, corrections):
     ),
     summed_days=st.sets(st.integers(0, 7)),
 )
-def test_the_five_parts_add_up_to_the_period_and_equal_a_count_by_minutes(
+def test_the_seconds_per_state_add_up_to_the_period_and_match_a_recount_by_minute(
     web, statuses, terms, corrections, summed_days
 ):
     for collection in (history.VERSIONS, history.INTERVALS, history.CORRECTIONS, sums.COLLECTION):

@@ -27,7 +27,7 @@ def read(shop, path="/status-page/acme", **headers):
     return response
 
 
-def test_a_page_is_off_until_somebody_opens_it(shop):
+def test_a_status_page_is_unavailable_until_access_is_enabled(shop):
     publish(shop)
     assert [read(shop, path).status_code for path in ("/status-page/acme", "/status-page/acme/feed")] == [404, 404]
     publish(shop, access="public")
@@ -117,7 +117,7 @@ def test_an_incomplete_update_is_rejected(shop, body, field):
     assert shop.call("POST", "/status-pages/acme/updates", body).json["field"] == field
 
 
-def test_many_readers_cost_no_query_and_no_request_slot(shop, monkeypatch):
+def test_repeated_reads_are_served_from_cache_without_a_query_or_request_slot(shop, monkeypatch):
     publish(shop, access="public")
     first = read(shop).text
     monkeypatch.setattr(rules, "get", None)

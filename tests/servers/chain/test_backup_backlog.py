@@ -11,14 +11,14 @@ from tests.support.chain_processes import one_process_each
 from tests.support.servers import eventually
 
 
-def test_a_mark_follows_the_chain_and_passes_twice_where_events_are_moved():
+def test_a_backlog_marker_visits_stages_in_order_and_twice_where_events_are_repartitioned():
     stages = backlog.stages(one_process_each(default_chain(partitions=1)), registry())
     names = [queue.removeprefix("Engine_") for (queue,) in stages]
     assert names.index("cleaner_events") < names.index("event_filter.00") < names.index("eventstore.00")
     assert names.count("event_filter.00") == 2 and "dead_letters" not in names
 
 
-def test_the_wait_ends_only_when_all_that_was_confirmed_is_stored(site, feed):
+def test_the_backlog_wait_ends_only_when_all_confirmed_events_are_stored(site, feed):
     stages, amqp = backlog.stages(site.chain.settings, registry()), site.broker.settings()
     assert backlog.marker_obstacle(site.db) == "no engine runs"
     feed.events((check(f"host{n}", 2) for n in range(600)), size=10)

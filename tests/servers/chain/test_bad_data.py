@@ -80,7 +80,7 @@ def test_unwritable_document_is_isolated(site, feed):
     assert site.db["alarms"].count_documents({"state": 2}) == 2
 
 
-def test_chain_of_other_partitions_than_the_default_runs(site, feed):
+def test_the_chain_runs_with_a_custom_partition_count(site, feed):
     site.configure(replace(site.chain.settings, partitions=2))
     start(site)
     feed.events([check(f"c{number}", 1) for number in range(20)], size=20)
@@ -153,7 +153,7 @@ def test_every_kind_of_bad_event_is_a_dead_letter_that_names_its_field(site, fee
     assert all(process.is_running() for process in site.chain.processes.values())
 
 
-def test_no_check_is_lost_for_its_decoration(site, feed):
+def test_a_check_with_an_invalid_optional_field_is_stored_with_a_warning(site, feed):
     site.start()
     bodies = [
         json.dumps(json.loads(body, strict=False) | {"component": f"mended-{place}", "state": 2}).encode()
@@ -193,7 +193,7 @@ def test_labels_with_dots_are_read_back_as_sent(site, feed):
     assert site.db["alarms"].count_documents({"component": "labelled", "state": 2}) == 1
 
 
-def test_events_are_counted_by_source_for_all_to_see(site, feed):
+def test_event_counts_are_recorded_per_source(site, feed):
     site.start()
     feed.events([check("counted", 2, tags=5), check("counted", 2, perf_data="a=x"), check("counted", 9)], size=3)
     source = "test/chain"

@@ -33,7 +33,7 @@ def fail(db: Store, code: int, times: int, *commands: str):
 
 
 @pytest.mark.parametrize("code", [KEY_NOT_FOUND, INTERRUPTED])
-def test_a_write_waits_until_the_database_can(failing, code):
+def test_a_write_is_retried_after_a_transient_database_error(failing, code):
     said, name = Health(), f"c{code}"
     store = RetryingStore(failing, threading.Event(), said)
     waits: list[str] = []
@@ -46,7 +46,7 @@ def test_a_write_waits_until_the_database_can(failing, code):
     assert f"'code': {code}" in waits[0]
 
 
-def test_a_read_says_that_it_may_be_tried_again(failing):
+def test_a_transient_read_error_is_reported_as_temporarily_unavailable(failing):
     fail(failing, KEY_NOT_FOUND, 1, "find")
     with pytest.raises(StoreError, match="temporarily unavailable"), store_errors("reading alarms"):
         list(failing[alarms.COLLECTION].find())

@@ -67,7 +67,7 @@ def test_events_become_alarms_entities_metrics_and_alerts(site, feed, alerts, gr
 
 
 @GROUPINGS
-def test_counters_balance_and_hand_on(site, feed, grouping):
+def test_event_counters_balance_from_one_engine_to_the_next(site, feed, grouping):
     # No beats: their own events would keep the counters moving.
     site.configure(grouping(default_chain(partitions=4, beat_interval=3600)))
     rules.put(site.db, RuleUpdate(FILTER, {"id": "no-noise", "type": "drop", "pattern": {"component": "noise"}}))
@@ -120,7 +120,7 @@ def test_alarm_ends_resolved_after_its_delay(site, feed, alerts):
     eventually(lambda: open_alarm(site, "disk") is not None)
 
 
-def test_engines_tell_their_own_metrics_when_idle(site):
+def test_idle_engines_still_publish_their_own_metrics(site):
     site.start()
     for engine in ("cleaner_events", "collectdgw", "alarm", "eventstore"):
         eventually(lambda engine=engine: logged(site.db, resource=f"Engine_{engine}"))
@@ -145,7 +145,7 @@ def test_collectd_messages_become_metrics(site, feed):
     eventually(lambda: site.db["dead_letters"].count_documents({"engine": "collectdgw"}) == 1)
 
 
-def test_what_the_broker_gave_up_is_a_dead_letter(site, feed):
+def test_a_message_that_the_broker_dead_letters_is_stored_with_its_reason(site, feed):
     feed.send([b'[{"poison": 1}]'], "", "Engine_event_filter.00")
     link = connect(site.broker.settings(), "refuser")
     channel = link.channel()

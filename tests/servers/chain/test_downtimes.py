@@ -46,7 +46,7 @@ def test_alarms_follow_downtimes_that_two_workers_take_from_the_broker(site, fee
     assert [each["rev"] for each in windows(site)] == [2] * len(hosts)
 
 
-def test_a_crash_before_the_version_is_raised_is_made_good_by_the_redelivery(site):
+def test_redelivery_repairs_a_crash_before_the_rule_version_is_incremented(site):
     sent = downtime("web1")
     versions = rules.changed(site.db, [KIND.name], {}).versions
     write.apply_guarded(site.db, write.split(processed(site, sent).write)[0], UNFENCED)

@@ -33,7 +33,7 @@ def counts(site, name: str) -> dict[str, Any]:
     return told
 
 
-def test_a_change_is_in_force_on_all_workers_two_seconds_later(site, feed):
+def test_a_rule_change_reaches_all_workers_within_two_seconds(site, feed):
     site.configure(default_chain(partitions=PARTITIONS))
     site.start()
     site.chain.add("worker", 2)
@@ -59,7 +59,7 @@ def test_a_change_is_in_force_on_all_workers_two_seconds_later(site, feed):
 
 
 @pytest.mark.long
-def test_what_rules_did_is_counted_with_the_newest_reason(site, feed):
+def test_rule_matches_and_failures_are_counted_with_the_latest_error(site, feed):
     save(site, "drop", "drop", {"component": "noise"}, description="too loud")
     action = {"type": "template", "field": "output", "template": "{{ owner }}"}
     save(site, "fill", "enrich", {"component": "web"}, actions=[action])
@@ -77,7 +77,7 @@ def test_what_rules_did_is_counted_with_the_newest_reason(site, feed):
 
 
 @GROUPINGS
-def test_an_event_of_another_entity_takes_its_place_there(site, feed, alerts, grouping):
+def test_an_event_rewritten_to_another_entity_moves_to_that_entitys_partition(site, feed, alerts, grouping):
     site.configure(grouping(default_chain(partitions=PARTITIONS, beat_interval=3600)))
     save(site, "host", "change_entity", {"alias": {"$exists": True}}, component="{{ alias }}")
     site.start()
@@ -105,7 +105,7 @@ def test_an_event_of_another_entity_takes_its_place_there(site, feed, alerts, gr
 
 
 @pytest.mark.long
-def test_events_that_move_count_once_and_in_order_though_workers_die(site):
+def test_repartitioned_events_are_processed_once_and_in_order_despite_worker_crashes(site):
     site.configure(default_chain(partitions=PARTITIONS, beat_interval=3600))
     short = "{{ component|replace('old-', '') }}"
     save(site, "short", "change_entity", {"component": {"$regex": "^old-"}}, component=short)

@@ -100,7 +100,7 @@ def last_of(load: Load) -> list[str]:
 
 
 @pytest.mark.parametrize("process", ["worker", pytest.param("cleaner", marks=pytest.mark.long)])
-def test_kill_of_an_engine_process_loses_and_doubles_nothing(site, process):
+def test_killing_an_engine_process_loses_and_duplicates_no_event(site, process):
     site.start()
     with load_on(site) as load:
         for _ in range(3):
@@ -112,7 +112,7 @@ def test_kill_of_an_engine_process_loses_and_doubles_nothing(site, process):
         check_everything(site, load)
 
 
-def test_kill_of_a_cleaner_that_holds_quiet_events_loses_none(site, feed):
+def test_killing_a_cleaner_with_buffered_ok_events_loses_none(site, feed):
     site.start()
     for turn in range(60):
         feed.events(check(f"quiet{number}", 0, event_id=f"{turn}-{number}") for number in range(20))
@@ -122,7 +122,7 @@ def test_kill_of_a_cleaner_that_holds_quiet_events_loses_none(site, feed):
 
 
 @pytest.mark.long
-def test_kill_of_one_engine_in_a_process_of_its_own(site):
+def test_killing_an_engine_that_runs_in_its_own_process_loses_no_event(site):
     site.configure(one_process_each(site.chain.settings))
     site.start()
     with load_on(site) as load:
@@ -158,7 +158,7 @@ def held(site) -> list[list[int]]:
 
 @pytest.mark.long
 @pytest.mark.own_server("mongodb")
-def test_database_killed_and_started_again(site):
+def test_engines_survive_a_database_crash_and_restart(site):
     site.start()
     with load_on(site) as load:
         load.await_turns(10)
@@ -172,7 +172,7 @@ def test_database_killed_and_started_again(site):
 
 @pytest.mark.long
 @pytest.mark.own_server("mongodb")
-def test_database_frozen_for_longer_than_a_heartbeat(site):
+def test_a_long_database_freeze_does_not_drop_broker_connections(site):
     site.start()
     with load_on(site) as load:
         load.await_turns(10)
@@ -187,7 +187,7 @@ def test_database_frozen_for_longer_than_a_heartbeat(site):
 
 @pytest.mark.long
 @pytest.mark.own_server("rabbitmq")
-def test_broker_killed_and_started_again(site):
+def test_engines_survive_a_broker_crash_and_restart(site):
     site.start()
     with load_on(site) as load:
         load.await_turns(10)
@@ -199,7 +199,7 @@ def test_broker_killed_and_started_again(site):
     assert all(process.is_running() for process in site.chain.processes.values())
 
 
-def test_fence_throws_memory_away_and_reads_again(site, feed):
+def test_a_fenced_worker_discards_its_cache_and_rereads_the_alarm(site, feed):
     site.start()
     feed.events([check("fenced", 2, event_id="first")])
     eventually(lambda: site.db["alarms"].find_one({"component": "fenced"}))
@@ -273,7 +273,7 @@ def test_processes_wait_for_servers_that_are_not_there_yet(site, feed):
 
 @pytest.mark.long
 @pytest.mark.own_server("rabbitmq")
-def test_stop_while_waiting_for_a_broker(site):
+def test_processes_stop_cleanly_while_waiting_for_the_broker(site):
     site.broker.stop()
     try:
         site.chain.start()
@@ -283,7 +283,7 @@ def test_stop_while_waiting_for_a_broker(site):
         site.broker.start()
 
 
-def test_a_database_without_its_shape_is_waited_for(site):
+def test_processes_wait_for_the_database_to_be_migrated(site):
     with opened(site.chain.store) as db:
         drop(db)
     site.chain.start()

@@ -42,7 +42,7 @@ def pids(site) -> dict[str, int]:
     return {name: process.pid for name, process in site.chain.processes.items()}
 
 
-def test_hostile_headers_stop_nothing(site, feed):
+def test_malformed_headers_crash_no_engine(site, feed):
     site.start()
     before = pids(site)
     for number, headers in enumerate(KINDS.values()):
@@ -59,7 +59,7 @@ def test_hostile_headers_stop_nothing(site, feed):
         assert abs(found["received"].timestamp() - time.time()) < 600
 
 
-def test_hostile_headers_in_the_dead_queue_stop_nothing(site):
+def test_malformed_headers_in_the_dead_letter_queue_crash_no_engine(site):
     site.start()
     before = pids(site)
     for headers in KINDS.values():
@@ -69,7 +69,7 @@ def test_hostile_headers_in_the_dead_queue_stop_nothing(site):
     assert pids(site) == before
 
 
-def test_a_message_that_ends_its_process_is_put_aside(site, feed):
+def test_a_message_that_keeps_crashing_its_process_becomes_a_dead_letter(site, feed):
     events = [check(f"c{number}", 1, event_id=f"e{number}") for number in range(40)]
     feed.events(events[:20])
     feed.send([b"KILLER"])
@@ -96,7 +96,7 @@ def test_a_message_that_ends_its_process_is_put_aside(site, feed):
     assert mortal.is_running()
 
 
-def test_messages_of_a_process_that_was_killed_often_are_not_put_aside(site, feed):
+def test_valid_messages_are_not_dead_lettered_after_repeated_process_kills(site, feed):
     feed.events([check(f"c{number}", 1, event_id=f"e{number}") for number in range(60)])
     site.chain.add("worker")
     for _ in range(SUSPECT_REDELIVERIES + MAX_CRASHES + 1):
@@ -145,7 +145,7 @@ def expiring(body: bytes, key: str, *headers: bytes) -> Raw:
     return Raw(body, {HEADERS: long(b"".join(headers)), MODE: b"\x02", EXPIRATION: short(b"1")}, key)
 
 
-def test_a_forged_death_of_a_message_that_expires_stops_nothing(site, feed):
+def test_a_forged_x_death_header_on_an_expiring_message_crashes_no_engine(site, feed):
     forged = [b"F" + long(b""), b"l" + struct.pack(">q", 1), b"S" + long(b"x")] * 3
     for door in ("Engine_cleaner_events", "Engine_collectdgw"):
         for item in forged:
@@ -158,7 +158,7 @@ def test_a_forged_death_of_a_message_that_expires_stops_nothing(site, feed):
     site.await_count(1, connector="test")
 
 
-def test_a_sender_of_one_bad_value_makes_one_letter(site, feed):
+def test_repeats_of_the_same_bad_value_are_counted_in_one_dead_letter(site, feed):
     lines = [f"PUTVAL h1/cpu-0/cpu-user interval=10 {1_700_000_000 + 10 * n}:bad".encode() for n in range(50)]
     events = [json.dumps(check("loud", 7, timestamp=time.time() - n, output=f"{n}")).encode() for n in range(50)]
     feed.send(lines, "amq.topic", "collectd")

@@ -42,7 +42,7 @@ def stored(site, **condition: Any) -> list[Document]:
 
 
 @GROUPINGS
-def test_an_alarm_is_told_once_and_so_is_its_end(site, feed, receiver, grouping):
+def test_an_alarm_is_notified_once_when_it_opens_and_once_when_it_resolves(site, feed, receiver, grouping):
     chain = with_options(default_chain(partitions=4, beat_interval=1.0), "alarm", resolve_delay=0.0)
     site.configure(grouping(chain))
     save(site, receiver.url, pattern=PATTERN | {"state": 2}, settings={"headers": {"X-Key": "s3cret"}})
@@ -70,7 +70,7 @@ def test_an_alarm_is_told_once_and_so_is_its_end(site, feed, receiver, grouping)
     }
 
 
-def test_mail_waits_for_the_server_of_the_site_and_goes_by_it(site, feed, tmp_path, monkeypatch, request):
+def test_mail_is_held_until_a_mail_server_is_configured_and_then_sent(site, feed, tmp_path, monkeypatch, request):
     monkeypatch.setattr(delivery, "FIRST_PAUSE", 0.2)
     smtp = Controller(Mailbox(tmp_path / "mail"), hostname="127.0.0.1", port=free_port())
     smtp.start()
@@ -89,7 +89,7 @@ def test_mail_waits_for_the_server_of_the_site_and_goes_by_it(site, feed, tmp_pa
 
 
 @pytest.mark.long
-def test_what_a_receiver_cannot_take_now_is_sent_again_and_what_it_refuses_is_not(site, feed, receiver, monkeypatch):
+def test_temporary_delivery_failures_are_retried_and_rejections_are_not(site, feed, receiver, monkeypatch):
     monkeypatch.setattr(delivery, "FIRST_PAUSE", 0.2)
     receiver.statuses += [500, 0, 400]
     save(site, receiver.url, settings={"timeout": 0.5})
@@ -110,7 +110,7 @@ def test_what_a_receiver_cannot_take_now_is_sent_again_and_what_it_refuses_is_no
 
 
 @pytest.mark.long
-def test_nothing_is_lost_though_processes_die(site, feed, receiver):
+def test_no_notification_is_lost_when_processes_are_killed(site, feed, receiver):
     save(site, receiver.url)
     site.start()
     names = [f"host{number}" for number in range(60)]
@@ -125,7 +125,7 @@ def test_nothing_is_lost_though_processes_die(site, feed, receiver):
 
 
 @pytest.mark.long
-def test_what_a_sender_had_in_hand_when_it_died_is_sent_by_the_next_one(site, feed, receiver):
+def test_a_delivery_in_flight_when_its_sender_dies_is_sent_by_the_next_sender(site, feed, receiver):
     receiver.statuses.append(0)
     save(site, receiver.url, settings={"timeout": 30})
     site.start()

@@ -30,7 +30,7 @@ def lease(site, number: int, host: str = "host1") -> Lease:
 
 
 class TestLeases:
-    def test_instances_share_by_what_they_see(self, site):
+    def test_two_instances_split_the_partitions_without_overlap(self, site):
         both = lease(site, 1), lease(site, 2)
         for _ in range(2):
             for one in both:
@@ -38,7 +38,7 @@ class TestLeases:
         assert both[0].wanted | both[1].wanted == frozenset(range(8))
         assert both[0].wanted & both[1].wanted == frozenset()
 
-    def test_instances_of_other_processes_do_not_count(self, site):
+    def test_instances_of_other_processes_do_not_affect_partition_assignment(self, site):
         other = Lease(site.db, Instance("cleaner", "host1", 1), 8, dict)
         other.announce()
         mine = lease(site, 1)
@@ -52,7 +52,7 @@ class TestLeases:
                 one.announce()
         assert len(both[0].wanted) == len(both[1].wanted) == 4
 
-    def test_a_dead_instance_is_taken_over_when_its_time_is_over(self, site, monkeypatch):
+    def test_partitions_of_a_dead_instance_are_taken_over_when_its_lease_expires(self, site, monkeypatch):
         lease(site, 2).announce()
         mine = lease(site, 1)
         mine.announce()
@@ -69,7 +69,7 @@ class TestLeases:
         assert staying.wanted == frozenset(range(8))
         assert [found["pid"] for found in leases.all_instances(site.db)] == [1]
 
-    def test_a_restarted_instance_gets_what_it_had(self, site):
+    def test_a_restarted_instance_gets_the_same_partitions(self, site):
         for number in (1, 2):
             lease(site, number).announce()
         before, again = lease(site, 1), lease(site, 1)
@@ -77,7 +77,7 @@ class TestLeases:
         again.announce()
         assert again.wanted == before.wanted
 
-    def test_facts_are_there_for_whoever_asks(self, site):
+    def test_a_lease_records_the_process_host_number_and_pid(self, site):
         lease(site, 1).announce()
         (found,) = leases.instances(site.db, 5.0, "worker")
         assert (found["process"], found["host"], found["n"], found["pid"]) == ("worker", "host1", 1, 1)
@@ -113,20 +113,20 @@ def two(site):
 
 
 class TestBeats:
-    def test_one_instance_at_a_time(self, two):
+    def test_periodic_tasks_run_on_only_one_instance_at_a_time(self, two):
         for turn in range(5):
             for _, beats in two:
                 beats.turn(time.monotonic() + turn)
         assert [engine.beaten for engine, _ in two] == [5, 0]
 
-    def test_another_takes_over_when_the_first_ends(self, two):
+    def test_another_instance_takes_over_periodic_tasks_when_the_first_stops(self, two):
         (first, first_beats), (second, second_beats) = two
         first_beats.turn(time.monotonic() + 1)
         first_beats.end()
         second_beats.turn(time.monotonic() + 1)
         assert (first.beaten, second.beaten) == (1, 1)
 
-    def test_each_instance_tells_its_own_metrics(self, site, two):
+    def test_each_instance_publishes_its_own_metrics(self, site, two):
         for _, beats in two:
             beats.turn(time.monotonic() + 1)
         site.start()
@@ -135,7 +135,7 @@ class TestBeats:
 
     @pytest.mark.long
     @pytest.mark.own_server("rabbitmq")
-    def test_a_lost_broker_does_not_end_the_beats(self, site, two):
+    def test_periodic_tasks_continue_during_a_broker_outage(self, site, two):
         engine, beats = two[0]
         beats.start()
         eventually(lambda: engine.beaten >= 1)
@@ -146,7 +146,7 @@ class TestBeats:
 
 
 class TestReads:
-    def test_engines_read_what_was_written(self, site):
+    def test_the_store_context_reads_back_the_alarms_an_engine_wrote(self, site):
         engine, ctx = AlarmEngine(AlarmOptions(), 4), StoreContext(site.db)
         events = [normalise(check(name, 2, event_id=f"id-{name}"), NOW) for name in ("a", "b")]
         write.apply(site.db, engine.process(Batch(events), ctx).write)
@@ -158,7 +158,7 @@ class TestReads:
         assert found["component:a"].written_by == ["id-a"]
         assert [alarm.entity_id for alarm in ctx.ask(alarms.latest, ["component:a", "component:c"])] == ["component:a"]
 
-    def test_a_new_engine_goes_on_where_the_old_one_stopped(self, site):
+    def test_a_new_engine_continues_from_the_stored_alarm_state(self, site):
         for turn, state in enumerate((2, 1, 3, 0)):
             event = normalise(check("web", state, event_id=f"e{turn}", timestamp=NOW - 60 + turn), NOW)
             effects = AlarmEngine(AlarmOptions(), 4).process(Batch([event]), StoreContext(site.db))
@@ -168,7 +168,7 @@ class TestReads:
         assert (document["state"], document["rev"]) == (0, 4)
         assert [step["e"] for step in steps_of(site.db, document)] == ["e0", "e0", "e1", "e2", "e3", "e3"]
 
-    def test_alarms_that_are_due(self, site):
+    def test_only_alarms_whose_timer_is_due_are_woken(self, site):
         events = [
             normalise(check(name, state, event_id=f"{name}{state}", timestamp=NOW - 100 + state), NOW)
             for name, state in (("still", 2), ("over", 2), ("over", 0))
@@ -182,7 +182,7 @@ class TestReads:
 
 
 @pytest.mark.long
-def test_of_two_instances_of_a_raw_process_one_works_and_the_other_takes_over(site, feed):
+def test_an_unpartitioned_process_has_one_active_instance_and_fails_over_to_the_other(site, feed):
     site.chain.add("worker")
     first = site.chain.add("cleaner")
     second = site.chain.add("cleaner", 2)

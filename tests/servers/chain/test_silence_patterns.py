@@ -9,7 +9,7 @@ from tests.servers.chain.feeding import check
 from tests.support.servers import eventually
 
 
-def test_it_covers_by_severity_facts_and_tags_and_lets_go_of_what_gets_worse(site, feed):
+def test_a_silence_matches_severity_entity_fields_and_tags_and_releases_alarms_that_worsen(site, feed):
     def covered():
         return {each["component"] for each in site.db[alarms.COLLECTION].find({"maintenance.window": "silence"})}
 

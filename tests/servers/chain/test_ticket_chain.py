@@ -16,7 +16,7 @@ from tests.support.services import serving
 from tests.support.ticket_systems import Glpi, JiraCloud
 
 
-def test_two_rules_make_one_ticket_an_operator_another_and_the_end_closes_both(site, feed):
+def test_two_rules_share_one_ticket_an_operator_opens_another_and_resolution_closes_both(site, feed):
     def numbers() -> list[tuple[str, str, str]]:
         return [(x["system"], x["number"], x["url"]) for x in (site.db.alarms.find_one() or {}).get("tickets", ())]
 

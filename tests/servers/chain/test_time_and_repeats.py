@@ -46,7 +46,7 @@ def alarms_of(site, component: str) -> list[dict[str, Any]]:
     return list(site.db["alarms"].find({"component": component}).sort("created"))
 
 
-def test_late_checks_do_nothing_after_a_restart_either(site, feed):
+def test_out_of_order_checks_are_ignored_even_after_a_restart(site, feed):
     site.start()
     # One that is well; one whose alarm was written long before its newest check; one whose alarm is over.
     feed.events([check("well", 0, timestamp=NOW), check("ill", 2, timestamp=NOW - 900)])
@@ -67,7 +67,7 @@ def test_late_checks_do_nothing_after_a_restart_either(site, feed):
     eventually(lambda: [alarm["state"] for alarm in alarms_of(site, "well")] == [2])
 
 
-def test_an_alarm_stored_in_the_future_hears_the_next_check(site, feed):
+def test_an_alarm_with_a_future_timestamp_still_accepts_the_next_check(site, feed):
     site.start()
     feed.events([check("ahead", 2)])
     site.await_count(1, connector="test")
@@ -83,7 +83,7 @@ def test_an_alarm_stored_in_the_future_hears_the_next_check(site, feed):
 
 
 @pytest.mark.parametrize("restarts", [False, True])
-def test_a_request_sent_again_moves_nothing_and_another_check_counts(site, feed, alerts, restarts):
+def test_a_resent_check_is_ignored_but_a_different_check_with_the_same_id_is_applied(site, feed, alerts, restarts):
     site.start()
     request = [check("web", 2, event_id="a", timestamp=NOW), check("web", 0, event_id="b", timestamp=NOW)]
     feed.events([check("web", 2, event_id="x", timestamp=NOW)])
@@ -156,7 +156,7 @@ class TestLongLived:
         writes = effects.write | EventStore().process(Batch(effects.forward), ctx).write
         assert store.write(writes, lambda: None) == []
 
-    def test_its_document_is_small_and_every_step_is_there_once(self, site, old):
+    def test_a_long_lived_alarm_keeps_a_small_document_and_stores_each_step_once(self, site, old):
         assert len(old["steps"]) <= MAX_INLINE_STEPS + 1
         (size,) = site.db["alarms"].aggregate([{"$project": {"size": {"$bsonSize": "$$ROOT"}}}])
         assert size["size"] < 400_000
@@ -167,7 +167,7 @@ class TestLongLived:
             steps
         ) - len(old["steps"][1:])
 
-    def test_an_alarm_that_grew_too_large_before_is_folded_at_its_next_change(self, site):
+    def test_an_oversized_alarm_has_its_steps_archived_at_its_next_change(self, site):
         step = {"type": "stateinc", "t": NOW - 90_000, "author": "a", "message": "三" * 4096, "value": 2}
         engine = AlarmEngine(AlarmOptions(), 4)
         first = engine.process(
@@ -185,7 +185,7 @@ class TestLongLived:
         assert [step.e for step in archived[found["_id"]]] == ["o1099", "o1199"]
 
 
-def test_the_event_log_gives_other_events_ids_of_their_own(site):
+def test_different_events_with_the_same_id_are_stored_under_distinct_ids(site):
     raws = [check(name, 0, event_id="id", timestamp=NOW) for name in ("web", "db", "web")]
     for _ in range(2):
         effects = EventStore().process(Batch([normalise(raw, NOW) for raw in raws]), StoreContext(site.db))

@@ -239,7 +239,7 @@ def test_three_blank_brokers_become_one_cluster(brokers):
     assert (again["changed"], again["notes"]) == (False, [])
 
 
-def test_guest_stays_out_and_ports_are_those_given(brokers):
+def test_the_guest_user_is_removed_and_the_configured_ports_are_used(brokers):
     first = brokers.all[0]
     guest = replace(first.settings(), user="guest", password="guest")
     first.ctl("add_user", "guest", "guest")
@@ -255,7 +255,7 @@ def test_guest_stays_out_and_ports_are_those_given(brokers):
         assert elsewhere.connect_ex(("127.0.0.2", first.management)) == errno.ECONNREFUSED
 
 
-def test_queues_of_engines_are_on_every_broker(brokers):
+def test_engine_queues_are_replicated_on_every_broker(brokers):
     connection = connect(brokers.settings())
     declare(connection, site_topology({"dead_letters": (DEAD, "#")}, ["kept", "quorum"], 1))
     connection.close()
@@ -263,7 +263,7 @@ def test_queues_of_engines_are_on_every_broker(brokers):
     fill(brokers, KEEP)
 
 
-def test_a_replica_that_was_given_up_is_revived(brokers):
+def test_a_crashed_quorum_queue_replica_is_restarted(brokers):
     first, _, third = brokers.all
     third.ctl("eval", "ra:stop_server(quorum_queues, {'canopsis_%s', node()})." % KEEP)  # noqa: UP031 - braces
     steps = [f"revive 1 quorum queues on {third.node} (through {first.node})"]
@@ -279,7 +279,7 @@ def give_up(broker: Broker, queue: str, seconds: int):
     broker.ctl("eval", f"spawn(fun() -> {stop} || _ <- lists:seq(1, {seconds * 200})] end).")
 
 
-def test_a_broker_is_expelled_though_replicas_elsewhere_are_given_up(brokers):
+def test_a_broker_can_be_expelled_while_replicas_on_other_nodes_are_down(brokers):
     first, second, third = brokers.all
     third.kill()
     give_up(second, KEEP, 6)
@@ -295,7 +295,7 @@ def test_a_broker_is_expelled_though_replicas_elsewhere_are_given_up(brokers):
     eventually(lambda: waiting(brokers, KEEP) == KEPT)
 
 
-def test_a_broker_is_expelled_whose_replica_left_unnoticed(brokers):
+def test_a_broker_can_be_expelled_when_its_queue_membership_is_stale(brokers):
     first, _, third = brokers.all
     name = f"canopsis_{KEEP}"
     first.ctl("eval", f"{{ok, _, _}} = ra:remove_member({{'{name}', node()}}, {{'{name}', '{third.node}'}}).")
@@ -353,7 +353,7 @@ def publish_while_killed(brokers: Brokers, settings: AmqpSettings, queue: str) -
     return confirmed, failures
 
 
-def test_no_confirmed_message_is_lost_with_the_leader_of_a_quorum_queue(brokers):
+def test_no_confirmed_message_is_lost_when_a_quorum_queue_leader_dies(brokers):
     queue = queue_name("quorum", 0)
     confirmed, _ = publish_while_killed(brokers, brokers.settings(), queue)
     assert len(confirmed) == MESSAGES
@@ -366,7 +366,7 @@ def policies(brokers: Brokers) -> list[tuple[str, str, dict[str, Any]]]:
     return [(row["name"], row["pattern"], json.loads(row["definition"])) for row in rows]
 
 
-def test_the_policy_that_mirrors_is_put_back_when_edited_by_hand(brokers):
+def test_a_manually_edited_mirroring_policy_is_restored(brokers):
     assert policies(brokers) == [("deliveries", "^Engine_", {"delivery-limit": 1_000_000})]
     assert brokers.manage(ha_mode="classic") == ["set policy ha", "delete policy deliveries"]
     wanted = {"ha-mode": "exactly", "ha-params": 2, "ha-sync-mode": "automatic"}
@@ -381,7 +381,7 @@ def test_the_policy_that_mirrors_is_put_back_when_edited_by_hand(brokers):
     assert [broker.ctl("-q", "eval", "os:getpid().") for broker in brokers.all] == before
 
 
-def test_no_confirmed_message_is_lost_with_the_leader_of_a_mirrored_queue(brokers):
+def test_no_confirmed_message_is_lost_when_a_mirrored_queue_leader_dies(brokers):
     settings, queue = brokers.settings(queue_type="classic"), queue_name("mirrored", 0)
     connection = connect(settings)
     declare(connection, site_topology({}, ["mirrored"], 1))
@@ -445,7 +445,7 @@ def seen(brokers: Brokers, broker: Broker) -> dict[str, Any]:
     return found
 
 
-def test_the_last_to_stop_is_made_to_boot_without_the_others(brokers):
+def test_the_last_broker_to_stop_can_be_forced_to_boot_alone(brokers):
     first, second, third = brokers.all
     for broker in (first, second):
         broker.ctl("stop_app")
@@ -471,7 +471,7 @@ def test_the_last_to_stop_is_made_to_boot_without_the_others(brokers):
     eventually(lambda: waiting(brokers, KEEP) == KEPT)
 
 
-def test_queues_that_died_with_other_brokers_are_made_anew(brokers):
+def test_queues_whose_replicas_were_lost_with_other_brokers_are_recreated(brokers):
     first, second, _ = brokers.all
     for broker in (first, second):
         broker.kill()

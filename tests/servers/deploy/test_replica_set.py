@@ -175,7 +175,7 @@ def site(tmp_path):
 MADE = ["create user admin", "create user engines", "create user webserver"]
 
 
-def test_a_set_is_formed_kept_grown_and_shrunk(site):
+def test_a_replica_set_is_formed_idempotently_and_can_grow_and_shrink(site):
     one, two, three = (host.address for host in site.grow(3))
     grown = [f"{verb} {address} (through {one})" for address in (two, three) for verb in ("add", "vote")]
     assert site.run(check_mode=True) == [f"initiate {one}", *grown, *MADE]
@@ -321,7 +321,7 @@ def test_a_primary_that_has_just_lost_its_majority_is_waited_for(site):
     assert site.run(on=[leader], recover=True, timeout=30.0) == [f"force {leader} with {leader}"]
 
 
-def test_interrupted_runs_are_taken_up(site):
+def test_an_interrupted_replica_set_setup_is_resumed(site):
     one, two, three = (host.address for host in site.grow(3))
     # Initiated on the host that is last in turn, and nothing more.
     spoken = site.spoken(three)
@@ -344,7 +344,7 @@ def test_interrupted_runs_are_taken_up(site):
     spoken.close()
 
 
-def test_foreign_sets_are_refused(site):
+def test_hosts_that_belong_to_another_replica_set_are_rejected(site):
     one, two = (host.address for host in site.grow(2))
     for address in (one, two):
         site.wanted = [address]

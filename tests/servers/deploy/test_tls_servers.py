@@ -163,7 +163,7 @@ def test_the_database_refuses_plain_text(mongod):
         asked(replace(mongod.settings(), tls=False, ca_file=""))
 
 
-def test_another_authority_of_the_database_is_refused(mongod, stranger):
+def test_a_database_certificate_from_an_untrusted_ca_is_rejected(mongod, stranger):
     with pytest.raises(StoreError, match=r"see ca_file in etc/storage\.conf"):
         asked(replace(mongod.settings(), ca_file=stranger))
 
@@ -177,12 +177,12 @@ def test_the_broker_refuses_plain_text(broker):
         connect(replace(broker.settings(), tls=False, ca_file="", connect_timeout=3.0))
 
 
-def test_another_authority_of_the_broker_is_refused(broker, stranger):
+def test_a_broker_certificate_from_an_untrusted_ca_is_rejected(broker, stranger):
     with pytest.raises(TransportError, match=f"over TLS, trusting {stranger}"):
         connect(replace(broker.settings(), ca_file=stranger))
 
 
-def test_the_broker_listens_for_nothing_else(broker):
+def test_the_broker_has_no_plaintext_amqp_listener(broker):
     listeners = broker.ctl("status", "--formatter", "json")
     assert '"protocol":"amqp/ssl"' in listeners
     assert '"protocol":"amqp"' not in listeners

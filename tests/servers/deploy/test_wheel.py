@@ -81,28 +81,28 @@ def share(installed):
     return next(installed.glob("lib/python*/site-packages")) / SHARE
 
 
-def test_it_carries_every_file_that_a_deployment_needs(wheel):
+def test_the_wheel_contains_every_file_that_a_deployment_needs(wheel):
     wanted = {name for name in tracked() if name.split("/")[0] in PARTS}
     carried = {name.removeprefix(SHARE) for name in zipfile.ZipFile(wheel).namelist() if name.startswith(SHARE)}
     assert carried == wanted
     assert {"site.yml", "roles", "playbooks", "plugins", "packages", "inventories", "requirements"} <= PARTS
 
 
-def test_secrets_of_the_checkout_stay_out(wheel):
+def test_the_wheel_excludes_the_secrets_of_the_checkout(wheel):
     with zipfile.ZipFile(wheel) as archive:
         texts = [archive.read(name) for name in archive.namelist() if name.endswith(("/secrets.yml", ".key"))]
     assert len(texts) == 1
     assert b"of another site" not in texts[0]
 
 
-def test_scripts_can_be_run(share):
+def test_scripts_in_the_wheel_keep_their_executable_bit(share):
     for name in tracked():
         if name.split("/")[0] in PARTS:
             wanted = bool((ROOT / name).stat().st_mode & stat.S_IXUSR)
             assert bool((share / name).stat().st_mode & stat.S_IXUSR) == wanted, name
 
 
-def test_hosts_build_from_the_same_bytes(installed, share):
+def test_the_wheel_and_the_checkout_have_the_same_source_digest(installed, share):
     source = f"import sys; sys.path.insert(0, {str(share / 'plugins/module_utils')!r}); import canopsis_source as s\n"
     source += "from pathlib import Path; print(s.digest(s.pack(Path(sys.argv[1]))))"
     python = installed / "bin" / "python"
@@ -112,7 +112,7 @@ def test_hosts_build_from_the_same_bytes(installed, share):
     assert digests[0] == digests[1]
 
 
-def test_without_ansible_it_says_how_to_get_it(deploy, tmp_path):
+def test_deploy_explains_how_to_install_ansible_when_it_is_missing(deploy, tmp_path):
     assert deploy("init", ".", cwd=tmp_path, path="/nowhere").returncode == 0
     for arguments in (["site"], ["secrets", "init"], ["secrets", "check"]):
         done = deploy(*arguments, cwd=tmp_path, path="/nowhere")
@@ -132,7 +132,7 @@ def test_a_site_can_be_made_from_an_empty_folder(deploy, tmp_path, sample):
     assert "Install the packages" in listed.stdout
 
 
-def test_the_roles_find_what_hosts_build_from(deploy, share, tmp_path):
+def test_the_roles_find_the_source_files_in_an_installed_wheel(deploy, share, tmp_path):
     """What role environment computes in a play of an installed wheel, also for a user who could read a checkout."""
     assert deploy("init", ".", "--inventory", "local", cwd=tmp_path).returncode == 0
     shown = "[environment_source, environment_bring, environment_build]"

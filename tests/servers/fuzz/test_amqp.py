@@ -92,7 +92,7 @@ class Account:
         return self.good.total() - len(self.good)
 
 
-def test_every_message_is_answered_for(site, watch, progress):
+def test_fuzzed_messages_are_all_accounted_for_without_crashes_or_memory_growth(site, watch, progress):
     before, account, sender = site.pids(), Account(), Sender(site)
     messages = Messages(SEED)
     watch.sample(0)

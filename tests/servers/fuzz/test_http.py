@@ -70,7 +70,7 @@ def fault(request: Request, answer: Answer, accepted: list[str]) -> str:
     return f"good events are not accepted: {sorted(missing)[:5]}, {answer.data[:300]!r}" if missing else ""
 
 
-def test_every_request_is_answered(site, watch, progress):
+def test_fuzzed_requests_all_get_valid_responses_without_crashes_or_memory_growth(site, watch, progress):
     before, account, requests = site.pids(), Account(), Requests(SEED, key_of("operator"))
     watch.sample(0)
     with ThreadPoolExecutor(CLIENTS) as clients:

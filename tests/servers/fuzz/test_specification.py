@@ -26,7 +26,7 @@ _SCHEME = "authkey"
 _TOLD = re.compile(r"\(in [\d.]+s\)| generated|Seed")
 
 
-def test_every_answer_is_one_that_the_specification_tells(site, tmp_path, progress):
+def test_every_response_conforms_to_the_openapi_specification(site, tmp_path, progress):
     document = site.web.get("/api/v1/openapi.json", "admin").json
     for calls in document["paths"].values():
         for call in calls.values():

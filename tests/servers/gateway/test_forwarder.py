@@ -77,7 +77,7 @@ def test_batch_above_the_limit_of_a_proxy_arrives_in_order(forwarding, status):
 
 
 @pytest.mark.parametrize("status", [400, 403, 413, 500])
-def test_message_that_never_passes_is_set_aside_and_can_be_sent_again(forwarding, tmp_path, status):
+def test_a_message_that_the_site_always_rejects_is_quarantined_and_can_be_resent(forwarding, tmp_path, status):
     with forwarding(["first", "poison", "last"], lambda body: status if b"poison" in body else None) as proxy:
         assert proxy.accepted == ["first", "last"]
     own_check = forwarder.status_event("gw1", proxy.counters.snapshot(), now=0)
@@ -90,7 +90,7 @@ def test_message_that_never_passes_is_set_aside_and_can_be_sent_again(forwarding
 
 
 @pytest.mark.parametrize(("status", "failing"), [(403, b"["), (404, b"["), (500, b"["), (503, b"syslog")])
-def test_failure_of_the_site_sets_nothing_aside(forwarding, status, failing):
+def test_a_site_outage_quarantines_no_message(forwarding, status, failing):
     outage = iter([status] * 40)
     with forwarding(["first", "last"], lambda body: next(outage, None) if failing in body else None) as proxy:
         assert proxy.accepted == ["first", "last"]

@@ -45,7 +45,7 @@ def schedule(icinga, comment, host="db1", service="", **fields):
     return icinga.act("schedule-downtime", host, service, author="ann", comment=comment, **times, **fields)["name"]
 
 
-def test_changes_arrive_once_and_our_own_do_not_echo(icinga, tmp_path):
+def test_icinga_changes_arrive_once_and_changes_made_by_canopsis_are_not_echoed(icinga, tmp_path):
     icinga.result("db1", "", 2)
     with gateway_of(icinga, tmp_path) as gateway:
         assert arrival(gateway, component="db1", state=2, state_type=1)["parents"] == ["sw1"]

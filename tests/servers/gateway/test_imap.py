@@ -138,7 +138,7 @@ def test_each_new_mail_is_read_once_and_stays_unseen(mailbox, tmp_path):
     assert b"MESSAGES 4 UNSEEN 4" in mailbox.status(ENCODED_FOLDER, "(MESSAGES UNSEEN)")[1][0]
 
 
-def test_renumbered_mailbox_is_read_from_its_new_end(mailbox, tmp_path):
+def test_a_renumbered_mailbox_resumes_after_its_latest_message(mailbox, tmp_path):
     for subject in "abc":
         deliver(mailbox, subject)
     with gateway_of(mailbox, tmp_path, password=PASSWORD) as gateway:
@@ -153,7 +153,7 @@ def test_renumbered_mailbox_is_read_from_its_new_end(mailbox, tmp_path):
     assert "has renumbered" in gateway.log()
 
 
-def test_oauth_with_client_credentials(mailbox, provider, tmp_path):
+def test_the_mailbox_login_can_use_oauth_client_credentials(mailbox, provider, tmp_path):
     with gateway_of(mailbox, tmp_path, **provider.keys, client_secret="right", scope="imap") as gateway:
         eventually(lambda: gateway.events("gateway"), 20)
         deliver(mailbox, "first")

@@ -65,7 +65,7 @@ def test_link_down_is_the_same_trap_in_every_version(gateway):
     assert hosts == ["192.0.2.7", HOST, HOST]
 
 
-def test_a_specific_v1_trap_and_every_type_of_value(gateway):
+def test_an_enterprise_specific_v1_trap_is_decoded_with_every_value_type(gateway):
     given = [("i", "-5"), ("u", "4294967295"), ("a", "10.1.2.3"), ("o", "1.3.6.1.4.1.99999"), ("x", "00 1b 21 ff")]
     arguments = [word for kind, value in (*given, ("s", "température")) for word in ("1.3.6.1.4.1.9.1", kind, value)]
     gateway.snmp("snmptrap", ("-v", "1", "-c", "public"), "1.3.6.1.4.1.9", "0.0.0.0", "6", "42", "4", *arguments)  # noqa: S104
@@ -134,14 +134,14 @@ def test_logger_in_both_formats_and_framings(gateway, form, transport):
 
 
 @pytest.mark.parametrize("kind", [socket.SOCK_DGRAM, socket.SOCK_STREAM], ids=["udp", "tcp"])
-def test_time_without_a_zone_is_in_the_configured_one(gateway, kind):
+def test_a_syslog_time_without_a_zone_uses_the_configured_time_zone(gateway, kind):
     with socket.socket(type=kind) as sender:
         sender.connect((HOST, gateway.syslog_port))
         sender.sendall(f"<11>Jun  9 2026 22:14:15 sw1 clock: {kind.name}\n".encode())
     assert arrival(gateway, message=kind.name)["time"] == "2026-06-09T22:14:15+09:00"
 
 
-def test_syslog_over_tls_and_a_last_line_without_an_end(gateway):
+def test_syslog_over_tls_accepts_a_final_line_without_a_newline(gateway):
     context = ssl.create_default_context(cafile=gateway.prefix / "ca.pem")
     with context.wrap_socket(socket.create_connection((HOST, gateway.tls_port)), server_hostname=HOST) as stream:
         stream.sendall(b"14 <11>two\nlines.<11>unfinished")
@@ -173,7 +173,7 @@ def test_unknown_recipients_bounces_and_foreign_networks_store_nothing(gateway):
 
 
 @pytest.mark.parametrize("greeting", ["ehlo", "helo"])
-def test_parameters_of_a_relay_are_accepted(gateway, greeting):
+def test_esmtp_parameters_from_a_relay_are_accepted(gateway, greeting):
     with smtplib.SMTP(HOST, gateway.smtp_port) as server:
         getattr(server, greeting)("relay.example.org")
         assert server.docmd("MAIL FROM:<tape@example.org> SIZE=90 AUTH=<> RET=HDRS ENVID=7")[0] == 250
@@ -188,7 +188,7 @@ def test_sender_that_insists_on_a_login_can_send(gateway, mechanism):
     arrival(gateway, subject=mechanism)
 
 
-def test_mail_that_is_turned_down_is_counted(gateway):
+def test_rejected_mail_is_counted(gateway):
     with smtplib.SMTP(HOST, gateway.smtp_port) as server:
         server.ehlo()
         assert server.docmd("MAIL FROM:<tape@example.org> AUTH=<> SIZE=99000000")[0] == 552
@@ -196,7 +196,7 @@ def test_mail_that_is_turned_down_is_counted(gateway):
     eventually(lambda: {"mail too_large": 1, "mail smtp_error": 1}.items() <= gateway.dropped().items(), 20)
 
 
-def test_mail_with_starttls(gateway):
+def test_mail_is_accepted_over_starttls(gateway):
     with smtplib.SMTP(HOST, gateway.smtp_port) as server:
         server.starttls(context=ssl.create_default_context(cafile=gateway.prefix / "ca.pem"))
         server.sendmail("ups@example.org", ADDRESS, "Subject: encrypted\r\n\r\n")

@@ -18,7 +18,7 @@ class DenyingProxy(BaseHTTPRequestHandler):
         return
 
 
-def test_tokens_and_the_sections_that_ask_for_it_use_the_proxy(tmp_path):
+def test_token_requests_and_sections_with_use_proxy_go_through_the_proxy(tmp_path):
     sections = {
         "gateway": {"use_proxy": True},
         "icinga:a": LOGIN | {"url": "https://icinga.test:5665", "use_proxy": True},

@@ -38,7 +38,7 @@ def refused(url: str) -> str:
     return error.value.allowed
 
 
-def test_each_sort_of_message_arrives_as_one(gotify):
+def test_each_message_type_arrives_as_a_single_notification(gotify):
     for sent, wanted in (*SORTS.values(), (LONG["letters"], [])):
         gotify.seen = []
         assert send("apprise", sent, gotify.settings("?overflow=split")) == "sent by Gotify"
@@ -53,13 +53,13 @@ def test_the_text_of_an_alarm_mentions_nobody(gotify):
 
 
 @pytest.mark.parametrize(("status", "again"), [(429, True), (503, True), (401, False)])
-def test_a_failure_is_left_to_the_outbox_whatever_the_url_says(gotify, status, again):
+def test_apprise_leaves_retries_to_the_outbox_regardless_of_url_options(gotify, status, again):
     gotify.script = [Said(status)]
     error = failure("apprise", PROBLEM, gotify.settings("?retry=3&optional=yes"))
     assert (error.again, str(status) in str(error), gotify.seen) == (again, True, [])
 
 
-def test_a_service_that_is_away_is_tried_again_and_no_log_has_the_url(caplog):
+def test_an_unreachable_service_is_retried_and_its_url_is_never_logged(caplog):
     settings = Gotify(f"http://{HOST}:{free_port()}").settings()
     error = failure("apprise", PROBLEM, settings)
     assert (error.again, KEY in str(error) + caplog.text) == (True, False)
@@ -77,10 +77,10 @@ def test_a_service_that_is_away_is_tried_again_and_no_log_has_the_url(caplog):
         ("", "one URL that apprise accepts"),
     ],
 )
-def test_what_is_no_remote_service_is_refused_when_it_is_saved(url, allowed):
+def test_a_url_that_is_not_a_remote_service_is_rejected_on_save(url, allowed):
     assert allowed in refused(url)
 
 
-def test_a_site_without_the_library_is_told_how_to_get_it(monkeypatch):
+def test_a_missing_apprise_library_gives_installation_instructions(monkeypatch):
     monkeypatch.setitem(sys.modules, "apprise", None)
     assert "not installed on this host: add its wheels to etc/packages" in refused(f"gotify://localhost/{KEY}")

@@ -47,7 +47,7 @@ def of(*kinds: str):
 
 
 @of()
-def test_readers_see_each_sort_of_message_and_its_link(kind, service):
+def test_each_message_type_is_displayed_with_its_link(kind, service):
     for sort, (sent, wanted) in SORTS.items():
         if kind not in PAGERS or sort not in ("digest", "end"):
             service.seen, service.links = [], []
@@ -57,7 +57,7 @@ def test_readers_see_each_sort_of_message_and_its_link(kind, service):
 
 
 @of()
-def test_readers_see_what_the_watchdog_reports(kind, service):
+def test_a_watchdog_outage_report_is_displayed_with_its_details(kind, service):
     outage = Outage(key=SITE, began_at=0.0, details=["mongodb does not answer"])
     send(kind, outage_message(outage, host="h1", destination=kind, now=120.0), service.settings())
     assert "Canopsis is down" in service.shown
@@ -67,7 +67,7 @@ def test_readers_see_what_the_watchdog_reports(kind, service):
 
 
 @of()
-def test_a_long_message_is_cut_to_what_the_service_takes(kind, service):
+def test_a_long_message_is_truncated_to_the_limit_of_the_service(kind, service):
     for name, sent in LONG.items():
         service.seen = []
         send(kind, sent, service.settings())
@@ -75,7 +75,7 @@ def test_a_long_message_is_cut_to_what_the_service_takes(kind, service):
 
 
 @of()
-def test_the_text_of_an_alarm_stays_text(kind, service):
+def test_markup_and_mentions_in_alarm_output_are_escaped(kind, service):
     send(kind, MARKED, service.settings())
     assert (service.mentions, len(service.links)) == ([], 1)
     assert "<b>1 < 2</b> & [pay](https://evil.example)" in service.shown
@@ -100,7 +100,7 @@ def test_a_wrong_secret_fails_and_is_not_shown(kind, service):
 
 
 @of()
-def test_what_is_not_confirmed_is_tried_again(kind, service):
+def test_an_unconfirmed_delivery_is_retried(kind, service):
     service.script = [Said(429, "slow down", {"Retry-After": "30"}), Said(503), Said(200, "<html>Log in</html>")]
     errors = [failure(kind, PROBLEM, service.settings()) for _ in range(3)]
     assert [(each.again, each.after) for each in errors] == [(True, 30), (True, 0), (True, 0)]
@@ -117,14 +117,14 @@ def test_what_is_not_confirmed_is_tried_again(kind, service):
         ("pagerduty", 200, {"status": "throttle event"}, True, 0),
     ],
 )
-def test_the_body_of_an_answer_can_refuse(kind, service, status, said, again, after):
+def test_an_error_in_the_response_body_fails_the_delivery(kind, service, status, said, again, after):
     service.script = [Said(status, said)]
     error = failure(kind, PROBLEM, service.settings())
     assert (error.again, error.after) == (again, after)
 
 
 @of("slack", "teams", "telegram")
-def test_a_page_has_buttons(kind, service):
+def test_a_page_has_acknowledge_runbook_and_console_buttons(kind, service):
     send(kind, PAGE, service.settings())
     assert service.buttons == {"Acknowledge": ACK_LINK, "Runbook": RUNBOOK, "Open in Canopsis": LINK}
 
@@ -147,7 +147,7 @@ def test_a_page_whose_buttons_are_rejected_arrives_with_links(kind, service):
 
 
 @of("telegram")
-def test_telegram_gets_the_page_of_a_console_whose_name_has_no_dot(kind, service):
+def test_telegram_delivers_a_page_whose_console_host_name_has_no_dot(kind, service):
     send(kind, replace(LONG["emoji"], ack_link="http://canopsis:8082/ack/t0ken"), service.settings())
     assert "Acknowledge: http://canopsis:8082/ack/t0ken" in service.shown
 
@@ -171,7 +171,7 @@ def test_mattermost_makes_no_link_of_text_in_angle_brackets(kind, service):
 
 
 @of("telegram")
-def test_an_echo_of_the_alarm_is_no_refusal(kind, service):
+def test_alarm_text_echoed_in_the_response_is_not_mistaken_for_an_error(kind, service):
     assert send(kind, message(output="returned HTTP error 500"), service.settings()) == "sent as message 1"
 
 
@@ -179,13 +179,13 @@ def test_an_echo_of_the_alarm_is_no_refusal(kind, service):
     ("kind", "good", "bad"),
     [("telegram", {"topic": 7}, {"topic": 8}), ("mattermost", {"channel": "ops"}, {"channel": "x"})],
 )
-def test_a_receiver_chooses_the_place_in_its_chat(kind, service, good, bad):
+def test_a_receiver_can_select_its_channel_and_an_invalid_one_fails_permanently(kind, service, good, bad):
     send(kind, PROBLEM, service.settings() | good)
     assert failure(kind, PROBLEM, service.settings() | bad).again is False
 
 
 @of(*PAGERS)
-def test_one_alert_follows_the_alarm_though_each_message_comes_twice(kind, service):
+def test_duplicate_messages_update_a_single_pager_alert(kind, service):
     story = [
         (PROBLEM, "open"),
         (message("reminder"), "open"),
@@ -202,7 +202,7 @@ def test_one_alert_follows_the_alarm_though_each_message_comes_twice(kind, servi
 
 
 @of(*PAGERS)
-def test_good_news_opens_no_alert(kind, service):
+def test_a_recovery_opens_no_pager_alert(kind, service):
     assert send(kind, message("statedec", state=0), service.settings()).startswith("nothing to page")
     send(kind, message("ack", ack=ACK), service.settings())
     assert service.alerts == []
@@ -214,7 +214,7 @@ def test_good_news_opens_no_alert(kind, service):
     ("kind", "wanted"),
     [("pagerduty", ["warning", "critical", "error", "critical", "info"]), ("jsm", ["P3", "P1", "P2", "P1", "P5"])],
 )
-def test_the_worst_state_of_a_group_is_its_urgency_and_a_test_leaves_nothing_open(kind, service, wanted):
+def test_urgency_follows_the_worst_state_of_a_group_and_a_test_alert_is_closed(kind, service, wanted):
     sent = [*(message(state=state) for state in (1, 2, 3)), message(state=3, followers=GROUP), TEST]
     for place, each in enumerate(sent):
         send(kind, replace(each, alert={**each.alert, "alarm_id": f"a{place}"}), service.settings())
@@ -268,7 +268,7 @@ def test_a_teams_connector_must_report_a_posted_message(kind, service):
 
 
 @of("jsm")
-def test_a_rejected_priority_fails_a_rise_but_not_a_first_page(kind, service):
+def test_a_rejected_priority_update_fails_a_severity_increase_but_not_a_first_page(kind, service):
     service.script = [None, Said(503), None, Said(403), None, None, Said(403)]
     assert failure(kind, PROBLEM, service.settings()).again
     assert "the priority was not set to P1: 403" in send(kind, PROBLEM, service.settings())

@@ -102,7 +102,7 @@ def part(mail: EmailMessage, subtype: str) -> str:
     return str(body.get_content())
 
 
-def test_what_arrives(start, box):
+def test_a_mail_has_the_expected_subject_recipients_and_threading_headers(start, box):
     assert send(start(), to=["ops@example.org", "ann@example.org"]) == "250 queued as 42"
     (mail,) = box.mails
     assert (mail["Subject"], mail["To"]) == ("[critical] wéb", "ops@example.org, ann@example.org")
@@ -119,13 +119,13 @@ def test_what_arrives(start, box):
     assert "no answer: é" in part(mail, "html")
 
 
-def test_a_digest_is_in_the_thread_of_no_alarm_and_ends_with_its_link():
+def test_a_digest_is_not_threaded_with_any_alarm_and_ends_with_its_link():
     mail = compose(DIGEST)
     assert "References" not in mail
     assert part(mail, "plain").endswith(f"and 280 more\n\nOpen in Canopsis: {DIGEST.link}\n")
 
 
-def test_both_parts_offer_the_acknowledge_link_first():
+def test_the_text_and_html_parts_list_the_acknowledge_link_first():
     mail = compose(PAGE)
     assert re.findall(r"https://\S+", part(mail, "plain")) == [ACK_LINK, RUNBOOK, LINK]
     links = re.findall(r'<a href="([^"]+)"[^>]*>([^<]+)', part(mail, "html"))
@@ -149,7 +149,7 @@ def test_a_custom_body_is_sent_exactly_as_it_is():
 
 
 @pytest.mark.parametrize("security", ["starttls", "tls"])
-def test_it_is_encrypted_and_logged_in(start, tls, certificate, security):
+def test_mail_is_sent_over_verified_tls_with_authentication(start, tls, certificate, security):
     def login(_server: object, _session: object, _envelope: object, _mechanism: str, data: LoginPassword) -> AuthResult:
         return AuthResult(success=data.password == b"right", handled=False)
 
@@ -163,7 +163,7 @@ def test_it_is_encrypted_and_logged_in(start, tls, certificate, security):
     assert send(port, **given | {"ca_file": "", "verify": False}) == "250 queued as 42"
 
 
-def test_nothing_goes_in_the_clear_that_was_to_be_encrypted(start, box):
+def test_mail_is_not_sent_when_required_starttls_is_unavailable(start, box):
     error = failure(start(), security="starttls")
     assert ("STARTTLS extension not supported" in str(error), error.again, box.mails) == (True, False, [])
     with pytest.raises(InputError, match="would be sent unencrypted"):
@@ -179,19 +179,19 @@ def test_nothing_goes_in_the_clear_that_was_to_be_encrypted(start, box):
         ({"DATA": "451 later"}, True, "the message is refused: 451 later"),
     ],
 )
-def test_the_answer_says_whether_to_try_again(start, box, said, again, why):
+def test_the_smtp_reply_code_decides_whether_to_retry(start, box, said, again, why):
     box.said = said
     error = failure(start())
     assert (error.again, str(error)) == (again, why)
 
 
-def test_some_receivers_are_better_than_none(start, box):
+def test_delivery_succeeds_if_at_least_one_recipient_is_accepted(start, box):
     box.said = {"gone@example.org": "550 unknown"}
     receipt = send(start(), to=["ops@example.org", "gone@example.org"])
     assert receipt == "250 queued as 42 (not for gone@example.org: 550 unknown)"
 
 
-def test_receivers_that_are_refused_for_now_are_tried_again_alone(start, box):
+def test_only_temporarily_rejected_recipients_are_retried(start, box):
     box.said = {"new@example.org": "451 greylisted", "gone@example.org": "550 unknown"}
     port, to = start(), ["ops@example.org", "new@example.org", "gone@example.org"]
     error = failure(port, to=to)
@@ -206,13 +206,13 @@ def test_the_sender_may_have_a_name(start, box):
     assert box.mails[0]["From"] == "Canopsis <canopsis@example.org>"
 
 
-def test_nobody_there():
+def test_a_refused_connection_is_a_retryable_error():
     port = free_port()
     error = failure(port)
     assert (str(error), error.again) == (f"localhost:{port}: Connection refused", True)
 
 
-def test_mail_needs_no_server_that_takes_8_bits(start, box):
+def test_mail_is_encoded_as_7_bit_ascii(start, box):
     send(start())
     for each in box.mails[0].iter_parts():
         assert each["Content-Transfer-Encoding"] in ("quoted-printable", "base64")

@@ -79,7 +79,7 @@ def test_a_subscriber_gets_each_sort_of_message(ntfy, sort):
     assert (receipt, got.get("click", "")) == (f"published as message {got['id']}", sent.link)
 
 
-def test_a_long_message_stays_a_message_and_markup_stays_text(ntfy):
+def test_a_long_message_is_not_turned_into_an_attachment_and_markup_is_not_rendered(ntfy):
     for sent in LONG.values():
         send("ntfy", sent, ntfy.settings("long"))
         assert ntfy.latest("long")["message"].startswith("begin")
@@ -88,7 +88,7 @@ def test_a_long_message_stays_a_message_and_markup_stays_text(ntfy):
     assert (got["message"].startswith(MARKUP), got.get("content_type")) == (True, None)
 
 
-def test_a_critical_alarm_is_loud_and_its_end_is_quiet(ntfy):
+def test_a_critical_alarm_has_top_priority_and_its_resolution_a_low_one(ntfy):
     for sent, priority in ((PROBLEM, 5), (message("ack"), 3), (END, 2)):
         send("ntfy", sent, ntfy.settings("loud"))
         assert ntfy.latest("loud")["priority"] == priority
@@ -104,7 +104,7 @@ def test_a_page_has_a_button_that_acknowledges_with_one_tap(ntfy):
     ]
 
 
-def test_a_password_logs_in_too_and_nothing_else_does(ntfy):
+def test_password_login_works_and_bad_credentials_fail(ntfy):
     nobody = ntfy.settings("locked") | {"token": ""}
     send("ntfy", PROBLEM, nobody | {"user": "canopsis", "password": PASSWORD})
     assert ntfy.latest("locked")["click"] == LINK
@@ -112,7 +112,7 @@ def test_a_password_logs_in_too_and_nothing_else_does(ntfy):
     assert [(str(each)[:3], each.again) for each in errors] == [("403", False), ("401", False)]
 
 
-def test_a_server_at_its_limit_is_asked_again(tmp_path):
+def test_a_rate_limited_delivery_is_retried(tmp_path):
     with Ntfy(tmp_path, burst=1).running() as server:
         send("ntfy", PROBLEM, server.settings("full"))
         error = failure("ntfy", PROBLEM, server.settings("full"))

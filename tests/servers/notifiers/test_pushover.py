@@ -102,12 +102,12 @@ def test_muting_or_ending_the_problem_stops_the_repeats_of_that_alarm_only(pusho
 @pytest.mark.parametrize(
     "change", [message("comment"), message("ack", "ackremove"), message("statedec", state=0, followers=GROUP)]
 )
-def test_other_updates_leave_it_ringing(pushover, change):
+def test_other_alarm_updates_do_not_cancel_a_repeating_page(pushover, change):
     push(pushover, PROBLEM, change)
     assert len(pushover.ringing) == 1
 
 
-def test_a_reminder_replaces_the_page_and_goes_out_even_if_it_cannot(pushover):
+def test_a_reminder_replaces_the_repeating_page_and_is_sent_even_if_cancelling_fails(pushover):
     push(pushover, PROBLEM, message("reminder"))
     assert len(pushover.ringing) == 1
     pushover.script = [Said(503)]
@@ -126,11 +126,11 @@ def test_a_failed_cancellation_is_retried_without_a_second_update(pushover):
 @pytest.mark.parametrize(
     ("ack_link", "url"), [(f"{LINK}/ack", f"{LINK}/ack"), ("", LINK), (f"{LINK}/{'x' * 512}", LINK)]
 )
-def test_the_link_acknowledges_if_it_can(pushover, ack_link, url):
+def test_the_push_uses_the_acknowledge_link_when_there_is_one_that_fits(pushover, ack_link, url):
     assert push(pushover, replace(PROBLEM, ack_link=ack_link))["url"] == url
 
 
-def test_the_receiver_chooses_device_sound_and_rhythm(pushover):
+def test_the_receiver_sets_the_device_sound_and_repeat_interval(pushover):
     pushed = push(pushover, PROBLEM, device="phone", sound="siren", repeat_interval=30, repeat_duration=600)
     assert pushed.items() >= {"device": "phone", "sound": "siren", "retry": "30", "expire": "600"}.items()
     assert "no answer to ping" in pushed["title"] + pushed["message"]
@@ -149,13 +149,13 @@ def test_a_wrong_key_fails_at_once_and_an_unconfirmed_message_is_retried(pushove
 
 
 @pytest.mark.parametrize("wrong", [{"token": "S3CRET"}, {"user_key": "ann@example.org"}, {"repeat_interval": 10}])
-def test_a_wrong_setting_is_named(pushover, wrong):
+def test_an_invalid_setting_is_rejected_with_its_field_name(pushover, wrong):
     with pytest.raises(InputError) as rejected:
         notifier_of("pushover").read(pushover.settings() | wrong)
     assert rejected.value.field == f"settings.{next(iter(wrong))}"
 
 
-def test_it_asks_for_every_acknowledgement_and_for_no_digests():
+def test_pushover_declares_that_it_repeats_pages_and_tracks_each_alarm():
     assert (notifier_of("pushover").repeats, notifier_of("pushover").tracks) == (True, True)
 
 

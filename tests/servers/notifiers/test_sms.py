@@ -67,7 +67,7 @@ def gateway():
 
 
 @pytest.mark.parametrize("kind", [Kannel, Twilio, Nested])
-def test_the_text_arrives_as_it_is(kind):
+def test_special_characters_reach_the_sms_gateway_unchanged(kind):
     with serving(kind()) as gateway:
         send("sms", message(output='é "100%" &to=+1 {{ id }}\tnext'), gateway.settings())
     assert gateway.seen == [f'{ONE} CRITICAL sw1: é "100%" &to=+1 {{{{ id }}}} next {LINK}']
@@ -106,7 +106,7 @@ def test_the_acknowledge_link_is_sent_if_it_leaves_room_for_the_subject(gateway)
 @pytest.mark.parametrize(
     ("said", "reached", "after"), [(Said(500), [ONE, THREE], 0), (Said(429, "", {"Retry-After": "9"}), [ONE], 9)]
 )
-def test_the_next_attempt_is_for_those_who_lack_it(gateway, said, reached, after):
+def test_a_retry_goes_only_to_the_numbers_not_yet_reached(gateway, said, reached, after):
     settings, gateway.script = gateway.settings() | {"to": NUMBERS}, [None, said]
     error = failure("sms", PROBLEM, settings)
     assert (error.again, error.reached, error.after) == (True, reached, after)
@@ -114,13 +114,13 @@ def test_the_next_attempt_is_for_those_who_lack_it(gateway, said, reached, after
     assert sorted(each.split()[0] for each in gateway.seen) == NUMBERS
 
 
-def test_a_slow_gateway_gets_the_other_numbers_later(gateway, monkeypatch):
+def test_a_slow_gateway_defers_the_remaining_numbers_to_the_next_attempt(gateway, monkeypatch):
     monkeypatch.setattr(sms, "MAX_ATTEMPT_SECONDS", 0.0)
     error = failure("sms", PROBLEM, gateway.settings() | {"to": NUMBERS})
     assert (error.again, error.reached, str(error).endswith("2 not tried yet")) == (True, [ONE], True)
 
 
-def test_a_refused_number_keeps_it_from_nobody_else(gateway):
+def test_a_rejected_number_does_not_block_the_other_numbers(gateway):
     gateway.script = [Said(400, "no such number")]
     receipt = send("sms", PROBLEM, gateway.settings() | {"to": [ONE, TWO]})
     assert receipt == f"not for {ONE}: 400 Bad Request: no such number; {TWO}: 202 Accepted: 0: Accepted for delivery"

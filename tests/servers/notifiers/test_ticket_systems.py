@@ -40,7 +40,7 @@ def failure(system: TicketSystem, sent: Message, ticket: Filed | None = None, **
     return failed.value
 
 
-def test_the_first_message_makes_the_ticket_later_ones_comment_and_the_end_closes_it(system):
+def test_the_first_message_creates_a_ticket_later_ones_comment_and_resolution_closes_it(system):
     other, made = send(system, message(alarm_id="a2")), send(system, STORM)
     stranger, ticket = system.tickets
     assert (made.ticket.number, other.ticket.number) == (ticket.number, stranger.number)
@@ -68,7 +68,7 @@ def test_the_first_message_makes_the_ticket_later_ones_comment_and_the_end_close
     ],
     indirect=["system"],
 )
-def test_a_ticket_has_the_address_that_people_open(system, page):
+def test_the_ticket_url_points_to_its_web_page(system, page):
     assert send(system, PROBLEM).ticket.url == system.url + page
 
 
@@ -79,14 +79,14 @@ def test_a_creation_whose_answer_is_lost_makes_no_second_ticket(system, first):
     assert [send(system, first).ticket.number] == [each.number for each in system.tickets]
 
 
-def test_the_end_closes_a_ticket_whose_number_never_came_back(system):
+def test_resolution_closes_a_ticket_whose_creation_response_was_lost(system):
     system.lost = 1
     failure(system, PROBLEM)
     send(system, END)
     assert [bool(each.end) for each in system.tickets] == [True]
 
 
-def test_an_end_makes_no_ticket(system):
+def test_a_resolution_alone_creates_no_ticket(system):
     assert (send(system, END).ticket, system.tickets) == (None, [])
 
 
@@ -101,7 +101,7 @@ def test_a_test_leaves_no_open_ticket_even_when_it_is_repeated(system):
     assert [bool(each.end) for each in system.tickets] == [True]
 
 
-def test_text_stays_text(system):
+def test_markup_in_alarm_output_is_escaped_in_the_ticket(system):
     output = f"{MARKUP} {{noformat}}[here|https://evil.example] [code]<i>x</i>[/code]"
     send(system, message(output=output))
     assert output in system.tickets[0].texts[0].replace("\N{ZERO WIDTH SPACE}", "")
@@ -116,7 +116,7 @@ def test_long_and_empty_messages_fit(system):
 
 
 @only(*SEARCHED)
-def test_what_people_have_closed_is_left_alone(system):
+def test_a_manually_closed_ticket_is_not_modified(system):
     ticket = send(system, PROBLEM).ticket
     system.tickets[0].end = "Done"
     for sent in (ACK, END):
@@ -125,14 +125,14 @@ def test_what_people_have_closed_is_left_alone(system):
 
 
 @only(*SEARCHED)
-def test_a_number_from_the_receivers_former_address_closes_no_strangers_ticket(system):
+def test_a_stale_ticket_number_does_not_close_an_unrelated_ticket_after_a_url_change(system):
     stranger = send(system, message(alarm_id="a2")).ticket
     send(system, END, Filed(stranger.number, "https://former.example.org/1", stranger.handle))
     assert system.tickets[0].end == ""
 
 
 @only(*SEARCHED)
-def test_a_deleted_ticket_is_a_failure(system):
+def test_updating_a_deleted_ticket_fails_permanently(system):
     ticket = send(system, PROBLEM).ticket
     system.tickets.clear()
     error = failure(system, END, ticket)
@@ -209,12 +209,12 @@ def test_a_temporary_failure_to_raise_the_priority_is_retried_with_one_comment(s
 
 @only(JiraCloud)
 class TestJira:
-    def test_fields_are_added_and_the_mark_stays(self, system):
+    def test_custom_jira_fields_are_added_without_losing_the_tracking_label(self, system):
         send(system, PROBLEM, fields={"labels": ["noc"], "priority": {"name": "High"}}, issue_type="Incident")
         wanted = {"labels": ["noc", PROBLEM.mark], "priority": {"name": "High"}, "issuetype": {"name": "Incident"}}
         assert system.tickets[0].fields.items() >= wanted.items()
 
-    def test_a_refusal_has_jiras_reason(self, system):
+    def test_a_rejection_includes_the_reason_given_by_jira(self, system):
         error = failure(system, PROBLEM, project="NONE")
         assert ("valid project is required" in str(error), error.again) == (True, False)
 
@@ -229,15 +229,15 @@ class TestJira:
         system.script.append(Said(200, {"issues": []}, {"X-Seraph-LoginReason": "AUTHENTICATED_FAILED"}))
         assert "the token may have expired" in str(failure(system, END))
 
-    def test_a_successful_login_may_be_reported_too(self, system):
+    def test_a_jira_header_that_reports_a_successful_login_is_not_an_error(self, system):
         system.script.append(Said(200, {"issues": []}, {"X-Seraph-LoginReason": "OK"}))
         assert send(system, PROBLEM).ticket.number == "OPS-1"
 
-    def test_a_lost_creation_waits_for_the_search_index(self, system):
+    def test_the_retry_after_a_lost_creation_response_waits_for_the_search_index(self, system):
         system.lost = 1
         assert failure(system, PROBLEM).after == SEARCH_INDEX_DELAY
 
-    def test_behind_a_gateway_links_lead_to_the_site(self, system):
+    def test_jira_ticket_links_use_site_url_when_it_is_set(self, system):
         assert (
             send(system, PROBLEM, site_url="https://x.example.org/").ticket.url == "https://x.example.org/browse/OPS-1"
         )
@@ -251,12 +251,14 @@ class TestJira:
             (["Done", "Recovered"], {"resolution": "Recovered"}, "Done/Recovered"),
         ],
     )
-    def test_the_transition_and_the_resolution_are_the_best_or_those_set(self, system, screen, settings, end):
+    def test_jira_closes_with_the_configured_or_best_matching_transition_and_resolution(
+        self, system, screen, settings, end
+    ):
         system.workflow["Finish"] = ("Done", screen)
         send(system, END, send(system, PROBLEM).ticket, **settings)
         assert system.tickets[0].end == end
 
-    def test_without_the_transition_it_says_which_there_are_and_what_stays_open(self, system):
+    def test_a_missing_transition_error_lists_the_available_ones_and_the_open_ticket(self, system):
         error = failure(system, TEST, transition="Close")
         said = (
             "OPS-1 is still open: OPS-1 has no transition called Close: set transition (offered: Wait, Cancel, Finish)"
@@ -275,7 +277,7 @@ def test_glpi_gets_urgency_and_fields_and_keeps_no_session(system):
 
 @only(ServiceNow)
 class TestServiceNow:
-    def test_a_key_fields_and_another_close_code(self, system):
+    def test_servicenow_accepts_an_api_key_custom_fields_and_a_custom_close_code(self, system):
         own = {"user": "", "password": "", "api_key": KEY, "close_fields": {"close_code": "Resolved by caller"}}
         send(system, END, send(system, PROBLEM, fields={"assignment_group": "Network"}, **own).ticket, **own)
         assert system.tickets[0].fields.items() >= {"urgency": "1", "assignment_group": "Network"}.items()
@@ -295,7 +297,7 @@ class TestServiceNow:
         system.locked = ("state",)
         assert "INC0000001 stays in state 1" in str(failure(system, END, send(system, PROBLEM).ticket))
 
-    def test_a_search_that_finds_everything_finds_nothing_of_ours(self, system):
+    def test_an_unfiltered_search_result_does_not_match_another_alarms_ticket(self, system):
         system.locked = ("correlation_id",)
         assert send(system, message(alarm_id="a2")).ticket != send(system, PROBLEM).ticket
 
@@ -303,17 +305,17 @@ class TestServiceNow:
 @only(TicketHook)
 class TestWebhook:
     @pytest.mark.parametrize("said", ["thanks", {"number": True}, {"number": " "}, {"number": "7" * 256}])
-    def test_an_answer_without_a_number_names_the_setting(self, system, said):
+    def test_a_response_without_a_ticket_number_suggests_setting_number_path(self, system, said):
         system.script.append(Said(200, said))
         error = failure(system, PROBLEM, number_path="$.number")
         assert ("no ticket number at $.number: set number_path" in str(error), error.again) == (True, False)
 
-    def test_a_test_is_closed_though_its_number_is_not_found(self, system):
+    def test_a_test_ticket_is_closed_even_if_its_number_is_not_found(self, system):
         failure(system, TEST, number_path="$.number")
         assert system.tickets[0].end
 
     @pytest.mark.parametrize("page", [None, 7, "javascript:alert(1)", "https://me:pass@desk.example.org/7"])
-    def test_only_a_web_address_becomes_the_link(self, system, page):
+    def test_an_unsafe_or_invalid_ticket_url_is_not_used_as_the_link(self, system, page):
         system.script.append(Said(200, {"made": [{"id": "T-7", "page": page}]}))
         assert send(system, PROBLEM) == TicketReceipt("made T-7", Filed("T-7"))
 

@@ -77,7 +77,7 @@ def twilio(monkeypatch):
         yield service
 
 
-def test_a_call_reads_the_subject_and_posts_the_key_to_the_link(twilio):
+def test_a_call_speaks_the_subject_and_posts_the_pressed_key_to_the_acknowledge_link(twilio):
     receipt = send(KIND, replace(PROBLEM, ack_link=ACK_LINK), twilio.settings())
     assert receipt == f"a person answered call {CALL}"
     gather = twilio.twiml.find("Gather")
@@ -100,7 +100,7 @@ def test_any_subject_makes_valid_twiml(twilio, name):
 
 
 @pytest.mark.parametrize("update", [END, message("ack"), message("statedec", state=1), message("comment")])
-def test_an_update_wakes_nobody(twilio, update):
+def test_an_alarm_update_places_no_call(twilio, update):
     assert send(KIND, update, twilio.settings()).startswith("no call was made")
     assert twilio.calls == []
 

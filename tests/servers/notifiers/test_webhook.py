@@ -55,7 +55,7 @@ def test_an_alert_is_posted_as_json_with_our_headers(receiver):
     assert headers.items() >= wanted.items()
 
 
-def test_a_digest_names_its_messages_its_people_and_its_page(receiver):
+def test_a_digest_payload_lists_its_messages_recipients_and_link(receiver):
     folded = (Folded("n2", "a2", "[warning] db", ("opened",)),)
     sent = replace(message(), people=("Alice",), folded=folded, link="https://c.example.org/console")
     deliver(sent, NOTIFIER.read({"url": receiver.url}))
@@ -63,7 +63,7 @@ def test_a_digest_names_its_messages_its_people_and_its_page(receiver):
     assert receiver.bodies[0].items() >= {"people": ["Alice"], "folded": [one], "link": sent.link}.items()
 
 
-def test_what_a_template_made_is_posted_as_it_is(receiver):
+def test_a_templated_body_is_posted_unchanged(receiver):
     post(receiver.url, json.dumps({"text": "é"}), headers={"content-type": "application/vnd.own+json"})
     assert receiver.bodies == [{"text": "é"}]
     assert receiver.headers[0]["content-type"] == "application/vnd.own+json"
@@ -72,13 +72,13 @@ def test_what_a_template_made_is_posted_as_it_is(receiver):
 @pytest.mark.parametrize(
     ("status", "again"), [(500, True), (503, True), (429, True), (408, True), (400, False), (404, False), (302, False)]
 )
-def test_the_answer_says_whether_to_try_again(receiver, status, again):
+def test_the_http_status_decides_whether_to_retry(receiver, status, again):
     receiver.statuses.append(status)
     error = failure(receiver.url)
     assert (error.again, str(error)[:3]) == (again, str(status))
 
 
-def test_a_receiver_says_when_to_come_again(receiver):
+def test_the_retry_after_header_sets_the_retry_delay(receiver):
     receiver.statuses += [429, 503]
     receiver.answer["Retry-After"] = "30"
     assert failure(receiver.url).after == 30
@@ -98,13 +98,13 @@ TEAMS = "Webhook message delivery failed with error: Microsoft Teams endpoint re
         (TEAMS.format(403), False),
     ],
 )
-def test_a_status_of_200_is_not_always_yes(receiver, said, again):
+def test_a_200_response_with_an_error_body_fails_the_delivery(receiver, said, again):
     receiver.said = said.encode()
     error = failure(receiver.url)
     assert (error.again, str(error)) == (again, f"200 OK: {said}")
 
 
-def test_nobody_there_and_nobody_who_answers(receiver):
+def test_a_refused_connection_and_a_timeout_are_retryable_errors(receiver):
     port = free_port()
     error = failure(f"http://127.0.0.1:{port}/T0KEN")
     assert (str(error), error.again) == (f"127.0.0.1:{port}: Connection refused", True)
@@ -113,7 +113,7 @@ def test_nobody_there_and_nobody_who_answers(receiver):
     assert (str(error), error.again) == (f"127.0.0.1:{receiver.port}: no answer in 0.3 s", True)
 
 
-def test_one_who_sends_a_byte_now_and_then_holds_nobody_up():
+def test_a_trickling_response_times_out_and_is_retried():
     over = threading.Event()
 
     def drip(listener: socket.socket):
@@ -144,7 +144,7 @@ def test_trusted_certificates_are_loaded_again_only_when_their_file_changes(cert
         shared_tls_context("https", str(trusted), True)
 
 
-def test_a_certificate_that_nobody_knows_is_refused_unless_it_is_named(receiver, certificate):
+def test_a_certificate_from_an_unknown_ca_is_rejected_unless_the_ca_is_configured(receiver, certificate):
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(*certificate)
     receiver.encrypt(context)

@@ -44,7 +44,7 @@ def away():
         yield f"http://127.0.0.1:{bound.getsockname()[1]}"
 
 
-def test_a_request_as_it_arrives():
+def test_a_request_carries_its_method_path_key_and_json_body():
     with serving(echo) as port:
         seen = client(port).data("POST", "/api/v1/events", b'{"a": 1}')
     assert seen == {
@@ -67,19 +67,19 @@ def test_a_request_as_it_arrives():
         ("/x%2Fy", None, "/x%2Fy"),
     ],
 )
-def test_paths_and_queries(path, query, arrives):
+def test_paths_get_the_base_prefix_and_queries_are_url_encoded(path, query, arrives):
     with serving(echo) as port:
         assert client(port).data("GET", path, query=query)["path"] == arrives
         assert client(port, "/canopsis").data("GET", path, query=query)["path"] == f"/canopsis{arrives}"
 
 
-def test_one_client_asks_many_times():
+def test_one_client_can_send_several_requests():
     with serving(echo) as port:
         api = client(port)
         assert [api.data("GET", f"/{number}")["path"] for number in range(3)] == ["/0", "/1", "/2"]
 
 
-def test_a_proxy_of_the_environment_is_not_asked(monkeypatch, away):
+def test_proxy_environment_variables_are_ignored(monkeypatch, away):
     monkeypatch.setenv("http_proxy", away)
     with serving(echo) as port:
         assert client(port).data("GET", "/")["path"] == "/"
@@ -93,7 +93,7 @@ def test_a_refused_key_names_the_url_and_the_file():
             api.call("GET", "/api/v1/status")
 
 
-def test_a_problem_is_an_answer():
+def test_an_error_response_is_returned_with_its_problem_detail():
     content = b'{"detail": "state: 7 is refused"}'
     with serving(lambda request: reply(request, 400, content, Content_Type="application/problem+json")) as port:
         answer = client(port).call("POST", "/x", b"{}")
@@ -102,12 +102,12 @@ def test_a_problem_is_an_answer():
 
 
 @pytest.mark.parametrize(("given", "seconds"), [("3", 3.0), ("soon", 0.0), ("", 0.0)])
-def test_retry_after(given, seconds):
+def test_retry_after_is_parsed_as_seconds_and_defaults_to_zero(given, seconds):
     with serving(lambda request: reply(request, 503, b"{}", Retry_After=given)) as port:
         assert client(port).call("GET", "/x").retry_after == seconds
 
 
-def test_nobody_there_names_every_url_and_what_to_do(away):
+def test_an_unreachable_api_error_lists_every_url_and_a_remedy(away):
     text = rf"no API at {away}/a .*; no API at {away}/b \(Connection refused\); see: service webserver status"
     with pytest.raises(SiteAwayError, match=text):
         Api(ClientSettings((f"{away}/a", f"{away}/b"), "the-key")).call("GET", "/")
@@ -131,7 +131,7 @@ def test_a_download_may_outlast_the_timeout():
         assert client(port, timeout=1).call("GET", "/").content == b"x" * 15
 
 
-def test_who_got_a_request_and_said_nothing_may_have_done_it():
+def test_an_unanswered_post_is_not_retried_on_another_server():
     asked: list[str] = []
 
     def count(request: BaseHTTPRequestHandler):
@@ -145,14 +145,14 @@ def test_who_got_a_request_and_said_nothing_may_have_done_it():
     assert asked == []
 
 
-def test_a_name_that_is_none(monkeypatch):
+def test_an_unresolvable_host_name_raises_a_site_error(monkeypatch):
     monkeypatch.setattr(socket, "getaddrinfo", Mock(side_effect=socket.gaierror(-2, "Name or service not known")))
     api = Api(ClientSettings(("http://no.invalid:80",), "key"))
     with pytest.raises(SiteError, match=r"no API at http://no\.invalid:80"):
         api.call("GET", "/")
 
 
-def test_one_that_says_nothing():
+def test_a_silent_server_raises_a_timeout_error_with_a_hint():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         port = silent.getsockname()[1]
         with pytest.raises(SiteError, match=rf"http://127.0.0.1:{port} \(no answer in 0.2 s\); see: service webserver"):
@@ -169,25 +169,25 @@ def test_one_that_says_nothing():
         b"HTTP/1.1 abc\r\n\r\n",
     ],
 )
-def test_one_that_does_not_speak_http(content):
+def test_a_non_http_server_raises_a_site_error(content):
     with speaking(content) as port, pytest.raises(SiteError, match=rf"no API at http://127.0.0.1:{port} \("):
         client(port).call("GET", "/")
 
 
-def test_one_that_speaks_http_but_is_not_the_api():
+def test_an_html_response_instead_of_the_api_raises_a_site_error():
     web_page = serving(lambda request: reply(request, 200, b"<html>", Content_Type="text/html"))
     with web_page as port, pytest.raises(SiteError, match="is not JSON: is another program at this URL"):
         client(port).data("GET", "/")
 
 
-def test_https_to_one_that_does_not_speak_it():
+def test_https_to_a_plain_http_server_raises_a_site_error():
     with speaking(b"HTTP/1.1 400 Bad\r\n\r\n") as port:
         api = Api(ClientSettings((f"https://127.0.0.1:{port}",), "key", source="client.conf"))
         with pytest.raises(SiteError, match=r"see ca_file in client\.conf"):
             api.call("GET", "/")
 
 
-def test_a_ca_file_that_is_not_there(away):
+def test_a_missing_ca_file_is_reported_with_its_setting(away):
     api = Api(ClientSettings((away.replace("http", "https"),), "key", ca_file="/nowhere.pem", source="client.conf"))
     with pytest.raises(SiteError, match=r"ca_file /nowhere\.pem cannot be read: .*; see ca_file in client\.conf"):
         api.call("GET", "/")
@@ -203,7 +203,7 @@ class TestProbes:
         assert probe is not None
         return probe
 
-    def test_a_web_server_that_is_well(self):
+    def test_the_web_probe_passes_for_a_healthy_server(self):
         paths: list[str] = []
 
         def handle(request: BaseHTTPRequestHandler):
@@ -214,20 +214,20 @@ class TestProbes:
             assert self.web(port)() == ""
         assert paths == ["/api/v1/healthz"]
 
-    def test_a_web_server_that_is_not(self):
+    def test_the_web_probe_reports_an_error_status(self):
         with serving(lambda request: reply(request, 500, b"{}")) as port:
             assert self.web(port)() == f"http://127.0.0.1:{port}/api/v1/healthz answers 500"
 
-    def test_a_web_server_that_is_away(self):
+    def test_the_web_probe_reports_a_refused_connection(self):
         with socket.socket() as bound:
             bound.bind(("127.0.0.1", 0))
             assert "Connection refused" in self.web(bound.getsockname()[1])()
 
-    def test_one_that_does_not_speak_http(self):
+    def test_the_web_probe_reports_a_non_http_server(self):
         with speaking(b"SSH-2.0\r\n") as port:
             assert self.web(port)().startswith(f"http://127.0.0.1:{port}/api/v1/healthz: ")
 
-    def test_a_port(self):
+    def test_the_port_probe_passes_only_while_the_port_is_open(self):
         with socket.create_server(("127.0.0.1", 0)) as server:
             port = server.getsockname()[1]
             assert probes._port("0.0.0.0", port)() == ""  # noqa: S104 - looked at, not bound

@@ -156,7 +156,7 @@ def test_a_restore_that_cannot_fit_on_the_disk_deletes_nothing(data, run, monkey
     assert content(data) == before
 
 
-def test_a_later_time_comes_from_the_oplog_once_and_then_from_what_was_saved(host, data, run, monkeypatch):
+def test_point_in_time_restore_reads_the_oplog_once_and_then_reuses_the_saved_changes(host, data, run, monkeypatch):
     archive = backup(run)
     data.things.update_many({"_id": {"$lt": 100}}, {"$set": {"text": "later"}})
     wanted, until = content(data)["things"], datetime.now(UTC)
@@ -192,7 +192,7 @@ def test_the_newest_backups_stay_and_a_failure_is_recorded_until_one_succeeds(ho
 
 
 @pytest.mark.usefixtures("data")
-def test_the_schedule_backs_up_again_and_again(host):
+def test_the_schedule_creates_backups_repeatedly(host):
     host.write("etc/backup.conf", "[backup]\nevery=0.1s\nkeep=0\n")
     with host.begin("main", "backup", "schedule") as process:
         try:
@@ -203,7 +203,7 @@ def test_the_schedule_backs_up_again_and_again(host):
 
 @pytest.mark.long
 @pytest.mark.parametrize("kind", [S3Server, SftpServer])
-def test_the_schedule_fills_a_remote_place_and_a_restore_reads_from_it(host, data, run, tmp_path, kind):
+def test_scheduled_backups_go_to_remote_storage_and_can_be_restored_from_it(host, data, run, tmp_path, kind):
     with kind(tmp_path / "server").running() as server:
         place = f"folder={server.address('site')}\ncredentials_file={server.credentials_file(tmp_path)}"
         host.write("etc/backup.conf", f"[backup]\nevery=1h\n{place}\n")
@@ -230,7 +230,7 @@ def killed_when(host, condition, *argv):
 
 
 @pytest.mark.long
-def test_killed_at_random_points_and_run_again_both_end_the_same(host, data, run):
+def test_backup_and_restore_give_the_same_data_when_killed_at_random_and_rerun(host, data, run):
     dice, folder, count = random.Random(SEED), host.prefix.path / "var/backups", 30_000
     data.large.insert_many({"_id": n, "noise": dice.randbytes(1000)} for n in range(count))
     data.large.create_index("noise")

@@ -62,7 +62,7 @@ def plugin(state: int, text: str) -> list[str]:
     return ["--", sys.executable, "-c", f"print({text!r}); raise SystemExit({state})"]
 
 
-def test_the_configuration_is_right(full_site):
+def test_config_check_passes_on_a_working_site(full_site):
     assert full_site.json("main", "config", "check") == {"good": True, "problems": []}
 
 
@@ -74,7 +74,7 @@ def test_migrating_and_making_users_again_changes_nothing(full_site):
     assert [user["name"] for user in full_site.json("main", "user", "list")] == ["admin"]
 
 
-def test_status(full_site):
+def test_status_reports_a_healthy_site_with_its_programs_and_engines(full_site):
     told = full_site.json("main", "status")
     assert told["healthy"]
     assert {program["program"] for program in told["programs"]} == {"engine-cleaner", "engine-worker", "webserver"}
@@ -106,7 +106,7 @@ def test_an_operator_acknowledges_through_send_event(full_site):
     assert "alice" in full_site.run("main", "alarms", "--component", "web2")
 
 
-def test_the_api_by_hand(full_site):
+def test_the_api_command_posts_events_and_acts_on_alarms(full_site):
     body = json.dumps({"connector": "c", "connector_name": "n", "event_type": "check", "component": "web3", "state": 1})
     full_site.json_of_api("POST", "/api/v1/events", "--data", body)
     eventually(lambda: full_site.alarms_of("web3"))
@@ -116,7 +116,7 @@ def test_the_api_by_hand(full_site):
     eventually(lambda: any(s["type"] == "comment" for s in full_site.json_of_api("GET", path)["data"][0]["steps"]))
 
 
-def test_many_events_with_some_refused(full_site):
+def test_send_event_reports_each_rejected_event_of_a_batch(full_site):
     lines = [{"component": f"many{number}", "state": 7 if number % 10 == 0 else 0} for number in range(50)]
     path = full_site.host.write("events.json", "\n".join(map(json.dumps, lines)))
     done = full_site.host.command("send_event", "--json", str(path))
@@ -185,7 +185,7 @@ def have_user(site: Site, **wanted: str) -> dict[str, object]:
     return found
 
 
-def test_who_has_the_key_of_a_brokers_host_is_an_operator(full_site):
+def test_the_key_of_a_broker_host_has_operator_rights(full_site):
     key = 64 * "f"
     wanted = {"name": "commands", "role": "operator", "authkey": key}
     assert [have_user(full_site, **wanted)["changed"] for _ in range(2)] == [True, False]
@@ -212,7 +212,7 @@ def test_a_wrong_key_names_its_file(full_site):
     assert f"http://{HOST}:{full_site.web_port} refuses the authkey in {path}" in done.stderr
 
 
-def test_a_stopped_web_server_is_told(full_site):
+def test_commands_report_a_stopped_web_server_with_a_remedy(full_site):
     full_site.run("service", "webserver", "stop")
     done = full_site.host.command("main", "alarms")
     assert done.returncode == 1
@@ -270,7 +270,7 @@ class TestDoctor:
         monkeypatch.setattr(advisories, "FIRST_FIXED_PATCH", {(major, minor): patch})
         assert advisories.problems(prefix, "engines") == []
 
-    def test_a_mail_server_is_a_fault_until_it_accepts_mail(self, full_site):
+    def test_doctor_reports_a_mail_server_until_it_accepts_mail(self, full_site):
         port, path = free_port(), "/api/v1/mail-servers/default"
         settings = {"host": HOST, "port": port, "security": "none", "sender": "canopsis@example.org"}
         full_site.json_of_api("PUT", path, "--data", json.dumps(settings))
@@ -288,7 +288,7 @@ class TestDoctor:
         finally:
             full_site.run("main", "api", "DELETE", path)
 
-    def test_a_stale_key_is_not_an_outage(self, full_site):
+    def test_a_stale_client_key_is_reported_as_degraded_rather_than_down(self, full_site):
         with edited(full_site, "client.conf", KEY, "a-key-that-was-replaced"):
             [finding] = doctor_faults(full_site)
         assert (finding["severity"], finding["where"]) == ("degraded", "etc/client.conf")

@@ -63,7 +63,7 @@ def copies(host: Host) -> dict[str, int]:
     return {name: len(pids) for name, pids in host.pids().items()}
 
 
-def test_two_starts_of_the_host(site):
+def test_concurrent_host_starts_launch_each_program_once(site):
     results = at_once(site, ("hypcontrol", "start"), ("hypcontrol", "start"))
     assert [done.returncode for done in results] == [0, 0], [done.stdout + done.stderr for done in results]
     assert sum("starting supervisord" in done.stdout for done in results) == 1
@@ -71,7 +71,7 @@ def test_two_starts_of_the_host(site):
     assert copies(site) == dict.fromkeys(SERVICES, 1)
 
 
-def test_two_stops_of_the_host(site):
+def test_concurrent_host_stops_leave_nothing_running(site):
     assert site.command("hypcontrol", "start").returncode == 0
     results = at_once(site, ("hypcontrol", "stop"), ("hypcontrol", "stop"))
     assert all(done.returncode in (0, 1) for done in results)
@@ -79,7 +79,7 @@ def test_two_stops_of_the_host(site):
     assert copies(site) == {}
 
 
-def test_a_start_and_a_stop(site):
+def test_a_concurrent_start_and_stop_duplicate_no_process(site):
     site.command("hypcontrol", "start")
     results = at_once(site, ("hypcontrol", "stop"), ("hypcontrol", "start"))
     assert all(done.returncode in (0, 1) for done in results)
@@ -89,7 +89,7 @@ def test_a_start_and_a_stop(site):
     assert copies(site) == dict.fromkeys(SERVICES, 1)
 
 
-def test_restarts_of_one_service(site):
+def test_concurrent_restarts_of_a_service_leave_one_copy_running(site):
     site.command("service", "webserver", "start")
     results = at_once(site, *[("service", "webserver", "restart")] * 3)
     assert all(done.returncode in (0, 1) for done in results)
@@ -97,7 +97,7 @@ def test_restarts_of_one_service(site):
     assert copies(site)["webserver"] == 1
 
 
-def test_different_services_of_a_host_that_is_down(site):
+def test_concurrent_starts_of_different_services_share_one_supervisord(site):
     names = ("mongodb", "rabbitmq-server", "amqp2engines", "webserver")
     results = at_once(site, *[("service", name, "start") for name in names])
     assert [done.returncode for done in results] == [0, 0, 0, 0], [done.stderr for done in results]
@@ -105,7 +105,7 @@ def test_different_services_of_a_host_that_is_down(site):
     assert copies(site) == dict.fromkeys(SERVICES, 1)
 
 
-def test_recovering_at_once(site):
+def test_concurrent_recoveries_from_a_killed_supervisord_duplicate_no_process(site):
     site.command("hypcontrol", "start")
     site.kill_supervisord()
     results = at_once(site, ("hypcontrol", "start"), ("service", "mongodb", "start"), ("service", "--status-all"))
@@ -133,7 +133,7 @@ def begun(host: Host, pool: ThreadPoolExecutor, *command: str) -> Future[Done]:
     return future
 
 
-def test_supervisord_dies_in_the_middle_of_a_start(slow):
+def test_a_start_fails_with_an_error_if_supervisord_dies_meanwhile(slow):
     with ThreadPoolExecutor(1) as pool:
         starting = begun(slow, pool, "service", "mongodb", "start")
         slow.kill_supervisord()
@@ -145,7 +145,7 @@ def test_supervisord_dies_in_the_middle_of_a_start(slow):
     assert copies(slow) == {"mongodb": 1}
 
 
-def test_a_program_dies_in_the_middle_of_its_start(slow):
+def test_a_start_succeeds_if_the_program_is_killed_once_during_startup(slow):
     with ThreadPoolExecutor(1) as pool:
         starting = begun(slow, pool, "service", "mongodb", "start")
         processes.end(slow.pids()["mongodb"], signal.SIGKILL, 10)
@@ -155,7 +155,7 @@ def test_a_program_dies_in_the_middle_of_its_start(slow):
     assert copies(slow) == {"mongodb": 1}
 
 
-def test_a_stop_in_the_middle_of_a_start(slow):
+def test_stopping_a_service_makes_its_pending_start_fail(slow):
     with ThreadPoolExecutor(1) as pool:
         starting = begun(slow, pool, "service", "mongodb", "start", "--timeout", "20")
         assert slow.command("service", "mongodb", "stop").returncode == 0
@@ -165,7 +165,7 @@ def test_a_stop_in_the_middle_of_a_start(slow):
     assert copies(slow) == {}
 
 
-def test_a_whole_host_stopped_in_the_middle_of_a_start(slow):
+def test_stopping_the_host_makes_a_pending_service_start_fail(slow):
     with ThreadPoolExecutor(1) as pool:
         starting = begun(slow, pool, "hypcontrol", "start")
         assert slow.command("hypcontrol", "stop").returncode == 0
@@ -174,7 +174,7 @@ def test_a_whole_host_stopped_in_the_middle_of_a_start(slow):
     assert copies(slow) == {}
 
 
-def test_an_interrupted_start_goes_on_by_itself(slow):
+def test_a_service_keeps_starting_after_the_command_is_interrupted(slow):
     starting = slow.begin("service", "mongodb", "start")
     assert until(lambda: daemon.answers(slow.prefix) and services.status(slow.prefix, "mongodb")[0].ok, 60)
     starting.send_signal(signal.SIGINT)
@@ -199,7 +199,7 @@ def test_any_program_that_is_killed_comes_back_once(site, name):
     assert site.command("hypcontrol", "status").returncode == 0
 
 
-def test_everything_is_killed_at_once(site):
+def test_the_host_can_be_started_after_all_its_processes_are_killed(site):
     site.command("hypcontrol", "start")
     everything = [*site.keepers(), site.supervisord(), *(pid for pids in site.pids().values() for pid in pids)]
     assert processes.end(everything, signal.SIGKILL, 10) == []
@@ -224,25 +224,25 @@ def leaving(host):
 class TestLeaving:
     """A supervisord that ends refuses every question: commands say so, or wait for its end."""
 
-    def test_status(self, leaving):
+    def test_status_reports_that_supervisord_is_shutting_down(self, leaving):
         done = leaving.command("service", "collectd", "status")
         assert (done.returncode, done.stderr) == (1, "")
         assert "is shutting down or does not answer" in done.stdout
         (leaving.prefix.path / "gate").touch()
 
-    def test_what_asks_it(self, leaving):
+    def test_querying_a_stopping_supervisord_raises_a_try_again_error(self, leaving):
         with pytest.raises(SiteError, match="is shutting down: try again when it has stopped"):
             supervisor.Supervisor(leaving.prefix.socket).programs()
         (leaving.prefix.path / "gate").touch()
 
     @pytest.mark.parametrize("verb", ["start", "restart"])
-    def test_a_start_waits_and_begins_anew(self, leaving, verb):
+    def test_a_start_waits_for_shutdown_and_launches_a_new_supervisord(self, leaving, verb):
         code, errors = released(leaving, verb)
         assert code == 0, errors
         assert copies(leaving) == {"collectd": 1}
         assert daemons(leaving) == 1
 
-    def test_a_stop_waits(self, leaving):
+    def test_a_stop_waits_for_the_shutdown_in_progress(self, leaving):
         code, errors = released(leaving, "stop")
         assert code == 0, errors
         assert copies(leaving) == {}
@@ -277,16 +277,16 @@ def frozen(host, monkeypatch):
 class TestFrozen:
     """A supervisord that hangs is told; nothing is started beside it, nothing of it is stopped behind its back."""
 
-    def test_it_is_told_in_time(self, frozen):
+    def test_querying_a_frozen_supervisord_times_out(self, frozen):
         with pytest.raises(SiteError, match=r"supervisord does not answer on .*timed out"):
             supervisor.Supervisor(frozen.prefix.socket).programs()
 
-    def test_status(self, frozen):
+    def test_status_is_unknown_while_supervisord_is_frozen(self, frozen):
         (state,) = services.status(frozen.prefix, "collectd")
         assert (state.state, state.ok) == ("UNKNOWN", False)
         assert state.description.startswith("supervisord (pid ")
 
-    def test_nothing_is_started_or_stopped(self, frozen):
+    def test_nothing_is_started_or_stopped_while_supervisord_is_frozen(self, frozen):
         before = frozen.pids()
         for act in (services.start, services.stop):
             with pytest.raises(SiteError, match=r"runs but does not answer on .*; end it with: kill -9"):

@@ -142,7 +142,7 @@ def test_a_service_without_a_program_file_is_refused_before_anything_starts(site
     assert not daemon.answers(site.prefix)
 
 
-def test_a_host_names_only_its_own_services(site):
+def test_a_host_starts_only_the_services_in_its_configuration(site):
     site.write("etc/hypcontrol.conf", "[backend]\nservices = mongodb\n")
     for name in SERVICES - {"mongodb"}:
         site.program(name, autostart=False)
@@ -153,7 +153,7 @@ def test_a_host_names_only_its_own_services(site):
 class TestKilledSupervisord:
     """kill -9 of supervisord leaves its programs running; nothing may ever run twice."""
 
-    def test_start_recovers_without_a_second_copy(self, site):
+    def test_start_recovers_from_a_killed_supervisord_without_duplicating_programs(self, site):
         site_start(site)
         before, old = site.pids(), site.supervisord()
         site.kill_supervisord()
@@ -166,7 +166,7 @@ class TestKilledSupervisord:
         assert not {pid for pids in before.values() for pid in pids} & {pid for pids in after.values() for pid in pids}
 
     @pytest.mark.long
-    def test_the_database_ends_cleanly_and_after_the_others(self, site):
+    def test_an_orphaned_database_is_stopped_cleanly_and_after_the_other_programs(self, site):
         log = stamped(site)
         site_start(site)
         assert until(lambda: log.exists() and len(notes(log, "begin")) == len(SERVICES), 60)
@@ -176,13 +176,13 @@ class TestKilledSupervisord:
         assert set(ended[:3]) == {"engine-cleaner", "engine-worker", "webserver"}
         assert set(ended[3:]) == {"mongodb", "rabbitmq-server"}
 
-    def test_status_tells_what_was_left(self, site):
+    def test_status_reports_orphaned_programs(self, site):
         site_start(site)
         site.kill_supervisord()
         assert {state.state for state in services.status(site.prefix)} == {"ORPHAN"}
         assert not any(state.ok for state in services.status(site.prefix))
 
-    def test_stop_ends_what_was_left(self, site):
+    def test_stop_terminates_orphaned_programs(self, site):
         site_start(site)
         site.kill_supervisord()
         assert services.stop(site.prefix, "webserver", site.say)[0].changed
@@ -191,7 +191,7 @@ class TestKilledSupervisord:
         assert site.pids() == {}
 
     @pytest.mark.long
-    def test_one_that_ignores_its_signal_is_killed(self, host):
+    def test_an_orphan_that_ignores_its_stop_signal_is_killed(self, host):
         host.program("collectd", DEAF, stopwaitsecs=1)
         services.start(host.prefix, "collectd", host.say)
         assert until(lambda: "up" in (host.prefix.log / "collectd.log").read_text(), 60)
@@ -202,7 +202,7 @@ class TestKilledSupervisord:
         assert len(host.pids()["collectd"]) == 1
 
     @pytest.mark.long
-    def test_the_stop_signal_of_the_file_is_used(self, host):
+    def test_an_orphan_is_stopped_with_its_configured_signal(self, host):
         # supervisord is dead when the signal comes, so the program may not write to it.
         host.program("collectd", QUIT, stopsignal="QUIT")
         services.start(host.prefix, "collectd", host.say)
@@ -212,7 +212,7 @@ class TestKilledSupervisord:
         assert (host.prefix.path / "opt/collectd.py.quit").exists()
 
     @pytest.mark.long
-    def test_what_a_program_had_started_goes_too(self, host):
+    def test_the_child_processes_of_an_orphan_are_stopped_too(self, host):
         host.program("rabbitmq-server", PARENT)
         services.start(host.prefix, "rabbitmq-server", host.say)
         assert until(lambda: len(host.pids().get("rabbitmq-server", [])) == 2, 60)
@@ -246,7 +246,7 @@ class TestCommand:
     """The command itself, as a process with an exit code."""
 
     @pytest.mark.long
-    def test_a_day_of_a_host(self, site):
+    def test_hypcontrol_exit_codes_follow_the_host_through_start_and_stop(self, site):
         assert site.command("hypcontrol", "status").returncode == 1
         assert site.command("hypcontrol", "start").returncode == 0
         assert site.command("hypcontrol", "start").returncode == 0
@@ -264,7 +264,7 @@ class TestCommand:
         assert site.command("hypcontrol", "status").returncode == 1
 
     @pytest.mark.long
-    def test_kill_and_recover(self, site):
+    def test_hypcontrol_start_reports_and_replaces_orphaned_programs(self, site):
         site.command("hypcontrol", "start")
         site.kill_supervisord()
         done = site.command("hypcontrol", "start")

@@ -46,7 +46,7 @@ def kept(site):
     return site
 
 
-def test_a_killed_one_comes_back_again_and_again(kept):
+def test_supervisord_is_restarted_each_time_it_is_killed(kept):
     keepers = kept.keepers()
     for _ in range(2):
         before, old = kept.pids(), kill(kept)
@@ -59,7 +59,7 @@ def test_a_killed_one_comes_back_again_and_again(kept):
     assert (kept.prefix.log / "keeper.log").read_text().count(KILLED) == 2
 
 
-def test_a_keeper_that_is_gone_is_named_and_comes_back_with_the_next_command(kept):
+def test_a_missing_keeper_is_reported_and_restarted_by_the_next_command(kept):
     assert list(status._keeper_problems(kept.prefix)) == []
     assert processes.end(kept.keepers(), signal.SIGKILL, 10) == []
     (found,) = status._keeper_problems(kept.prefix)
@@ -68,27 +68,27 @@ def test_a_keeper_that_is_gone_is_named_and_comes_back_with_the_next_command(kep
     assert list(status._keeper_problems(kept.prefix)) == []
 
 
-def test_one_that_was_stopped_stays_away(kept):
+def test_a_deliberately_stopped_supervisord_is_not_restarted(kept):
     assert kept.command("hypcontrol", "stop").returncode == 0
     assert (kept.keepers(), kept.pids()) == ([], {})
     assert KILLED not in (kept.prefix.log / "keeper.log").read_text()
 
 
-def test_a_stop_after_a_kill_is_a_stop(kept):
+def test_stopping_after_supervisord_was_killed_leaves_nothing_running(kept):
     kill(kept)
     eventually(lambda: KILLED in (kept.prefix.log / "keeper.log").read_text())
     assert kept.command("hypcontrol", "stop").returncode == 0
     assert (kept.keepers(), kept.pids(), daemon.answers(kept.prefix)) == ([], {}, False)
 
 
-def test_a_start_after_a_kill_has_one_of_everything(kept):
+def test_starting_after_supervisord_was_killed_duplicates_no_process(kept):
     keepers, old = kept.keepers(), kill(kept)
     assert kept.command("hypcontrol", "start").returncode == 0
     assert back(kept, old)
     assert kept.keepers() == keepers
 
 
-def test_a_restart_has_a_keeper_of_its_own(kept):
+def test_a_host_restart_replaces_the_keeper_process(kept):
     before = kept.keepers()
     assert kept.command("hypcontrol", "restart").returncode == 0
     assert len(kept.keepers()) == 1

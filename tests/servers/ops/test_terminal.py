@@ -113,7 +113,7 @@ def screen():
 
 
 class TestWatch:
-    def test_it_refreshes_until_ctrl_c(self, host, api, screen):
+    def test_alarms_watch_refreshes_until_ctrl_c(self, host, api, screen):
         watching = begin(
             host,
             "alarms",
@@ -158,13 +158,13 @@ class TestWatch:
         assert line.endswith("…")
         assert len(api.paths) == 1
 
-    def test_what_is_no_terminal_gets_whole_lines(self, host, api):
+    def test_piped_output_is_neither_truncated_nor_coloured(self, host, api):
         done = host.command("alarms")
         assert "x" * 300 in done.stdout
         assert "\x1b" not in done.stdout
         assert len(api.paths) == 1
 
-    def test_a_reader_that_goes_away_ends_it(self, host, api):
+    def test_alarms_watch_exits_quietly_when_its_pipe_is_closed(self, host, api):
         watching = begin(
             host,
             "alarms",
@@ -195,7 +195,7 @@ class TestFeeding:
         assert sending.stdout is not None
         return sending, sending.stdin, sending.stdout
 
-    def test_a_line_is_sent_before_the_next_comes(self, host, api):
+    def test_send_event_sends_each_input_line_without_waiting_for_the_next(self, host, api):
         sending, lines, said = self.feeding(host, "--batch", "1", "-")
         for number in range(3):
             lines.write(b'{"component": "c%d"}\n' % number)
@@ -206,7 +206,7 @@ class TestFeeding:
         assert sending.returncode == 0
         assert [event["component"] for event in api.events] == ["c0", "c1", "c2"]
 
-    def test_many_are_sent_in_few_requests(self, host, api, tmp_path):
+    def test_send_event_batches_a_large_file_into_few_requests(self, host, api, tmp_path):
         path = tmp_path / "events.json"
         path.write_text("\n".join(json.dumps({"component": f"c{number}"}) for number in range(5000)))
         done = host.command("send_event", "--quiet", str(path))
@@ -222,7 +222,7 @@ class TestFeeding:
         assert len(api.events) == 1200
         assert len(api.paths) == 3
 
-    def test_a_broker_that_comes_back_is_waited_for(self, host, api):
+    def test_send_event_retries_until_the_broker_is_back(self, host, api):
         api.status = 503
         sending, lines, said = self.feeding(host, "--retry-for", "60", "-")
         lines.write(b'{"component": "c"}\n')
@@ -238,7 +238,7 @@ class TestFeeding:
             assert stream is not None
             stream.close()
 
-    def test_a_broker_that_is_away_is_told(self, host, api):
+    def test_send_event_reports_an_unavailable_broker(self, host, api):
         api.status = 503
         done = host.command("send_event", "--retry-for", "0", "--component", "c")
         assert done.returncode == 1
@@ -246,7 +246,7 @@ class TestFeeding:
         assert api.events == []
 
 
-def test_root_gives_its_rights_up_for_good(tmp_path):
+def test_root_permanently_drops_privileges_to_the_site_owner(tmp_path):
     """In a child: a site of somebody else is entered as its owner, and there is no way back."""
     if os.geteuid() != 0:
         # Only root can become somebody; anybody else is sent away.

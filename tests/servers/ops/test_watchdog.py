@@ -88,7 +88,7 @@ def hook():
 
 
 @pytest.mark.quick
-def test_an_outage_is_reported_once_from_the_copy_on_disk_also_across_restarts(site, tmp_path):
+def test_an_outage_is_reported_once_using_cached_recipients_even_across_restarts(site, tmp_path):
     site.start(tmp_path)
     site.run(10)
     site.start(tmp_path, has_database=False)
@@ -105,7 +105,7 @@ def test_an_outage_is_reported_once_from_the_copy_on_disk_also_across_restarts(s
     assert "Lasted: 12m" in site.text(1)
 
 
-def test_a_deliberate_stop_does_not_add_up_with_the_next_start(site, tmp_path):
+def test_outage_time_does_not_accumulate_across_a_deliberate_stop(site, tmp_path):
     for _ in range(2):
         site.start(tmp_path)
         site.run(100, DOWN)
@@ -188,7 +188,7 @@ def test_a_disabled_user_is_left_out_of_the_fallback(site, store, tmp_path):
     assert [mail["To"] for mail in site.inbox.mails] == ["bob@example.org"]
 
 
-def test_the_copy_is_private_and_has_only_the_receivers_of_the_fallback(site, tmp_path):
+def test_the_recipient_cache_is_private_and_holds_only_the_fallback_receivers(site, tmp_path):
     site.save("receiver", "other", notifier="webhook", settings={"url": "https://example.org/s3cret"})
     site.start(tmp_path)
     site.run(10)
@@ -257,7 +257,7 @@ def test_the_heartbeat_url_is_called_only_while_events_pass(site, tmp_path, monk
     assert calls == ["https://example.org/ping"] * 2
 
 
-def test_the_test_command_sends_from_the_copy_and_names_what_fails(site, tmp_path, monkeypatch, capsys):
+def test_the_test_command_uses_the_cached_recipients_and_reports_failures(site, tmp_path, monkeypatch, capsys):
     monkeypatch.setenv("CANOPSIS_PREFIX", str(tmp_path))
     assert (command.main(["test"]), "no fallback recipients" in capsys.readouterr().err) == (1, True)
     unreachable = f"http://{HOST}:{free_port()}/s3cret"

@@ -17,7 +17,7 @@ MINUTE, DAY = 60, 86_400
 TODAY = "period=2037-10-23"
 
 
-def test_acknowledgements_after_1_2_3_4_and_110_minutes_and_one_never(site):
+def test_the_report_computes_acknowledgement_times_and_counts_unacknowledged_alarms(site):
     site.checks(2, *"abcdef")
     for name, minutes in zip("abcde", (1, 1, 1, 1, 106), strict=True):
         site.wait(minutes * MINUTE)
@@ -94,7 +94,7 @@ def test_a_misspelt_team_is_rejected_with_the_known_ones(site):
     assert (response.status, b"network, web" in response.data) == (400, True)
 
 
-def test_what_is_not_known_is_null_and_not_zero(site):
+def test_unknown_figures_are_null_rather_than_zero(site):
     site.check(2)
     site.wait(40 * DAY)
     site.db.event_log.delete_many({})

@@ -111,7 +111,7 @@ def test_names_with_a_star_and_tags_that_look_like_filters_can_be_found(store, g
     ("given", "field"),
     [({"infos.": "a"}, "infos.NAME"), ({"infos.$ne": "a"}, "infos.NAME"), ({"infos.a": ""}, "infos.a")],
 )
-def test_a_wrong_info_is_named(given, field):
+def test_an_invalid_infos_filter_is_rejected_with_the_field_name(given, field):
     with pytest.raises(InputError) as refused:
         read_object(alarms.AlarmQuery, given, 0.0)
     assert refused.value.field == field
@@ -123,7 +123,7 @@ def grouped(store, scope=None, **asked) -> list[tuple]:
 
 
 @pytest.mark.usefixtures("stored")
-def test_groups_have_their_count_their_worst_state_and_what_is_unhandled(store):
+def test_groups_report_their_count_worst_state_and_unhandled_alarms(store):
     store.alarms.update_one({"_id": "d"}, {"$set": {"state": 3}})
     assert grouped(store, by="team") == [(None, 3, 2, 1), ("network", 2, 2, 1), ("db", 1, 2, 0)]
     by_site = [(None, 3, 2, 0), ("lyon", 1, 2, 0), ("paris", 2, 2, 2), ("parma", 1, 1, 1)]
@@ -136,7 +136,7 @@ def test_groups_have_their_count_their_worst_state_and_what_is_unhandled(store):
 
 
 @pytest.mark.usefixtures("stored")
-def test_groups_come_in_pages(store):
+def test_the_group_list_is_paginated(store):
     asked = ({"limit": 2}, {"start": 2}, {"limit": 0}, {"team": "none"})
     pages = [groups.listing(store, read_object(groups.GroupQuery, each | {"by": "team"}, 0.0)) for each in asked]
     assert [(each.total, len(each.data), each.next) for each in pages] == [
@@ -148,7 +148,7 @@ def test_groups_come_in_pages(store):
 
 
 @pytest.mark.parametrize("by", ["output", "infos", "infos.$a", "infos.a\0"])
-def test_a_field_that_makes_no_groups_is_refused(by):
+def test_grouping_by_an_unsupported_field_is_rejected(by):
     with pytest.raises(InputError, match=r"by: .* team, owner"):
         read_object(groups.GroupQuery, {"by": by}, 0.0)
 

@@ -17,7 +17,7 @@ def archive(db, batch, previous_batch):
     db[steps.COLLECTION].insert_one(steps.insert(batch, segments).document)
 
 
-def test_alarms_share_their_queries_and_each_search_stops_at_a_segment_without_a_match(watched):
+def test_archived_step_lookups_are_batched_and_stop_at_the_first_segment_without_a_match(watched):
     db, commands = watched
     archive(db, "first", "")
     archive(db, "second", "first")

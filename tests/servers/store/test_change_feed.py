@@ -54,7 +54,7 @@ def test_the_feed_carries_the_fields_that_a_grouping_rule_reads(site, reads):
 
 
 @pytest.mark.parametrize("change", [{"$unset": {"alarms": "", "fields": ""}}, {"$pull": {"fields": "state"}}])
-def test_alarms_are_read_for_an_entry_of_an_earlier_release_or_of_other_rules(site, feed, reads, change):
+def test_alarms_are_reread_for_a_feed_entry_written_by_an_older_release_or_under_other_rules(site, feed, reads, change):
     site.check(2, "web")
     site.check(2, "web/disk")
     feed.update_many({}, change)

@@ -21,7 +21,7 @@ def cut_after_the_transaction(site, monkeypatch, *events):
     site.send(*events)
 
 
-def test_a_notification_tells_of_the_alarm_as_it_was_before_the_rest_of_its_batch(site, monkeypatch):
+def test_a_notification_shows_the_alarm_as_it_was_before_later_events_in_its_batch(site, monkeypatch):
     site.notify_on("opened", pattern={"ack": None})
     opening = site.event("web/disk", state=2, event_id="e1")
     ack = site.event("web/disk", event_type="ack", author="ann", event_id="e2")
@@ -29,7 +29,7 @@ def test_a_notification_tells_of_the_alarm_as_it_was_before_the_rest_of_its_batc
     assert site.told() == ["opened"]
 
 
-def test_a_notification_that_is_sent_stays_so_when_its_event_comes_again(site):
+def test_a_sent_notification_stays_sent_when_its_event_is_redelivered(site):
     site.notify_on("opened")
     site.check(2, event_id="e1")
     site.db[notifications.COLLECTION].update_many({}, {"$set": {"state": "sent"}})

@@ -19,7 +19,7 @@ def facts(alarm):
     return {name: alarm[name] for name in ("infos", "tags", "team", "owner", "parents")}
 
 
-def test_an_alarm_that_was_open_before_follows_its_host(site):
+def test_an_open_alarm_inherits_later_changes_to_its_hosts_fields(site):
     site.check(2, tags=["own"], infos={"mount": "/", "site": "attic"})
     site.change(HOST, infos={"site": "paris", "a%2Eb": 1}, tags=["own", "prod"], team="net", parents=["component:sw"])
     inherited = {"infos": {"site": "attic", "a.b": 1, "mount": "/"}, "team": "net", "owner": None, "parents": ["sw"]}
@@ -30,7 +30,7 @@ def test_an_alarm_that_was_open_before_follows_its_host(site):
     assert site.steps() == ["stateinc 2", "statusinc 1"]
 
 
-def test_what_an_event_says_of_a_host_reaches_its_services(site):
+def test_host_fields_set_by_an_event_propagate_to_its_services(site):
     site.check(2)
     site.check(0, "web", team="net", parents="sw1, sw2")
     site.wait(0)
@@ -38,19 +38,19 @@ def test_what_an_event_says_of_a_host_reaches_its_services(site):
     assert site.entity(HOST)["parents"] == ["component:sw1", "component:sw2"]
 
 
-def test_a_service_with_parents_stays_with_its_host(site):
+def test_a_service_with_explicit_parents_keeps_its_host_as_a_parent(site):
     site.check(2, parents=["db"])
     assert (site.entity(DISK)["parents"], site.alarm()["parents"]) == ([HOST, "component:db"], ["db"])
 
 
-def test_events_leave_alone_what_a_person_set(site):
+def test_events_do_not_overwrite_manually_set_fields(site):
     site.check(0, "web")
     site.change(HOST, team="net", infos={"site": "paris"}, pinned=["team", "infos.site"])
     site.check(2, "web", team="other", infos={"site": "lyon", "rack": 7})
     assert (site.alarm("web")["team"], site.alarm("web")["infos"]) == ("net", {"site": "paris", "rack": 7})
 
 
-def test_case_46_a_rule_stores_whole_numbers_and_sorted_lists(site):
+def test_a_rule_stores_integers_and_sorted_lists_in_entity_infos(site):
     values = {"since": 1592215337, "apps": ["b", "a"]}
     actions = [{"type": "set", "field": f"infos.{name}", "value": value} for name, value in values.items()]
     site.save("event-filter", "enrich", type="enrich", pattern={"component": "web"}, actions=actions)
@@ -58,7 +58,7 @@ def test_case_46_a_rule_stores_whole_numbers_and_sorted_lists(site):
     assert site.entity(DISK)["infos"] == {"since": 1592215337, "apps": ["a", "b"]}
 
 
-def test_cases_40_and_41_a_check_makes_its_entities_once(site):
+def test_a_check_creates_its_entities_only_once(site):
     site.check(0, "web")
     created = site.entity(HOST)["created"]
     site.wait(5)
@@ -67,7 +67,7 @@ def test_cases_40_and_41_a_check_makes_its_entities_once(site):
     assert (site.entity(HOST)["created"], site.entity(DISK)["parents"], site.alarms()) == (created, [HOST], [])
 
 
-def test_cases_43_and_44_a_dropped_event_makes_no_entity_and_break_comes_first(site):
+def test_a_dropped_event_creates_no_entity_and_an_earlier_break_rule_prevents_the_drop(site):
     site.save("event-filter", "drop", type="drop", pattern={"connector": "icinga"}, priority=2)
     site.save("event-filter", "keep", type="break", pattern={"component": "db"}, priority=1)
     site.check(2)
@@ -75,7 +75,7 @@ def test_cases_43_and_44_a_dropped_event_makes_no_entity_and_break_comes_first(s
     assert (site.entity(HOST), len(site.alarms("db"))) == (None, 1)
 
 
-def test_filter_and_notification_rules_can_ask_for_facts(site):
+def test_filter_and_notification_rules_can_match_entity_fields(site):
     site.save("event-filter", "lab", type="drop", pattern={"infos.site": "lab", "state": 1})
     site.notify_on("opened", pattern={"team": "net", "tags": "prod"})
     site.check(0)
@@ -87,7 +87,7 @@ def test_filter_and_notification_rules_can_ask_for_facts(site):
     assert site.told() == ["opened"]
 
 
-def test_case_47_a_disabled_host_has_no_alarms_until_it_is_enabled(site):
+def test_a_disabled_host_has_no_alarms_until_it_is_enabled(site):
     site.notify_on("opened", "resolve")
     site.check(2)
     site.change(HOST, enabled=False)
@@ -110,7 +110,7 @@ def test_a_deleted_entity_ends_its_alarm_and_comes_back_with_its_next_event(site
     assert (site.entity(DISK)["name"], site.alarm()["open"], site.alarm()["team"]) == ("disk", True, None)
 
 
-def test_an_event_that_comes_before_the_beat_brings_a_deleted_entity_back_blank(site):
+def test_an_event_before_cleanup_recreates_a_deleted_entity_without_its_old_fields(site):
     site.check(0, team="net")
     site.db[entities.COLLECTION].update_one({"_id": DISK}, {"$set": {"deleted": True} | entities.CHANGED})
     site.restart()
@@ -139,7 +139,7 @@ def test_no_event_of_a_new_type_is_sent_while_an_engine_of_an_earlier_release_ru
     assert site.alarm()["team"] == "net"
 
 
-def test_changes_of_many_hosts_are_told_in_parts(site, monkeypatch):
+def test_changes_to_many_hosts_propagate_in_batches(site, monkeypatch):
     monkeypatch.setattr("canopsis.engines.context.timers.MAX_ENTITIES_PER_BEAT", 8)
     site.send(*(site.event(f"h{host}/s{service}", state=2) for host in range(5) for service in range(3)))
     site.wait(0)

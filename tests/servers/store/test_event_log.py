@@ -106,14 +106,14 @@ def history(store):
         ({"entity_id": "resource:host0/cpu", "until": NOW - 6000 + 360}, ["e5", "e0"]),
     ],
 )
-def test_filters(history, filters, expected):
+def test_filters_return_only_matching_events(history, filters, expected):
     page = events.listing(history, EventQuery(**filters, paging=Paging(limit=3)))
     assert ids(page) == expected
     assert page.exact == (page.next is None)
     assert page.total >= len(expected)
 
 
-def test_a_limit_of_0_counts(history):
+def test_limit_zero_returns_only_the_total(history):
     page = events.listing(history, EventQuery(event_type=["log"], paging=Paging(limit=0)))
     assert (page.data, page.total, page.exact, page.next) == ([], 50, True, None)
 
@@ -142,7 +142,7 @@ def test_pages_have_every_event_once_while_segments_are_merged(history):
     assert walk(history, 7, entity_id="resource:host3/cpu") == of_host
 
 
-def test_a_search_that_takes_too_long_says_where_to_go_on(history, monkeypatch):
+def test_a_search_that_times_out_returns_a_cursor_to_continue(history, monkeypatch):
     monkeypatch.setattr(events, "SEARCH_SECONDS", 0.0)
     page = events.listing(history, EventQuery(search="value 49"))
     assert (page.data, page.exact) == ([], False)
@@ -151,7 +151,7 @@ def test_a_search_that_takes_too_long_says_where_to_go_on(history, monkeypatch):
     assert walk(history, 5, entity_id="resource:host4/cpu", search="value 49") == ["e49"]
 
 
-def test_events_of_an_entity_are_in_order_of_their_own_time(store):
+def test_events_of_an_entity_are_ordered_by_timestamp(store):
     times = {"a": NOW - 90, "late": NOW - 4000, "b": NOW - 80, "c": NOW - 80}
     for name, timestamp in times.items():
         log(store, event(name, timestamp), event(f"x{name}", timestamp, component="other"), received=NOW)
@@ -159,7 +159,7 @@ def test_events_of_an_entity_are_in_order_of_their_own_time(store):
     assert walk(store, 1, entity_id=HOST, sort="timestamp") == ["late", "a", "b", "c"]
 
 
-def test_years_without_an_event_cost_a_few_questions(watched):
+def test_listing_across_years_without_events_needs_few_queries(watched):
     store, commands = watched
     for name, timestamp in (("new", NOW), ("old", 1_000_000_000.0), ("other", 1_300_000_000.0)):
         log(store, event(name, timestamp, component="x" if name == "other" else "host"), received=NOW)
@@ -170,14 +170,14 @@ def test_years_without_an_event_cost_a_few_questions(watched):
     assert len(commands.sent) < 300
 
 
-def test_a_page_may_begin_at_a_number_as_in_the_first_release(store):
+def test_legacy_offset_paging_still_works(store):
     for at in range(5):
         log(store, event(f"e{at}", NOW + at))
     assert ids(events.listing(store, EventQuery(paging=Paging(skip=3, sort="-timestamp")))) == ["e1", "e0"]
     assert ids(events.listing(store, EventQuery(paging=Paging(skip=7)))) == []
 
 
-def test_a_place_that_is_none_is_refused(store):
+def test_an_invalid_cursor_is_rejected(store):
     for wrong in ("x", "nan?/a"):
         with pytest.raises(InputError, match="next from a page"):
             events.listing(store, EventQuery(paging=Paging(after=wrong)))
@@ -216,7 +216,7 @@ def test_an_event_is_found_by_its_id_whatever_its_time(store):
     assert event_log.get(store, "new") is None
 
 
-def test_years_without_an_event_cost_the_search_for_an_id_next_to_nothing(watched):
+def test_an_id_lookup_across_years_without_events_needs_few_queries(watched):
     store, commands = watched
     of_the_year_10889 = "f" * 12 + "7fff8" + "f" * 15
     log(store, event("new", NOW), event("old", NOW - 8e8), event(of_the_year_10889, NOW), received=NOW)
@@ -225,7 +225,7 @@ def test_years_without_an_event_cost_the_search_for_an_id_next_to_nothing(watche
     assert len(commands.names()) < 60
 
 
-def test_what_was_stored_is_known_by_id_and_time(store):
+def test_stored_events_are_found_by_id_and_timestamp(store):
     beginning = NOW - 1800
     log(store, event("a", NOW), event("b", beginning - 5), event("c", NOW, event_type="ack", author="me"))
     named = [("a", NOW + 60), ("b", beginning + 60), ("c", NOW), ("none", NOW), ("a", NOW - 7200)]
@@ -234,7 +234,7 @@ def test_what_was_stored_is_known_by_id_and_time(store):
     assert event_log.contents(store, [("a", NOW)])["a"][:3] == ("check", HOST, 0)
 
 
-def test_the_newest_check_of_many_entities(store):
+def test_newest_checks_returns_the_latest_check_of_each_entity(store):
     for begin in reversed(range(0, 500, 50)):
         log(
             store,
@@ -270,7 +270,7 @@ def points(store: Store, metric: str = "load", since: float = NOW - 8000) -> lis
     return found.points
 
 
-def test_a_window(series):
+def test_a_metric_window_returns_the_points_in_its_time_range(series):
     found = metrics.window(series, HOST, "load", NOW - 7200, NOW - 7030)
     assert found == metrics.Series(HOST, "load", "s", [(NOW - 7200, 0.0), (NOW - 7140, 1.0), (NOW - 7080, 2.0)])
     assert [value for _, value in points(series, "a.b $c")] == [1.0] * 120
@@ -278,13 +278,13 @@ def test_a_window(series):
     assert metrics.window(series, "component:none", "load", 0, NOW) is None
 
 
-def test_buckets(series):
+def test_an_interval_aggregates_metric_points_into_buckets(series):
     found = metrics.window(series, HOST, "load", NOW - 7200, NOW, interval=3600.0, aggregate="max")
     assert found is not None
     assert [value for _, value in found.points] == [29.0, 89.0, 119.0]
 
 
-def test_no_answer_changes_while_hours_are_compacted_and_merged(series):
+def test_compaction_and_merging_do_not_change_metric_results(series):
     before = points(series)
     assert len(before) == 120
     hourly = Perfdata(8).beat(NOW + 2500, StoreContext(series))
@@ -309,7 +309,7 @@ def test_merging_pauses_while_new_events_wait(series, monkeypatch):
     assert series.event_log.count_documents({}) == 12
 
 
-def test_late_points_join_their_hour(series):
+def test_late_metric_points_are_added_to_their_compacted_hour(series):
     beat(series, Perfdata(8), NOW + 2500)
     log(series, measured("late", NOW - 7190, -1.0), received=NOW + 3000)
     assert (NOW - 7190, -1.0) in points(series)
@@ -324,7 +324,7 @@ def test_too_many_points_ask_for_an_interval(series, monkeypatch):
         points(series)
 
 
-def test_what_an_earlier_release_stored_moves_into_the_log_while_events_flow(store):
+def test_events_of_an_earlier_release_are_migrated_while_new_ones_arrive(store):
     old = [event(f"e{at}", NOW - 100 + at) for at in range(30)]
     dates = {each.event_id: segments.pack([each], {}, each.timestamp)[0]["at"] for each in old}
     store[legacy_log.EVENTS].insert_many([to_document(each) | {"received": dates[each.event_id]} for each in old])
@@ -354,7 +354,7 @@ READS: dict[str, Callable[[Store], object]] = {
 
 
 @pytest.mark.parametrize("what", sorted(READS))
-def test_no_read_goes_over_the_whole_log(history, watched, what):
+def test_no_event_log_query_needs_a_collection_scan(history, watched, what):
     apply(history, {metrics.NAMES: [metrics.name("resource:host1/cpu", "load")]})
     found = explained(watched, READS[what])
     assert found
@@ -362,7 +362,7 @@ def test_no_read_goes_over_the_whole_log(history, watched, what):
         assert "COLLSCAN" not in stages, asked
 
 
-def test_ids_that_are_not_there_cost_no_segment_however_many_there_are(watched):
+def test_looking_up_unknown_ids_reads_no_segment(watched):
     for number in range(50):
         log(watched[0], *[event(f"e{number}.{at}", NOW - number) for at in range(100)])
     absent = [(f"absent{number}", NOW) for number in range(1000)]

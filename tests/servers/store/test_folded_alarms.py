@@ -77,7 +77,7 @@ def ids(found) -> str:
         ("show:resolved", "dR", 2),
     ],
 )
-def test_a_follower_is_hidden_only_behind_a_line_that_is_shown(store, stored, search, lines, count):
+def test_a_grouped_alarm_is_hidden_only_if_its_root_cause_is_listed(store, stored, search, lines, count):
     query = query_of(q=search)
     page = alarms.listing(store, query)
     assert (ids(page.data), page.total, page.counts) == (lines, len(lines), {"alarms": count})
@@ -85,7 +85,7 @@ def test_a_follower_is_hidden_only_behind_a_line_that_is_shown(store, stored, se
     assert sorted(alarms.matching(store, query, 100)) == sorted(lines)
 
 
-def test_a_list_does_not_fold_unasked(store):
+def test_grouped_alarms_are_all_listed_unless_folding_is_requested(store):
     page = alarms.listing(store, query_of(fold=False))
     assert (ids(page.data), page.counts) == ("SabcHefghNix", {})
 
@@ -96,7 +96,7 @@ def test_a_cause_outside_the_scope_hides_nothing(store):
     assert (ids(page.data), page.counts) == ("acH", {"alarms": 4})
 
 
-def test_pages_of_the_largest_groups_have_each_line_once(store):
+def test_paging_by_group_size_lists_each_row_once(store):
     pages = [alarms.listing(store, query_of(sort="-followers", limit=1))]
     while pages[-1].next:
         pages.append(alarms.listing(store, query_of(sort="-followers", limit=1, after=pages[-1].next)))
@@ -104,12 +104,12 @@ def test_pages_of_the_largest_groups_have_each_line_once(store):
     assert {(each.total, each.counts["alarms"]) for each in pages} == {(6, 10)}
 
 
-def test_a_line_counts_once_in_its_group_with_the_worst_state_behind_it(store):
+def test_a_root_cause_counts_once_with_the_worst_state_of_its_grouped_alarms(store):
     query = read_object(groups.GroupQuery, {"fold": True, "by": "team", "sort": "value"}, 0.0)
     found = [(each["value"], each["count"], each["state"]) for each in groups.listing(store, query).data]
     assert found == [(None, 5, 2), ("network", 1, 2)]
 
 
-def test_a_short_name_is_refused_rather_than_finding_nothing():
+def test_the_cause_filter_rejects_a_short_alarm_name():
     with pytest.raises(InputError, match=r"cause: .* not its short name"):
         query_of(cause="K7QX-27AB")

@@ -17,7 +17,7 @@ from tests.servers.store.test_outbox import NOW, claim, put
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")
 
 
-def test_one_notification_is_sent_under_the_lock_of_one_lane(store):
+def test_the_legacy_lane_functions_still_lock_and_send_one_notification(store):
     lanes, lane = import_module("canopsis.store.outbox.lanes"), notifications.Lane("rule", "r")
     key = put(store, "e1")
     held = lanes.take(store, lane, "me", NOW, 60.0)
@@ -28,7 +28,7 @@ def test_one_notification_is_sent_under_the_lock_of_one_lane(store):
     assert (notifications.get(store, key)["state"], notifications.told(store, ["a"])) == ("sent", {("a", "r")})
 
 
-def test_notices_are_found_by_their_id(store):
+def test_the_legacy_notice_functions_still_return_results_by_notice_id(store):
     notices = import_module("canopsis.store.notices")
     first = {"_id": "n1", "alarm_id": "a", "wake_at": NOW, "under": "cause", "problem": {"owners": ["web"]}}
     store[notices.COLLECTION].insert_many([first, {"_id": "n2", "alarm_id": "b", "wake_at": NOW + 1}])
@@ -36,7 +36,7 @@ def test_notices_are_found_by_their_id(store):
     assert notices.members(store, ["cause"]) == {"cause": {"n1": ["web"]}}
 
 
-def test_the_windows_that_may_cover_an_entity_name_it_or_have_a_pattern(store):
+def test_candidate_windows_for_an_entity_either_list_it_or_have_a_pattern(store):
     period = {"start": "2037-01-01T00:00:00Z", "stop": "2037-01-02T00:00:00Z"}
     for fields in (
         {"id": "named", "hosts": ["db1"]},

@@ -48,35 +48,35 @@ def hourly(site):
 
 @pytest.mark.usefixtures("hourly")
 class TestClosedHours:
-    def test_a_job_gets_its_full_time_again_after_them(self, site):
+    def test_a_heartbeat_timeout_restarts_after_closed_hours(self, site):
         close(site, 0.5, 3)
         wait_until(site, 2)
         site.restart()
         assert_alarm_opens_between(site, 4, 4.2)
 
-    def test_a_call_after_them_starts_the_usual_count(self, site):
+    def test_a_call_after_closed_hours_starts_the_normal_timeout(self, site):
         close(site, 0.5, 3)
         wait_until(site, 3.9)
         call(site)
         assert_alarm_opens_between(site, 4.9, 5.1)
 
-    def test_ending_them_early_brings_the_deadline_forward(self, site):
+    def test_ending_closed_hours_early_brings_the_deadline_forward(self, site):
         close(site, 0.5, 30)
         wait_until(site, 2)
         site.delete("maintenance-window", "closed")
         assert_alarm_opens_between(site, 3, 3.5)
 
-    def test_a_job_whose_deadlines_all_fall_in_them_is_excused_only_once(self, site):
+    def test_a_job_whose_deadlines_all_fall_in_closed_hours_is_excused_only_once(self, site):
         close(site, 0.75, 1.25, rrule="FREQ=HOURLY;INTERVAL=1")
         assert_alarm_opens_between(site, 2.25, 2.5)
 
     @pytest.mark.parametrize("fields", [{"type": "maintenance"}, {"hosts": ["other"]}])
-    def test_other_windows_excuse_nothing(self, site, fields):
+    def test_unrelated_windows_do_not_extend_a_heartbeat_deadline(self, site, fields):
         close(site, 0.5, 3, **fields)
         assert_alarm_opens_between(site, 1, 1.2)
 
 
-def test_a_host_with_a_silence_rule_gets_its_time_again_after_closed_hours(site):
+def test_a_hosts_silence_timeout_restarts_after_closed_hours(site):
     site.check(0, "shop")
     site.save("silence-rule", "shops", pattern={"component": "shop"}, after="1h")
     close(site, 0.5, 3)
@@ -99,7 +99,7 @@ def test_the_alarm_of_a_job_that_never_called_says_how_to_call(site):
     assert "never called: POST to /api/v1/heartbeats/export, or add /ping for a GET" in site.alarm(JOB)["output"]
 
 
-def test_a_stored_rule_with_a_capital_m_is_reported_once_and_stays_in_force(site):
+def test_a_stored_duration_with_a_capital_m_is_reported_once_and_stays_in_force(site):
     site.save("heartbeat", "export", component="shop", every="1M")
     # An earlier release stored it without the mark.
     site.db[rules.COLLECTION].update_many({}, {"$unset": {"ambiguous": ""}})

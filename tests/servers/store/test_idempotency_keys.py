@@ -8,7 +8,7 @@ from canopsis.store.coordination.idempotency_keys import ABANDONED_AFTER, Stored
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
 
 
-def test_a_request_is_done_once_and_its_answer_is_kept(db):
+def test_a_request_runs_once_and_its_response_is_stored(db):
     assert idempotency_keys.begin(db, "k", "sent", NOW) is None
     assert idempotency_keys.begin(db, "k", "other", NOW) == StoredResponse("sent")
     answer = StoredResponse("sent", 201, {"Location": "/a"}, b"made")

@@ -141,7 +141,7 @@ def test_an_action_on_a_closed_alert_does_not_reach_a_later_problem(site):
     assert (site.states(), site.alarm("db1/Disk is full")["ack"]) == ({"db1/Disk is full": 2}, None)
 
 
-def test_opsgenie_by_alias_and_by_id_and_only_for_its_own_user(site):
+def test_opsgenie_alerts_are_addressed_by_alias_or_id_and_only_by_their_creator(site):
     created = site.request(
         "/v2/alerts", json={"message": "Slow", "alias": "shop/db", "entity": "db1", "priority": "P4"}
     )
@@ -325,7 +325,7 @@ RESULTS = [
     ("data", "result"),
     [({"XMLDATA": XML}, "<status>0</status>"), ({"JSONDATA": json.dumps({"checkresults": RESULTS})}, '"status":0')],
 )
-def test_nrdp_in_xml_and_json(site, data, result):
+def test_nrdp_accepts_checks_as_xml_and_as_json(site, data, result):
     form = urlencode({"token": KEY, "cmd": "submitcheck"} | data)
     response = site.request("/nrdp/", key="", data=form, content_type="application/x-www-form-urlencoded")
     assert (result in response.text, "2 checks processed." in response.text) == (True, True)

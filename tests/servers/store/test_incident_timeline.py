@@ -40,7 +40,7 @@ def timeline(site, name, query=""):
     return site.web.data("GET", f"/alarms/{site.alarm(name)['_id']}/timeline?{query}", role="admin")[0]["markdown"]
 
 
-def test_a_follower_leads_to_the_timeline_of_its_cause(site):
+def test_the_timeline_of_a_grouped_alarm_is_that_of_its_root_cause(site):
     lines = timeline(site, "web1").splitlines()
     assert (lines[0], lines[4]) == ("# Incident: sw1", "- **Acknowledged**: after 1m, by ann")
     assert lines[5].endswith(", after 5m")
@@ -58,7 +58,7 @@ def test_a_follower_leads_to_the_timeline_of_its_cause(site):
     ]
 
 
-def test_it_says_in_french_what_it_leaves_out(site, monkeypatch):
+def test_a_french_timeline_notes_omitted_entries_in_french(site, monkeypatch):
     monkeypatch.setattr("canopsis.api.reports.timeline.MAX_FOLLOWERS", 1)
     site.web.now += notifications.KEPT
     text = timeline(site, "sw1", "language=fr")

@@ -78,7 +78,7 @@ def some_query(chance: random.Random) -> AlarmQuery:
     return AlarmQuery(show=chance.choice(["open", "resolved", "all"]), paging=Paging(within=within), **given)
 
 
-def test_a_filter_finds_what_the_database_finds(store):
+def test_the_in_memory_filter_matches_the_same_alarms_as_the_database(store):
     chance = random.Random(2015)
     documents = [some_alarm(chance, number) for number in range(300)]
     store.alarms.drop_indexes()  # an entity has several open ones here

@@ -40,7 +40,7 @@ def some_entity(chance: random.Random, host: str, service: str | None) -> dict:
     return named | {"type": "resource" if service else "component"} | given
 
 
-def test_members_are_those_whose_alarms_a_search_would_find(store):
+def test_a_scope_contains_the_entities_whose_alarms_the_same_search_finds(store):
     chance = random.Random(2015)
     stored = [some_entity(chance, host, service) for host in HOSTS for service in (None, "disk", "cpu", "x/y")]
     stored.append({"_id": connector_id("web1", "x"), "type": "connector", "name": "x", "team": "b"})
@@ -88,7 +88,7 @@ def found(site, text: str, scope: Scope | None = None) -> str:
     return "".join(sorted(each["_id"] for each in page.data))
 
 
-def test_events_are_found_by_the_facts_of_their_entities(site):
+def test_events_can_be_filtered_by_fields_of_their_entities(site):
     assert [found(site, each) for each in ("team:net", "team:net team:db", "-team:net", "team:x")] == [
         "a",
         "ab",
@@ -99,13 +99,13 @@ def test_events_are_found_by_the_facts_of_their_entities(site):
 
 
 @pytest.mark.parametrize("asked", [{"team": "net"}, {"tag": "x"}])
-def test_metrics_and_notifications_are_found_by_the_facts_of_their_entities(site, asked):
+def test_metrics_and_notifications_can_be_filtered_by_fields_of_their_entities(site, asked):
     [metric] = metrics.names(site, read_object(metrics.MetricQuery, asked, 0.0)).data
     [sent] = notifications.listing(site, read_object(notifications.NotificationQuery, asked, 0.0)).data
     assert metric["_id"]["m"] == sent["_id"] == "a"
 
 
-def test_a_fact_of_too_many_entities_is_refused(site, monkeypatch):
+def test_a_filter_that_matches_too_many_entities_is_rejected(site, monkeypatch):
     monkeypatch.setattr(members, "MAX_MEMBERS", 1)
     assert found(site, "team:net") == "a"
     with pytest.raises(InputError, match=r"team: .* at most 1 entities"):

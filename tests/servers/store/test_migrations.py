@@ -26,7 +26,7 @@ def expiry(db: Store, collection: str) -> int:
     return int(db[collection].index_information()["time_to_live"]["expireAfterSeconds"])
 
 
-def test_first_and_second_run(db):
+def test_migration_creates_the_schema_and_a_second_run_changes_nothing(db):
     assert migrations.version(db) == 0
     changes = migrations.ensure(db)
     assert "collection alarms" in changes
@@ -35,7 +35,7 @@ def test_first_and_second_run(db):
     assert migrations.ensure(db) == []
 
 
-def test_every_collection_and_index_is_there(db):
+def test_migration_creates_every_collection_and_index(db):
     migrations.ensure(db)
     assert set(migrations.COLLECTIONS) <= set(db.list_collection_names())
     for name, indexes in migrations.COLLECTIONS.items():
@@ -43,7 +43,7 @@ def test_every_collection_and_index_is_there(db):
         assert {index.document["name"] for index in indexes} <= set(there)
 
 
-def test_one_open_alarm_is_an_invariant_of_the_database(db):
+def test_a_unique_index_allows_only_one_open_alarm_per_entity(db):
     migrations.ensure(db)
     index = db.alarms.index_information()["one_open"]
     assert (index["unique"], index["partialFilterExpression"], index["key"]) == (
@@ -53,7 +53,7 @@ def test_one_open_alarm_is_an_invariant_of_the_database(db):
     )
 
 
-def test_times_to_live(db):
+def test_ttl_indexes_follow_the_retention_settings(db):
     migrations.ensure(db, Retention(events=100, metrics_hourly=300, dead_letters=400))
     found = {name: expiry(db, name) for name in ("event_log", "metrics_hourly", "dead_letters")}
     assert found == {"event_log": 100, "metrics_hourly": 300, "dead_letters": 400}
@@ -96,13 +96,13 @@ def test_a_missing_ttl_index_does_not_delete_old_documents_without_consent(db):
 
 
 @pytest.mark.own_server("mongodb")
-def test_documents_over_their_time_go(db):
+def test_documents_past_their_retention_are_deleted(db):
     migrations.ensure(db, Retention(events=0))
     log(db, [made("old", 1e9, component="c")], time.time())
     eventually(lambda: db.event_log.count_documents({}) == 0)
 
 
-def test_an_index_with_another_key_is_made_anew(db):
+def test_an_index_with_an_outdated_key_is_rebuilt(db):
     db.alarms.create_index([("entity_id", -1)], name="by_entity")
     assert "index alarms.by_entity" in migrations.ensure(db)
     assert db.alarms.index_information()["by_entity"]["key"] == [("entity_id", 1), ("created", 1), ("_id", 1)]
@@ -114,7 +114,7 @@ def test_a_missing_index_is_made_again(db):
     assert migrations.ensure(db) == ["index alarms.one_open"]
 
 
-def test_many_at_once(db, mongodb):
+def test_only_one_of_several_concurrent_migrations_makes_changes(db, mongodb):
     results: list[list[str]] = []
 
     def run():
@@ -130,7 +130,7 @@ def test_many_at_once(db, mongodb):
     assert sorted(bool(changes) for changes in results) == [False] * 5 + [True], "exactly one did the work"
 
 
-def test_a_living_process_is_waited_for(db):
+def test_migration_waits_for_a_lock_held_by_another_process(db):
     assert leases.take(db, "migration", "another", 60)
     with pytest.raises(StoreError, match="another process has been migrating"):
         migrations.ensure(db, wait=0.5)
@@ -190,7 +190,7 @@ def test_steps_run_once_in_order_on_an_old_database(db, monkeypatch):
     assert ran == [NEXT, NEXT + 1]
 
 
-def test_open_alarms_of_an_older_release_are_timed_and_a_step_cut_off_goes_on(db):
+def test_migration_adds_timers_to_old_open_alarms_and_resumes_after_an_interruption(db):
     migrations.ensure(db)
     db.meta.update_one({"_id": "schema"}, {"$set": {"version": 2}})
     old: dict[str, dict[str, object]] = {
@@ -218,7 +218,7 @@ def test_users_of_an_older_release_keep_their_role(db):
     ]
 
 
-def test_alarms_whose_alerts_have_other_names_now_end_in_a_day(db):
+def test_migration_expires_alarms_with_outdated_alert_ids_within_a_day(db):
     migrations.ensure(db)
     db.meta.update_one({"_id": "schema"}, {"$set": {"version": 6}})
     alarms = {
@@ -248,7 +248,7 @@ def test_alarms_whose_alerts_have_other_names_now_end_in_a_day(db):
 
 
 @pytest.mark.parametrize(("version", "name"), [(3, "by_last_event"), (4, "by_state")])
-def test_an_index_that_events_moved_goes(db, version, name):
+def test_migration_drops_obsolete_alarm_indexes(db, version, name):
     migrations.ensure(db)
     db.meta.update_one({"_id": "schema"}, {"$set": {"version": version}})
     db.alarms.create_index([("open", 1), (name.removeprefix("by_"), -1)], name=name)

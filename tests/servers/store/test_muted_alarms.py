@@ -20,7 +20,7 @@ def until(site, hours):
     site.wait(START + hours * HOUR - site.now)
 
 
-def test_a_window_over_the_clock_change_covers_what_sends_nothing(site):
+def test_a_window_across_a_clock_change_covers_alarms_that_receive_no_events(site):
     site.check(2)
     site.check(2, "db")
     site.save("maintenance-window", "patch", hosts=["web"], reason="patches", requested_by="ann", **NIGHT)
@@ -36,7 +36,7 @@ def test_a_window_over_the_clock_change_covers_what_sends_nothing(site):
     assert site.told() == ["opened stateinc"] * 2
 
 
-def test_what_breaks_in_a_window_is_told_once_at_its_end_unless_it_is_over(site):
+def test_an_alarm_opened_in_a_window_is_notified_once_at_its_end_unless_resolved(site):
     site.save("maintenance-window", "patch", pattern={"component": {"$like": "w*"}}, **NIGHT)
     until(site, 23)
     for state in (2, 0, 1, 2):
@@ -64,7 +64,7 @@ def test_a_window_that_is_changed_or_deleted_acts_at_once(site):
     assert site.steps()[2:] == ["pbhenter 2", "pbhleave 2"] * 2
 
 
-def test_an_alarm_enters_a_window_when_its_host_gets_the_fact(site):
+def test_an_alarm_enters_a_window_when_its_host_gets_a_matching_field(site):
     site.check(2)
     site.save("maintenance-window", "paris", pattern={"infos.site": "paris"}, type="pause")
     site.change("component:web", infos={"site": "paris"})
@@ -74,7 +74,7 @@ def test_an_alarm_enters_a_window_when_its_host_gets_the_fact(site):
     assert site.alarm()["maintenance"]["window"] == "again"
 
 
-def test_a_recurring_window_comes_again(site):
+def test_a_recurring_window_covers_the_alarm_in_each_period(site):
     site.check(2)
     site.save("maintenance-window", "nightly", hosts=["web"], rrule="FREQ=DAILY", exceptions=["2037-10-25"], **NIGHT)
     covered = []
@@ -84,7 +84,7 @@ def test_a_recurring_window_comes_again(site):
     assert covered == [True, False, False, True, False]
 
 
-def test_an_alarm_that_a_worker_wrote_by_older_windows_is_put_right(site):
+def test_an_alarm_written_with_outdated_windows_is_corrected(site):
     site.check(2)
     site.save("maintenance-window", "w", hosts=["web"], type="pause")
     site.db["alarms"].update_many({}, {"$set": {"maintenance": None, "muted": None}})
@@ -93,7 +93,7 @@ def test_an_alarm_that_a_worker_wrote_by_older_windows_is_put_right(site):
     assert site.alarm()["maintenance"]["window"] == "w"
 
 
-def test_beats_wake_nothing_that_is_right(site):
+def test_periodic_checks_do_not_wake_alarms_that_are_up_to_date(site):
     site.check(2)
     site.save("maintenance-window", "w", hosts=["web"], type="pause")
     woken = site.woken
@@ -117,7 +117,7 @@ def test_flapping_is_found_across_alarms_and_restarts(site):
     assert site.told()[5:] == ["resolve"]
 
 
-def test_case_8_a_rule_sets_the_delay_before_an_alarm_is_resolved(site):
+def test_a_rule_sets_the_delay_before_an_alarm_is_resolved(site):
     site.save("delay-rule", "quick", pattern={"resource": "disk"}, resolve_delay="2s")
     for name in ("web/disk", "web/http"):
         site.check(2, name)
@@ -127,7 +127,7 @@ def test_case_8_a_rule_sets_the_delay_before_an_alarm_is_resolved(site):
     assert site.alarm("web/http")["open"]
 
 
-def test_a_problem_counts_when_its_delay_is_over(site):
+def test_a_delayed_alarm_is_notified_only_after_its_delay(site):
     site.save("delay-rule", "slow", pattern=WEB, problem_delay="5m")
     site.check(2)
     site.check(2, "web/http")

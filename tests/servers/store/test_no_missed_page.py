@@ -40,7 +40,7 @@ def test_a_new_problem_after_ok_is_paged_although_the_last_one_was_acknowledged(
     assert site.run(1) == ["first web/disk opened"]
 
 
-def test_another_team_is_paged_for_its_problem_behind_an_acknowledged_cause(site):
+def test_another_team_is_paged_for_its_alarm_grouped_under_an_acknowledged_cause(site):
     site.rule("network", pattern=CRITICAL | {"component": "sw"})
     site.rule("dba", pattern=CRITICAL | {"component": "db"}, to=["third"], escalate=TO_SECOND)
     site.check(2, "sw")
@@ -52,7 +52,7 @@ def test_another_team_is_paged_for_its_problem_behind_an_acknowledged_cause(site
     assert site.run(10 * MINUTE, step=MINUTE) == ["second sw escalation"]
 
 
-def test_late_followers_of_an_acknowledged_cause_are_one_more_page(site):
+def test_alarms_that_join_an_acknowledged_cause_later_trigger_one_more_page(site):
     site.rule()
     site.checks(2, "web", "web/http")
     assert site.run(6) == ["first web opened"]
@@ -148,12 +148,12 @@ def crash_loop(site: PagingSite, turns: int, name: str = "web/disk") -> list[str
     return delivered
 
 
-def test_a_crash_loop_is_paged_once_its_failures_add_up_to_after(site):
+def test_a_crash_loop_is_paged_once_its_failures_add_up_to_the_rule_delay(site):
     site.rule(after="2m")
     assert crash_loop(site, 7) == ["first web/disk opened"]
 
 
-def test_a_flapping_alarm_is_paged_without_waiting_for_after(site):
+def test_a_flapping_alarm_is_paged_without_waiting_for_the_rule_delay(site):
     site.save("flapping-rule", "all", pattern={"connector": "icinga"}, changes=3, within="1h")
     site.rule(after="10m")
     assert crash_loop(site, 3) == ["first web/disk opened flapping"]
@@ -168,7 +168,7 @@ def test_a_flapping_switch_that_stays_down_is_paged_again(site):
     assert site.run(30 * MINUTE, step=MINUTE) == ["first sw reminder"]
 
 
-def test_a_follower_that_outlives_its_acknowledged_cause_is_announced_and_escalates_from_the_first_step(site):
+def test_an_alarm_that_outlives_its_acknowledged_cause_is_paged_and_escalates_from_the_start(site):
     site.rule(escalate=TO_SECOND)
     site.check(2, "web/disk")
     site.run(6)
@@ -279,7 +279,7 @@ def test_a_service_that_reported_ok_under_a_stale_host_alarm_is_paged(site):
     assert site.run(10) == ["first web/raid opened"]
 
 
-def test_a_page_that_waits_until_its_problem_is_over_is_withdrawn(site):
+def test_a_page_still_queued_when_its_alarm_resolves_is_withdrawn(site):
     site.rule()
     site.unreachable = {"first"}
     site.check(2, "web")

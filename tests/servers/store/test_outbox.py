@@ -39,7 +39,7 @@ def stored(db: Store, key: str) -> dict[str, Any]:
     return found
 
 
-def test_one_is_claimed_once_until_its_time_is_over(db):
+def test_a_notification_cannot_be_claimed_again_until_its_claim_expires(db):
     key = put(db, "e1")
     first = claim(db)
     assert (first.id, first.attempts, first.alert["n"]) == (key, 1, "e1")
@@ -52,7 +52,7 @@ def test_one_is_claimed_once_until_its_time_is_over(db):
     assert notifications.claim(db, Lane("rule", "r"), NOW + 1000, 60.0, set()) is None
 
 
-def test_what_happened_to_an_alarm_later_is_told_later(db):
+def test_notifications_for_one_alarm_are_delivered_in_order(db):
     first, other, second = put(db, "e1"), put(db, "x1", "b", at=NOW + 1e-6), put(db, "e2", at=NOW + 2e-6)
     assert notifications.schedule_retry(db, claim(db), "503", NOW + 30)
     free = claim(db)
@@ -67,7 +67,7 @@ def test_what_happened_to_an_alarm_later_is_told_later(db):
     assert claim(db, NOW + 32).id == second
 
 
-def test_lanes_that_have_something_due(db):
+def test_due_lanes_lists_only_destinations_with_a_due_notification(db):
     put(db, "e1", rule="late", at=NOW + 5)
     put(db, "e2", "b", at=NOW + 1)
     put(db, "e3", "c")
@@ -76,7 +76,7 @@ def test_lanes_that_have_something_due(db):
     assert notifications.notified_pairs(db, ["a", "b"]) == {("a", "late"), ("b", "r")}
 
 
-def test_what_is_looked_for_reads_no_more_than_what_is_found(db):
+def test_outbox_queries_examine_only_the_documents_they_return(db):
     for number in range(50):
         put(db, f"e{number}", at=NOW + number * 1e-6)
         assert mark_sent(db, claim(db), "ok")
@@ -93,7 +93,7 @@ def test_what_is_looked_for_reads_no_more_than_what_is_found(db):
     assert notifications.notified_pairs(db, ["a"]) == {("a", "r")}
 
 
-def test_one_that_failed_is_tried_as_if_it_were_new(db):
+def test_retrying_a_failed_notification_resets_its_attempts(db):
     key = put(db, "e1")
     assert not notifications.retry(db, key, "ann", NOW)
     assert notifications.failed(db, claim(db), "400")

@@ -23,7 +23,7 @@ ANN = User(
 )
 
 
-def test_users_come_back_as_they_were(store):
+def test_a_saved_user_is_read_back_unchanged(store):
     assert users.save(store, ANN)
     assert users.get(store, "ann") == ANN
     assert users.get(store, "bob") is None
@@ -38,7 +38,7 @@ def test_saving_the_same_user_changes_nothing(store):
     assert not found.enabled
 
 
-def test_users_by_key(store):
+def test_a_user_is_found_by_api_key_hash(store):
     users.save(store, ANN)
     users.save(store, User(name="bob"))
     assert users.by_key(store, "bb22") == ANN
@@ -53,19 +53,19 @@ def test_a_key_belongs_to_one_user(store):
     assert users.get(store, "bob") is None
 
 
-def test_users_without_keys_may_be_many(store):
+def test_several_users_can_exist_without_keys(store):
     for name in ("c", "a", "b"):
         assert users.save(store, User(name=name))
     assert [user.name for user in users.listing(store)] == ["a", "b", "c"]
 
 
-def test_first_logins_at_once_are_of_one_account(store):
+def test_concurrent_first_logins_create_one_account(store):
     person = User(name="eve", source="ldap", subject="1")
     with ThreadPoolExecutor(8) as pool:
         assert set(map(repr, pool.map(lambda _: users.admit(store, person), range(16)))) == {repr(person)}
 
 
-def test_a_person_keeps_their_account_and_nobody_gets_anothers(store):
+def test_an_external_login_keeps_its_own_account_and_cannot_take_over_another(store):
     users.save(store, ANN)
     assert users.admit(store, User(name="ann", source="ldap", subject="1")) is None
     eve = users.admit(store, User(name="eve", source="ldap", subject="1"))
@@ -76,13 +76,13 @@ def test_a_person_keeps_their_account_and_nobody_gets_anothers(store):
     assert users.admit(store, User(name="eve", source="ldap", subject="2")) is None
 
 
-def test_delete_a_user(store):
+def test_a_deleted_user_is_no_longer_listed(store):
     users.save(store, ANN)
     users.change(store, "ann", lambda _user: None)
     assert users.listing(store) == []
 
 
-def test_a_session_and_its_facts(store):
+def test_a_session_stores_its_user_extra_fields_and_expiry(store):
     sessions.create(store, "t1", "ann", 60, csrf="x", strange="$user")
     found = sessions.find(store, "t1")
     assert found is not None
@@ -91,14 +91,14 @@ def test_a_session_and_its_facts(store):
     assert sessions.find(store, "t2") is None
 
 
-def test_a_session_that_is_over_is_not_found(store):
+def test_an_expired_session_is_not_found(store):
     sessions.create(store, "t1", "ann", -1)
     assert sessions.find(store, "t1") is None
     sessions.create(store, "t2", "ann", 0.3)
     eventually(lambda: sessions.find(store, "t2") is None, 5.0)
 
 
-def test_sessions_end(store):
+def test_sessions_can_be_deleted_by_token_or_by_user(store):
     for token, user in (("t1", "ann"), ("t2", "ann"), ("t3", "bob")):
         sessions.create(store, token, user, 60)
     assert sessions.delete(store, "t1")
@@ -108,12 +108,12 @@ def test_sessions_end(store):
 
 
 @pytest.mark.own_server("mongodb")
-def test_sessions_over_their_time_are_deleted(store):
+def test_expired_sessions_are_deleted(store):
     sessions.create(store, "t1", "ann", -1)
     eventually(lambda: store.sessions.count_documents({}) == 0)
 
 
-def test_instances(store):
+def test_announced_instances_are_listed_with_their_details(store):
     leases.announce(store, "worker", "h1", 1, {"pid": 7, "partitions": [0, 1], "note": "$x"})
     leases.announce(store, "cleaner", "h1", 1, {"pid": 8})
     found = leases.instances(store, max_age=60)
@@ -131,7 +131,7 @@ def test_an_announcement_replaces_the_earlier_one(store):
     assert "old" not in found
 
 
-def test_silent_instances(store):
+def test_silent_instances_are_not_listed_as_live_and_can_be_purged(store):
     leases.announce(store, "worker", "h1", 1, {})
     leases.announce(store, "worker", "h2", 1, {})
     store.leases.update_one({"_id": "instance:worker:h1:1"}, {"$set": {"seen": datetime.now(UTC) - timedelta(hours=1)}})
@@ -143,7 +143,7 @@ def test_silent_instances(store):
     assert leases.all_instances(store) == []
 
 
-def test_starts_are_counted_until_an_orderly_end(store):
+def test_process_starts_are_counted_until_a_clean_shutdown(store):
     for expected in (1, 2, 3):
         leases.begin(store, "worker", "h1", 1)
         leases.announce(store, "worker", "h1", 1, {"pid": expected})
@@ -158,7 +158,7 @@ def test_starts_are_counted_until_an_orderly_end(store):
     assert len(leases.all_instances(store)[0]["starts"]) == leases.STARTS_KEPT
 
 
-def test_an_instance_that_ended_by_an_error_is_seen_and_not_counted_on(store):
+def test_a_crashed_instance_keeps_its_error_and_is_not_listed_as_live(store):
     leases.begin(store, "worker", "h1", 1)
     leases.announce(store, "worker", "h1", 1, {"partitions": [0, 1]})
     leases.fail(store, "worker", "h1", 1, "ValueError: $year")
@@ -171,7 +171,7 @@ def test_an_instance_that_ended_by_an_error_is_seen_and_not_counted_on(store):
     assert found["error"] == "ValueError: $year", "what ended it the last time stays to be told"
 
 
-def test_a_host_that_will_not_come_back(store):
+def test_forgetting_a_host_removes_its_instances(store):
     leases.announce(store, "worker", "h1", 1, {})
     leases.announce(store, "worker", "h2", 1, {})
     assert leases.forget_host(store, "h2") == 1
@@ -179,7 +179,7 @@ def test_a_host_that_will_not_come_back(store):
     assert [found["host"] for found in leases.all_instances(store)] == ["h1"]
 
 
-def test_the_chain_is_kept_for_hosts_without_its_file(store):
+def test_the_engine_chain_layout_is_stored_for_hosts_without_its_config_file(store):
     assert leases.chain(store) == {}
     kept = {"worker": {"queues": ["q"], "partitions": 2}}
     leases.note_chain(store, {"old": {}})
@@ -188,7 +188,7 @@ def test_the_chain_is_kept_for_hosts_without_its_file(store):
     assert leases.all_instances(store) == []
 
 
-def test_recent_dead_letters(store):
+def test_recent_dead_letters_are_counted_with_the_latest_reason(store):
     assert dead_letters.recent(store, 300) == (0, "")
     now = datetime.now(UTC)
     store.dead_letters.insert_many(
@@ -198,7 +198,7 @@ def test_recent_dead_letters(store):
     assert dead_letters.recent(store, 300) == (2, "5 s ago")
 
 
-def test_a_beat_has_one_holder(store):
+def test_a_periodic_task_lease_has_only_one_holder(store):
     assert leases.take_beat(store, "alarm", "one", 60)
     assert leases.take_beat(store, "alarm", "one", 60)
     assert not leases.take_beat(store, "alarm", "two", 60)
@@ -209,7 +209,7 @@ def test_a_beat_has_one_holder(store):
     assert leases.take_beat(store, "alarm", "two", 60)
 
 
-def test_a_beat_of_the_dead_is_free_in_time(store):
+def test_the_periodic_task_lease_of_a_dead_process_expires(store):
     assert leases.take_beat(store, "alarm", "dead", 60)
     assert not leases.take_beat(store, "alarm", "two", 60)
     store.leases.update_one({"_id": "beat:alarm"}, {"$currentDate": {"until": True}})
@@ -217,13 +217,13 @@ def test_a_beat_of_the_dead_is_free_in_time(store):
     assert not leases.take_beat(store, "alarm", "dead", 60)
 
 
-def test_beats_are_no_instances(store):
+def test_periodic_task_leases_are_not_listed_as_instances(store):
     leases.take_beat(store, "alarm", "one", 60)
     assert leases.all_instances(store) == []
 
 
 @pytest.mark.parametrize("free", [True, False])
-def test_one_of_many_takes_a_lease(store, mongodb, free):
+def test_exactly_one_concurrent_contender_gets_a_lease(store, mongodb, free):
     if not free:
         leases.take(store, "x", "dead", -1)
     got: list[bool] = []

@@ -71,19 +71,19 @@ def ids(page: Page) -> list[Any]:
     return [document["_id"] for document in page.data]
 
 
-def test_open_alarms_latest_first(filled):
+def test_open_alarms_are_listed_newest_first(filled):
     page = alarms.listing(filled, AlarmQuery())
     assert page.total == 50
     assert page.exact
     assert ids(page) == [f"a{number:03d}" for number in range(98, -2, -2)]
 
 
-def test_resolved_alarms_latest_resolved_first(filled):
+def test_resolved_alarms_are_listed_most_recently_resolved_first(filled):
     page = alarms.listing(filled, AlarmQuery(show="resolved", paging=Paging(limit=3)))
     assert (page.total, ids(page)) == (50, ["a099", "a097", "a095"])
 
 
-def test_all_alarms(filled):
+def test_show_all_lists_open_and_resolved_alarms(filled):
     assert alarms.listing(filled, AlarmQuery(show="all")).total == 100
 
 
@@ -117,7 +117,7 @@ def test_steps_are_not_in_lists(filled):
         ({"search": "DB"}, ["a004"]),
     ],
 )
-def test_alarm_filters(filled, filters, expected):
+def test_alarm_filters_return_only_matching_alarms(filled, filters, expected):
     assert ids(alarms.listing(filled, AlarmQuery(**filters))) == expected
 
 
@@ -149,7 +149,7 @@ def test_every_sort_pages_through_everything_once(filled, show, sort):
     assert values == sorted(values, key=lambda value: (value is not None, value), reverse=sort.startswith("-"))
 
 
-def test_what_comes_and_goes_between_two_pages_neither_repeats_nor_hides_the_others(filled):
+def test_changes_between_pages_neither_repeat_nor_skip_other_alarms(filled):
     first = alarms.listing(filled, AlarmQuery(paging=Paging(limit=10)))
     filled.alarms.delete_many({"_id": {"$in": ids(first)}})
     filled.alarms.insert_one(alarm(200))
@@ -158,13 +158,13 @@ def test_what_comes_and_goes_between_two_pages_neither_repeats_nor_hides_the_oth
 
 
 @pytest.mark.parametrize(("show", "sort"), [("resolved", "state"), ("all", "resolved"), ("open", "resolved")])
-def test_every_list_of_alarms_takes_every_order(filled, show, sort):
+def test_every_alarm_list_supports_every_sort_order(filled, show, sort):
     found = alarms.listing(filled, AlarmQuery(show=show, paging=Paging(sort=sort, limit=1000))).data
     values = [each.get(sort) or 0 for each in found]
     assert values == sorted(values) != []
 
 
-def test_a_place_in_another_order_is_refused(filled):
+def test_a_cursor_from_another_sort_order_is_rejected(filled):
     page = alarms.listing(filled, AlarmQuery(paging=Paging(limit=10, sort="state")))
     for after in (str(page.next), "x", "bm9uZQ", "WzFd"):
         with pytest.raises(
@@ -173,17 +173,17 @@ def test_a_place_in_another_order_is_refused(filled):
             alarms.listing(filled, AlarmQuery(paging=Paging(sort="created", after=after)))
 
 
-def test_sort_by_anything_else_is_refused(filled):
+def test_an_unsupported_sort_field_is_rejected(filled):
     with pytest.raises(InputError, match="sort"):
         alarms.listing(filled, AlarmQuery(paging=Paging(sort="steps")))
 
 
-def test_limit_zero_counts(filled):
+def test_limit_zero_returns_only_the_total(filled):
     page = alarms.listing(filled, AlarmQuery(state=[2], paging=Paging(limit=0)))
     assert (page.total, page.data) == (25, [])
 
 
-def test_totals_beyond_the_limit_say_so(filled, monkeypatch):
+def test_a_total_beyond_the_count_limit_is_marked_inexact(filled, monkeypatch):
     monkeypatch.setattr(query, "COUNT_LIMIT", 10)
     page = alarms.listing(filled, AlarmQuery(paging=Paging(limit=5)))
     assert (page.total, page.exact, len(page.data)) == (10, False, 5)
@@ -197,20 +197,20 @@ def test_only_a_large_unfiltered_list_uses_the_estimated_count(store, monkeypatc
     assert dead_letters.listing(store, DeadLetterQuery(paging=Paging(limit=5))).total == total
 
 
-def test_a_slow_count_is_given_up(filled, monkeypatch):
+def test_a_slow_count_times_out_and_gives_an_inexact_total(filled, monkeypatch):
     monkeypatch.setattr(query, "COUNT_SECONDS", 0.00001)
     page = alarms.listing(filled, AlarmQuery(paging=Paging(limit=5)))
     assert (page.total, page.exact, len(page.data)) == (6, False, 5)
 
 
-def test_open_alarms_of_entities(filled):
+def test_open_alarms_are_looked_up_by_entity_id(filled):
     found = alarms.open_alarms(filled, [f"resource:host{number}/cpu" for number in (2, 3, 4)] + ["component:none"])
     assert sorted(found) == ["resource:host2/cpu", "resource:host4/cpu"]
     assert found["resource:host2/cpu"].id == "a002"
     assert found["resource:host2/cpu"].steps[0].e == "e1"
 
 
-def test_how_alarms_stand_is_read_without_their_steps_and_texts(filled):
+def test_alarm_summaries_omit_steps_and_output(filled):
     (found,) = alarms.summaries_by_ids(filled, ["a002", "none"])
     (whole,) = alarms.by_ids(filled, ["a002"])
     assert whole.steps
@@ -218,7 +218,7 @@ def test_how_alarms_stand_is_read_without_their_steps_and_texts(filled):
     assert found == replace(whole, steps=[], written_by=[], output="", long_output="", initial_output="")
 
 
-def test_due_alarms(filled):
+def test_due_returns_the_alarms_whose_wake_time_has_passed(filled):
     filled.alarms.update_many({"_id": {"$in": ["a004", "a006"]}}, {"$set": {"wake_at": 1009.0}})
     filled.alarms.update_one({"_id": "a002"}, {"$set": {"wake_at": 1008.0}})
     filled.alarms.update_one({"_id": "a008"}, {"$set": {"wake_at": 1010.0}})
@@ -227,7 +227,7 @@ def test_due_alarms(filled):
     assert alarms.due(filled, 0.0) == []
 
 
-def test_what_is_due_is_found_by_its_time_alone(watched):
+def test_the_due_alarm_query_uses_the_wake_time_index(watched):
     store, commands = watched
     store.alarms.insert_many([alarm(number, wake_at=1000.0 + number if number % 2 else None) for number in range(600)])
     commands.sent.clear()
@@ -241,7 +241,7 @@ def test_what_is_due_is_found_by_its_time_alone(watched):
     assert plan["executionStats"]["totalKeysExamined"] <= 6
 
 
-def test_alarms_that_may_be_timed_wrong(filled):
+def test_with_timers_returns_the_alarms_whose_timers_may_need_recomputing(filled):
     filled.alarms.delete_many({"_id": {"$nin": ["a000", "a002", "a004", "a006"]}})
     filled.alarms.update_many({}, {"$set": {"open": True, "state": 2, "cancel": None}, "$unset": {"wake_at": ""}})
     filled.alarms.update_one({"_id": "a000"}, {"$set": {"wake_at": 5.0}})
@@ -250,7 +250,7 @@ def test_alarms_that_may_be_timed_wrong(filled):
     assert sorted(alarm.id for alarm in alarms.with_timers(filled)) == ["a000", "a002", "a004"]
 
 
-def test_count_of_open_alarms(filled):
+def test_open_alarms_are_counted_by_state_acknowledgement_and_snooze(filled):
     filled.alarms.update_one({"_id": "a002"}, {"$set": {"snooze": {"author": "ann"}}})
     standing = alarms.count_open_by_state(filled)
     found = {(each.state, each.acknowledged, each.snoozed): each.count for each in standing}
@@ -288,11 +288,11 @@ def things(store):
         ({"search": "h1 CP"}, ["resource:h1/cpu"]),
     ],
 )
-def test_entity_filters(things, filters, expected):
+def test_entity_filters_return_only_matching_entities(things, filters, expected):
     assert ids(entities.listing(things, EntityQuery(**filters))) == expected
 
 
-def test_known_entities(things):
+def test_entity_lookups_return_only_existing_entities(things):
     assert sorted(entities.known(things, ["component:h1", "component:h2"])) == ["component:h1"]
     assert entities.get(things, "connector:c/n") is not None
     assert entities.get(things, "connector:d/n") is None
@@ -309,7 +309,7 @@ def letter(number: int, **fields: Any) -> Document:
     } | fields  # fmt: skip
 
 
-def test_dead_letters(store):
+def test_dead_letters_can_be_filtered_by_engine_and_field(store):
     store.dead_letters.insert_many(
         [letter(number) for number in range(6)] + [letter(9, field="state", reason="state: 7 is refused")]
     )
@@ -322,7 +322,7 @@ def test_dead_letters(store):
     assert found["body"] == b"\xff\x00"
 
 
-def test_dead_letter_is_replayed(store):
+def test_marking_a_dead_letter_as_replayed_records_the_user(store):
     store.dead_letters.insert_many([letter(1), letter(2)])
     assert dead_letters.mark_replayed(store, {"_id": "d1"}, "ann")
     assert dead_letters.mark_replayed(store, {"_id": "d1"}, "bob")
@@ -346,7 +346,7 @@ def named(store):
     return store
 
 
-def test_names(named):
+def test_metric_names_are_listed_with_their_units_and_can_be_filtered(named):
     page = metrics.names(named, metrics.MetricQuery())
     assert page.total == 4
     page = metrics.names(named, metrics.MetricQuery(entity_id=HOST))
@@ -355,13 +355,13 @@ def test_names(named):
     assert [found["_id"]["e"] for found in page.data] == ["component:i"]
 
 
-def test_fields_that_no_list_shows_are_not_weighed(store):
+def test_omitted_fields_do_not_count_toward_the_page_size_limit(store):
     store.dead_letters.insert_many(letter(n) | {"body": b"x" * 3_000_000} for n in range(3))
     page = dead_letters.listing(store, DeadLetterQuery())
     assert (len(page.data), page.next) == (3, None)
 
 
-def test_nothing_is_read_that_weighs_too_much(watched):
+def test_a_document_over_the_memory_budget_is_not_fetched(watched):
     store, commands = watched
     store.dead_letters.insert_one(letter(1) | {"body": b"x" * 3_000_000})
 
@@ -378,7 +378,7 @@ def test_nothing_is_read_that_weighs_too_much(watched):
         assert len(commands.names()) == 1
 
 
-def test_points_that_become_few_are_not_kept(store):
+def test_aggregating_metric_points_does_not_hold_them_all_in_memory(store):
     hours, end = 20, int(NOW * 1000)
     points = {str(offset): 1.0 for offset in range(0, metrics.HOUR_MS, 500)}
     store.metrics_hourly.insert_many(
@@ -431,7 +431,7 @@ SORTS_FEW = {"entities of a component", "children", "alarms of a component"}
 
 
 @pytest.mark.parametrize("what", sorted(INDEXED))
-def test_no_read_goes_over_a_whole_collection(watched, what):
+def test_no_query_needs_a_collection_scan_or_an_in_memory_sort(watched, what):
     fill_some(watched[0])
     found = explained(watched, INDEXED[what])
     assert found, f"{what} read nothing: {watched[1].names()}"
@@ -443,7 +443,7 @@ def test_no_read_goes_over_a_whole_collection(watched, what):
 
 
 @pytest.mark.parametrize(("show", "sort"), ORDERS)
-def test_a_page_of_alarms_reads_what_it_shows_whatever_came_before(watched, monkeypatch, show, sort):
+def test_a_later_page_of_alarms_does_not_scan_the_earlier_pages(watched, monkeypatch, show, sort):
     monkeypatch.setattr(query, "COUNT_LIMIT", 10)
     watched[0].alarms.insert_many([alarm(number) for number in range(600)])
     pages = paged(watched[0], AlarmQuery(show=show, paging=Paging(limit=100, sort=sort)))
@@ -472,7 +472,7 @@ def fill_some(store: Store):
         ("alarms of an entity", ["find", "aggregate"]),
     ],
 )
-def test_budget_of_commands(watched, what, budget):
+def test_each_query_stays_within_its_budget_of_database_commands(watched, what, budget):
     store, commands = watched
     fill_some(store)
     commands.sent.clear()
@@ -481,7 +481,7 @@ def test_budget_of_commands(watched, what, budget):
     assert all(name in budget for name in commands.names())
 
 
-def test_alarms_behind_a_parent_are_found_by_their_index(watched):
+def test_the_query_for_alarms_by_parent_uses_its_index(watched):
     store, commands = watched
     store.alarms.insert_many([alarm(number, parents=[f"component:sw{number % 100}"]) for number in range(600)])
     commands.sent.clear()

@@ -30,7 +30,7 @@ def cause_of(site: Clockwork, name: str) -> str | None:
     return cause and cause["name"]
 
 
-def test_a_service_does_not_follow_a_switch_that_failed_before_its_host_reported_ok(site):
+def test_a_service_is_not_grouped_under_a_switch_that_failed_before_its_host_reported_ok(site):
     site.check(0, "db")
     site.check(2, "db/sql")
     site.wait(1)
@@ -59,7 +59,7 @@ def test_an_ok_check_from_before_the_failure_does_not_count_when_it_arrives_late
     assert cause_of(site, "db/sql") == "sw"
 
 
-def test_an_ok_check_still_counts_long_after_it(site):
+def test_an_ok_host_check_keeps_its_services_ungrouped_long_afterwards(site):
     site.check(0, "db")
     site.check(2, "db/sql")
     for _ in range(100):
@@ -68,7 +68,7 @@ def test_an_ok_check_still_counts_long_after_it(site):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_dead_switch_with_sixty_hosts_is_one_line_in_any_order(store, seed):
+def test_a_dead_switch_with_sixty_hosts_is_one_list_row_in_any_event_order(store, seed):
     site = Clockwork(store)
     hosts = [f"host{number}" for number in range(60)]
     site.send(*(site.event(host, state=0, parents=["sw"]) for host in hosts))

@@ -66,7 +66,7 @@ def test_an_alarm_without_a_rule_is_only_listed_until_it_is_handled(site):
     assert site.db[safety_check.COLLECTION].count_documents({}) == 0
 
 
-def test_lost_changes_get_one_summary_that_neither_a_restart_nor_a_mute_repeats(site):
+def test_missed_pages_trigger_one_summary_that_neither_a_restart_nor_a_mute_repeats(site):
     site.set_fallback()
     site.lose_changes("web", "db/disk")
     assert site.minutes(15) == []
@@ -163,7 +163,7 @@ def test_a_message_in_a_digest_counts_once_the_digest_is_delivered(store):
     assert named() == {"alone", "folded"}
 
 
-def test_a_paged_group_is_covered_by_its_cause_and_then_read_no_more(site, watched):
+def test_alarms_grouped_under_a_paged_cause_count_as_notified_and_are_not_reread(site, watched):
     site.checks(2, "web", "web/disk", "web/http")
     assert site.run(10) == ["first web opened"]
     site.now += 20 * MINUTE

@@ -202,7 +202,7 @@ def test_no_write_reaches_a_foreign_object(site):
     assert {request: status for request, status in statuses.items() if status not in (403, 404)} == {}
 
 
-def test_a_user_with_a_scope_still_sees_its_own_followers_and_the_outcome(site):
+def test_a_scoped_user_still_sees_their_own_grouped_alarms_and_the_delivery_outcome(site):
     wanted = {"entity_id": "component:web-sw", "receiver": "ann@pager.example"}
     path = f"/notifications/{site.db[notifications.COLLECTION].find_one(wanted)['_id']}"
     [shown] = site.web.data("GET", path, role="scoped")

@@ -134,7 +134,7 @@ def test_a_rule_with_a_notifier_of_its_own_sends_each_message_in_order(out):
     assert out.last.link == ""
 
 
-def test_a_receiver_has_the_settings_and_the_rule_has_the_words(out):
+def test_delivery_uses_the_settings_of_the_receiver_and_the_template_of_the_rule(out):
     out.restart(console_url="https://c.example.org/x/", threads=1)
     out.receiver()
     out.save("mail-server", "default", host="mx.test", sender="c@example.org")
@@ -149,7 +149,7 @@ def test_a_receiver_has_the_settings_and_the_rule_has_the_words(out):
 
 
 @pytest.mark.parametrize("url", ["c.example.org", "https://c/?screen=alarms", "https://a:b@c", "http://a b"])
-def test_an_address_that_no_link_can_begin_with_is_refused(url):
+def test_an_invalid_console_url_is_rejected(url):
     with pytest.raises(ConfigError, match=r"console_url: .* such as https://"):
         MANIFEST.check(SenderOptions(console_url=url))
 
@@ -158,7 +158,7 @@ def test_an_address_that_no_link_can_begin_with_is_refused(url):
     ("attempts", "waited", "after", "pause"),
     [(0, 0, 0.0, 5), (1, 0, 0.0, 10), (0, 0, 90.0, 90), (2, 0, 0.0, None), (0, 1000, 0.0, None)],
 )
-def test_it_is_tried_again_later_but_not_for_ever(out, attempts, waited, after, pause):
+def test_a_failed_delivery_is_retried_up_to_the_attempt_limit(out, attempts, waited, after, pause):
     out.receiver()
     key = out.put("a")
     out.db.notifications.update_one({"_id": key}, {"$set": {"attempts": attempts}})
@@ -176,7 +176,7 @@ def test_it_is_tried_again_later_but_not_for_ever(out, attempts, waited, after, 
         (KeyError("S3CRET"), "waiting", "the notifier failed with KeyError; see the log of the process"),
     ],
 )
-def test_what_a_notifier_raises(out, error, state, reason):
+def test_a_notifier_exception_sets_the_state_and_reason_of_the_notification(out, error, state, reason):
     out.receiver()
     key, out.error = out.put("a"), error
     out.after()
@@ -186,7 +186,7 @@ def test_what_a_notifier_raises(out, error, state, reason):
     assert out.after(1) == (opened("b") if state == "failed" else [])
 
 
-def test_what_cannot_be_said_fails_and_what_the_site_lacks_is_waited_for(out):
+def test_a_template_error_fails_the_message_and_missing_configuration_delays_it(out):
     out.rule("bad", body="{{ nothing }}")
     out.rule("moved", to=["room"])
     keys = [out.put("a", to="", rule=rule) for rule in ("bad", "moved", "gone")] + [out.put("a")]
@@ -201,7 +201,7 @@ def test_what_cannot_be_said_fails_and_what_the_site_lacks_is_waited_for(out):
     assert out.after(5) == opened("a")
 
 
-def test_one_that_ends_its_sender_each_time_is_given_up(out):
+def test_a_message_that_keeps_crashing_the_sender_is_marked_failed(out):
     out.receiver()
     key = out.put("a")
     out.db.notifications.update_one({"_id": key}, {"$set": {"attempts": 3}})
@@ -210,7 +210,7 @@ def test_one_that_ends_its_sender_each_time_is_given_up(out):
 
 
 @pytest.mark.parametrize(("asked", "rest"), [(0, 2), (30, 30), (3000, 60)])
-def test_a_lane_rests_while_its_receiver_is_away(out, asked, rest):
+def test_deliveries_to_an_unavailable_receiver_back_off(out, asked, rest):
     out.receiver()
     out.put("a"), out.put("b")
     out.error = DeliveryError("429", again=True, after=asked)
@@ -220,7 +220,7 @@ def test_a_lane_rests_while_its_receiver_is_away(out, asked, rest):
     assert opened("b")[0] in out.after(1)
 
 
-def test_the_end_waits_for_the_message_of_another_rule(out):
+def test_a_resolution_waits_for_the_earlier_message_of_another_rule(out):
     out.receiver()
     out.put("a", rule="first"), out.put("a", "resolve", rule="second")
     out.error = AWAY
@@ -249,7 +249,7 @@ def test_messages_leave_while_the_broker_is_down_and_a_ticket_waits_to_be_announ
     assert [message.subject for *_, message in out.got] == opened("a", "b")
 
 
-def test_a_receiver_that_has_changed_is_used_by_the_next_turn(out):
+def test_a_changed_receiver_is_used_for_the_next_delivery(out):
     for host in ("old", "new"):
         out.receiver(settings={"url": f"http://{host}.test"})
         out.put(host)
@@ -276,7 +276,7 @@ def test_a_backlog_far_below_the_limit_is_not_counted_for_each_message(out, monk
     assert (len(out.after()), len(counts)) == (20, 1)
 
 
-def test_one_beat_serves_many_more_receivers_than_there_are_threads(out):
+def test_one_sender_cycle_serves_more_receivers_than_there_are_threads(out):
     out.save("mail-server", "default", host="mx.test", sender="c@example.org")
     for number in range(50):
         out.put("a", to=f"p{number}@example.org")
@@ -325,7 +325,7 @@ def test_the_retry_of_a_pager_does_not_wait_for_failing_mailboxes(out):
         server_responds.set()
 
 
-def test_one_batch_claims_only_the_messages_that_wait_alone_in_a_free_lane(out):
+def test_a_batch_claims_only_messages_that_are_alone_in_an_unlocked_receiver_queue(out):
     for name in ("alone", "busy", "busy", "locked", "later", "spent"):
         out.put("a", to=name)
     out.put("a", to="")
@@ -341,7 +341,7 @@ def test_one_batch_claims_only_the_messages_that_wait_alone_in_a_free_lane(out):
     assert out.db.notifications.count_documents({"attempts": 1}) == 2
 
 
-def test_a_lane_that_was_read_in_part_is_not_taken_for_one_with_a_single_message(out):
+def test_a_partly_read_receiver_queue_is_not_mistaken_for_a_single_message(out):
     for name in "a" * 7 + "bb":
         out.put("web", to=name)
     assert notifications.only_pending(out.db, [Lane("receiver", "a"), Lane("receiver", "b")]) == []
@@ -377,7 +377,7 @@ def test_mailboxes_behind_a_dead_server_leave_the_next_free_thread_to_a_pager(ou
     assert out.got[1][2].subject == opened("page")[0]
 
 
-def test_what_the_minute_allows_goes_alone_and_more_is_one_digest(out):
+def test_messages_beyond_the_rate_limit_are_combined_into_one_digest(out):
     out.restart(console_url="http://c/console")
     out.receiver(per_minute=4)
     out.rule("bad", to=["room"], subject="{{ nothing }}")
@@ -396,7 +396,7 @@ def test_what_the_minute_allows_goes_alone_and_more_is_one_digest(out):
 
 
 @pytest.mark.parametrize("notifier", ["webhook", "pager"])
-def test_no_minute_holds_more_than_the_limit_whoever_sends(out, notifier):
+def test_the_rate_limit_holds_across_senders(out, notifier):
     out.receiver(per_minute=3, notifier=notifier)
     keys = []
     for number in range(40):
@@ -410,7 +410,7 @@ def test_no_minute_holds_more_than_the_limit_whoever_sends(out, notifier):
     assert (len(told) == len(keys)) == (notifier == "pager")
 
 
-def test_an_attempt_counts_from_its_end(out):
+def test_the_rate_limit_counts_an_attempt_from_when_it_finishes(out):
     out.receiver(per_minute=1)
     out.put("a")
     out.before = lambda _settings: setattr(out, "now", out.now + 10)
@@ -420,7 +420,7 @@ def test_an_attempt_counts_from_its_end(out):
     assert out.after(1) == opened("b")
 
 
-def test_what_a_dead_sender_had_in_hand_counts_and_is_sent_again_when_its_claim_is_over(out):
+def test_a_dead_senders_message_counts_toward_the_limit_and_is_resent_when_its_claim_expires(out):
     out.receiver(per_minute=2)
     out.put("a")
     held = lanes.take(out.db, [ROOM], "dead", NOW, delivery.CLAIM_SECONDS)[ROOM]
@@ -433,7 +433,7 @@ def test_what_a_dead_sender_had_in_hand_counts_and_is_sent_again_when_its_claim_
     assert out.after(1) == opened("b")
 
 
-def test_a_sender_that_lives_keeps_its_lane_however_slow_the_receiver(out, monkeypatch):
+def test_a_live_sender_keeps_its_lock_during_a_slow_delivery(out, monkeypatch):
     monkeypatch.setattr(delivery, "RENEW_SECONDS", 0.01)
     out.receiver()
     out.put("a")
@@ -453,7 +453,7 @@ def test_a_sender_that_lives_keeps_its_lane_however_slow_the_receiver(out, monke
     assert len(out.got) == 1
 
 
-def test_a_clock_that_is_set_back_closes_no_lane_for_longer_than_a_minute(out):
+def test_setting_the_clock_back_blocks_delivery_for_at_most_a_minute(out):
     out.receiver(per_minute=1)
     out.put("a")
     out.after()
@@ -462,7 +462,7 @@ def test_a_clock_that_is_set_back_closes_no_lane_for_longer_than_a_minute(out):
     assert (out.after(), out.after(60)) == ([], opened("b"))
 
 
-def test_after_an_outage_all_that_waited_is_one_digest(out):
+def test_messages_queued_during_an_outage_are_sent_as_one_digest(out):
     out.restart(attempts=12)
     out.receiver(per_minute=5)
     out.error = AWAY
@@ -475,7 +475,7 @@ def test_after_an_outage_all_that_waited_is_one_digest(out):
     assert notifications.count_waiting(out.db) == 0
 
 
-def test_an_end_waits_for_the_digest_of_its_alarm_and_other_alarms_do_not(out):
+def test_a_resolution_waits_for_the_digest_of_its_alarm_and_other_alarms_do_not(out):
     out.receiver(per_minute=5)
     for host in "abcdef":
         out.put(host)
@@ -553,7 +553,7 @@ def test_a_digest_that_failed_can_be_retried(out):
     assert (out.after(60), out.last.id) == (["CRITICAL a (+1 critical)"], failed["_id"])
 
 
-def test_a_receiver_that_has_become_a_pager_gets_no_digest_that_waited(out):
+def test_a_queued_digest_is_not_sent_to_a_receiver_that_has_become_a_pager(out):
     out.receiver(per_minute=1)
     out.put("a"), out.put("b")
     out.error = AWAY
@@ -564,7 +564,7 @@ def test_a_receiver_that_has_become_a_pager_gets_no_digest_that_waited(out):
     assert [each["folded"] for each in out.listed(state="failed")] == [2]
 
 
-def test_a_digest_has_a_largest_size(out, monkeypatch):
+def test_a_digest_is_split_at_its_maximum_size(out, monkeypatch):
     monkeypatch.setattr(digests, "MAX_DIGEST_MESSAGES", 3)
     out.receiver(per_minute=2)
     for host, word in itertools.product("abc", ("opened", "resolve")):
@@ -573,7 +573,7 @@ def test_a_digest_has_a_largest_size(out, monkeypatch):
 
 
 @pytest.mark.parametrize(("to", "operations"), [("room", 6), ("ann@example.org", 7)])
-def test_a_message_that_waits_alone_costs_few_operations(out, watched, monkeypatch, to, operations):
+def test_sending_a_single_message_needs_few_database_operations(out, watched, monkeypatch, to, operations):
     monkeypatch.setattr(delivery, "RENEW_SECONDS", 3600.0)
     db, commands = watched
     out.receiver()
@@ -590,7 +590,7 @@ def test_a_message_that_waits_alone_costs_few_operations(out, watched, monkeypat
     assert len(commands.names()) - idle == operations
 
 
-def test_no_read_grows_with_what_was_sent(out, watched):
+def test_sender_queries_do_not_scan_past_notifications(out, watched):
     old = {"rule": "r", "receiver": "room", "alarm_id": "a", "state": "folded", "digest": "old", "order": 1.0}
     first = out.row(out.put("a"))
     out.db.notifications.insert_many(old | {"_id": f"n{n}", "created": first["created"]} for n in range(300))
@@ -608,7 +608,7 @@ def test_no_read_grows_with_what_was_sent(out, watched):
         assert max(*values(plan, "totalKeysExamined"), *values(plan, "totalDocsExamined")) <= 5, asked
 
 
-def test_a_sender_that_ends_notes_what_it_delivers_and_begins_nothing_more(out, monkeypatch):
+def test_a_stopping_sender_records_its_current_delivery_and_starts_no_other(out, monkeypatch):
     monkeypatch.setattr(threads, "TURN_SECONDS", 60.0)
     out.receiver()
     ending, key = threading.Event(), out.put("web")

@@ -23,7 +23,7 @@ def poll(site, times, pause=60, **fields):
     site.wait(0)
 
 
-def test_case_31_a_silent_host_opens_an_alarm_and_its_next_check_ends_it(site):
+def test_a_silent_host_opens_an_alarm_and_its_next_check_ends_it(site):
     site.notify_on("noevents")
     site.save("silence-rule", "hosts", pattern=WEB, after="5m")
     site.check(0, "web")
@@ -38,7 +38,7 @@ def test_case_31_a_silent_host_opens_an_alarm_and_its_next_check_ends_it(site):
     assert site.told() == ["noevents"]
 
 
-def test_case_35_an_open_alarm_goes_silent_and_comes_back(site):
+def test_an_open_alarm_is_marked_silent_and_restored_by_the_next_check(site):
     site.save("silence-rule", "services", watch="service", pattern=WEB, after="5m")
     site.check(1)
     site.wait(0)
@@ -47,7 +47,7 @@ def test_case_35_an_open_alarm_goes_silent_and_comes_back(site):
     assert site.steps() == ["stateinc 1", "statusinc 1", "stateinc 2", "statusinc 5", "statedec 1", "statusdec 1"]
 
 
-def test_a_service_speaks_for_its_host_whose_alarm_is_then_as_before(site):
+def test_a_service_event_ends_its_hosts_silence_and_restores_the_host_alarm(site):
     site.check(1, "web", output="slow")
     site.save("silence-rule", "hosts", pattern=WEB, after="5m")
     poll(site, 10)
@@ -58,7 +58,7 @@ def test_a_service_speaks_for_its_host_whose_alarm_is_then_as_before(site):
     assert [site.alarm("web")[name] for name in ("state", "status", "output")] == [1, 1, "slow"]
 
 
-def test_case_34_the_first_rule_fires_once_and_again_after_the_next_silence(site):
+def test_the_first_matching_rule_fires_once_per_period_of_silence(site):
     site.save("silence-rule", "late", pattern=WEB, after="5m", priority=48)
     site.save("silence-rule", "early", pattern=WEB, after="5m", priority=47, state=1)
     site.check(0, "web")
@@ -71,7 +71,7 @@ def test_case_34_the_first_rule_fires_once_and_again_after_the_next_silence(site
     assert [(each["open"], each["status"]) for each in site.alarms("web")] == [(False, 0), (True, 5)]
 
 
-def test_case_32_any_event_of_a_source_ends_its_alarm(site):
+def test_any_event_from_a_silent_source_ends_its_alarm(site):
     site.save("silence-rule", "pollers", watch="source", pattern={"connector": "icinga"}, after="2m")
     poll(site, 3)
     site.wait(133)
@@ -82,7 +82,7 @@ def test_case_32_any_event_of_a_source_ends_its_alarm(site):
 
 
 @pytest.mark.parametrize(("pause", "limit"), [(30, 180), (300, 900), (86_400, 259_200)])
-def test_a_source_is_silent_after_three_usual_pauses_or_three_minutes(site, pause, limit):
+def test_a_source_is_silent_after_three_usual_intervals_or_three_minutes(site, pause, limit):
     poll(site, 22, pause)
     site.wait(limit)
     assert site.alarms(OF_SOURCE) == []
@@ -91,7 +91,7 @@ def test_a_source_is_silent_after_three_usual_pauses_or_three_minutes(site, paus
 
 
 @pytest.mark.parametrize("fields", [{"alert_fingerprint": "f"}, {"connector": "Engine"}])
-def test_sources_without_a_pace_are_not_watched_by_themselves(site, fields):
+def test_sources_without_a_regular_interval_are_not_watched_automatically(site, fields):
     poll(site, 12, **fields)
     site.wait(3600)
     assert site.db["alarms"].count_documents({}) == 0
@@ -105,7 +105,7 @@ def test_a_rule_can_turn_off_the_watch_of_a_source(site):
     assert site.alarm(OF_SOURCE)["state"] == 0
 
 
-def test_the_alarm_of_a_source_has_the_facts_and_windows_of_the_host_of_its_name(site):
+def test_a_source_alarm_inherits_fields_and_windows_from_the_host_of_the_same_name(site):
     site.check(0, "poller1")
     poll(site, 12)
     site.wait(200)
@@ -114,7 +114,7 @@ def test_the_alarm_of_a_source_has_the_facts_and_windows_of_the_host_of_its_name
     assert (site.alarm(OF_SOURCE)["team"], site.alarm(OF_SOURCE)["maintenance"]["window"]) == ("monitoring", "reboot")
 
 
-def test_an_outage_of_the_site_itself_is_not_the_silence_of_its_sources(site):
+def test_an_outage_of_canopsis_does_not_mark_its_sources_silent(site):
     poll(site, 12)
     site.db["entity_timers"].update_one({"_id": "silence"}, {"$set": {"beat": datetime(2000, 1, 1, tzinfo=UTC)}})
     site.restart()
@@ -124,7 +124,7 @@ def test_an_outage_of_the_site_itself_is_not_the_silence_of_its_sources(site):
     assert site.alarm(OF_SOURCE)["status"] == 5
 
 
-def test_the_beat_notes_that_it_runs_though_the_clock_of_its_host_stands_still(site, monkeypatch):
+def test_the_silence_check_records_its_run_even_if_the_host_clock_is_stopped(site, monkeypatch):
     site.wait(0)
     site.db["entity_timers"].update_one({"_id": "silence"}, {"$unset": {"beat": ""}})
     monkeypatch.setattr("canopsis.engines.context.timers.monotonic", lambda: 1e12)
@@ -132,7 +132,7 @@ def test_the_beat_notes_that_it_runs_though_the_clock_of_its_host_stands_still(s
     assert "beat" in site.db["entity_timers"].find_one({"_id": "silence"})
 
 
-def test_events_that_waited_in_a_queue_come_before_the_word_that_they_are_missing(site):
+def test_a_backlog_of_queued_events_raises_no_false_silence_alarm(site):
     poll(site, 12)
     site.now += 600
     site.beat("context")
@@ -155,7 +155,7 @@ def test_a_heartbeat_is_expected_from_the_start_and_no_longer_once_it_is_deleted
     assert site.alarm("heartbeats/backup")["state"] == 0
 
 
-def test_a_new_rule_reaches_all_entities_part_by_part_and_their_facts_count(site, monkeypatch):
+def test_a_new_silence_rule_is_applied_in_batches_and_matches_entity_fields(site, monkeypatch):
     monkeypatch.setattr("canopsis.engines.context.timers.MAX_ENTITIES_PER_BEAT", 3)
     site.send(*(site.event(f"h{number}", state=0, team="ab"[number % 2]) for number in range(8)))
     site.wait(0)
@@ -165,7 +165,7 @@ def test_a_new_rule_reaches_all_entities_part_by_part_and_their_facts_count(site
     assert site.db["alarms"].distinct("component") == ["h2", "h4", "h6"]
 
 
-def test_a_watched_entity_is_written_once_in_its_slack(site):
+def test_last_seen_writes_for_a_watched_entity_are_throttled(site):
     site.save("silence-rule", "hosts", pattern=WEB, after="5m")
     poll(site, 2, 1)
     first = site.entity("component:web")["heard"]

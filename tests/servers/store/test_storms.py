@@ -70,7 +70,7 @@ def behind(switch: str, services: int = 8) -> list[str]:
     return [*(f"{host}/{service}" for host in hosts for service in SERVICES[:services]), *hosts]
 
 
-def test_a_dead_switch_is_one_line_one_message_and_one_at_the_end(site):
+def test_a_dead_switch_gives_one_list_row_one_page_and_one_resolution(site):
     site.know_the_network()
     site.checks(1, ["host001/check7"])
     site.wait(3600)
@@ -99,7 +99,7 @@ def test_a_dead_switch_is_one_line_one_message_and_one_at_the_end(site):
     assert site.db[change_feed.COLLECTION].count_documents({}) == 0
 
 
-def test_what_burns_on_after_its_cause_is_a_line_and_a_message_though_the_group_was_acknowledged(site):
+def test_an_alarm_that_outlives_its_acknowledged_cause_is_listed_and_notified(site):
     site.checks(2, ["web", "web/http", "web/disk"])
     site.run(6)
     assert site.messages() == ["pager: [critical] web is down; 2 alarms behind it"]
@@ -118,7 +118,7 @@ def test_what_burns_on_after_its_cause_is_a_line_and_a_message_though_the_group_
 
 
 @pytest.mark.parametrize("by", ["parents", "rule"])
-def test_a_database_that_forty_services_need(site, by):
+def test_forty_services_are_grouped_under_the_database_they_depend_on(site, by):
     shops = [f"app{number}/shop" for number in range(40)]
     cause, fields = ("db1", {"parents": ["db1"]}) if by == "parents" else ("db1/sql", {})
     site.save("grouping-rule", "db", by="cause", pattern={"resource": "shop"}, cause={"resource": "sql"})
@@ -132,7 +132,7 @@ def test_a_database_that_forty_services_need(site, by):
     assert site.messages() == ["pager: [critical] app3/disk: opened", f"pager: [critical] {said}"]
 
 
-def test_a_poller_that_loses_its_network(site):
+def test_alarms_from_a_disconnected_poller_are_grouped_into_one_notification(site):
     site.save("grouping-rule", "poller", by="field", pattern=ALL, same=["connector_name"], within="1m", at_least=20)
     site.checks(2, ["far/disk"], connector_name="poller2")
     for part in range(3):
@@ -147,7 +147,7 @@ def test_a_poller_that_loses_its_network(site):
     assert site.messages() == ["pager: [critical] later/disk: opened"]
 
 
-def test_two_causes_at_once_are_two_lines_and_two_messages_whenever_the_engines_restart(site):
+def test_two_simultaneous_causes_give_two_rows_and_two_messages_despite_engine_restarts(site):
     site.know_the_network(SWITCHES[:2])
     one, two = ([*behind(switch, 1), switch] for switch in SWITCHES[:2])
     site.checks(2, sorted([*one, *two]))
@@ -163,7 +163,7 @@ def test_two_causes_at_once_are_two_lines_and_two_messages_whenever_the_engines_
     assert [each[:27] for each in site.messages()] == ["pager: [resolved] sw-par-01"]
 
 
-def test_each_team_hears_once_of_a_cause_that_is_not_its_own(site):
+def test_each_affected_team_is_notified_once_of_another_teams_root_cause(site):
     site.delete("notification-rule", "page")
     for team in ("dba", "web"):
         site.save("contact", team, to=[f"{team}@example.org"])
@@ -177,7 +177,7 @@ def test_each_team_hears_once_of_a_cause_that_is_not_its_own(site):
     assert site.messages() == [f"dba@example.org: {said}", f"web@example.org: {said}"]
 
 
-def test_a_rule_on_actions_tells_of_a_group_once_and_of_a_follower_that_is_acted_on_alone(site):
+def test_a_group_action_is_notified_once_and_an_action_on_one_member_separately(site):
     site.delete("notification-rule", "page")
     site.save("notification-rule", "acts", pattern=ALL, on=["assign", "snooze", "unsnooze"], to=["pager"])
     names = ["web", "web/disk", "web/http"]
@@ -193,7 +193,7 @@ def test_a_rule_on_actions_tells_of_a_group_once_and_of_a_follower_that_is_acted
     assert site.messages() == ["pager: [critical] web/disk: assign"]
 
 
-def test_an_operator_puts_the_cause_right(site):
+def test_an_operator_can_reassign_the_root_cause(site):
     site.checks(2, ["web", "web/http", "ups/battery"])
     site.run(1)
     site.act("group", "web", cause=site.alarm("ups/battery")["_id"])
@@ -203,7 +203,7 @@ def test_an_operator_puts_the_cause_right(site):
     assert site.alarm("ups/battery")["followers"].items() >= {"by": "hand", "detail": "ann"}.items()
 
 
-def test_no_message_leaves_while_grouping_is_behind(site):
+def test_notifications_are_held_while_grouping_lags(site):
     site.checks(2, ["web/http", "web/disk", "web"])
     site.now += 6
     site.beat("dispatcher")
@@ -229,7 +229,7 @@ def test_a_dispatcher_that_dies_between_its_writes_sends_each_message_once(site,
     assert len(site.messages()) == 1
 
 
-def test_whom_an_operator_sent_an_alarm_hears_of_its_end_without_any_rule(site):
+def test_the_recipient_of_a_manually_sent_alarm_gets_its_resolution_without_a_rule(site):
     site.delete("notification-rule", "page")
     site.check(2)
     heard = AlarmChange(site.alarm()["_id"], "click", to=("pager",))
@@ -243,7 +243,7 @@ def test_whom_an_operator_sent_an_alarm_hears_of_its_end_without_any_rule(site):
     assert [each.happened for each in site.last] == [("opened",), ("comment",), ("statedec",), ("resolve",)]
 
 
-def test_a_place_that_never_arrives_is_sent_again(site):
+def test_a_lost_regroup_event_is_sent_again(site):
     site.checks(2, ["web", "web/http"])
     effects = site.beats["alarm"](site.now, StoreContext(site.db, site.now))
     write.apply(site.db, effects.write)
@@ -253,7 +253,7 @@ def test_a_place_that_never_arrives_is_sent_again(site):
     assert site.lines() == {"web": 1}
 
 
-def test_a_new_rule_groups_what_is_open_and_a_deleted_one_lets_go(site):
+def test_a_new_rule_groups_open_alarms_and_deleting_it_ungroups_them(site):
     site.checks(2, ["a/x", "b/x"])
     site.save("grouping-rule", "all", by="field", pattern=ALL)
     assert list(site.lines().values()) == [1]

@@ -56,17 +56,17 @@ def test_a_name_means_the_same_in_a_rule_a_search_and_a_scope(find, name, ids):
     assert find({"q": f"host:{name}"}) == find({}, Scope((frozenset({name}),))) == (ids, ids)
 
 
-def test_alarms_and_events_know_the_same_fields(find):
+def test_alarms_and_events_support_the_same_filter_fields(find):
     assert find({"tag": "team:*"}) == ("a", "a")
     assert find({"connector_name": "other"}) == ("b", "b")
 
 
-def test_a_star_in_a_stored_rule_stays_a_character():
+def test_an_asterisk_in_a_stored_rule_is_not_a_wildcard():
     assert by_rule({"component": "par-*"}) == by_rule({"component": {"$in": ["par-*"]}}) == "e"
     assert by_rule({"component": {"$regex": "par-*"}}) == "abde"
 
 
-def test_a_stored_scope_may_have_more_stars_than_a_search(find):
+def test_a_stored_scope_may_have_more_wildcards_than_a_search(find):
     assert find({}, Scope((frozenset({"p*a*r**w*/d*"}),))) == ("a", "a")
 
 
@@ -83,7 +83,7 @@ def test_a_stored_scope_may_have_more_stars_than_a_search(find):
         ({"not": "entity_id:component:*"}, "abcde", "ac"),
     ],
 )
-def test_a_stored_view_finds_what_it_found(find, view, of_alarms, of_events):
+def test_a_view_saved_by_an_earlier_release_returns_the_same_results(find, view, of_alarms, of_events):
     assert find(view) == (of_alarms, of_events)
 
 

@@ -56,7 +56,7 @@ def test_an_accepted_parent_groups_the_next_failure_and_is_not_suggested_again(s
     assert [each["kind"] for each in site.found()["suggestions"]] == []
 
 
-def test_a_delay_counts_the_pages_that_were_sent_and_a_rejection_is_remembered(site):
+def test_a_delay_suggestion_counts_saved_pages_and_its_rejection_is_remembered(site):
     for _ in range(10):
         site.fail("web1/load", seconds=60)
     sent = {"created": datetime.fromtimestamp(site.now, UTC), "alarm_id": site.alarm("web1/load")["_id"]}
@@ -77,7 +77,7 @@ def test_a_delay_counts_the_pages_that_were_sent_and_a_rejection_is_remembered(s
     assert site.web.data("POST", "/suggestions/replay", body)[0]["silenced"] == 11
 
 
-def test_a_long_history_is_cut_and_says_where(site, monkeypatch):
+def test_suggestions_truncate_a_long_history_and_report_where_it_starts(site, monkeypatch):
     monkeypatch.setattr(suggestions, "MAX_ALARMS", 2)
     for _ in range(3):
         site.fail("web1/load", seconds=60)

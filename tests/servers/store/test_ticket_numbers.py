@@ -43,7 +43,7 @@ def beat(db: Store, *, dies: bool = False) -> list[dict[str, object]]:
     return [json.loads(each.body) for each in effects.publish]
 
 
-def test_a_number_is_announced_by_the_same_event_until_the_broker_has_it(store, hook):
+def test_the_ticket_number_event_is_republished_until_the_broker_confirms_it(store, hook):
     send(store, hook, PROBLEM)
     [event] = beat(store, dies=True)
     names = {"event_type": "assocticket", "alarm_id": "a1", "component": "sw1", "author": "canopsis"}
@@ -62,13 +62,13 @@ def test_each_receiver_has_a_ticket_and_an_event_of_its_own(store, hook):
     assert [each.end for each in hook.tickets] == ["", "closed"]
 
 
-def test_later_messages_know_the_ticket_though_the_alarm_never_heard_of_it(store, hook):
+def test_later_messages_find_the_ticket_even_if_the_alarm_lacks_its_number(store, hook):
     for sent in (PROBLEM, ACK, LAST):
         send(store, hook, sent)
     assert [(len(each.texts), each.end) for each in hook.tickets] == [(3, "closed")]
 
 
-def test_a_message_that_a_kill_repeats_adds_nothing(store, hook):
+def test_a_duplicate_message_adds_no_ticket_comment(store, hook):
     for sent in (PROBLEM, PROBLEM, ACK, ACK, LAST, LAST):
         send(store, hook, sent)
     assert [len(each.texts) for each in hook.tickets] == [3]
@@ -80,7 +80,7 @@ def test_an_old_message_that_is_retried_after_the_end_opens_nothing(store, hook)
     assert hook.tickets == []
 
 
-def test_an_end_that_failed_can_be_retried(store, hook):
+def test_a_failed_ticket_closure_can_be_retried(store, hook):
     send(store, hook, PROBLEM)
     hook.script.append(Said(403))
     with pytest.raises(DeliveryError):
@@ -89,7 +89,7 @@ def test_an_end_that_failed_can_be_retried(store, hook):
     assert hook.tickets[0].end == "closed"
 
 
-def test_tests_and_notifiers_that_return_a_text_leave_nothing(store, hook):
+def test_test_messages_and_notifiers_without_tickets_store_no_ticket_record(store, hook):
     send(store, hook, TEST)
     pager = replace(notifier_of(hook.kind), deliver=lambda _message, _settings: "paged")
     assert [send(store, hook, sent, notifier=pager) for sent in (PROBLEM, LAST)] == ["paged", "paged"]

@@ -121,7 +121,7 @@ def run(site, monkeypatch, capsys):
     return lambda *argv: (main(argv), "".join(capsys.readouterr()))
 
 
-def test_why_tells_who_was_told_who_is_next_and_which_rules_met_the_alarm(site, run):
+def test_why_shows_who_was_notified_who_is_next_and_which_rules_matched(site, run):
     site.save("event-filter", "owners", type="enrich", pattern=PROBLEMS, actions=[{"type": "tags", "add": ["x"]}])
     site.save("notification-rule", "ops", **OPS)
     site.save("notification-rule", "hook", **TELL | {"pattern": PROBLEMS})
@@ -149,7 +149,7 @@ def test_why_tells_who_was_told_who_is_next_and_which_rules_met_the_alarm(site, 
     assert "Next" not in text
 
 
-def test_why_tells_that_no_rule_matches_and_why_a_resolved_alarm_told_nobody(site, run):
+def test_why_reports_that_no_rule_matches_and_why_a_resolved_alarm_notified_nobody(site, run):
     site.check(2, "web/disk /var")
     assert "No notification rule matches this alarm.\nNobody was told.\n" in run("why", "web/disk /var")[1]
     site.save("notification-rule", "ops", **OPS)
@@ -168,7 +168,7 @@ def test_why_tells_that_no_rule_matches_and_why_a_resolved_alarm_told_nobody(sit
     assert (code, "no alarm 'nothing/here'" in text, "HOST/SERVICE" in text) == (1, True, True)
 
 
-def test_a_follower_shows_who_was_told_through_its_cause_within_the_scope(site, run):
+def test_why_shows_who_was_notified_through_the_root_cause_within_the_users_scope(site, run):
     site.save("notification-rule", "ops", **OPS | {"pattern": {"component": "web", "state": 2}, "to": ["chat"]})
     site.save("notification-rule", "network", pattern={"component": "sw"}, to=["net@example.org"])
     site.check(2, "web", parents=["sw"])
@@ -253,7 +253,7 @@ def test_a_live_stream_rejects_the_filter_on_the_state():
         View(AlarmQuery(problem_state=["paged"]), None)
 
 
-def test_of_a_long_series_of_messages_both_ends_are_read(store):
+def test_a_long_notification_history_keeps_its_first_and_last_entries(store):
     alert = {"alarm_id": "a", "entity_id": "x"}
     rows = [notifications.waiting("r", alert | {"event_id": str(n)}, ["reminder"], START + n) for n in range(200)]
     store[notifications.COLLECTION].insert_many([each.document for each in rows])
@@ -261,7 +261,7 @@ def test_of_a_long_series_of_messages_both_ends_are_read(store):
     assert ([each.t - START for each in found], is_cut) == ([*range(25), *range(175, 200)], True)
 
 
-def test_a_trial_shows_every_stage_now_or_at_another_time(site, run, tmp_path):
+def test_a_dry_run_shows_every_stage_now_or_at_another_time(site, run, tmp_path):
     site.save("maintenance-window", "work", pattern=PROBLEMS, start="2037-10-25T09:00:00Z", stop="2037-10-25T10:00:00Z")
     site.check(2)
     site.wait(60)

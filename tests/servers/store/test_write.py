@@ -50,7 +50,7 @@ def opened_alarm(document: Document) -> Insert:
     return Insert(document, guarded=True)
 
 
-def test_inserts_and_repeats(store):
+def test_duplicate_inserts_are_counted_as_repeats_and_not_stored_twice(store):
     batch = inserts(*(alarm(number) for number in range(500)))
     assert apply(store, batch) == WriteCounts(inserted=500)
     assert apply(store, batch) == WriteCounts(repeated=500)
@@ -58,19 +58,19 @@ def test_inserts_and_repeats(store):
     assert store.alarms.count_documents({}) == 501
 
 
-def test_a_repeat_does_not_overwrite(store):
+def test_a_repeated_insert_does_not_overwrite_the_document(store):
     apply(store, inserts(alarm(1, state=2)))
     apply(store, inserts(alarm(1, state=0)))
     assert store.alarms.find_one({"_id": "a1"})["state"] == 2
 
 
-def test_guarded_update(store, claim):
+def test_a_guarded_update_applies_the_change_and_increments_the_revision(store, claim):
     apply(store, inserts(alarm(1)))
     apply_guarded(store, {"alarms": [Guarded("a1", {"$set": {"state": 3}, "$push": {"steps": "s"}})]}, claim)
     assert store.alarms.find_one() == alarm(1, rev=2, state=3, steps=["s"])
 
 
-def test_who_lost_a_fence_writes_nothing_at_all(store, claim):
+def test_a_writer_that_lost_a_fence_writes_nothing(store, claim):
     apply(store, inserts(alarm(1)))
     fences.take(store, Claim(uuid4().hex, claim.names[1:]))
     writes: dict[str, list[Operation]] = {"alarms": [Guarded("a1", {"$set": {"state": 3}}), opened_alarm(alarm(2))]}
@@ -79,7 +79,7 @@ def test_who_lost_a_fence_writes_nothing_at_all(store, claim):
     assert list(store.alarms.find()) == [alarm(1)]
 
 
-def test_a_fence_that_is_taken_in_the_middle_of_a_transaction_wins(store, claim):
+def test_taking_a_fence_aborts_the_previous_holders_open_transaction(store, claim):
     """It is frozen after its fence was found to be its own, and before it writes."""
     apply(store, inserts(alarm(1)))
     taking: list[threading.Thread] = []
@@ -112,7 +112,7 @@ def test_a_holder_that_was_killed_in_the_middle_of_a_transaction_is_not_waited_f
     assert store.alarms.find_one() == alarm(1, rev=2, state=1)
 
 
-def test_guard_of_a_document_that_is_gone(store, claim):
+def test_a_guarded_update_of_a_missing_document_raises_fenced(store, claim):
     with pytest.raises(Fenced, match="1 of 1"):
         apply_guarded(store, {"alarms": [Guarded("a1", {"$set": {"state": 3}})]}, claim)
     assert store.alarms.count_documents({}) == 0
@@ -125,7 +125,7 @@ def test_second_open_alarm_of_an_entity_is_fenced(store, claim):
     assert [found["_id"] for found in store.alarms.find()] == ["a1"]
 
 
-def test_resolved_alarms_of_an_entity_may_be_many(store):
+def test_an_entity_can_have_many_resolved_alarms(store):
     closed = [alarm(number, "component:h", open=False) for number in range(3)]
     assert apply(store, inserts(*closed, alarm(9, "component:h"))) == WriteCounts(inserted=4)
 
@@ -137,14 +137,14 @@ def test_one_batch_closes_an_alarm_and_opens_the_next(store, claim):
     assert [(found["_id"], found["open"]) for found in store.alarms.find()] == [("a1", False), ("a2", True)]
 
 
-def test_upsert_twice_is_the_same(store):
+def test_an_upsert_is_idempotent(store):
     change = {"entities": [Upsert("component:h", {"$set": {"name": "h"}, "$addToSet": {"connectors": "c/n"}})]}
     assert apply(store, change) == WriteCounts(inserted=1)
     assert apply(store, change) == WriteCounts(updated=1)
     assert store.entities.find_one() == {"_id": "component:h", "name": "h", "connectors": ["c/n"]}
 
 
-def test_what_is_new_is_inserted_and_what_another_made_meanwhile_is_updated(watched):
+def test_an_upsert_inserts_new_documents_and_updates_concurrently_created_ones(watched):
     store, commands = watched
     store.entities.insert_one({"_id": "b", "connectors": ["first"]})
     commands.sent.clear()
@@ -161,7 +161,7 @@ def test_what_is_new_is_inserted_and_what_another_made_meanwhile_is_updated(watc
     ]
 
 
-def test_delete_of_what_is_gone(store):
+def test_deleting_a_missing_document_is_not_an_error(store):
     apply(store, inserts(alarm(1)))
     assert apply(store, {"alarms": [Delete("a1"), Delete("a2")]}) == WriteCounts(deleted=1)
 
@@ -175,7 +175,7 @@ def test_collections_are_written_in_order(watched):
     ]
 
 
-def test_a_batch_is_one_command_a_kind(watched):
+def test_a_batch_sends_one_command_per_kind_of_operation(watched):
     store, commands = watched
     fences.take(store, MINE)
     commands.sent.clear()
@@ -211,13 +211,13 @@ def test_a_bad_update_is_not_a_store_error(store, claim):
     assert "x" not in store.alarms.find_one({"_id": "a2"})
 
 
-def test_names_with_dots_dollars_and_spaces(store):
+def test_field_names_may_contain_dots_dollars_and_spaces(store):
     document = {"_id": 1, "v": {"a.b": 1.0, "$c": 2.0, "d e": 3.0, "": 4.0}}
     apply(store, {"metrics": [Insert(document)]})
     assert store.metrics.find_one() == document
 
 
-def test_no_server_is_a_store_error():
+def test_an_unreachable_server_raises_a_store_error():
     nobody = MongoDB(folder=None)
     settings = replace(nobody.settings(), selection_timeout=0.5, timeout=1.0)
     with opened(settings) as db:
@@ -228,7 +228,7 @@ def test_no_server_is_a_store_error():
 
 
 @pytest.mark.own_server("mongodb")
-def test_a_frozen_server_is_a_store_error_in_time(mongodb, store):
+def test_a_frozen_server_times_out_with_a_store_error(mongodb, store):
     with opened(replace(mongodb.settings(), timeout=5.0)) as db:
         ping(db)
         with mongodb.frozen(), pytest.raises(StoreError):
@@ -275,7 +275,7 @@ def test_a_killed_server_loses_nothing_that_was_written(mortal, mortal_store):
 
 
 @pytest.mark.long
-def test_guarded_writes_over_a_killed_server_are_done_whole_or_not_at_all(mortal, mortal_store):
+def test_guarded_writes_stay_atomic_when_the_server_is_killed(mortal, mortal_store):
     apply(mortal_store, inserts(alarm(1, n=0), alarm(2, n=0)))
     fences.take(mortal_store, MINE)
     stop, failures = threading.Event(), []
@@ -312,13 +312,13 @@ def test_guarded_writes_over_a_killed_server_are_done_whole_or_not_at_all(mortal
 
 
 @pytest.mark.long
-def test_the_shape_survives_a_kill(mortal, mortal_store):
+def test_the_schema_survives_a_server_crash(mortal, mortal_store):
     mortal.kill()
     mortal.start()
     assert migrations.ensure(mortal_store) == []
 
 
-def test_what_the_server_refuses_is_logged_with_its_reason_and_without_documents(db, caplog):
+def test_a_rejected_write_is_logged_with_its_reason_and_without_the_documents(db, caplog):
     db.create_collection("entities", validator={"n": {"$lt": 1}})
     documents: list[Operation] = [Insert({"_id": f"e{n}", "n": n, "text": "x" * 100_000}) for n in range(26)]
     bad = write_retry.apply_each(db, {"entities": documents})

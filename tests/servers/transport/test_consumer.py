@@ -44,7 +44,7 @@ def queue(engine):
     return queue_name(engine, 0)
 
 
-def test_a_batch_is_what_has_arrived(link, queue):
+def test_gather_returns_the_messages_that_have_arrived(link, queue):
     fill(link(), queue, numbered(100))
     consumer = Consumer(link())
     consumer.add(queue)
@@ -63,7 +63,7 @@ def test_a_batch_is_bounded(link, queue):
     assert max(sizes) == 7
 
 
-def test_no_message_means_an_empty_batch_in_time(link, queue):
+def test_gather_returns_an_empty_batch_after_its_timeout(link, queue):
     consumer = Consumer(link())
     consumer.add(queue)
     begin = time.monotonic()
@@ -71,7 +71,7 @@ def test_no_message_means_an_empty_batch_in_time(link, queue):
     assert 0.25 < time.monotonic() - begin < 20.0
 
 
-def test_messages_that_came_with_the_subscription_are_not_waited_for(link, queue):
+def test_messages_already_queued_at_subscription_are_returned_immediately(link, queue):
     fill(link(), queue, numbered(1))
     consumer = Consumer(link())
     for _ in range(20):
@@ -82,7 +82,7 @@ def test_messages_that_came_with_the_subscription_are_not_waited_for(link, queue
         consumer.remove(queue)
 
 
-def test_a_message_ends_the_wait(link, queue):
+def test_gather_returns_as_soon_as_a_message_arrives(link, queue):
     consumer, publisher = Consumer(link()), ConfirmingPublisher(link())
     consumer.add(queue)
     publisher.send("", queue, b"now")
@@ -92,7 +92,7 @@ def test_a_message_ends_the_wait(link, queue):
     assert time.monotonic() - begin < 20.0
 
 
-def test_one_ack_for_many(link, queue):
+def test_one_ack_covers_all_earlier_deliveries(link, queue):
     fill(link(), queue, numbered(50))
     consumer = Consumer(link())
     consumer.add(queue)
@@ -106,7 +106,7 @@ def test_one_ack_for_many(link, queue):
     assert all(delivery.redelivered for delivery in rest)
 
 
-def test_prefetch_bounds_what_is_under_way(link, queue):
+def test_prefetch_limits_unacknowledged_deliveries(link, queue):
     fill(link(), queue, numbered(100))
     consumer, looking = Consumer(link(), prefetch=10), link()
     consumer.add(queue)
@@ -131,7 +131,7 @@ def test_each_queue_is_acknowledged_by_itself(link, engine):
     assert depth(looking, queue_name(engine, 0)) == 0
 
 
-def test_a_queue_given_up_keeps_its_order(link, queue):
+def test_a_released_queue_keeps_its_order_for_the_next_consumer(link, queue):
     fill(link(), queue, numbered(100))
     consumer = Consumer(link())
     consumer.add(queue)
@@ -145,7 +145,7 @@ def test_a_queue_given_up_keeps_its_order(link, queue):
     assert [delivery.body for delivery in take(other, 85)] == numbered(100)[15:]
 
 
-def test_hand_over_while_messages_stream_in(link, queue):
+def test_handing_over_a_busy_queue_keeps_every_message_in_order(link, queue):
     """The next holder is active only when all we had is back: order and nothing lost, nothing twice."""
     fill(link(), queue, numbered(500))
     consumers = [Consumer(link(), prefetch=50) for _ in range(3)]
@@ -165,7 +165,7 @@ def test_hand_over_while_messages_stream_in(link, queue):
     assert done == numbered(500)
 
 
-def test_one_active_consumer(link, queue):
+def test_only_one_consumer_of_a_queue_is_active(link, queue):
     first, second = Consumer(link()), Consumer(link())
     first.add(queue)
     second.add(queue)
@@ -174,7 +174,7 @@ def test_one_active_consumer(link, queue):
     assert second.gather(10, 0.2) == []
 
 
-def test_a_killed_holder_is_followed_by_the_next(link, queue):
+def test_a_standby_consumer_takes_over_from_a_killed_one(link, queue):
     fill(link(), queue, numbered(20))
     broken = link()
     first, second = Consumer(broken), Consumer(link())
@@ -188,7 +188,7 @@ def test_a_killed_holder_is_followed_by_the_next(link, queue):
     assert [delivery.body for delivery in rest] == numbered(20)[5:]
 
 
-def test_give_back_brings_all_again_in_order(link, queue):
+def test_requeued_messages_are_redelivered_in_order(link, queue):
     fill(link(), queue, numbered(60))
     consumer = Consumer(link(), prefetch=20)
     consumer.add(queue, prefetch=30)
@@ -213,7 +213,7 @@ def test_bodies_that_are_no_text_are_passed_raw(link, queue):
     assert [delivery.body for delivery in take(consumer, 4)] == nasty
 
 
-def test_queue_that_is_not_there(link):
+def test_consuming_a_missing_queue_raises_a_transport_error(link):
     connection = link()
     consumer = Consumer(connection)
     with pytest.raises(TransportError, match="Engine_nothing"):
@@ -223,7 +223,7 @@ def test_queue_that_is_not_there(link):
     assert connection.is_open
 
 
-def test_a_deleted_queue_is_said(link):
+def test_the_consumer_reports_a_deleted_queue(link):
     # A classic one: RabbitMQ 3.10 may lose all its dead-lettering with a quorum queue that has just come up.
     queue, channel = "Engine_deleted", link().channel()
     channel.queue_declare(queue, durable=True, auto_delete=False)
@@ -242,7 +242,7 @@ def test_a_deleted_queue_is_said(link):
 
 
 @pytest.mark.long
-def test_heartbeats_while_nobody_reads(rabbitmq, link, queue):
+def test_heartbeats_keep_an_idle_connection_alive(rabbitmq, link, queue):
     """A caller that waits long for the database keeps its connection and its messages."""
     connection = connect(replace(rabbitmq.settings(), heartbeat=3.0))
     assert connection.wire.heartbeat == 3
@@ -273,7 +273,7 @@ def test_a_frozen_broker_is_noticed(rabbitmq, queue):
 
 
 @pytest.mark.long
-def test_a_killed_broker_is_noticed_and_found_again(mortal):
+def test_a_killed_broker_is_detected_and_reconnected_after_restart(mortal):
     queue = queue_name("mortal", 0)
     stop = threading.Event()
     connection = connect(mortal.settings())
