@@ -41,13 +41,13 @@ def names() -> SegmentIdFactory:
     return lambda _steps: f"s{next(numbers)}"
 
 
-def test_a_change_without_steps_leaves_an_alarm_alone():
+def test_change_without_steps_archives_nothing():
     alarm = flapping(30)
     assert archive_old_steps(alarm, 0, names()) == (alarm, [])
     assert archive_old_steps(alarm, 0, names())[0] is alarm
 
 
-def test_the_steps_of_the_last_write_stay_and_all_others_go():
+def test_archiving_keeps_only_the_steps_of_the_last_write_inline():
     alarm = flapping(51)
     after, (segment,) = archive_old_steps(alarm, 3, names())
     assert (segment.alarm_id, segment.older, segment.steps) == (alarm.id, "", alarm.steps[:-3])
@@ -59,7 +59,7 @@ def test_the_steps_of_the_last_write_stay_and_all_others_go():
     assert len(alarm.steps) == 51, "never changed in place"
 
 
-def test_of_a_write_of_many_steps_the_newest_stay():
+def test_large_write_keeps_only_its_newest_steps_inline():
     alarm = flapping(2001)
     after, segments = archive_old_steps(alarm, 2001, names())
     assert after.steps[1:] == alarm.steps[-MAX_INLINE_STEPS:]
@@ -68,7 +68,7 @@ def test_of_a_write_of_many_steps_the_newest_stay():
     assert after.steps[0].value == 1991
 
 
-def test_folded_again_the_counter_goes_on_and_the_segments_are_a_chain():
+def test_repeated_archiving_accumulates_counts_and_links_segments():
     events, name = [check(at % 2 + 1, at, f"e{at}") for at in range(500)], names()
     alarm, segments = alarm_after(events[0]), list[Segment]()
     for event in events[1:]:
@@ -91,14 +91,14 @@ def test_the_steps_of_one_event_stay_together():
     assert {step.e for step in segment.steps} & {step.e for step in after.steps} == set()
 
 
-def test_a_counter_survives_the_database():
+def test_step_counter_and_segment_survive_serialisation():
     after, (segment,) = archive_old_steps(flapping(30), 2, names())
     assert msgspec.convert(msgspec.to_builtins(after), Alarm) == after
     assert msgspec.convert(msgspec.to_builtins(segment), Segment) == segment
     assert after.steps[0].t >= NOW
 
 
-def test_older_steps_are_put_back_and_the_counter_counts_the_others():
+def test_restoring_archived_steps_adjusts_the_counter():
     alarm = flapping(151)
     after, segments = archive_old_steps(alarm, 2, names())
     assert restore_steps(after.steps, whole(after, segments)[:-2]) == alarm.steps

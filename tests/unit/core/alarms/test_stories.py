@@ -52,7 +52,7 @@ class Chain:
         return [(alert["kind"], alert["state"], alert["status"]) for alert in self.alerts]
 
 
-def test_the_tour_of_the_first_command():
+def test_plugin_checks_open_change_and_resolve_an_alarm():
     chain = Chain()
     output = parse_output("CRITICAL - load average: 0.4 | load1=0.4;0;0;0 load5=0.3;0;0;0\n")
     chain.send(0, state=2, output=output.output, perf_data=output.perf_data)
@@ -63,7 +63,7 @@ def test_the_tour_of_the_first_command():
     assert chain.alarm is None
 
 
-def test_an_operator_takes_care_of_a_problem():
+def test_ack_comment_and_recovery_are_recorded_in_order():
     chain = Chain()
     chain.send(0, state=2)
     chain.send(10, event_type="ack", author="ann", output="on it", state=None)
@@ -98,7 +98,7 @@ events_of_a_story = st.lists(
 
 
 @given(events_of_a_story, st.data())
-def test_what_is_delivered_again_changes_nothing(events, data):
+def test_redelivered_events_do_not_change_the_alarm(events, data):
     """A broker gives back what was not acknowledged: the end of the story again, in its order."""
     after = [change for change in run(*events) if change is not None]
     if not after:
@@ -113,7 +113,7 @@ def test_what_is_delivered_again_changes_nothing(events, data):
 
 
 @given(events_of_a_story)
-def test_every_step_is_told_once(events):
+def test_every_step_is_published_exactly_once(events):
     chain = Chain()
     for event in events:
         chain.hear(event)

@@ -36,7 +36,7 @@ def june_figures(down, *, sla=OFFICE, now=JULY):
     ("unknown", "status", "category"),
     [("no_data", UNKNOWN, "no_data"), ("down", UNKNOWN, "down"), ("up", UNKNOWN, "up"), ("down", SILENT, "no_data")],
 )
-def test_the_sla_decides_how_unknown_counts_but_not_how_silence_does(unknown, status, category):
+def test_sla_setting_classifies_unknown_state_but_not_silent_sources(unknown, status, category):
     assert Sla(unknown=unknown).category(status) == category
 
 
@@ -57,7 +57,7 @@ def test_a_day_begins_at_midnight_in_the_zone_of_the_sla():
     assert Sla(timezone="Europe/Paris").midnight(JUNE + 23 * HOUR) == JUNE + 22 * HOUR
 
 
-def test_time_counts_by_the_terms_that_applied_then_and_has_no_data_before_the_first_status():
+def test_totals_use_the_sla_version_in_effect_at_each_time():
     history = History([Version(since=0), Version(since=30, sla=Sla(down="warning"))], [Transition(10, WARNING)])
     totals = history.totals(Period(0, 100))
     assert (totals, totals.coverage * 100) == (Totals(no_data=10, up=20, down=70), 90)

@@ -27,21 +27,21 @@ def full(event: Event) -> Envelope:
     return Envelope({event.entity_id: KNOWN}, {event.entity_id: (QUIET,)}, {event.event_id: (DROPPED,)})
 
 
-def test_an_event_travels_with_all_that_is_known_of_it():
+def test_envelope_round_trips_with_its_event():
     event, known = check("web"), Envelope()
     assert decode_batch(b"[" + full(event).seal(event) + b"]", known) == [event]
     assert known == full(event)
 
 
 @pytest.mark.parametrize("part", ["entities", "suppressed", "trail"])
-def test_each_part_travels_by_itself(part):
+def test_each_envelope_field_round_trips_on_its_own(part):
     event, known, one = check("web"), Envelope(), Envelope()
     setattr(one, part, getattr(full(event), part))
     decode_batch(b"[" + one.seal(event) + b"]", known)
     assert known == one
 
 
-def test_an_event_of_which_nothing_is_known_travels_bare_and_old_messages_are_read():
+def test_event_without_metadata_is_encoded_without_an_envelope():
     event, other, known = check("web"), check("db"), Envelope()
     assert full(event).seal(other) == msgspec.json.encode(other)
     message = b"[" + msgspec.json.encode(other) + b"," + full(event).seal(event) + b"]"
@@ -49,18 +49,18 @@ def test_an_event_of_which_nothing_is_known_travels_bare_and_old_messages_are_re
     assert known == full(event)
 
 
-def test_a_sealed_event_that_is_none_is_refused_by_field():
+def test_invalid_event_in_an_envelope_is_rejected_naming_the_field():
     with pytest.raises(InvalidEvent, match="state"):
         decode_batch(full(check("web")).seal(check("web")).replace(b'"state":2', b'"state":"x"').join((b"[", b"]")))
 
 
-def test_an_entity_of_which_nothing_special_is_known_is_as_its_defaults():
+def test_entity_without_metadata_gets_the_defaults():
     event = check("web")
     assert full(event).entity(event.entity_id) == KNOWN
     assert Envelope().entity(event.entity_id) == KnownEntity()
 
 
-def test_what_an_engine_adds_replaces_entities_and_lengthens_trails():
+def test_merging_envelopes_replaces_entities_and_appends_to_trails():
     event, added, later = check("web"), Envelope(), Decision("alarm", "opened")
     known = full(event)
     added.note(event, later)
@@ -72,7 +72,7 @@ def test_what_an_engine_adds_replaces_entities_and_lengthens_trails():
     assert known.trail == {event.event_id: (DROPPED, later)}
 
 
-def test_a_trail_has_an_end():
+def test_decision_trail_length_is_bounded():
     event, known = check("web"), Envelope()
     for number in range(MAX_DECISIONS + 5):
         known.note(event, Decision("event_filter", "enriched", str(number)))
@@ -80,7 +80,7 @@ def test_a_trail_has_an_end():
     assert [each.rule for each in known.trail[event.event_id]] == [str(number) for number in range(MAX_DECISIONS)]
 
 
-def test_what_became_of_an_alarm_travels_with_its_event():
+def test_envelope_carries_the_alert_of_its_event():
     event, known = check("web"), Envelope()
     envelope = Envelope(alerts={event.event_id: {"kind": "opened"}})
     assert decode_batch(b"[" + envelope.seal(event) + b"]", known) == [event]

@@ -21,7 +21,7 @@ from tests.support.core_samples import NOW, good, names
         ("a b", "100%", "resource:a b/100%25"),
     ],
 )
-def test_ids_quote_what_separates_names(component, resource, expected):
+def test_entity_ids_escape_separator_characters(component, resource, expected):
     assert id_of(component, resource) == expected
 
 
@@ -30,12 +30,12 @@ def test_a_connector_has_an_id_of_its_own():
 
 
 @given(names, names, names, names)
-def test_two_resources_have_one_id_only_when_they_are_one(a, b, c, d):
+def test_distinct_resources_have_distinct_ids(a, b, c, d):
     assert (id_of(a, b) == id_of(c, d)) == ((a, b) == (c, d))
 
 
 @given(names, names)
-def test_a_component_is_never_taken_for_a_resource(component, resource):
+def test_component_id_never_equals_a_resource_id(component, resource):
     assert id_of(component) != id_of(component, resource)
     assert "/" not in id_of(component)
     assert id_of(component, resource).count("/") == 1
@@ -47,7 +47,7 @@ def test_partitions_do_not_move_between_versions(id_, expected):
 
 
 @given(names, st.integers(1, 64))
-def test_a_partition_is_one_of_those_there_are(name, partitions):
+def test_partition_number_is_within_range(name, partitions):
     assert 0 <= partition_of(id_of(name), partitions) < partitions
 
 
@@ -62,12 +62,12 @@ def test_entities_spread_over_all_partitions():
     ("changes", "expected"),
     [({}, "resource:srv1/disk"), ({"resource": None, "source_type": "component"}, "component:srv1")],
 )
-def test_the_entity_of_an_event(changes, expected):
+def test_entity_id_is_derived_from_component_and_resource(changes, expected):
     event = good(**changes)
     assert entity_id(event) == event.entity_id == expected
 
 
-def test_an_event_of_a_resource_speaks_of_three_entities():
+def test_resource_event_yields_resource_component_and_connector_entities():
     speaker = "connector:nagios/nag1"
     assert entities_of(good()) == [
         EntityFacts("resource:srv1/disk", "resource", "disk", "srv1", speaker, ("component:srv1",)),
@@ -76,7 +76,7 @@ def test_an_event_of_a_resource_speaks_of_three_entities():
     ]
 
 
-def test_an_event_of_a_component_speaks_of_two_entities():
+def test_component_event_yields_component_and_connector_entities():
     facts = entities_of(good(resource=None, source_type=None))
     assert [fact.id for fact in facts] == ["component:srv1", "connector:nagios/nag1"]
     assert all(fact.parents == () for fact in facts)
@@ -87,7 +87,7 @@ def test_the_first_entity_is_the_one_the_event_is_about():
         assert entities_of(event)[0].id == event.entity_id
 
 
-def test_a_struct_that_was_never_normalised_has_an_entity_too():
+def test_entity_id_works_on_an_unnormalised_event():
     event = Perf(connector="Engine", connector_name="engine", component="h", resource="r", source_type="resource")
     assert entity_id(event) == "resource:h/r"
     event = Perf(connector="Engine", connector_name="engine", component="h", timestamp=NOW)

@@ -67,7 +67,7 @@ def test_a_wrong_schedule_is_rejected_with_its_cause(fields, message):
         heartbeat(**fields)
 
 
-def test_closed_hours_that_touch_count_as_one():
+def test_adjacent_closed_hours_are_merged():
     nights = {"start": "2027-01-04T18:00:00Z", "stop": "2027-01-05T08:00:00Z", "rrule": "FREQ=DAILY"}
     weekend = {"start": "2027-01-09T00:00:00Z", "stop": "2027-01-11T00:00:00Z"}
     documents = [
@@ -79,7 +79,7 @@ def test_closed_hours_that_touch_count_as_one():
     assert end_of_closed_hours(windows, shop, at("2027-01-08T12:00Z")) is None
 
 
-def test_hours_that_never_open_have_an_end():
+def test_search_for_the_end_of_permanently_closed_hours_is_bounded():
     always = {"start": "2027-01-04T00:00:00Z", "stop": "2027-01-05T00:00:00Z", "rrule": "FREQ=DAILY"}
     windows = build_rule_set(maintenance_window.KIND, [{"id": "a", "type": "inactive", "hosts": ["shop"]} | always], {})
     assert end_of_closed_hours(windows, {"component": "shop"}, at("2027-01-04T00:00Z")) == at("2027-04-14T00:00Z")

@@ -27,14 +27,14 @@ WEB, DISKS = Scope((frozenset({"web*"}),)), Scope((frozenset({"*/disk"}),))
         ("a%2Fb", [id_of("a/b"), id_of("a/b", "c")], [id_of("a", "b")]),
     ],
 )
-def test_a_pattern_names_whole_names(pattern, held, not_held):
+def test_scope_pattern_matches_complete_names_only(pattern, held, not_held):
     found = Scope((frozenset({pattern}),))
     assert [each for each in [*held, *not_held] if found.holds(each)] == held
     # MongoDB asks by these.
     assert [each for each in [*held, *not_held] if all(re.search(wanted, each) for wanted in found.expressions)] == held
 
 
-def test_what_two_have_in_common():
+def test_intersection_holds_only_entities_in_both_scopes():
     both = intersect_scopes(WEB, DISKS)
     assert both is not None
     assert [both.holds(id_of(*each)) for each in (("web1", "disk"), ("web1", "load"), ("db1", "disk"))] == [1, 0, 0]
@@ -50,7 +50,7 @@ SCOPES = some.lists(some.frozensets(PATTERNS, min_size=1, max_size=2), min_size=
 
 
 @given(SCOPES, SCOPES, some.text("ab", min_size=1, max_size=4), some.text("ab", max_size=4))
-def test_what_covers_another_holds_all_of_it(one, other, component, resource):
+def test_covering_scope_holds_every_entity_of_the_covered_scope(one, other, component, resource):
     assert covers(None, one)
     assert covers(one, one)
     assert not covers(one, None)
@@ -63,16 +63,16 @@ def test_what_covers_another_holds_all_of_it(one, other, component, resource):
     ("one", "other", "does"),
     [("web*", "web1", 1), ("web*", "web1*/disk", 1), ("web*/*", "web1", 0), ("web1", "web*", 0), ("*/disk", "a/*", 0)],
 )
-def test_which_patterns_cover_which(one, other, does):
+def test_broader_pattern_covers_a_narrower_one(one, other, does):
     assert covers(Scope((frozenset({one, "x"}),)), Scope((frozenset({other}),))) == does
 
 
-def test_what_is_a_scope_is_taken():
+def test_valid_scope_patterns_are_accepted():
     scope.check(["web*", "db1/disk", "*"], "perimeter")
 
 
 @pytest.mark.parametrize("pattern", ["", "a/b/c", "/a", "a/", "a\nb", "a" * 257])
-def test_what_is_no_pattern_is_refused(pattern):
+def test_invalid_or_too_many_scope_patterns_are_rejected(pattern):
     with pytest.raises(InputError, match=r"perimeter\[1\]"):
         scope.check(["web1", pattern], "perimeter")
     with pytest.raises(InputError, match="101 patterns"):
@@ -82,7 +82,7 @@ def test_what_is_no_pattern_is_refused(pattern):
 @pytest.mark.parametrize(
     ("field", "value"), [("id", "admin"), ("rights[0]", "alarms"), ("rights[0]", "alarms:see"), ("perimeter[0]", "/")]
 )
-def test_a_role_that_says_nothing_is_refused(field, value):
+def test_invalid_role_is_rejected_naming_the_field(field, value):
     name, _, in_list = field.partition("[")
     document = {"id": "own", "rights": ["alarms:read"], name: [value] if in_list else value}
     with pytest.raises(InvalidRule) as refused:
@@ -94,7 +94,7 @@ def of_facts(*facts: str, perimeter: tuple[str, ...] = ()) -> Scope | None:
     return Role(id="own", rights=["*:*"], facts=list(facts), perimeter=list(perimeter)).scope()
 
 
-def test_a_scope_by_facts_holds_nobody_until_its_members_are_known():
+def test_fact_based_scope_is_empty_until_its_members_are_resolved():
     found = of_facts("team:network", perimeter=("db1",))
     assert found is not None
     ids = [id_of("db1"), id_of("a/b"), id_of("a/b", "new"), id_of("a/b", "db"), id_of("c", "own"), id_of("c")]
@@ -120,7 +120,7 @@ def test_a_scope_by_facts_holds_nobody_until_its_members_are_known():
         ("team:a", "owner:a", 0),
     ],
 )
-def test_which_facts_cover_which(one, other, does):
+def test_broader_fact_selection_covers_a_narrower_one(one, other, does):
     assert covers(of_facts(one, "owner:x"), of_facts(other)) == does
 
 
@@ -134,7 +134,7 @@ def test_names_and_facts_never_cover_each_other():
 @pytest.mark.parametrize(
     "entry", ["", "network", "team:a word", "-team:a", "host:a", 'team:""', "infos.$a:b", "team:a*b*c*d*", "team:a\n"]
 )
-def test_what_is_no_selection_is_refused(entry):
+def test_invalid_fact_selection_is_rejected(entry):
     with pytest.raises(InvalidRule) as refused:
         parse(Role, {"id": "own", "rights": ["*:read"], "facts": ["team:a", entry]})
     assert refused.value.field == "facts[1]"
@@ -149,6 +149,6 @@ def test_the_expressions_of_members_find_their_hosts_and_no_others():
     assert Members().expressions == ()
 
 
-def test_a_selection_has_the_fields_of_alarms():
+def test_selection_terms_map_to_alarm_fields():
     found = selection.read('parent:sw1 infos."rack row":"b 2"', "facts")
     assert found.terms == {("parents", frozenset({"sw1"})), ("infos.rack row", frozenset({"b 2"}))}

@@ -67,36 +67,36 @@ def set_(field: str, value: Any) -> dict[str, Any]:
 
 
 class TestCases2015:
-    def test_the_connector_is_changed_and_the_event_goes_on(self):
+    def test_rule_can_change_the_connector_without_dropping_the_event(self):
         before = "change" + "me"  # in parts: a test looks for this word
         wanted = rule(kind="change_entity", pattern={"connector": before}, connector="it_works")
         verdict = met(event(connector=before), wanted)
         assert (verdict.event.connector, verdict.dropped) == ("it_works", False)
 
-    def test_a_rule_that_lets_through_leaves_the_event_as_it_is(self):
+    def test_break_rule_leaves_the_event_unchanged(self):
         nagios = event()
         assert met(nagios, rule(kind="break", pattern={"connector": "nagios"})).event is nagios
 
-    def test_what_no_rule_matched_is_dropped_by_a_last_rule(self):
+    def test_final_drop_rule_catches_unmatched_events(self):
         last = rule("last", "drop", priority=1_000_000)
         assert met(event(connector="other"), rule("keep", "break", {"connector": "nagios"}), last).dropped
         assert not met(event(), rule("keep", "break", {"connector": "nagios"}), last).dropped
 
-    def test_what_no_rule_matches_is_left_alone(self):
+    def test_unmatched_event_is_left_unchanged(self):
         assert apply_filters(filters(rule("keep", "drop", {"connector": "other"})), event(), NOW) is None
 
-    def test_a_key_of_an_object_is_removed(self):
+    def test_remove_action_deletes_a_nested_key(self):
         measured = event(perf={"perf1": 1, "perf2": 2})
         assert enriched(measured, {"type": "remove", "field": "perf.perf1"}).extra == {"perf": {"perf2": 2}}
 
-    def test_a_field_is_added(self):
+    def test_set_action_adds_a_field(self):
         added = enriched(event(connector="add_here"), set_("added_field", "this_was_added_at_runtime"))
         assert added.extra["added_field"] == "this_was_added_at_runtime"
 
     def test_without_rules_everything_passes(self):
         assert apply_filters(filters(), event(), NOW) is None
 
-    def test_an_element_of_a_list_takes_the_place_of_another(self):
+    def test_remove_and_append_replace_a_list_element(self):
         pattern = {"hostgroups": "linux mint"}
         actions = [
             {"type": "remove", "field": "hostgroups", "value": "linux mint"},
@@ -125,18 +125,18 @@ class TestCases2015:
         ],
         ids=str,
     )
-    def test_the_match_language(self, pattern, matches):
+    def test_rule_patterns_support_query_operators(self, pattern, matches):
         found = apply_filters(filters(rule(kind="drop", pattern=pattern)), event(a=2, b="web", d=["x", "y"]), NOW)
         assert (found is not None) is matches
 
-    def test_a_pattern_that_cannot_be_read_is_named_and_the_other_rules_go_on(self):
+    def test_invalid_pattern_is_reported_and_other_rules_still_apply(self):
         made = build_rule_set(KIND, [rule("bad", "drop", {"a": {"$near": 1}}), rule("good", "drop")], TABLES)
         assert "rule bad: pattern" in str(made.refused[0])
         verdict = apply_filters(made, event(), NOW)
         assert verdict is not None
         assert verdict.trail[0].rule == "good"
 
-    def test_a_drop_after_a_rule_that_goes_on_drops_and_a_break_before_it_does_not(self):
+    def test_break_on_success_skips_a_later_drop_rule(self):
         drop = rule("drop", "drop", priority=200)
         going_on = rule("first", actions=[set_("output", "x")])
         assert met(event(), going_on, drop).dropped
@@ -144,12 +144,12 @@ class TestCases2015:
 
 
 class TestLaterCases:
-    def test_43_a_drop_rule_takes_the_checks_of_a_component_out(self):
+    def test_drop_rule_drops_matching_checks_with_its_reason(self):
         drop = rule("no-web", "drop", {"component": "web", "event_type": "check"}, description="not ours")
         verdict = met(event(), drop)
         assert (verdict.dropped, verdict.reason, verdict.trail[0].rule) == (True, "not ours", "no-web")
 
-    def test_44_a_break_before_a_drop_lets_the_event_pass(self):
+    def test_break_before_a_drop_lets_the_event_pass(self):
         verdict = met(event(), rule("b", "break", priority=1), rule("d", "drop", priority=2))
         assert not verdict.dropped
         assert [did.rule for did in verdict.trail] == ["b"]
@@ -159,18 +159,18 @@ class TestLaterCases:
         [(1592215337, 1592215337), (["b", "a"], ["a", "b"]), (True, True), ("text", "text")],
         ids=str,
     )
-    def test_46_entity_infos_keep_their_type_and_lists_are_sorted(self, value, kept):
+    def test_entity_infos_keep_their_type_and_lists_are_sorted(self, value, kept):
         infos = enriched(event(), set_("infos.since", value)).extra["infos"]
         assert infos == {"since": kept}
         assert type(infos["since"]) is type(kept)
 
     @pytest.mark.parametrize("value", [{"a": 1}, [1], 1.5, None])
-    def test_46_what_can_be_no_info_is_refused(self, value):
+    def test_unsupported_info_value_fails_the_action(self, value):
         assert "infos.since" in failure(event(), set_("infos.since", value)).trail[0].failure
 
 
 class TestActions:
-    def test_copy_template_and_regex(self):
+    def test_copy_template_and_regex_actions_can_be_chained(self):
         disk = enriched(
             event(resource="disk", output="used 93% of sda1"),
             {"type": "copy", "from": "output", "field": "long_output"},
@@ -185,30 +185,30 @@ class TestActions:
         assert (disk.output, disk.long_output) == ("sda1 of web: 93 %", "used 93% of sda1")
         assert disk.extra == {"used": "93", "d": "sda1"}
 
-    def test_a_group_that_took_no_part_sets_nothing(self):
+    def test_unmatched_regex_group_sets_no_field(self):
         found = enriched(event(output="ab"), {"type": "regex", "from": "output", "regex": "(?P<x>a)|(?P<y>z)"})
         assert found.extra == {"x": "a"}
 
-    def test_tags(self):
+    def test_tags_action_adds_and_removes_tags(self):
         tagged = enriched(
             event(tags=["a", "b"]), {"type": "tags", "add": ["from:{{ connector }}", "a"], "remove": ["b"]}
         )
         assert tagged.tags == ["a", "from:nagios"]
 
-    def test_lookup(self):
+    def test_lookup_action_copies_fields_from_a_table(self):
         fields = {"team": "infos.team", "floor": "extra.floor"}
         found = enriched(event(), {"type": "lookup", "table": "hosts", "key": "{{ component }}", "fields": fields})
         assert found.extra == {"infos": {"team": "ops"}, "floor": 3}
         optional = {"type": "lookup", "table": "hosts", "key": "{{ component }}", "fields": fields, "optional": True}
         assert enriched(event("db"), optional).extra == {"infos": {"team": "dba"}}
 
-    def test_a_known_field_is_checked_as_one_from_outside(self):
+    def test_fields_set_by_a_rule_are_validated_like_input(self):
         assert getattr(enriched(event(), set_("state", "2")), "state") == 2  # noqa: B009 - not of every type
         warned = enriched(event(tags=7), set_("output", 5))
         assert warned.output == "5"
         assert len(warned.warnings) == 2
 
-    def test_what_rules_and_tables_hold_is_never_changed(self):
+    def test_actions_do_not_mutate_rules_or_tables(self):
         made = filters(
             rule(actions=[set_("a", {"b": [1]}), set_("a.c", 2), {"type": "append", "field": "a.b", "value": 3}])
         )
@@ -217,7 +217,7 @@ class TestActions:
             assert verdict is not None
             assert verdict.event.extra == {"a": {"b": [1, 3], "c": 2}}
 
-    def test_append_and_remove_where_there_is_nothing(self):
+    def test_append_and_remove_tolerate_missing_fields(self):
         found = enriched(
             event(l=["x"]),
             {"type": "append", "field": "l", "value": "x"},
@@ -247,12 +247,12 @@ class TestActions:
     def test_a_failure_has_its_reason_and_leaves_the_event_as_it_was(self, action, why):
         assert why in failure(event(text="w"), set_("output", "changed"), action).trail[0].failure
 
-    def test_tags_that_an_action_made_of_something_else(self):
+    def test_tags_action_handles_tags_overwritten_with_another_type(self):
         tag = {"type": "tags", "add": ["x"], "remove": ["a"]}
         assert "tags: 5 is not a list" in failure(event(), set_("tags", 5), tag).trail[0].failure
         assert enriched(event(), set_("tags", [["a"], "b"]), tag).tags == ['["a"]', "b", "x"]
 
-    def test_on_failure_decides(self):
+    def test_on_failure_selects_drop_break_or_pass(self):
         bad = {"type": "copy", "from": "nothing", "field": "b"}
         last = rule("last", "drop")
         assert failure(event(), bad, on_failure="drop").reason == "nothing: there is no such field"
@@ -261,7 +261,7 @@ class TestActions:
         passed = met(event(), rule("a", actions=[bad]), last)
         assert [did.outcome for did in passed.trail] == ["pass", "drop"]
 
-    def test_a_rule_sees_what_those_before_it_left(self):
+    def test_rule_sees_the_changes_of_earlier_rules(self):
         first = rule("a", actions=[set_("team", "ops")], priority=1)
         second = rule("b", pattern={"team": "ops"}, actions=[set_("level", "2")], priority=2)
         earlier = rule("0", "drop", {"team": "ops"}, priority=0)
@@ -269,32 +269,32 @@ class TestActions:
 
 
 class TestChangeEntity:
-    def test_another_entity(self):
+    def test_change_entity_moves_the_event_and_prevents_refiltering(self):
         moved = met(event("web.example.org"), rule(kind="change_entity", component="{{ component|split('.')|first }}"))
         assert (moved.event.component, moved.event.entity_id) == ("web", "component:web")
         assert moved.event.moved_by == "r"
         assert apply_filters(filters(rule(kind="drop")), moved.event, NOW) is None
 
-    def test_a_resource_comes_and_goes(self):
+    def test_change_entity_can_add_or_remove_the_resource(self):
         made = met(event(disk="sda"), rule(kind="change_entity", resource="{{ disk }}")).event
         assert (made.entity_id, made.source_type) == ("resource:web/sda", "resource")
         gone = met(event(resource="sda"), rule(kind="change_entity", resource="")).event
         assert (gone.entity_id, gone.source_type) == ("component:web", "component")
 
-    def test_names_that_cannot_be_are_refused(self):
+    def test_change_entity_fails_on_an_invalid_name(self):
         verdict = met(event(), rule(kind="change_entity", component=" "))
         assert "component" in verdict.trail[0].failure
         assert verdict.event.component == "web"
 
 
-def test_events_of_the_alarm_engine_itself_are_let_alone():
+def test_internal_resolve_events_bypass_the_filters():
     resolve = normalise({"event_type": "resolve", "connector": "c", "connector_name": "n", "component": "web"}, NOW)
     assert apply_filters(filters(rule(kind="drop")), resolve, NOW) is None
 
 
 @pytest.mark.parametrize("kind", SENT_BY_SOURCES)
 @pytest.mark.parametrize("state", [0, 2])
-def test_a_draft_that_nothing_changes_is_the_event(kind, state):
+def test_unmodified_draft_equals_the_original_event(kind, state):
     declared = EVENT_TYPES[kind]
     some = {"event_type": declared.name, "state": state, "author": "ann", "ticket": "T1", "alarm_id": "a1"}
     own = needed(declared.name) | some
@@ -305,7 +305,7 @@ def test_a_draft_that_nothing_changes_is_the_event(kind, state):
     assert EventDraft(late).finish(NOW) == late
 
 
-def test_explain():
+def test_explain_reports_the_outcome_and_rule_trail():
     made = filters(
         rule("a", actions=[set_("output", "x")], priority=1),
         rule("b", actions=[{"type": "copy", "from": "nothing", "field": "c"}], priority=2),
@@ -363,7 +363,7 @@ ACTIONS = st.one_of(
     st.lists(ACTIONS, min_size=1, max_size=4),
     st.fixed_dictionaries({}, optional={"a": JSON, "tags": JSON, "output": JSON}),
 )
-def test_whatever_a_rule_does_the_event_stays_one(actions, fields):
+def test_any_rule_actions_leave_a_valid_event(actions, fields):
     made = build_rule_set(KIND, [rule(actions=actions)], {})
     verdict = apply_filters(made, event(**fields), NOW)
     for left in [verdict.event] if verdict is not None else []:

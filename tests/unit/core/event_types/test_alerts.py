@@ -14,7 +14,7 @@ def alert(fingerprint, state, at, event_id, output="", **facts):
 BOTH = alarm_after(alert("a", 2, 0, "e1"), alert("b", 1, 5, "e2"))
 
 
-def test_the_end_of_one_does_not_close_the_other():
+def test_resolving_one_alert_leaves_the_other_active():
     assert (BOTH.state, BOTH.output) == (2, "a")
     assert BOTH.alerts == [Alert("a", 2, "a"), Alert("b", 1, "b")]
     less = alarm_after(alert("a", 0, 10, "e3", "a is over"), alarm=BOTH)
@@ -28,25 +28,25 @@ def test_an_unknown_state_is_worse_than_a_warning():
     assert (found.state, found.output) == (3, "b")
 
 
-def test_one_that_changes_nothing_to_see_is_kept_and_not_told():
+def test_added_alert_without_visible_effect_is_stored_but_not_published():
     change = apply(alert("c", 1, 10, "e3"), BOTH, RULES)
     assert change.steps == ()
     assert change.fields <= UNPUBLISHED_FIELDS
     assert [each.fingerprint for each in change.alarm.alerts] == ["a", "b", "c"]
 
 
-def test_the_same_again_is_quiet():
+def test_repeated_alert_skips_the_lifecycle():
     assert can_skip_lifecycle(alert("b", 1, 10, "e3"), BOTH, RULES, LATER)
     assert not can_skip_lifecycle(alert("b", 0, 10, "e3"), BOTH, RULES, LATER)
     assert not can_skip_lifecycle(alert("c", 1, 10, "e3"), BOTH, RULES, LATER)
 
 
-def test_a_check_without_a_fingerprint_speaks_for_the_whole_entity():
+def test_check_without_a_fingerprint_replaces_all_alerts():
     assert alarm_after(check(0, 10, "e3"), alarm=BOTH).alerts == []
     assert alarm_after(check(1, 10, "e3"), alarm=BOTH).state == 1
 
 
-def test_one_that_is_not_said_again_is_over_at_its_end():
+def test_alert_expires_unless_it_is_resent():
     burning = alarm_after(alert("a", 2, 0, "e1", alert_ends=NOW + 60), alert("b", 1, 5, "e2"))
     assert burning.wake_at == NOW + 60
     assert [*due_events(burning, RULES, NOW + 59)] == []
@@ -62,12 +62,12 @@ def test_one_that_is_not_said_again_is_over_at_its_end():
     assert (over.state, over.output) == (0, "the alert expired: its source did not send it again")
 
 
-def test_an_alarm_of_a_release_that_did_not_tell_them_apart_ends_with_its_alert():
+def test_alarm_stored_without_fingerprints_recovers_when_its_alert_resolves():
     old = alarm_after(check(2, 0, "e1"))
     old.alerts = [Alert("", 2, "", NOW + 86_400)]
     assert alarm_after(alert("a", 0, 5, "e2"), alarm=old).state == 0
 
 
-def test_of_very_many_the_newest_are_told_apart():
+def test_only_the_newest_alerts_are_kept_beyond_the_limit():
     found = alarm_after(*(alert(f"a{number}", 1, number / 100, f"e{number}") for number in range(MAX_ALERTS + 5)))
     assert [found.alerts[0].fingerprint, len(found.alerts)] == ["a5", MAX_ALERTS]

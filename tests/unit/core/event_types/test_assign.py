@@ -13,13 +13,13 @@ ALARM = alarm_after(check(2, 0, "e1"))
 ASSIGNED = alarm_after(act(Assign, 5, "a1", output="your disks", assignee="db"), alarm=ALARM)
 
 
-def test_an_alarm_has_its_assignee_and_who_chose_it():
+def test_assign_records_the_assignee_and_the_author():
     assert ASSIGNED.assignee == Assignee("ann", "your disks", NOW + 5, "db")
     assert (ASSIGNED.steps[-1].type, ASSIGNED.steps[-1].message) == ("assign", "db: your disks")
     assert ASSIGNED.ack is None
 
 
-def test_another_assignee_replaces_it_and_checks_leave_it():
+def test_reassignment_replaces_the_assignee_and_survives_checks():
     alarm = alarm_after(act(Assign, 6, "a2", "bob", assignee="network"), check(1, 7, "e2"), alarm=ASSIGNED)
     assert alarm.assignee == Assignee("bob", "", NOW + 6, "network")
     assert [step.message for step in alarm.steps if step.type == "assign"] == ["db: your disks", "network"]
@@ -38,11 +38,11 @@ def test_an_assignment_is_removed():
         (act(Unassign, 6, "a2"), ALARM, "it is not assigned"),
     ],
 )
-def test_what_changes_nothing_says_why(event, alarm, outcome):
+def test_assignment_without_effect_reports_the_reason(event, alarm, outcome):
     assert outcome_of(event, alarm, apply(event, alarm, RULES, NOW + 6)) == outcome
 
 
 @pytest.mark.parametrize("given", [{}, {"assignee": ""}])
-def test_an_assignee_has_a_name(given):
+def test_assign_requires_an_assignee(given):
     with pytest.raises(InvalidEvent, match="assignee: "):
         good(event_type="assign", state=None, **given)

@@ -11,7 +11,7 @@ ALARM = alarm_after(check(1, 0, "e1"))
 LOCKED = alarm_after(act(ChangeState, 5, "s1", output="it is worse", state=2), alarm=ALARM)
 
 
-def test_case_19_checks_do_not_move_a_state_that_was_set():
+def test_checks_do_not_change_a_locked_state():
     after = alarm_after(check(3, 10, "e2", "new"), alarm=LOCKED)
     assert (after.state, after.status, after.output) == (2, 1, "new")
     assert steps_of(after) == [("stateinc", 1), ("statusinc", 1), ("changestate", 2)]
@@ -19,32 +19,32 @@ def test_case_19_checks_do_not_move_a_state_that_was_set():
     assert LOCKED.updated == NOW + 5
 
 
-def test_case_20_the_same_state_locks_it_too():
+def test_setting_the_current_state_also_locks_it():
     same = alarm_after(act(ChangeState, 5, "s1", state=1), check(3, 10, "e2"), alarm=ALARM)
     assert steps_of(same) == [("stateinc", 1), ("statusinc", 1), ("changestate", 1)]
     assert same.state == 1
 
 
-def test_an_ok_of_the_source_unlocks_it():
+def test_ok_check_unlocks_the_state():
     cured = alarm_after(check(2, 10, "e2"), check(0, 20, "e3"), alarm=LOCKED)
     assert (cured.state, cured.status, cured.state_lock) == (0, 0, None)
     assert steps_of(cured)[-2:] == [("statedec", 0), ("statusdec", 0)]
     assert alarm_after(check(3, 30, "e4"), alarm=cured).state == 3
 
 
-def test_a_check_that_would_move_it_is_quiet():
+def test_failing_check_on_a_locked_alarm_skips_the_lifecycle():
     assert can_skip_lifecycle(check(3, 10, "e2"), LOCKED, RULES, NOW + 10)
     assert not can_skip_lifecycle(check(0, 10, "e2"), LOCKED, RULES, NOW + 10)
 
 
-def test_set_to_ok_the_alarm_is_over_and_stays_so():
+def test_state_set_to_ok_ignores_later_failing_checks():
     over = alarm_after(act(ChangeState, 5, "s1", state=0), check(2, 10, "e2"), alarm=ALARM)
     assert (over.state, over.status) == (0, 0)
     assert over.wake_at == NOW + 5 + RULES.resolve_delay
 
 
 @pytest.mark.parametrize("state", [2, 3])
-def test_it_is_no_change_where_it_makes_no_sense(state):
+def test_changestate_has_no_effect_on_a_recovered_or_identically_locked_alarm(state):
     cured = alarm_after(check(0, 1, "e2"), alarm=ALARM)
     event = act(ChangeState, 5, "s1", state=state)
     assert apply(event, cured) is None
@@ -52,5 +52,5 @@ def test_it_is_no_change_where_it_makes_no_sense(state):
     assert apply(act(ChangeState, 6, "s2", state=2), LOCKED) is None
 
 
-def test_another_state_moves_a_lock():
+def test_locked_state_can_be_changed_again():
     assert alarm_after(act(ChangeState, 6, "s2", state=3), alarm=LOCKED).state == 3

@@ -41,7 +41,7 @@ def times(window: Any) -> tuple[float, float, bool]:
     return window.start.timestamp() - NOW, window.stop.timestamp() - NOW, window.enabled
 
 
-def test_the_event_of_2015_is_taken_without_a_warning_and_covers_the_host():
+def test_legacy_downtime_event_covers_the_host_without_warnings():
     event = downtime()
     assert (event.warnings, event.extra) == ([], {"duration": 0, "entry": NOW - 5})
     window = apply_downtime(event, None, NOW)
@@ -52,13 +52,13 @@ def test_the_event_of_2015_is_taken_without_a_warning_and_covers_the_host():
 @pytest.mark.parametrize(
     ("names", "entity"), [({"resource": "/"}, "resource:web1/%2F"), ({"component": "*"}, "component:*")]
 )
-def test_anything_else_is_covered_by_its_id(names, entity):
+def test_resource_or_wildcard_name_is_covered_by_exact_entity_id(names, entity):
     window = apply_downtime(downtime(**names), None, NOW)
     assert (window.hosts, window.entities, times(window)) == ([], [entity], (0, 3600, True))
 
 
 @pytest.mark.parametrize("start", [str(NOW), "2027-01-15T09:00:00+01:00", NOW + 0.5, "", 0, None])
-def test_the_forms_of_a_start(start):
+def test_start_accepts_several_time_formats(start):
     assert times(apply_downtime(downtime(start=start), None, NOW)) == (0, 3600, True)
 
 
@@ -67,14 +67,14 @@ def test_the_forms_of_a_start(start):
     [("end", each) for each in (None, "", True, "-5m", NOW * 1000, "tomorrow", "2027-01-15T09:00")]
     + [("start", []), ("downtime_id", None), ("downtime_id", {})],
 )
-def test_what_cannot_be_read_is_refused(field, value):
+def test_invalid_downtime_field_is_rejected(field, value):
     with pytest.raises(InvalidEvent) as error:
         downtime(**{field: value})
     assert error.value.field == field
 
 
 @pytest.mark.parametrize("fixed", [False, 0, "0", "False"])
-def test_a_flexible_one_covers_start_to_end_and_says_so(fixed):
+def test_flexible_downtime_covers_start_to_end_with_a_warning(fixed):
     event = downtime(fixed=fixed, duration=60)
     window = apply_downtime(event, None, NOW)
     assert times(window) == (0, 3600, True)
@@ -82,7 +82,7 @@ def test_a_flexible_one_covers_start_to_end_and_says_so(fixed):
     assert "from start to end" in window.description
 
 
-def test_source_entity_and_id_tell_windows_apart():
+def test_window_id_depends_on_source_entity_and_downtime_id():
     others = ({}, {"connector_name": "Other"}, {"component": "web2"}, {"resource": "disk"}, {"downtime_id": 18})
     assert len({window_id(downtime(**each)) for each in others}) == len(others)
     assert window_id(downtime(downtime_id="17", end=0)) == window_id(downtime())
@@ -109,7 +109,7 @@ def test_a_later_event_replaces_or_ends_the_window_and_a_repeat_changes_nothing(
     assert apply_downtime(event, window, NOW + after + 5) == window
 
 
-def test_the_latest_end_counts_and_h05_nothing_for_another_entity_or_after_the_end():
+def test_overlapping_downtimes_cover_only_their_entity_until_the_latest_end():
     made = [apply_downtime(downtime(downtime_id=each, end=NOW + 100 - each), None, NOW) for each in range(5)]
     windows = build_rule_set(KIND, [document_of(each) for each in made], {})
     assert find_covering_window(windows, {"component": "web1"}, NOW).until == NOW + 100
@@ -120,5 +120,5 @@ def test_the_latest_end_counts_and_h05_nothing_for_another_entity_or_after_the_e
     )
 
 
-def test_cancelling_what_is_unknown_makes_nothing():
+def test_cancelling_an_unknown_downtime_creates_no_window():
     assert apply_downtime(downtime(end=0), None, NOW) is None

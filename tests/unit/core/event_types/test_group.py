@@ -28,7 +28,7 @@ def steps(alarm) -> list[str]:
     return [f"{step.type} {step.message}".strip() for step in alarm.steps[2:]]
 
 
-def test_only_another_cause_is_a_step():
+def test_regroup_adds_a_step_only_when_the_cause_changes():
     alarm = alarm_after(regroup(2, "sw", "web"), regroup(3, "core"), regroup(4, "core"), alarm=FOLLOWER)
     assert steps(alarm) == ["join sw", "join core"]
     assert alarm.cause.since == NOW + 1
@@ -36,7 +36,7 @@ def test_only_another_cause_is_a_step():
     assert apply(regroup(1, followers=group), ALARM).fields == {"followers"}
 
 
-def test_what_burns_on_loses_the_marks_that_it_got_with_its_cause():
+def test_active_alarm_leaving_its_group_loses_inherited_ack_and_snooze():
     marks = act(Ack, 2, "a", extra=ALONG), act(Snooze, 3, "s", extra=ALONG)
     alarm = alarm_after(*marks, regroup(4), alarm=FOLLOWER)
     assert (alarm.cause, alarm.ack, alarm.snooze) == (None, None, None)
@@ -44,12 +44,12 @@ def test_what_burns_on_loses_the_marks_that_it_got_with_its_cause():
     assert alarm_after(*marks, check(0, 4, "e2"), regroup(5), alarm=FOLLOWER).ack is not None
 
 
-def test_an_acknowledgement_of_the_alarm_itself_stays():
+def test_explicit_ack_survives_leaving_the_group():
     alarm = alarm_after(act(Ack, 2, "a", extra=ALONG), act(Ack, 3, "b", "bob"), regroup(4), alarm=FOLLOWER)
     assert alarm.ack.author == "bob"
 
 
-def test_an_operator_names_a_cause_and_takes_the_alarm_out_again():
+def test_operator_can_group_and_ungroup_an_alarm():
     placed = alarm_after(act(Group, 1, "g", cause="other"), alarm=ALARM)
     assert (placed.placed.cause, placed.placed.author) == ("other", "ann")
     assert [ACTIONS["ungroup"].objection(each) for each in (ALARM, placed, FOLLOWER)] == [
@@ -59,6 +59,6 @@ def test_an_operator_names_a_cause_and_takes_the_alarm_out_again():
 
 
 @pytest.mark.parametrize("cause", [ALARM.id, "other"])
-def test_neither_the_alarm_itself_nor_the_same_cause_again_is_a_change(cause):
+def test_grouping_under_itself_or_the_same_cause_has_no_effect(cause):
     placed = alarm_after(act(Group, 1, "g", cause="other"), alarm=ALARM)
     assert apply(act(Group, 2, "h", cause=cause), placed) is None

@@ -17,20 +17,20 @@ from tests.support.core_samples import NOW, RULES, act, alarm_after, apply, chec
 ALARM = alarm_after(check(2, 0, "e1"))
 
 
-def test_case_22_a_snooze_says_until_when_and_moves_nothing_else():
+def test_snooze_records_its_end_without_changing_state_or_status():
     alarm = alarm_after(act(Snooze, 5, "s1", output="lunch", duration=3600.0), alarm=ALARM)
     assert alarm.snooze == SnoozeMark("ann", "lunch", NOW + 5, NOW + 3605)
     assert steps_of(alarm)[-1] == ("snooze", NOW + 3605)
     assert (alarm.updated, alarm.state, alarm.status) == (ALARM.updated, ALARM.state, ALARM.status)
 
 
-def test_by_default_it_is_five_minutes():
+def test_snooze_defaults_to_five_minutes():
     alarm = alarm_after(act(Snooze, 0, "s1"), alarm=ALARM)
     assert alarm.snooze is not None
     assert alarm.snooze.until == NOW + 300
 
 
-def test_a_second_one_has_no_effect():
+def test_second_snooze_has_no_effect():
     alarm = alarm_after(act(Snooze, 0, "s1"), alarm=ALARM)
     again = act(Snooze, 10, "s2", "bob")
     assert apply(again, alarm) is None
@@ -45,12 +45,12 @@ def test_a_duration_is_in_seconds(given, kept):
 
 
 @pytest.mark.parametrize("given", [0, -1, "soon", True, 366 * 86_400 + 1, float("nan"), [5]])
-def test_anything_else_is_refused(given):
+def test_invalid_duration_is_rejected(given):
     with pytest.raises(InvalidEvent, match=r"duration.*seconds, more than 0"):
         good(event_type="snooze", state=None, duration=given)
 
 
-def test_a_snooze_by_a_clock_that_was_ahead_is_as_long_as_it_should_be():
+def test_snooze_keeps_its_duration_when_a_future_timestamp_is_corrected():
     ahead = act(Snooze, 7200, "s1", duration=600.0)
     change = apply(ahead, ALARM, now=NOW + 7200)
     assert change is not None
@@ -59,13 +59,13 @@ def test_a_snooze_by_a_clock_that_was_ahead_is_as_long_as_it_should_be():
     assert right.alarm.snooze == SnoozeMark("ann", "", NOW + 60, NOW + 660)
 
 
-def test_what_operators_say_puts_no_time_right():
+def test_later_comment_does_not_change_the_snooze_time():
     alarm = alarm_after(act(Snooze, 5, "s1"), act(Comment, 6, "c1", output="x"), alarm=ALARM)
     assert alarm.snooze is not None
     assert alarm.snooze.t == NOW + 5
 
 
-def test_case_23_when_its_time_is_over_the_alarm_comes_back():
+def test_expired_snooze_is_removed_automatically():
     alarm = alarm_after(act(Snooze, 0, "s1", duration=3.0), alarm=ALARM)
     assert alarm.wake_at == NOW + 3
     assert list(due_events(alarm, RULES, NOW + 2.9)) == []
@@ -76,7 +76,7 @@ def test_case_23_when_its_time_is_over_the_alarm_comes_back():
     assert back.steps[-1].author == "canopsis"
 
 
-def test_an_operator_brings_it_back_before():
+def test_operator_can_unsnooze_early():
     alarm = alarm_after(act(Snooze, 0, "s1"), act(Unsnooze, 10, "u1"), alarm=ALARM)
     assert alarm.snooze is None
     assert apply(act(Unsnooze, 11, "u2"), alarm) is None

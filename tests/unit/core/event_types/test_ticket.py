@@ -10,7 +10,7 @@ from tests.support.core_samples import NOW, act, alarm_after, check, good, steps
 ALARM = alarm_after(check(2, 0, "e1"))
 
 
-def test_case_17_a_ticket_belongs_to_an_alarm():
+def test_assocticket_attaches_a_ticket_to_the_alarm():
     event = act(AssocTicket, 5, "t1", output="disks", ticket="INC-7", ticket_system="itop", ticket_url="https://t/7")
     alarm = alarm_after(event, alarm=ALARM)
     assert alarm.ticket == Ticket("ann", "disks", NOW + 5, "INC-7", "itop", "https://t/7")
@@ -19,7 +19,7 @@ def test_case_17_a_ticket_belongs_to_an_alarm():
     assert alarm.updated == ALARM.updated
 
 
-def test_a_declared_one_gets_its_number_later():
+def test_declared_ticket_can_get_its_number_later():
     declared = alarm_after(act(DeclareTicket, 5, "t1", output="please"), alarm=ALARM)
     assert declared.ticket == Ticket("ann", "please", NOW + 5)
     known = alarm_after(act(AssocTicket, 9, "t2", "itop", ticket="INC-8"), alarm=declared)
@@ -34,7 +34,7 @@ def test_the_newest_tickets_are_kept():
     assert [ticket.number for ticket in alarm.tickets] == [str(at) for at in range(5, MAX_TICKETS + 5)]
 
 
-def test_a_ticket_has_a_number():
+def test_assocticket_requires_a_ticket_number():
     with pytest.raises(InvalidEvent, match="ticket: missing; an assocticket event has"):
         good(event_type="assocticket", state=None)
     named, declared = (

@@ -23,18 +23,18 @@ EVENTS = [check(2, 0, "e1", "x", long_output="y"), check(0, 0, "e1"), *(act(kind
         {"entity_id": "component:z"},
     ],
 )
-def test_another_content_is_another_event(changes):
+def test_different_content_gives_a_different_derived_id(changes):
     one = check(2, 0, "e1", "x")
     other = msgspec.structs.replace(one, **changes)
     assert content_of(other) != content_of(one)
     assert derived_id("e1", content_of(other)) != derived_id("e1", content_of(one))
 
 
-def test_the_time_does_not_count_for_who_sends_again_may_stamp_anew():
+def test_content_comparison_ignores_the_timestamp():
     assert content_of(check(2, 0, "e1")) == content_of(check(2, 60, "e1"))
 
 
-def test_an_id_that_is_derived_can_be_an_id():
+def test_derived_id_is_a_valid_stable_event_id():
     content = content_of(check(2, 0, "e1"))
     for name in ("e1", "x" * 64):
         own = derived_id(name, content)
@@ -44,6 +44,6 @@ def test_an_id_that_is_derived_can_be_an_id():
     assert derived_id("x" * 64, content) != derived_id("x" * 63 + "y", content)
 
 
-def test_types_are_told_apart():
+def test_different_event_types_have_different_content():
     assert len({content_of(each) for each in EVENTS}) == len(EVENTS)
     assert isinstance(EVENTS[0], Check)

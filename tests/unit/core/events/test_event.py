@@ -39,7 +39,7 @@ def wire(*events: Event) -> bytes:
     return msgspec.json.encode(list(events))
 
 
-def test_a_check_of_a_resource():
+def test_resource_check_is_normalised():
     assert good() == Check(
         connector="nagios",
         connector_name="nag1",
@@ -55,7 +55,7 @@ def test_a_check_of_a_resource():
 
 
 @pytest.mark.parametrize("kind", TYPES)
-def test_every_type_comes_out_as_its_struct(kind):
+def test_each_event_type_is_normalised_to_its_struct(kind):
     name = str(kind.__struct_config__.tag)
     event = good(event_type=name, **needed(name))
     assert type(event) is kind
@@ -114,7 +114,7 @@ def _taken(raw: dict[str, Any]) -> Event | str:
 
 
 @given(st.lists(_ITEMS, max_size=2), _CHANGES, st.sets(st.sampled_from(sorted(raw_check())), max_size=2))
-def test_a_field_that_nobody_knows_changes_no_other(items, changes, without):
+def test_unknown_field_does_not_affect_other_fields(items, changes, without):
     whole = raw_check() | {"perf_data_array": items} | changes
     raw = {name: value for name, value in whole.items() if name not in without}
     assert _taken(raw) == _taken(raw | {"nobody_knows": 1})
@@ -153,7 +153,7 @@ def test_the_source_type_follows_from_the_resource(changes, source_type, resourc
 
 
 @pytest.mark.parametrize("value", [0, 1, 2, 3, "0", "3", 2.0])
-def test_states_are_numbers_or_digits(value):
+def test_state_accepts_numbers_and_numeric_strings(value):
     event = good(state=value)
     assert isinstance(event, Check)
     assert event.state == int(str(value)[0])
@@ -161,7 +161,7 @@ def test_states_are_numbers_or_digits(value):
 
 
 @pytest.mark.parametrize(("value", "expected"), [(0, 0), ("1", 1), (None, 1)])
-def test_the_state_type_is_hard_unless_said(value, expected):
+def test_state_type_defaults_to_hard(value, expected):
     event = good(state_type=value)
     assert isinstance(event, Check)
     assert event.state_type == expected
@@ -181,7 +181,7 @@ def test_the_state_type_is_hard_unless_said(value, expected):
         (NOW + 86400, NOW),
     ],
 )
-def test_times_are_seconds_and_never_ahead(value, expected):
+def test_timestamp_is_in_seconds_and_never_in_the_future(value, expected):
     event = good(timestamp=value)
     assert event.timestamp == expected
     assert type(event.timestamp) is float
@@ -196,7 +196,7 @@ def test_times_are_seconds_and_never_ahead(value, expected):
         (["münchen", "a b"], ["münchen", "a b"]),
     ],
 )
-def test_tags_are_texts_each_once(value, expected):
+def test_tags_are_normalised_to_unique_strings(value, expected):
     assert good(tags=value).tags == expected
 
 
@@ -205,17 +205,17 @@ def test_the_clients_own_id_is_kept(value):
     assert good(event_id=value).event_id == value
 
 
-def test_without_one_the_id_stays_empty():
+def test_missing_event_id_stays_empty():
     assert good().event_id == ""
     assert good(event_id="").event_id == ""
 
 
-def test_the_entity_id_of_a_client_is_not_believed():
+def test_client_supplied_entity_id_is_ignored():
     assert good(entity_id="component:other").entity_id == "resource:srv1/disk"
 
 
 @pytest.mark.parametrize(("field", "limit"), [("output", 4096), ("long_output", 65536)], ids=["output", "long_output"])
-def test_long_texts_are_cut_and_say_so(field, limit):
+def test_long_text_is_truncated_with_an_ellipsis(field, limit):
     assert getattr(good(**{field: "x" * limit}), field) == "x" * limit
     cut = getattr(good(**{field: "é" * (limit + 1)}), field)
     assert cut == "é" * (limit - 1) + "…"
@@ -230,7 +230,7 @@ def test_newlines_in_an_output_stay():
     assert good(long_output="a\nb\tc").long_output == "a\nb\tc"
 
 
-def test_the_level_of_a_log():
+def test_log_event_keeps_its_level():
     event = good(event_type="log", level="warning")
     assert isinstance(event, Log)
     assert event.level == "warning"
@@ -246,11 +246,11 @@ def test_unknown_keys_are_kept():
     }
 
 
-def test_what_one_type_knows_is_extra_to_another():
+def test_fields_of_another_event_type_go_to_extra():
     assert good(event_type="ack", state_type=0).extra == {"state": 2, "state_type": 0}
 
 
-def test_null_is_no_value():
+def test_null_fields_are_treated_as_missing():
     names_ = [
         "resource",
         "source_type",
@@ -266,11 +266,11 @@ def test_null_is_no_value():
     assert (event.resource, event.output, event.timestamp, event.extra) == (None, "", NOW, {})
 
 
-def test_a_null_that_no_type_knows_is_kept():
+def test_null_in_an_unknown_field_is_kept():
     assert normalise(raw_check() | {"mine": None}, NOW).extra == {"mine": None}
 
 
-def test_both_forms_of_perf_data_end_in_the_array():
+def test_perf_data_string_and_array_are_merged():
     event = good(perf_data="a=1;80;90 b=2B", perf_data_array=[{"metric": "b", "value": 3}, {"metric": "c", "value": 4}])
     assert event.perf_data_array == [PerfData("b", 3), PerfData("c", 4), PerfData("a", 1, None, "80", "90")]
     assert good(perf_data="a=1").perf_data_array == [PerfData("a", 1)]
@@ -278,25 +278,25 @@ def test_both_forms_of_perf_data_end_in_the_array():
     assert good(perf_data="").perf_data_array == []
 
 
-def test_a_comment_says_something():
+def test_comment_keeps_its_text_and_author():
     event = good(event_type="comment", output="look at the fan", author="ann")
     assert isinstance(event, Comment)
     assert (event.output, event.author) == ("look at the fan", "ann")
 
 
-def test_the_raw_object_is_left_as_it_was():
+def test_normalise_does_not_mutate_its_input():
     raw = raw_check(tags=["a", "a"], perf_data="a=1", mine={"b": 1})
     before = msgspec.json.encode(raw)
     normalise(raw, NOW)
     assert msgspec.json.encode(raw) == before
 
 
-def test_names_may_be_anything_that_can_be_read():
+def test_names_may_contain_any_printable_character():
     event = good(connector="a.b", component="srv 1/ß", resource="C:\\ 50% µ\u00a0used")
     assert event.entity_id == "resource:srv 1%2Fß/C:\\ 50%25 µ\u00a0used"
 
 
-def test_a_routing_key_of_255_bytes_is_the_longest():
+def test_routing_key_is_limited_to_255_bytes():
     fixed = len(routing_key(good(resource="r"))) - 1
     assert len(routing_key(good(resource="r" * (255 - fixed)))) == 255
     with pytest.raises(InvalidEvent) as caught:
@@ -316,12 +316,12 @@ def test_several_events_of_one_message_are_decoded():
     assert decode(b'[{"a":1},{},{"b":[2]}]') == [{"a": 1}, {}, {"b": [2]}]
 
 
-def test_a_batch_between_engines_comes_back_the_same():
+def test_batch_round_trips_between_engines():
     events = [good(), good(event_type="perf", perf_data="a=1;2;3"), good(event_type="ack", author="ann")]
     assert decode_batch(wire(*events)) == events
 
 
-def test_an_empty_batch_is_one():
+def test_empty_batch_is_valid():
     assert decode_batch(b"[]") == []
 
 
@@ -345,13 +345,13 @@ def test_an_empty_batch_is_one():
         (b'[{"event_type":"perf","extra":{"a":1e999}}]', "[0].extra"),
     ],
 )
-def test_a_batch_that_is_none_names_the_place(body, field):
+def test_invalid_batch_error_names_the_position(body, field):
     with pytest.raises(InvalidEvent) as caught:
         decode_batch(body)
     assert caught.value.field == field
 
 
-def test_a_document_has_the_id_and_leaves_out_what_is_empty():
+def test_stored_document_has_an_id_and_omits_empty_fields():
     assert to_document(good(event_id="e1", perf_data="a=1s;80", mine={"b": 1})) == {
         "_id": "e1",
         "event_type": "check",
@@ -375,11 +375,11 @@ def test_a_document_of_a_check_always_has_its_state():
     assert (document["state"], document["state_type"], document["source_type"]) == (0, 1, "component")
 
 
-def test_a_document_of_another_type_has_no_state():
+def test_stored_perf_event_has_no_state():
     assert "state" not in to_document(good(event_type="perf"))
 
 
-def test_what_an_engine_makes_itself_goes_through_the_door_like_any_other():
+def test_engine_generated_event_passes_normal_validation():
     event = Perf(
         connector="Engine",
         connector_name="engine",
@@ -420,14 +420,14 @@ good_raws = st.fixed_dictionaries(
 
 
 @given(good_raws, st.sampled_from(["check", "perf", "log", "ack", "cancel"]), st.integers(0, 3))
-def test_good_events_come_back_the_same_over_every_hop(raw, kind, state):
+def test_valid_events_survive_repeated_encoding(raw, kind, state):
     event = normalise(raw | {"event_type": kind, "state": state}, NOW)
     assert decode_batch(wire(event)) == [event]
     assert decode_batch(wire(*decode_batch(wire(event, event)))) == [event, event]
 
 
 @given(good_raws)
-def test_to_normalise_twice_is_to_normalise_once(raw):
+def test_normalise_is_idempotent(raw):
     event = normalise(raw | {"state": 1}, NOW)
     (again,) = decode(msgspec.json.encode(event))
     event.warnings, event.sent_timestamp = [], None
@@ -435,7 +435,7 @@ def test_to_normalise_twice_is_to_normalise_once(raw):
 
 
 @given(good_raws)
-def test_an_entity_has_one_id_whoever_speaks_of_it(raw):
+def test_entity_id_is_independent_of_connector_and_event_type(raw):
     one = normalise(raw | {"state": 1}, NOW)
     other = normalise(raw | {"event_type": "perf", "connector": "other", "timestamp": None}, NOW)
     assert one.entity_id == other.entity_id
@@ -449,7 +449,7 @@ def test_extra_values_are_kept_as_they_came(extra):
     assert decode_batch(wire(event)) == [event]
 
 
-def test_two_types_do_not_mean_two_things_by_one_field():
+def test_conflicting_field_definitions_across_event_types_are_rejected():
     word, number = Field(text_check("level", 5), {"type": "string"}, ""), Field(state, {"type": "integer"}, "")
     types = [EventType(Event, "", {"level": each}) for each in (word, number)]
     assert fields_of(types[:1]) == {"level": word}

@@ -57,7 +57,7 @@ BODIES: dict[str, tuple[bytes, str]] = {
 
 
 @pytest.mark.parametrize(("body", "field"), BODIES.values(), ids=BODIES.keys())
-def test_a_body_that_is_refused(body, field):
+def test_invalid_body_is_rejected_with_a_short_error(body, field):
     with pytest.raises(InvalidEvent) as caught:
         decode(body)
     assert caught.value.field == field
@@ -106,7 +106,7 @@ EVENTS: dict[str, tuple[dict[str, Any], str]] = {
 
 
 @pytest.mark.parametrize(("changes", "field"), EVENTS.values(), ids=EVENTS.keys())
-def test_an_event_that_is_refused(changes, field):
+def test_invalid_event_is_rejected_naming_the_field(changes, field):
     error = refusal(raw_check(**changes))
     assert error.field == field
     assert error.allowed
@@ -115,11 +115,11 @@ def test_an_event_that_is_refused(changes, field):
 
 
 @pytest.mark.parametrize("raw", [None, 5, "check", [], [{}], b"{}", ()])
-def test_what_is_no_object_is_no_event(raw):
+def test_non_object_event_is_rejected(raw):
     assert refusal(raw).field == "event"
 
 
-def test_what_is_missing_is_named_all_of_it():
+def test_error_lists_all_missing_fields():
     error = refusal(raw_check(connector=None, perf_data_array=[{"metric": "a", "value": "x"}]))
     assert (error.field, error.value) == ("connector", "nothing")
     text = "connector: missing; a check event has connector, connector_name, component, state"
@@ -128,13 +128,13 @@ def test_what_is_missing_is_named_all_of_it():
     assert str(refusal({"event_type": "comment", "output": "x"})).startswith("connector, connector_name, component: ")
 
 
-def test_the_error_of_the_type_names_those_that_may_come_from_outside():
+def test_unknown_type_error_lists_only_public_event_types():
     allowed = refusal(raw_check(event_type="nothing")).allowed
     assert allowed.startswith("check, log, perf, ")
     assert "resolve" not in allowed
 
 
-def test_a_large_array_of_small_events_is_taken():
+def test_large_array_of_small_events_is_accepted():
     body = b"[" + b",".join([b'{"output":"' + b"x" * 1000 + b'"}'] * 1200) + b"]"
     assert len(body) > MAX_EXTRA
     assert len(decode(body)) == 1200
@@ -144,7 +144,7 @@ def test_an_event_of_two_mebibytes_is_decoded():
     assert decode(b'{"a":"' + b"x" * 2 * MAX_EXTRA + b'"}') == [{"a": "x" * 2 * MAX_EXTRA}]
 
 
-def test_nesting_of_20_is_the_deepest():
+def test_nesting_is_limited_to_20_levels():
     event = normalise(raw_check(mine=nested(19)), NOW)
     assert decode_batch(msgspec.json.encode([event])) == [event]
     assert event.warnings == []
@@ -200,7 +200,7 @@ DECORATION: dict[str, tuple[dict[str, Any], str]] = {
 
 
 @pytest.mark.parametrize(("changes", "field"), DECORATION.values(), ids=DECORATION.keys())
-def test_a_check_is_not_lost_for_its_decoration(changes, field):
+def test_invalid_optional_fields_do_not_reject_a_check(changes, field):
     event = normalise(raw_check(**changes), NOW)
     assert getattr(event, "state", 2) == 2
     assert event.warnings
@@ -227,23 +227,23 @@ def test_a_check_is_not_lost_for_its_decoration(changes, field):
         {"perf_data_array": [{"metric": "a", "value": ""}]},
     ],
 )
-def test_what_is_empty_is_not_known(changes):
+def test_empty_optional_fields_produce_no_warning(changes):
     event = normalise(raw_check(**changes), NOW)
     assert event.warnings == []
     assert getattr(event, "state", None) == 2
 
 
-def test_an_id_that_is_a_number_is_its_text():
+def test_numeric_event_id_is_converted_to_text():
     event = normalise(raw_check(event_id=5), NOW)
     assert (event.event_id, event.warnings) == ("5", ["event_id: 5 is taken as a text"])
 
 
-def test_a_source_cannot_make_warnings():
+def test_client_supplied_warnings_are_ignored():
     event = normalise(raw_check(warnings=["mine"], sent_timestamp=5), NOW)
     assert (event.warnings, event.sent_timestamp, event.extra) == ([], None, {})
 
 
-def test_both_times_are_kept():
+def test_future_timestamp_is_kept_as_sent_timestamp():
     event = normalise(raw_check(timestamp=NOW + 86401), NOW)
     assert (event.timestamp, event.sent_timestamp) == (NOW, NOW + 86401)
     assert to_document(event)["sent_timestamp"] == NOW + 86401
@@ -253,7 +253,7 @@ def test_both_times_are_kept():
 @pytest.mark.parametrize(
     ("scale", "state", "kept"), [("severity", 3, 2), ("severity", 2, 1), ("nagios", 3, 3), ("canopsis4", 3, 2)]
 )
-def test_a_state_is_read_on_its_scale(scale, state, kept):
+def test_state_is_converted_using_the_state_scale(scale, state, kept):
     event = normalise(raw_check(state=state, state_scale=scale), NOW)
     assert getattr(event, "state", None) == kept
     assert event.extra == {}
@@ -261,7 +261,7 @@ def test_a_state_is_read_on_its_scale(scale, state, kept):
     assert normalise(again, NOW) == event
 
 
-def test_a_scale_without_a_state_means_nothing():
+def test_state_scale_is_ignored_on_a_perf_event():
     event = normalise(raw_check(event_type="perf", state_scale="severity"), NOW)
     assert event.extra == {"state": 2}
 
@@ -286,13 +286,13 @@ BROKEN: dict[str, tuple[bytes, Any]] = {
 
 
 @pytest.mark.parametrize(("body", "raw"), BROKEN.values(), ids=BROKEN.keys())
-def test_one_bad_byte_or_number_does_not_lose_the_others(body, raw):
+def test_invalid_byte_or_number_does_not_reject_the_batch(body, raw):
     assert decode(body) == [raw]
     assert decode(b"[" + body.removeprefix(b"\xef\xbb\xbf") + b",{}]") == [raw, {}]
     assert decode(encode(raw)) == [raw]
 
 
-def test_a_byte_that_is_not_utf_8_is_replaced_and_told():
+def test_invalid_utf8_byte_is_replaced_with_a_warning():
     (raw,) = decode(msgspec.json.encode(raw_check()).replace(b"DISK", b"D\xefSK").replace(b"srv1", b"srv\xff"))
     event = normalise(raw, NOW)
     assert (event.component, event.output) == ("srv\ufffd", "D\ufffdSK CRITICAL")
@@ -309,13 +309,13 @@ def test_a_byte_that_is_not_utf_8_is_replaced_and_told():
         (b'{"a":"\xc3\xa9" 5}', "byte 10"),
     ],
 )
-def test_the_place_of_an_error_counts_from_the_start_of_the_body(body, place):
+def test_error_offset_counts_from_the_start_of_the_body(body, place):
     with pytest.raises(InvalidEvent) as caught:
         decode(body)
     assert place in caught.value.allowed
 
 
-def test_what_is_deep_and_not_utf_8_is_refused():
+def test_deeply_nested_non_utf8_body_is_rejected():
     with pytest.raises(InvalidEvent, match="nested at most 20 deep"):
         decode(b'["\xff",' + b"[" * 100_000)
 
@@ -335,7 +335,7 @@ keys = st.sampled_from(
 
 
 @given(st.dictionaries(keys, anything, max_size=4), st.dictionaries(any_texts, anything, max_size=3))
-def test_any_values_are_taken_or_refused(known, unknown):
+def test_arbitrary_field_values_raise_only_invalid_event(known, unknown):
     raw = raw_check() | unknown | known
     try:
         event = normalise(raw, NOW)
@@ -346,7 +346,7 @@ def test_any_values_are_taken_or_refused(known, unknown):
 
 
 @given(anything)
-def test_any_object_is_taken_or_refused(raw):
+def test_arbitrary_object_raises_invalid_event(raw):
     with pytest.raises(InvalidEvent):
         normalise(raw, NOW)
 
@@ -363,7 +363,7 @@ def test_any_bytes_are_decoded_or_refused(body):
 
 
 @given(st.lists(st.sampled_from([b"{", b"}", b"[", b"]", b'"a"', b":", b",", b"1", b"null", b"\\", b'"', b"\xc3"])))
-def test_bytes_near_json_are_decoded_or_refused(parts):
+def test_json_like_bytes_are_decoded_or_rejected(parts):
     body = b"".join(parts)
     try:
         found = decode(body)
@@ -388,7 +388,7 @@ _MARKS = st.sampled_from([*"a1 ='\";,:.@~%U[]", "\u00a0", "\x85", "\udcff", "\ud
 
 
 @given(st.lists(_MARKS, max_size=30).map("".join))
-def test_bytes_that_are_not_utf8_in_measured_values_lose_no_check(text):
+def test_invalid_utf8_in_perf_data_does_not_reject_the_check(text):
     listed = [{"metric": "m" + text[:9], "value": 1, "unit": text[:4], "warn": text[:3], "type": text[:2]}]
     checked(normalise(raw_check() | {"perf_data": "x=1" + text, "perf_data_array": listed}, NOW))
 
@@ -403,7 +403,7 @@ def test_a_byte_that_is_not_utf8_in_a_unit_is_replaced():
     assert decode_batch(b"[" + msgspec.json.encode(event) + b"]") == [event]
 
 
-def test_an_action_names_the_alarm_that_its_author_saw():
+def test_action_accepts_only_a_valid_alarm_id():
     ack = {"event_type": "ack", "state": None, "outcome": "applied"}
     event = good(**ack, alarm_id="8948bfb7e507262d54ab23a125a79ec1")
     assert isinstance(event, Action)

@@ -40,7 +40,7 @@ def storable(value: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
     "name",
     ["a", "a b", "é", "日本", "a\u00a0b", "a/b%c.d", "x" * 255, "\U0001f525", "a\u200bb", "a\u202eb"],
 )
-def test_what_can_be_a_name(name):
+def test_valid_names_are_accepted(name):
     assert is_name(name)
     assert kept(CHECKS["name"], name) == (name, [])
 
@@ -72,7 +72,7 @@ def test_what_can_be_a_name(name):
         "\u0958" * 200,
     ],
 )
-def test_what_cannot_be_a_name(name):
+def test_invalid_names_are_rejected(name):
     assert not is_name(name)
     with pytest.raises(InvalidEvent) as caught:
         CHECKS["name"](name, Warnings())
@@ -94,20 +94,20 @@ def test_what_cannot_be_a_name(name):
         ("web1\u2800", "web1"),
     ],
 )
-def test_a_name_is_trimmed_and_composed(given, name):
+def test_name_is_trimmed_and_unicode_normalised(given, name):
     assert not is_name(given)
     assert kept(CHECKS["name"], given) == (name, [])
     assert kept(CHECKS["resource"], given) == (name, [])
     assert kept(CHECKS["tags"], [given]) == ([name], [])
 
 
-def test_half_of_a_pair_in_a_name_is_replaced_and_told():
+def test_lone_surrogate_in_a_name_is_replaced_with_a_warning():
     name, [warning] = kept(CHECKS["name"], "a\udce9b")
     assert name == "a\ufffdb"
     assert warning.startswith("component: 'a\\udce9b' is not UTF-8 everywhere")
 
 
-def test_a_whole_number_can_be_a_name():
+def test_integer_name_is_converted_to_text():
     name, [warning] = kept(CHECKS["name"], 80)
     assert name == "80"
     assert warning == "component: 80 is taken as a text"
@@ -136,13 +136,13 @@ def test_a_name_can_be_stored_and_shown_on_one_line(text):
         ("é\udcff", "é\ufffd"),
     ],
 )
-def test_a_label_is_mended_and_told(value, label):
+def test_invalid_label_is_repaired_with_a_warning(value, label):
     found, [warning] = kept(CHECKS["author"], value)
     assert label is None or found == label
     assert warning.startswith("author: ")
 
 
-def test_an_empty_label_is_none_and_blanks_too():
+def test_blank_label_becomes_empty_without_a_warning():
     assert kept(CHECKS["author"], "") == ("", [])
     assert kept(CHECKS["author"], " ") == ("", [])
 
@@ -158,15 +158,15 @@ def test_an_empty_label_is_none_and_blanks_too():
         ("\0" * 12, "\ufffd" * 9 + "…"),
     ],
 )
-def test_a_text_is_mended(text, expected):
+def test_text_is_truncated_and_nul_is_replaced(text, expected):
     assert kept(fields.text_check("output", 10), text) == (expected, [])
 
 
-def test_half_of_a_pair_behind_the_cut_is_cut_away():
+def test_lone_surrogate_beyond_the_length_limit_causes_no_warning():
     assert kept(fields.text_check("output", 10), "x" * 20 + "\ud800") == ("x" * 9 + "…", [])
 
 
-def test_half_of_a_pair_in_a_text_is_replaced_and_told():
+def test_lone_surrogate_in_text_is_replaced_with_a_warning():
     text, [warning] = kept(fields.text_check("output", 10), "a\udcff\ud800")
     assert text == "a\ufffd\ufffd"
     assert "is not UTF-8 everywhere" in warning
@@ -185,14 +185,14 @@ def test_half_of_a_pair_in_a_text_is_replaced_and_told():
         (10**400, "an integer of 1329 bits"),
     ],
 )
-def test_what_is_no_text_becomes_one_and_is_told(value, text):
+def test_non_string_value_is_converted_to_text_with_a_warning(value, text):
     found, [warning] = kept(fields.text_check("output", 100), value)
     assert found == text
     assert warning.startswith("output: ")
 
 
 @given(any_texts, st.integers(1, 30))
-def test_a_mended_text_fits_and_stays_so(text, limit):
+def test_text_repair_respects_the_limit_and_is_idempotent(text, limit):
     check = fields.text_check("output", limit)
     mended, warnings = kept(check, text)
     assert len(mended) <= limit
@@ -204,7 +204,7 @@ def test_a_mended_text_fits_and_stays_so(text, limit):
 
 @pytest.mark.parametrize("check", CHECKS.values(), ids=CHECKS.keys())
 @given(value=anything)
-def test_a_check_takes_or_refuses_anything(check, value):
+def test_field_validators_raise_only_invalid_event(check, value):
     try:
         found, warnings = kept(check, value)
     except InvalidEvent as error:
@@ -215,7 +215,7 @@ def test_a_check_takes_or_refuses_anything(check, value):
 
 
 @pytest.mark.parametrize("ahead", [0, 0.5, 59.5, 60])
-def test_a_clock_that_is_a_little_ahead_is_set_right_without_a_word(ahead):
+def test_small_clock_skew_is_corrected_without_a_warning(ahead):
     warnings = Warnings()
     assert fields.timestamp(NOW + ahead, NOW, warnings) == (NOW, None)
     assert warnings.texts() == []
@@ -236,7 +236,7 @@ def test_a_clock_that_is_a_little_ahead_is_set_right_without_a_word(ahead):
         (str(int(NOW) + 100), "is ahead of the server's clock"),
     ],
 )
-def test_another_time_becomes_that_of_receipt_and_both_are_kept(sent, why):
+def test_out_of_range_timestamp_is_replaced_and_the_original_is_kept(sent, why):
     warnings = Warnings()
     assert fields.timestamp(sent, NOW, warnings) == (NOW, float(sent))
     [warning] = warnings.texts()
@@ -245,7 +245,7 @@ def test_another_time_becomes_that_of_receipt_and_both_are_kept(sent, why):
 
 
 @pytest.mark.parametrize("value", [None, "", 0, "0", 0.0, -0.0])
-def test_a_time_that_is_not_known_is_that_of_receipt(value):
+def test_unset_timestamp_defaults_to_the_time_of_receipt(value):
     warnings = Warnings()
     assert fields.timestamp(value, NOW, warnings) == (NOW, None)
     assert warnings.texts() == []
@@ -267,7 +267,7 @@ def test_a_time_that_is_not_known_is_that_of_receipt(value):
         "x" * 300,
     ],
 )
-def test_what_is_no_time_becomes_that_of_receipt_and_is_told(value):
+def test_invalid_timestamp_becomes_the_time_of_receipt_with_a_warning(value):
     warnings = Warnings()
     assert fields.timestamp(value, NOW, warnings) == (NOW, None)
     [warning] = warnings.texts()
@@ -275,14 +275,14 @@ def test_what_is_no_time_becomes_that_of_receipt_and_is_told(value):
 
 
 @given(anything)
-def test_any_time_is_taken(value):
+def test_any_timestamp_value_yields_a_time_in_range(value):
     seconds, sent = fields.timestamp(value, NOW, Warnings())
     assert fields.EARLIEST <= seconds <= NOW
     assert sent is None or seconds == NOW
 
 
 @given(st.floats(fields.EARLIEST, NOW))
-def test_a_time_in_between_is_kept_to_the_last_digit(value):
+def test_valid_timestamp_keeps_its_precision(value):
     assert fields.timestamp(value, NOW, Warnings()) == (value, None)
 
 
@@ -296,13 +296,13 @@ def test_a_time_in_between_is_kept_to_the_last_digit(value):
         ("critical,critical,ok,ok", [2, 2, 0, 0]),
     ],
 )
-def test_a_scale_says_what_states_mean(scale, states):
+def test_state_scale_maps_each_state(scale, states):
     assert fields.is_scale(scale)
     assert [fields.rescaled(state, scale) for state in range(4)] == states
 
 
 @pytest.mark.parametrize("scale", ["", "icinga", "ok,warning,critical", "ok,ok,ok,ok,ok", "a,b,c,d", 5, [], "x" * 300])
-def test_what_is_no_scale_is_refused(scale):
+def test_invalid_state_scale_is_rejected(scale):
     with pytest.raises(InvalidEvent) as caught:
         fields.rescaled(2, scale)
     assert caught.value.field == "state_scale"
@@ -318,7 +318,7 @@ def test_keys_are_kept_as_they_came(key):
 @pytest.mark.parametrize(
     ("key", "name"), [("a\0b", "a\ufffdb"), ("a\n", "a\ufffd"), ("\ud800", "\ufffd"), ("é\x85", "é\ufffd")]
 )
-def test_a_key_that_cannot_be_stored_is_mended_and_told(key, name):
+def test_unstorable_key_is_repaired_with_a_warning(key, name):
     found, warnings = storable({"mine": {key: 1}, key: 2})
     assert found == {"mine": {name: 1}, name: 2}
     assert [warning.partition(":")[0] for warning in warnings] == ["mine", "extra"]
@@ -336,21 +336,21 @@ def test_a_key_that_cannot_be_stored_is_mended_and_told(key, name):
         ([1, b"a", {"x": b"a"}], [1, {}], "mine[1]"),
     ],
 )
-def test_a_value_that_cannot_be_stored_is_mended_and_told(value, expected, path):
+def test_unstorable_value_is_repaired_with_a_warning(value, expected, path):
     found, warnings = storable({"mine": value, "other": 1})
     assert found == {"mine": expected, "other": 1}
     assert warnings[0].startswith(f"{path}: ")
 
 
 @given(anything)
-def test_extra_is_kept_as_far_as_it_goes(value):
+def test_extra_fields_are_changed_only_with_a_warning(value):
     given = {"mine": value}
     found, warnings = storable(given)
     assert (found is given) == (warnings == [])
     assert storable(found) == (found, [])
 
 
-def test_what_is_too_heavy_is_left_out_the_heaviest_first():
+def test_oversized_extra_fields_are_dropped_largest_first():
     fits = {"mine": [1] * 100_000}
     assert storable(fits) == (fits, [])
     found, [warning] = storable({"small": 1, "mine": [1] * 200_000, "other": "x"})
@@ -368,11 +368,11 @@ def test_warnings_are_bounded():
     assert warnings.texts()[-1] == "and 5 more"
 
 
-def test_what_is_missing_is_shown_as_nothing():
+def test_missing_value_is_displayed_as_the_word_nothing():
     assert repr(fields.MISSING) == "nothing"
 
 
-def test_an_end_of_an_alert_that_is_no_time_is_left_out_and_named():
+def test_invalid_alert_end_is_dropped_with_a_warning():
     warnings = Warnings()
     assert fields.alert_ends("soon", warnings) is None
     assert "alert_ends" in warnings.texts()[0]

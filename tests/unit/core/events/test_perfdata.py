@@ -101,11 +101,11 @@ def simple(items: list[PerfData]) -> list[tuple[str, float]]:
         ("a=1c", [PerfData("a", 1, "c")]),
     ],
 )
-def test_what_the_grammar_takes(text, expected):
+def test_valid_perf_data_is_parsed(text, expected):
     assert parse(text) == expected
 
 
-def test_items_joined_by_commas_come_apart():
+def test_comma_separated_items_are_split():
     text = (
         "/=2643MB;5948;5958;0;5968,/boot=68MB;88;93;0;98,"
         "/home=69357MB;253404;253409;0;253414,/var/log=818MB;970;975;0;980"
@@ -146,7 +146,7 @@ def test_items_joined_by_commas_come_apart():
         "a=1\0",
     ],
 )
-def test_what_cannot_be_read_is_named_and_what_stands_around_is_kept(text):
+def test_unparsable_item_is_reported_and_its_neighbours_are_kept(text):
     items, warnings = read(text)
     assert items == []
     [warning] = warnings
@@ -196,13 +196,13 @@ def test_good_values_survive_beside_bad_ones(text, expected, told):
         ("a=1;0:,5;3", PerfData("a", 1, None, None, "3"), "perf_data a warn: '0:,5'"),
     ],
 )
-def test_a_bad_threshold_does_not_cost_its_value(text, expected, told):
+def test_value_is_kept_when_its_threshold_is_invalid(text, expected, told):
     items, [warning] = read(f"{text} b=2")
     assert items == [expected, PerfData("b", 2)]
     assert warning.startswith(told)
 
 
-def test_labels_with_blanks_and_without_quotes():
+def test_unquoted_label_with_spaces_is_accepted_with_a_warning():
     items, warnings = read("d:\\ Used=75.4Gb;90;95 Memory usage=1973Mb 'C: x'=1")
     assert items == [
         PerfData("d:\\ Used", 75.4, "Gb", "90", "95"),
@@ -221,13 +221,13 @@ def test_a_label_may_begin_with_a_number():
 
 
 @pytest.mark.parametrize("words", ["x " * 200, "\u3164 " + "x" * 255 + " ", "5 ", '"a" '])
-def test_words_that_cannot_be_of_the_label_are_left_out(words):
+def test_junk_before_a_label_is_dropped_with_a_warning(words):
     items, warnings = read(f"{words}a=1")
     assert simple(items) == [("a", 1)]
     assert len(warnings) == 1
 
 
-def test_words_that_cannot_be_seen_are_of_no_label():
+def test_invisible_characters_do_not_form_a_label():
     items, _ = read("\u3164 =1 b=2")
     assert simple(items) == [("b", 2)]
     items, warnings = read("a\x01 b=2")
@@ -251,20 +251,20 @@ def test_words_that_cannot_be_seen_are_of_no_label():
         "a=UNKNOWN",
     ],
 )
-def test_a_number_that_is_not_clear_is_told_and_never_stored_wrong(text):
+def test_ambiguous_number_is_dropped_with_a_warning(text):
     items, [warning] = read(f"{text} b=2")
     assert simple(items) == [("b", 2)]
     assert "is left out" in warning
 
 
 @pytest.mark.parametrize("value", [None, 5, b"a=1", ["a=1"], {}])
-def test_perf_data_is_a_text(value):
+def test_non_string_perf_data_is_dropped_with_a_warning(value):
     items, [warning] = read(value)
     assert items == []
     assert warning.startswith("perf_data: ")
 
 
-def test_an_endless_text_is_read_up_to_a_limit():
+def test_oversized_perf_data_is_read_up_to_the_limit():
     items, warnings = read(f"{'x' * MAX_TEXT} a=1")
     assert items == []
     assert "are too many" in warnings[0]
@@ -272,7 +272,7 @@ def test_an_endless_text_is_read_up_to_a_limit():
     assert simple(items) == [("a", 1)]
 
 
-def test_a_switch_of_many_ports_keeps_all_its_values():
+def test_values_are_kept_up_to_the_item_limit():
     text = " ".join(f"port{number}=1" for number in range(MAX_ITEMS))
     assert len(parse(text)) == MAX_ITEMS == 4096
     items, [warning] = read(f"{text} one=1 two=x")
@@ -305,7 +305,7 @@ def test_the_warning_names_the_value():
         "1,aaaaaaaa" * 6_000,
     ],
 )
-def test_no_text_takes_long(text):
+def test_pathological_input_is_parsed_without_backtracking(text):
     """The grammar must not go back and forth: 60,000 characters would take for ever."""
     _, warnings = read(text)
     assert warnings or text.startswith("a=1")
@@ -313,14 +313,14 @@ def test_no_text_takes_long(text):
 
 
 @given(any_texts)
-def test_any_text_is_read(text):
+def test_arbitrary_text_never_raises(text):
     items, warnings = read(text)
     assert all(item.metric for item in items)
     assert all(warning.encode() for warning in warnings)
 
 
 @given(st.text(alphabet="ab'\"=;:@~U0159.,eE-+%[] \t\u00a0", max_size=30))
-def test_texts_near_the_grammar_are_read(text):
+def test_items_parsed_from_malformed_text_round_trip(text):
     items, _ = read(text)
     assert parse(written(items)) == items
 
@@ -358,7 +358,7 @@ perf_items = st.builds(
 
 
 @given(st.lists(perf_items, max_size=5))
-def test_what_is_formatted_is_parsed_back(items):
+def test_formatted_items_round_trip(items):
     assert parse(written(items)) == items
 
 
@@ -381,13 +381,13 @@ def test_a_number_reads_back_as_itself(value):
         ("1,5", [2], [1.5]),
     ],
 )
-def test_when_a_range_alerts(text, alerts, quiet):
+def test_threshold_range_alerts_on_the_expected_values(text, alerts, quiet):
     threshold = Range.parse(text)
     assert all(threshold.alerts(value) for value in alerts)
     assert not any(threshold.alerts(value) for value in quiet)
 
 
-def test_the_parts_of_a_range():
+def test_range_is_parsed_into_bounds_and_inversion():
     assert Range.parse("10:20") == Range(10, 20)
     assert Range.parse("@~:20") == Range(float("-inf"), 20, inside=True)
     assert Range.parse("10:") == Range(10, float("inf"))
@@ -396,7 +396,7 @@ def test_the_parts_of_a_range():
 
 
 @pytest.mark.parametrize("text", ["", "@", "x", "20:10", "1:2:3", "~", "@~", "10 :20", "1e999:5"])
-def test_ranges_that_are_none(text):
+def test_invalid_range_is_rejected(text):
     with pytest.raises(InvalidEvent) as caught:
         Range.parse(text, "warn")
     assert caught.value.field == "warn"
@@ -418,7 +418,7 @@ def test_ranges_that_are_none(text):
         ({"metric": "a", "value": 5, "warn": "1,5", "crit": 2.5}, PerfData("a", 5.0, None, "1.5", "2.5")),
     ],
 )
-def test_an_item_of_the_array(raw, expected):
+def test_array_item_is_converted_to_perf_data(raw, expected):
     assert items_of([raw]) == [expected]
 
 
@@ -430,11 +430,11 @@ def test_items_whose_value_is_null_are_left_out():
     ("value", "expected"),
     [("42.5", 42.5), (" -1e3 ", -1000), ("5,5", 5.5)],
 )
-def test_a_number_as_a_text_is_taken(value, expected):
+def test_numeric_string_is_accepted_as_a_value(value, expected):
     assert items_of([{"metric": "a", "value": value, "min": value}]) == [PerfData("a", expected, min=expected)]
 
 
-def test_an_empty_value_is_not_known():
+def test_item_with_an_empty_value_is_skipped():
     assert items_of([{"metric": "a", "value": ""}, {"metric": "b", "value": 0}]) == [PerfData("b", 0)]
 
 
@@ -487,7 +487,7 @@ def test_an_item_that_cannot_be_read_is_named_and_the_others_are_kept(value, fie
         ({"type": []}, "type"),
     ],
 )
-def test_a_bad_part_of_an_item_does_not_cost_its_value(part, field):
+def test_value_is_kept_when_another_item_field_is_invalid(part, field):
     items, [warning] = read_array([{"metric": "a", "value": 1, "max": 9} | part])
     assert simple(items) == [("a", 1)]
     assert warning.startswith(f"perf_data_array[0].{field}: ")
@@ -499,7 +499,7 @@ def test_a_metric_is_trimmed_and_a_number_becomes_its_text():
     assert items == [PerfData("80", 2)]
 
 
-def test_more_than_the_most_values_of_an_array_are_told():
+def test_oversized_array_is_truncated_with_a_warning():
     items, [warning] = read_array([{"metric": f"m{n}", "value": 1} for n in range(MAX_ITEMS + 1)])
     assert len(items) == MAX_ITEMS
     assert "4097 values" in warning
@@ -511,7 +511,7 @@ near_items = st.dictionaries(
 
 
 @given(anything | st.lists(near_items, max_size=3))
-def test_any_array_is_read(value):
+def test_items_read_from_an_arbitrary_array_round_trip(value):
     items, _ = read_array(value)
     assert parse(written(items)) == [PerfData(*_without_type(item)) for item in items]
 

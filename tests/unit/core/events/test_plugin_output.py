@@ -30,7 +30,7 @@ from tests.support.core_samples import texts
         ("\n\nOK", "OK", "", ""),
     ],
 )
-def test_the_parts_of_an_output(text, output, long_output, perf_data):
+def test_output_is_split_into_summary_long_output_and_perf_data(text, output, long_output, perf_data):
     assert parse_output(text) == PluginOutput(output, long_output, perf_data)
 
 
@@ -44,7 +44,7 @@ def test_the_perf_data_of_all_lines_is_one_string_that_can_be_parsed():
 
 
 @given(texts)
-def test_every_text_has_parts(text):
+def test_summary_and_perf_data_are_always_single_lines(text):
     parts = parse_output(text)
     assert "\n" not in parts.output
     assert "\n" not in parts.perf_data

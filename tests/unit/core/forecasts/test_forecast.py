@@ -18,17 +18,17 @@ from canopsis.core.forecasts.trend import DAY
         (Limit("certificate", "a.pem", 0), "critical", "the certificate a.pem has expired"),
     ],
 )
-def test_state_and_words(limit, state, what):
+def test_time_left_determines_the_state_and_message(limit, state, what):
     found = forecast.build_forecast("h1", limit)
     assert (found.state, found.what) == (state, what)
     assert not found.problem().is_fault
 
 
-def test_a_report_ages():
+def test_time_left_decreases_with_the_age_of_the_report():
     assert [forecast.build_forecast("h1", Limit("memory", "", 100), age).left for age in (40, 400)] == [60, 0]
 
 
-def test_the_soonest_comes_first_and_the_queues_once():
+def test_forecasts_are_sorted_by_urgency_with_one_entry_for_the_queues():
     told = [("h1", Limit("memory")), ("h2", Limit("memory")), ("h1", Limit("queue")), ("h2", Limit("queue", "", 5))]
     found = forecast.soonest_first(forecast.build_forecast(*each) for each in told)
     assert [(each.problem().where, each.left) for each in found] == [

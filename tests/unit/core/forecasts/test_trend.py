@@ -24,16 +24,16 @@ def warned(story, days):
 
 
 @pytest.mark.parametrize("age", [4, 8, 20])
-def test_steady_growth_is_foreseen(age):
+def test_steady_growth_predicts_the_time_left(age):
     assert told(lambda hour: (age + 9) * 24 - hour - 1, age * 24)[-1] == pytest.approx(9)
 
 
-def test_growth_under_a_nightly_sawtooth_ends_at_its_peak():
+def test_forecast_accounts_for_nightly_peaks():
     found = told(lambda hour: 30 * 24 + 200 - hour - (200 if hour % 24 == 3 else 0), 21 * 24)
     assert all(8.5 <= left <= 11 for left in found[-24:])
 
 
-def test_growth_under_noise():
+def test_forecast_tolerates_noise():
     noise = random.Random(1)
     assert told(lambda hour: 29 * 24 - hour + noise.uniform(-3, 3), 20 * 24)[-1] == pytest.approx(9, abs=1.5)
 
@@ -51,15 +51,15 @@ def test_growth_under_noise():
         pytest.param(lambda hour: max(1000 - 50 * hour, 100), id="a young site fills its caches"),
     ],
 )
-def test_what_is_no_trend(story):
+def test_usage_without_sustained_growth_gives_no_warning(story):
     assert warned(story, 30) == []
 
 
-def test_a_weekly_sawtooth_is_known_after_eleven_days():
+def test_weekly_cycle_gives_no_warning_after_eleven_days_of_history():
     assert [hour for hour in warned(lambda hour: 200 - hour % 168, 40) if hour >= trend.HISTORY_HOURS] == []
 
 
-def test_a_nightly_job_counts_with_what_it_leaves():
+def test_growth_from_a_nightly_job_is_averaged_over_the_day():
     found = told(lambda hour: 4000 - 100 * (hour // 24) - 25 * min(hour % 24, 4), 20 * 24)
     assert all(19 <= left <= 22 for left in found[-24:])
 
@@ -78,20 +78,20 @@ def test_the_warning_ends_when_retention_sets_in():
     assert 20 * 24 <= warned(lambda hour: 600 - min(hour, 20 * 24), 30)[-1] <= 22 * 24
 
 
-def test_the_warning_ends_when_room_is_made():
+def test_warning_ends_when_space_is_freed():
     assert warned(lambda hour: 600 - hour + (1000 if hour >= 480 else 0), 30)[-1] == 479
 
 
-def test_the_warning_is_back_in_two_days_if_that_was_too_little():
+def test_warning_returns_in_two_days_if_too_little_space_was_freed():
     found = warned(lambda hour: 600 - hour + (100 if hour >= 480 else 0), 22)
     assert found[-2:] == [479, 527]
 
 
-def test_what_has_run_out_stays_so_but_not_on_the_first_day():
+def test_exhausted_resource_is_reported_after_the_first_day():
     assert told(lambda _hour: -1, 26) == [None] * 24 + [0, 0]
 
 
-def test_hours_without_a_measurement():
+def test_stale_or_empty_history_gives_no_forecast():
     past = [float(216 + hour) for hour in range(trend.HISTORY_HOURS)]
     assert trend.seconds_left(trend.add_measurement(past, 8, 208.0)) / DAY == pytest.approx(9, abs=0.5)
     assert trend.seconds_left(trend.add_measurement(past, 10**9, 1.0)) is None
@@ -99,5 +99,5 @@ def test_hours_without_a_measurement():
     assert trend.seconds_left([]) is None
 
 
-def test_an_hour_keeps_its_least_room():
+def test_each_hour_records_its_lowest_headroom():
     assert trend.add_measurement(trend.add_measurement(trend.add_measurement([], 0, 5), 0, 3), 0, 4) == [3]

@@ -86,7 +86,7 @@ def storm(*order: str) -> Room:
 
 
 @pytest.mark.parametrize("order", [("sw", "web", "web/http", "db/sql"), ("web/http", "db/sql", "web", "sw")])
-def test_all_behind_a_dead_switch_is_one_group_in_any_order(order):
+def test_alarms_behind_a_failed_switch_form_one_group_in_any_order(order):
     room = storm(*order)
     assert room.groups() == {"sw": ["db/sql", "web", "web/http"]}
     assert [room.why(name) for name in ("web", "web/http")] == [("parent", "sw"), ("host", "web")]
@@ -102,7 +102,7 @@ def test_a_change_concerns_only_its_own_group():
     assert room.changed == {"web/ssh", "sw"}
 
 
-def test_a_problem_from_before_the_cause_stays_a_line_until_it_changes():
+def test_alarm_older_than_the_cause_stays_ungrouped_until_it_changes():
     room = Room()
     room.say("web/disk", 1, parents=["sw"])
     room.wait(301)
@@ -126,7 +126,7 @@ def test_a_host_that_is_not_down_is_no_cause(fields):
     assert room.groups() == {"web": ["web/http"]}
 
 
-def test_a_host_needs_one_parent_and_a_service_each_of_its_own():
+def test_host_follows_when_all_parents_fail_and_service_when_any_dependency_fails():
     room = Room()
     room.say("web/disk", parents=["a", "b"])
     room.say("web/shop", parents=["db", "a", "b"], needs=["db"])
@@ -161,7 +161,7 @@ def test_an_ok_check_counts_until_the_parent_fails_again():
     assert room.groups() == {"sw": ["db/sql"]}
 
 
-def test_an_ok_host_still_follows_what_its_service_needs():
+def test_service_on_an_ok_host_still_follows_its_failed_dependency():
     room = storm("sw", "db")
     room.say("web/shop", parents=["db", "sw"], needs=["db"])
     room.set_ok_hosts(web=room.now + 1)
@@ -178,7 +178,7 @@ def test_a_host_that_recovers_before_its_parent_gives_its_services_time_to_recov
     assert room.groups() == {}
 
 
-def test_a_storm_stays_one_line_while_it_ends_and_what_burns_on_comes_out():
+def test_group_persists_during_recovery_then_releases_active_followers():
     room = storm()
     room.wait(100)
     room.say("sw", 0)
@@ -197,14 +197,14 @@ def test_a_storm_stays_one_line_while_it_ends_and_what_burns_on_comes_out():
     assert room.groups() == {}
 
 
-def test_the_end_of_a_cause_uncovers_the_causes_behind_it():
+def test_resolving_a_cause_regroups_followers_under_intermediate_causes():
     room = storm()
     room.say("sw", 0)
     room.resolve("sw")
     assert room.groups() == {"web": ["web/http"]}
 
 
-def test_a_cause_that_is_ok_and_stays_open_lets_go_after_ten_minutes():
+def test_recovered_cause_releases_its_followers_after_ten_minutes():
     room = storm()
     room.say("sw", 0)
     room.wait(RECOVERY_GRACE - 1)
@@ -261,7 +261,7 @@ def test_a_rule_counts_only_while_it_is_in_force():
     assert room.groups() == {}
 
 
-def test_two_bursts_of_one_poller_are_two_groups_and_too_few_are_none():
+def test_separate_bursts_form_separate_groups_above_a_minimum_size():
     room = Room(POLLER)
     room.say("lone/x")
     room.wait(61)
@@ -280,7 +280,7 @@ def test_two_bursts_of_one_poller_are_two_groups_and_too_few_are_none():
     assert room.why("a/x") == ("field", "poller")
 
 
-def test_a_burst_stays_while_it_ends_and_takes_nothing_new_in():
+def test_recovering_burst_keeps_its_members_and_accepts_no_new_ones():
     room = Room(POLLER)
     for name in "abcd":
         room.say(f"{name}/x")
@@ -292,7 +292,7 @@ def test_a_burst_stays_while_it_ends_and_takes_nothing_new_in():
     assert room.groups() == {"a/x": ["b/x", "c/x"]}
 
 
-def test_what_only_began_with_a_storm_does_not_follow_it_behind_the_switch():
+def test_unrelated_burst_member_is_not_regrouped_under_the_switch():
     room = Room(POLLER)
     for name in "abc":
         room.say(f"{name}/x", parents=["sw"])
@@ -302,14 +302,14 @@ def test_what_only_began_with_a_storm_does_not_follow_it_behind_the_switch():
     assert room.groups() == {"sw": ["a/x", "b/x", "c/x"]}
 
 
-def test_alarms_share_any_of_their_tags():
+def test_alarms_are_grouped_on_any_shared_tag():
     room = Room(POLLER | {"same": ["tags"], "at_least": 2})
     for name, tags in (("a/x", ["red"]), ("b/x", ["big", "red"]), ("c/x", ["blue"]), ("d/x", [])):
         room.say(name, tags=tags)
     assert room.groups() == {"a/x": ["b/x"]}
 
 
-def test_an_operator_takes_one_out_and_names_another_cause():
+def test_operator_can_ungroup_an_alarm_or_choose_its_cause():
     room = storm()
     room.place("db/sql", "")
     assert room.groups() == {"sw": ["web", "web/http"]}
@@ -322,7 +322,7 @@ def test_an_operator_takes_one_out_and_names_another_cause():
 
 
 @pytest.mark.parametrize("seed", range(30))
-def test_whatever_happens_each_burning_alarm_is_a_line_or_counted_on_one(seed):
+def test_every_active_alarm_is_listed_or_counted_in_a_group(seed):
     chance = random.Random(seed)
     room = Room(DATABASE, POLLER | {"same": ["tags"]}, POLLER | {"id": "second", "at_least": 4})
     hosts = [f"h{number}" for number in range(6)]
@@ -357,7 +357,7 @@ def check_the_lines(room: Room):
     assert {name for name in room.causes.standing if room.followers(name)} == groups.keys() & room.alarms.keys()
 
 
-def test_what_is_read_again_has_the_same_groups():
+def test_groups_are_the_same_after_a_reload():
     room = storm()
     room.say("sw", 0)
     room.say("web", 0)
@@ -375,13 +375,13 @@ def test_what_is_read_again_has_the_same_groups():
         ({"by": "field", "within": "soon"}, "within"),
     ],
 )
-def test_a_rule_that_cannot_work_is_refused(fields, field):
+def test_invalid_grouping_rule_is_rejected(fields, field):
     with pytest.raises(InvalidRule) as refused:
         KIND.demand_good(parse(GroupingRule, {"id": "r", "pattern": ALL} | fields))
     assert refused.value.field.startswith(field)
 
 
-def test_the_end_of_an_alarm_that_was_never_known_changes_nothing():
+def test_removing_an_unknown_alarm_changes_nothing():
     room = Room()
     room.say("web"), room.say("web/disk")
     room.causes.remove("db")

@@ -18,7 +18,7 @@ def last_change(*events: Event) -> Change:
     return change
 
 
-def test_the_alert_of_a_new_alarm():
+def test_alert_of_a_new_alarm_has_its_fields_and_steps():
     event = check(2, 0, "e1", "too hot", tags=["fan"])
     change = last_change(event)
     assert alert_body(change, event) == published_fields(change.alarm) | {
@@ -57,7 +57,7 @@ def test_the_alert_of_a_new_alarm():
     }
 
 
-def test_an_alert_tells_the_steps_of_its_event_alone():
+def test_alert_contains_only_the_steps_of_its_event():
     events = [check(2, 0, "e1"), act(Ack, 5, "a1", output="on it")]
     body = alert_body(last_change(*events), events[-1])
     assert (body["kind"], body["event_type"]) == ("changed", "ack")
@@ -65,7 +65,7 @@ def test_an_alert_tells_the_steps_of_its_event_alone():
     assert body["ack"] == {"author": "ann", "message": "on it", "t": NOW + 5}
 
 
-def test_a_repeat_is_told_as_it_was_the_first_time():
+def test_redelivered_event_produces_the_same_alert():
     event = check(2, 0, "e1", "too hot")
     first = last_change(event)
     again = apply(event, first.alarm, RULES)
@@ -74,7 +74,7 @@ def test_a_repeat_is_told_as_it_was_the_first_time():
     assert alert_body(again, event) == alert_body(first, event)
 
 
-def test_a_repeat_has_the_state_that_its_event_made_and_not_a_later_one():
+def test_redelivered_event_reports_its_original_state():
     events = [check(1, 0, "e1", "warm"), check(2, 1, "e2", "hot"), check(0, 2, "e3", "fine")]
     for alarm in (alarm_after(*events[:2]), alarm_after(*events)):
         again = apply(events[0], alarm, RULES)
@@ -83,7 +83,7 @@ def test_a_repeat_has_the_state_that_its_event_made_and_not_a_later_one():
         assert (body["state"], body["status"], body["output"]) == (1, 1, "warm")
 
 
-def test_a_repeat_of_a_later_event_is_told_as_it_was():
+def test_redelivered_event_reports_its_original_kind_and_steps():
     events = [check(2, 0, "e1"), check(0, 1, "e2"), act(Resolve, 100, "r1")]
     alarm = alarm_after(*events)
     for event, kind in zip(events, ["opened", "changed", "resolved"], strict=True):
@@ -94,7 +94,7 @@ def test_a_repeat_of_a_later_event_is_told_as_it_was():
         assert {step["e"] for step in body["steps"]} == {event.event_id}
 
 
-def test_a_resolved_alarm_says_when():
+def test_resolved_alert_has_the_resolution_time():
     event = act(Resolve, 100, "r1")
     body = alert_body(last_change(check(2, 0, "e1"), check(0, 1, "e2"), event), event)
     assert (body["kind"], body["open"], body["resolved"]) == ("resolved", False, NOW + 100)
@@ -106,7 +106,7 @@ def test_an_alert_is_json():
     assert msgspec.json.decode(msgspec.json.encode(body)) == body
 
 
-def test_the_routing_key_says_who_did_what_to_whom():
+def test_routing_key_has_connector_event_type_and_entity():
     event = check(2, 0, "e1")
     change = last_change(event)
     assert alert_routing_key(change, event) == "nagios.nag1.check.component.srv1"

@@ -95,46 +95,46 @@ class Life:
         ("A22", {}, [1, 2, 3], 2, 1),
     ],
 )
-def test_the_status_cases_of_2015(case, changes, states, apart, status):
+def test_statuses_match_the_2015_specification(case, changes, states, apart, status):
     assert Life(flaps=OF_2015 | changes).checks(*states, apart=apart).status == status, case
 
 
 @pytest.mark.parametrize(("states", "status"), [((2, 0), 0), ((0, 2, 0, 2), 1)])
-def test_and_a08_the_mark_stealthy_ends(states, status):
+def test_stealthy_status_expires(states, status):
     assert Life(flaps=OF_2015 | {"shown_for": 2}).checks(*states, apart=1).wait(2).status == status
 
 
-def test_a_problem_long_after_a_short_one_is_an_ordinary_one():
+def test_problem_long_after_a_stealthy_one_is_ongoing():
     life = Life(flaps=OF_2015)
     assert [life.checks(state, apart=apart).status for state, apart in ((2, 1), (0, 1), (2, 1000))] == [1, 2, 1]
 
 
-def test_a_cancelled_alarm_stays_so_where_2015_let_an_ok_end_that():
+def test_ok_check_does_not_undo_a_cancel_under_the_2015_rules():
     life = Life(flaps=OF_2015).checks(2).do(Cancel)
     assert [life.checks(state).status for state in (1, 0)] == [4, 4]
 
 
 @pytest.mark.parametrize(("last", "status", "words"), [(1, 1, "statedec"), (0, 0, "statedec statusdec")])
-def test_flapping_ends_after_a_calm_and_is_told_once(last, status, words):
+def test_flapping_is_announced_once_and_ends_after_a_stable_period(last, status, words):
     life = Life(flaps={"changes": 2}).checks(2, 0, 2, 0, last).wait(3597)
     assert (life.status, life.alarm.open, life.heard[2:]) == (3, True, ["stateinc statusinc flapping"])
     life.wait(3)
     assert (life.status, life.heard[3:]) == (status, [words])
 
 
-def test_case_25_changes_in_one_direction_count_once():
+def test_changes_in_one_direction_count_once_towards_flapping():
     life = Life(flaps={"changes": 2, "within": 2}).checks(1, 2, 3, 2, 3, apart=0.1)
     moves = [("stateinc", 1), ("statusinc", 1), ("stateinc", 2), ("stateinc", 3), ("statedec", 2), ("stateinc", 3)]
     assert steps_of(life.alarm) == [*moves, ("statusinc", 3), ("flapping", 3)]
     assert steps_of(life.wait(2.1).alarm)[8:] == [("statusdec", 1)]
 
 
-def test_the_word_about_flapping_waits_for_a_bad_state_and_an_ack_is_still_told():
+def test_flapping_is_announced_on_a_failing_state_and_does_not_suppress_acks():
     life = Life(flaps={"changes": 3}).checks(2, 0, 2, 0, 2, 0, 2).do(Ack).do(ChangeState, state=1)
     assert life.heard[3:] == ["statedec statusinc", "stateinc flapping", "ack", "changestate"]
 
 
-def test_a_mark_that_is_over_gives_way_in_one_step():
+def test_expired_stealthy_status_is_replaced_in_one_step():
     life = Life(flaps=OF_2015).checks(2, 0)
     life.t += 400
     life.apply(check(2, life.t, ""))
@@ -151,25 +151,25 @@ def test_a_mark_that_is_over_gives_way_in_one_step():
         ([window(-86_500, -86_000, rrule="FREQ=DAILY")], False),
     ],
 )
-def test_case_58_a_new_alarm_is_told_unless_a_window_covers_it_and_then_at_its_end(windows, is_active):
+def test_alarm_opened_in_maintenance_is_announced_when_the_window_ends(windows, is_active):
     life = Life(windows).checks(2)
     assert bool(life.heard) == is_active
     assert life.wait(600).heard == ["opened stateinc statusinc" if is_active else "pbhleave opened stateinc statusinc"]
 
 
-def test_case_58_a_snooze_puts_off_the_first_word():
+def test_snooze_delays_the_first_announcement():
     life = Life([window(0, 600)]).checks(2).do(Snooze, duration=3600).wait(600)
     assert life.heard == []
     assert life.wait(3000).heard == ["unsnooze opened stateinc statusinc"]
 
 
-def test_a_known_alarm_in_a_window_says_only_the_difference_afterwards():
+def test_only_the_net_state_change_is_announced_after_maintenance():
     life = Life([window(10, 600)]).checks(1).wait(10).do(Wake).checks(0, 3, 2).do(Ack).wait(600)
     assert life.heard[1:] == ["pbhenter", "pbhleave stateinc"]
     assert [step.type for step in life.alarm.steps if step.muted].count("stateinc") == 1
 
 
-def test_whoever_heard_of_an_alarm_hears_of_its_end_in_a_window():
+def test_resolution_in_maintenance_is_announced_only_for_an_announced_alarm():
     life = Life([window(10, 600)]).checks(2).wait(10).checks(0).wait(60)
     assert life.heard[1:] == ["pbhenter", "statedec statusdec resolve"]
     assert Life([window(0, 600)]).checks(2, 0).wait(60).heard == []
@@ -197,7 +197,7 @@ def test_an_alarm_gives_up_facts_that_its_entity_lost():
     assert (life.do(Wake).alarm.tags, life.alarm.infos) == ([], {})
 
 
-def test_silence_is_a_new_problem_and_never_makes_an_alarm_better():
+def test_no_events_timeout_is_a_new_problem_and_never_lowers_the_state():
     life = Life().checks(2).do(Ack).do(Cancel).do(NoEvents, state=1).do(NoEvents, state=1)
     assert (life.alarm.state, life.status, life.alarm.ack, life.alarm.cancel) == (2, 5, None, None)
     assert life.heard[3:] == ["statusinc ackremove uncancel noevents"]
@@ -205,13 +205,13 @@ def test_silence_is_a_new_problem_and_never_makes_an_alarm_better():
     assert Life().do(NoEvents, state=0).alarm is None
 
 
-def test_silence_opens_an_alarm_that_has_had_no_event():
+def test_no_events_timeout_opens_an_alarm_with_zero_events():
     life = Life().do(NoEvents, state=2, since=NOW - 600)
     assert (life.alarm.state, life.status, life.alarm.last_event, life.alarm.events_count) == (2, 5, NOW - 600, 0)
     assert life.do(NoEvents, state=0).alarm.state == 0
 
 
-def test_a_status_that_a_new_mark_brings_back_has_no_step():
+def test_renewed_stealthy_status_adds_no_status_step():
     life = Life(flaps=OF_2015).checks(2)
     life.alarm = msgspec.structs.replace(life.alarm, status=2)
     before = len(life.alarm.steps)
@@ -225,13 +225,13 @@ def test_a_heartbeat_is_a_service_of_its_host():
     assert beat.entity_id == "resource:db1/backup"
 
 
-def test_alerts_that_expire_during_a_silence_do_not_end_it():
+def test_expiring_alert_does_not_clear_the_no_events_status():
     life = Life().apply(check(1, 0, "", alert_fingerprint="f", alert_ends=NOW + 100)).do(NoEvents, state=2).wait(100)
     assert (life.alarm.state, life.status) == (2, 5)
     assert life.do(NoEvents, state=0).alarm.state == 0
 
 
-def test_rules_that_cannot_work_are_refused():
+def test_invalid_delay_silence_and_heartbeat_rules_are_rejected():
     assert [each.field for each in build_rule_set(delay_rule.KIND, [ALL], {}).refused] == ["problem_delay"]
     refused = build_rule_set(
         silence_rule.KIND, [ALL | {"after": "0s"}, {"id": "e", "pattern": {}, "after": "never"}], {}

@@ -48,17 +48,17 @@ def test_the_status_follows_from_state_and_cancel(state, cancelled, expected):
 
 
 @pytest.mark.parametrize("event", [check(0, 0, "e1"), *(act(kind, 0, "e1") for kind in (Log, Perf))])
-def test_without_an_alarm_what_is_quiet_does_nothing(event):
+def test_ok_log_and_perf_events_open_no_alarm(event):
     assert apply(event, None, RULES) is None
 
 
 @pytest.mark.parametrize("kind", [Ack, AckRemove, Cancel, Uncancel, Comment, Resolve])
-def test_without_an_alarm_operators_do_nothing(kind):
+def test_action_without_an_alarm_has_no_effect(kind):
     assert apply(act(kind, 0, "e1", output="x"), None, RULES) is None
 
 
 @pytest.mark.parametrize("kind", [Log, Perf])
-def test_measures_and_lines_do_nothing_to_an_alarm(kind):
+def test_log_and_perf_events_do_not_change_an_alarm(kind):
     assert apply(act(kind, 1, "e2"), alarm_after(check(2, 0, "e1")), RULES) is None
 
 
@@ -103,7 +103,7 @@ def test_the_id_of_an_alarm_is_the_same_when_its_event_comes_again():
     assert len(alarm_id("component:srv1", "e1")) == 32
 
 
-def test_ids_of_entity_and_event_do_not_run_together():
+def test_alarm_id_keeps_entity_and_event_ids_separate():
     assert alarm_id("component:a", "b") != alarm_id("component:ab", "")
 
 
@@ -152,19 +152,19 @@ def test_a_change_says_which_fields_changed():
     assert change.alarm.initial_output == "too hot"
 
 
-def test_another_text_is_a_change_without_a_step():
+def test_new_output_updates_the_alarm_without_a_step():
     change = changed(check(2, 10, "e2", "91 °C"), alarm_after(check(2, 0, "e1", "90 °C")))
     assert change.fields == {"output", "last_event", "events_count"}
     assert change.steps == ()
     assert change.alarm.updated == NOW
 
 
-def test_another_long_text_is_a_change_too():
+def test_new_long_output_updates_the_alarm():
     change = changed(check(2, 10, "e2", long_output="new"), alarm_after(check(2, 0, "e1")))
     assert change.fields == {"long_output", "last_event", "events_count"}
 
 
-def test_a_plain_repeat_is_seen_and_not_to_be_written():
+def test_unchanged_check_updates_only_last_event_and_count():
     change = changed(check(2, 10, "e2"), alarm_after(check(2, 0, "e1")))
     assert change.kind == "seen"
     assert change.fields == {"last_event", "events_count"}
@@ -206,7 +206,7 @@ def test_an_event_without_an_id_is_never_a_repeat():
     assert changed(check(1, 1, ""), alarm).kind == "changed"
 
 
-def test_the_event_that_resolved_an_alarm_is_a_repeat_to_the_resolved_one():
+def test_redelivered_resolve_event_is_a_repeat():
     event = act(Resolve, 100, "r1")
     alarm = alarm_after(check(2, 0, "e1"), check(0, 1, "e2"), event)
     assert not alarm.open
@@ -228,7 +228,7 @@ def test_a_late_check_changes_nothing():
     assert apply(check(3, 9.999, "e4", "worse"), alarm, RULES) is None
 
 
-def test_a_check_older_than_a_plain_repeat_is_late_too():
+def test_check_older_than_the_last_unchanged_check_is_ignored():
     alarm = alarm_after(check(2, 0, "e1"), check(2, 20, "e2"))
     assert apply(check(0, 15, "e3"), alarm, RULES) is None
 
@@ -244,12 +244,12 @@ def test_an_operators_clock_does_not_make_checks_late():
     assert alarm.last_event == NOW + 10
 
 
-def test_an_operator_whose_clock_is_behind_is_heard():
+def test_ack_with_an_earlier_timestamp_is_still_applied():
     alarm = alarm_after(check(2, 0, "e1"), act(Ack, -30, "a1"))
     assert alarm.ack == Mark("ann", "", NOW)
 
 
-def test_an_acknowledge_is_a_mark_and_a_step():
+def test_ack_sets_the_ack_field_and_adds_a_step():
     change = changed(act(Ack, 5, "a1", output="on it"), alarm_after(check(2, 0, "e1")))
     assert change.alarm.ack == Mark("ann", "on it", NOW + 5)
     assert change.steps == (Step("ack", NOW + 5, "ann", "on it", 2, "a1"),)
@@ -257,26 +257,26 @@ def test_an_acknowledge_is_a_mark_and_a_step():
     assert change.alarm.updated == NOW
 
 
-def test_an_action_without_an_author_is_its_connectors():
+def test_action_author_defaults_to_the_connector():
     alarm = alarm_after(check(2, 0, "e1"), act(Ack, 5, "a1", author=""))
     assert alarm.ack is not None
     assert alarm.ack.author == "canopsis.api"
 
 
-def test_the_same_acknowledge_again_is_no_change():
+def test_identical_ack_has_no_effect():
     alarm = alarm_after(check(2, 0, "e1"), act(Ack, 5, "a1", output="on it"))
     assert apply(act(Ack, 6, "a2", output="on it"), alarm, RULES) is None
 
 
 @pytest.mark.parametrize(("author", "output"), [("bob", "on it"), ("ann", "still on it")])
-def test_another_acknowledge_takes_over(author, output):
+def test_different_ack_replaces_the_previous_one(author, output):
     alarm = alarm_after(check(2, 0, "e1"), act(Ack, 5, "a1", output="on it"))
     change = changed(act(Ack, 6, "a2", author=author, output=output), alarm)
     assert change.alarm.ack == Mark(author, output, NOW + 6)
     assert steps_of(change.alarm)[-2:] == [("ack", 2), ("ack", 2)]
 
 
-def test_an_acknowledge_can_be_taken_back_once():
+def test_ack_can_be_removed_only_once():
     alarm = alarm_after(check(2, 0, "e1"), act(Ack, 5, "a1"))
     change = changed(act(AckRemove, 6, "a2", author="bob", output="sorry"), alarm)
     assert change.alarm.ack is None
@@ -285,7 +285,7 @@ def test_an_acknowledge_can_be_taken_back_once():
     assert apply(act(AckRemove, 7, "a3"), change.alarm, RULES) is None
 
 
-def test_a_cancelled_alarm_has_a_mark_and_the_status():
+def test_cancel_sets_the_cancel_field_and_the_status():
     change = changed(act(Cancel, 5, "c1", output="a test"), alarm_after(check(2, 0, "e1")))
     assert change.alarm.cancel == Mark("ann", "a test", NOW + 5)
     assert change.alarm.status == CANCELLED
@@ -297,14 +297,14 @@ def test_a_cancelled_alarm_has_a_mark_and_the_status():
     assert apply(act(Cancel, 6, "c2"), change.alarm, RULES) is None
 
 
-def test_a_cancelled_alarm_stays_so_whatever_its_source_says():
+def test_cancelled_alarm_stays_cancelled_through_state_changes():
     alarm = alarm_after(check(2, 0, "e1"), act(Cancel, 5, "c1"), check(3, 10, "e2"), check(0, 20, "e3"))
     assert (alarm.state, alarm.status) == (0, CANCELLED)
     assert steps_of(alarm)[-2:] == [("stateinc", 3), ("statedec", 0)]
 
 
 @pytest.mark.parametrize(("last", "status"), [(2, ONGOING), (0, OFF)])
-def test_the_undo_of_a_cancel_gives_the_status_that_the_state_has(last, status):
+def test_uncancel_restores_the_status_from_the_current_state(last, status):
     alarm = alarm_after(check(2, 0, "e1"), act(Cancel, 5, "c1"), check(last, 6, "e2"))
     change = changed(act(Uncancel, 7, "c2", output="no test"), alarm)
     assert change.alarm.cancel is None
@@ -313,12 +313,12 @@ def test_the_undo_of_a_cancel_gives_the_status_that_the_state_has(last, status):
     assert apply(act(Uncancel, 8, "c3"), change.alarm, RULES) is None
 
 
-def test_a_cancel_does_not_touch_the_acknowledge():
+def test_cancel_and_uncancel_do_not_set_an_ack():
     alarm = alarm_after(check(2, 0, "e1"), act(Cancel, 5, "c1"), act(Uncancel, 6, "c2"))
     assert alarm.ack is None
 
 
-def test_comments_are_steps_and_the_last_one_is_told():
+def test_comment_adds_a_step_and_sets_last_comment():
     alarm = alarm_after(check(2, 0, "e1"))
     change = changed(act(Comment, 5, "k1", output="look at the fan"), alarm)
     assert change.steps == (Step("comment", NOW + 5, "ann", "look at the fan", 2, "k1"),)
@@ -345,13 +345,13 @@ def test_comments_are_steps_and_the_last_one_is_told():
         ([check(2, 0, "e1"), act(Cancel, 10, "c1"), check(0, 20, "e2"), act(Uncancel, 50, "c2")], 109, False),
     ],
 )
-def test_when_an_alarm_is_resolved(events, at, due):
+def test_alarm_resolves_only_when_its_delay_has_passed(events, at, due):
     alarm = alarm_after(*events)
     assert [type(event) for event in due_events(alarm, RULES, NOW + at)] == ([Resolve] if due else [])
     assert (apply(act(Resolve, at, "r1"), alarm, RULES) is not None) is due
 
 
-def test_a_resolved_alarm_is_closed_and_says_when():
+def test_resolve_closes_the_alarm_and_records_the_time():
     alarm = alarm_after(check(2, 0, "e1"), check(0, 10, "e2"))
     change = changed(act(Resolve, 100, "r1", author=""), alarm)
     assert change.kind == "resolved"
@@ -366,18 +366,18 @@ def test_with_no_delay_an_alarm_is_resolved_at_once():
     assert not alarm_after(check(2, 0, "e1"), act(Cancel, 1, "c1"), act(Resolve, 1, "r1"), rules=rules).open
 
 
-def test_a_late_check_does_nothing_with_none_open():
+def test_late_check_does_not_open_an_alarm():
     assert apply(check(2, -600, "e2"), None, newest=NOW) is None
     assert apply(check(2, 0, "e2"), None, newest=NOW) is not None
 
 
-def test_a_late_check_does_nothing_to_an_alarm_that_knows_less():
+def test_check_older_than_the_newest_entity_event_is_ignored():
     alarm = alarm_after(check(2, 0, "e1"))
     assert apply(check(0, 50, "e2"), alarm, newest=NOW + 100) is None
     assert changed(check(0, 100, "e2"), alarm, newest=NOW + 100).alarm.state == 0
 
 
-def test_a_check_counts_at_once_when_a_clock_that_was_ahead_is_put_right():
+def test_check_applies_immediately_after_a_fast_clock_is_corrected():
     ahead = alarm_after(check(2, 10_000, "e1"))
     change = changed(check(0, 5, "e2"), ahead, now=NOW + 6, newest=NOW + 10_000)
     alarm = change.alarm
@@ -386,7 +386,7 @@ def test_a_check_counts_at_once_when_a_clock_that_was_ahead_is_put_right():
     assert list(due_events(alarm, RULES, NOW + 65))
 
 
-def test_the_same_check_puts_the_times_right_too():
+def test_unchanged_check_also_corrects_future_timestamps():
     ahead = alarm_after(check(2, 10_000, "e1"), act(Cancel, 10_001, "c1", output="a test"))
     event = check(2, 5, "e2")
     assert not can_skip_lifecycle(event, ahead, RULES, NOW + 6)
@@ -398,7 +398,7 @@ def test_the_same_check_puts_the_times_right_too():
     assert can_skip_lifecycle(check(2, 7, "e3"), change.alarm, RULES, NOW + 8)
 
 
-def test_only_the_time_that_is_ahead_is_put_right():
+def test_only_future_timestamps_are_corrected():
     ahead = alarm_after(check(2, 0, "e1"), act(Cancel, 10_001, "c1"))
     change = changed(check(2, 5, "e2"), msgspec.structs.replace(ahead, updated=NOW), now=NOW + 6)
     assert change.fields == {"last_event", "cancel", "events_count", "wake_at"}
@@ -407,13 +407,13 @@ def test_only_the_time_that_is_ahead_is_put_right():
 
 
 @pytest.mark.parametrize("kind", [Ack, Cancel, Comment])
-def test_operators_stamp_nothing_ahead(kind):
+def test_action_steps_do_not_inherit_future_timestamps(kind):
     ahead = alarm_after(check(2, 10_000, "e1"))
     change = changed(act(kind, 5, "a1", output="x"), ahead, now=NOW + 6)
     assert {step.t for step in change.steps} == {NOW + 5}
 
 
-def test_an_event_that_is_ahead_itself_is_stamped_with_the_present():
+def test_future_event_is_stamped_with_the_current_time():
     opened = changed(check(2, 900, "e1"), None, now=NOW + 6).alarm
     assert (opened.created, opened.updated, opened.last_event, opened.steps[0].t) == (NOW + 6,) * 4
     later = changed(check(1, 900, "e2"), opened, now=NOW + 7).alarm
@@ -442,12 +442,12 @@ def test_a_message_is_not_cut_within_a_character():
     assert len(message.encode()) <= MAX_MESSAGE
 
 
-def test_what_an_operator_says_is_kept_whole():
+def test_operator_comment_is_not_truncated():
     alarm = alarm_after(check(2, 0, "e1"), act(Comment, 1, "k1", output="大" * 4096))
     assert alarm.steps[-1].message == "大" * 4096
 
 
-def test_soft_states_do_not_open_move_or_close():
+def test_soft_states_are_ignored_by_default():
     assert apply(check(2, 0, "e1", state_type=0), None) is None
     alarm = alarm_after(check(2, 0, "e1"))
     assert apply(check(0, 1, "e2", state_type=0), alarm) is None
@@ -455,13 +455,13 @@ def test_soft_states_do_not_open_move_or_close():
     assert can_skip_lifecycle(check(3, 1, "e2", state_type=0), None, RULES, LATER)
 
 
-def test_soft_states_count_where_the_rules_say_so():
+def test_soft_states_apply_when_enabled():
     alarm = changed(check(2, 0, "e1", state_type=0), None, SOFT).alarm
     assert changed(check(0, 1, "e2", state_type=0), alarm, SOFT).alarm.state == 0
     assert not can_skip_lifecycle(check(3, 1, "e2", state_type=0), None, SOFT, LATER)
 
 
-def test_what_is_quiet():
+def test_only_events_without_effect_can_skip_the_lifecycle():
     alarm = alarm_after(check(2, 0, "e1", "x", long_output="y"))
     same = check(2, 1, "e2", "x", long_output="y")
     assert can_skip_lifecycle(same, alarm, RULES, LATER)
@@ -497,19 +497,19 @@ def test_alarms_are_never_changed_in_place(event):
         assert change.alarm is not alarm
 
 
-def test_an_alarm_without_steps_is_no_trouble():
+def test_alarm_without_steps_can_be_updated():
     bare = msgspec.structs.replace(alarm_after(check(2, 0, "e1")), steps=[])
     assert steps_of(changed(check(0, 1, "e2"), bare).alarm) == [("statedec", 0), ("statusdec", 0)]
 
 
-def test_an_alarm_comes_back_from_the_database_the_same():
+def test_alarm_survives_serialisation():
     alarm = alarm_after(check(2, 0, "e1", tags=["a"]), act(Ack, 5, "a1"), act(Cancel, 6, "c1"))
     document: dict[str, Any] = msgspec.to_builtins(alarm)
     assert document["_id"] == alarm.id
     assert msgspec.convert(document, Alarm) == alarm
 
 
-def test_what_an_event_made_of_an_alarm_is_told_from_its_steps():
+def test_change_kind_is_derived_from_the_steps_of_the_event():
     alarm = alarm_after(check(2, 0, "e1"), check(0, 1, "e2"), act(Resolve, 100, "r1"))
     kinds = {
         event: kind_of(tuple(step for step in alarm.steps if step.e == event), alarm) for event in ("e1", "e2", "r1")
@@ -557,7 +557,7 @@ class TestOutcome:
         event = msgspec.structs.replace(event, **fields)
         return outcome_of(event, alarm, apply(event, alarm))
 
-    def test_it_is_applied(self):
+    def test_valid_action_has_the_outcome_applied(self):
         assert self.outcome(self.ALARM) == "applied"
         assert self.outcome(self.ALARM, alarm_id=self.ALARM.id) == "applied"
 
@@ -565,7 +565,7 @@ class TestOutcome:
         assert self.outcome(self.ALARM, alarm_id="before") == "alarm before is not open any more"
         assert self.outcome(None, alarm_id="before") == "alarm before is not open any more"
 
-    def test_why_it_had_no_effect(self):
+    def test_action_without_an_open_alarm_reports_the_reason(self):
         assert self.outcome(None) == "the entity has no open alarm"
 
     @pytest.mark.parametrize(
@@ -577,12 +577,12 @@ class TestOutcome:
             ([], Uncancel, "it is not cancelled"),
         ],
     )
-    def test_an_action_that_makes_no_sense(self, before, kind, why):
+    def test_inapplicable_action_reports_the_reason(self, before, kind, why):
         alarm = alarm_after(*before, alarm=self.ALARM) if before else self.ALARM
         event = act(kind, 5, "a1")
         assert outcome_of(event, alarm, apply(event, alarm)) == why
 
-    def test_an_action_makes_sense_again_when_it_was_taken_back(self):
+    def test_ack_is_allowed_again_after_its_removal(self):
         alarm = alarm_after(act(Ack, 1, "a0"), act(AckRemove, 2, "a1"), alarm=self.ALARM)
         assert [ACTIONS[kind].objection(alarm) for kind in ("ack", "cancel", "comment")] == ["", "", ""]
 
@@ -590,7 +590,7 @@ class TestOutcome:
 class TestWakeAt:
     """When an alarm is to be looked at again."""
 
-    def test_it_follows_from_what_is_next(self):
+    def test_wake_time_tracks_the_next_deadline(self):
         alarm = alarm_after(check(2, 0, "e1"))
         assert alarm.wake_at is None
         alarm = alarm_after(act(Cancel, 10, "c1"), alarm=alarm)
@@ -599,7 +599,7 @@ class TestWakeAt:
         assert alarm.wake_at == NOW + 20 + RULES.resolve_delay
         assert alarm_after(act(Resolve, 80, "r1"), alarm=alarm).wake_at is None
 
-    def test_an_alarm_that_is_woken_by_a_delay_of_before_gets_the_one_of_now(self):
+    def test_wake_time_is_recomputed_when_the_resolve_delay_changes(self):
         alarm = alarm_after(check(2, 0, "e1"), check(0, 10, "e2"))
         longer = LifecycleRules(resolve_delay=600, cancel_resolve_delay=3600)
         (event,) = due_events(alarm, RULES, NOW + 70)
@@ -608,7 +608,7 @@ class TestWakeAt:
         assert change.alarm.wake_at == next_wake(change.alarm, longer) == NOW + 610
         assert apply(event, change.alarm, longer) is None
 
-    def test_a_time_that_is_too_early_stays_until_it_comes(self):
+    def test_early_wake_time_is_recomputed_only_when_it_fires(self):
         alarm = alarm_after(check(2, 0, "e1"), check(0, 10, "e2"))
         early = NOW + 10 + RULES.resolve_delay
         for number, state in ((20, 2), (30, 0), (40, 2), (50, 0)):
@@ -621,7 +621,7 @@ class TestWakeAt:
         assert (change.steps, change.fields) == ((), {"wake_at"})
         assert change.alarm.wake_at == NOW + 50 + RULES.resolve_delay
 
-    def test_a_time_that_is_too_early_goes_where_none_is_left(self):
+    def test_wake_time_is_cleared_when_no_deadline_remains(self):
         alarm = alarm_after(check(2, 0, "e1"), check(0, 10, "e2"), check(2, 20, "e3"))
         (event,) = wake_events(alarm, RULES, NOW + 70)
         assert changed(event, alarm).alarm.wake_at is None

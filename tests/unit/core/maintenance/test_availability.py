@@ -27,7 +27,7 @@ def test_without_history_every_share_is_zero():
     assert (measure(timeline).shares(), totals(timeline, {1, 2, 3}).availability) == ([0, 0, 0, 0], None)
 
 
-def test_two_states_share_ten_seconds():
+def test_shares_are_proportional_to_time_in_each_state():
     history = alarm(None, (NOW - 10, "stateinc", 3), (NOW - 5, "statedec", 2), (NOW, "comment", 2))
     assert measure(intervals(Period(NOW - 10, NOW), [history], [])).shares() == [0, 0, 0.5, 0.5]
 
@@ -41,7 +41,7 @@ def test_the_state_before_the_range_carries_into_it_and_an_entity_without_an_ala
     assert [totals(timeline, down).availability for down in ({1, 2, 3}, {2})] == [Fraction("0.6"), Fraction("0.9")]
 
 
-def test_steps_decide_during_an_alarm_and_windows_outside_of_one():
+def test_maintenance_time_comes_from_steps_during_an_alarm_and_windows_otherwise():
     history = alarm(60, (20, "stateinc", 2), (20, "pbhenter", 2), (30, "pbhleave", 2), (50, "pbhenter", 2))
     windows = [MaintenancePeriod(10, 40), MaintenancePeriod(15, 18), MaintenancePeriod(90, inf)]
     assert measure(intervals(Period(0, 100), [history], windows)) == StateDurations((40, 0, 20, 0), 40)

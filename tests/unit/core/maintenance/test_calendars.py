@@ -77,7 +77,7 @@ def periods(windows):
         ("DTSTART;VALUE=DATE:20260101 DTEND;VALUE=DATE:20260101", ["12-31 23:00 24h"]),
     ],
 )
-def test_an_event_becomes_its_periods(event, expected):
+def test_calendar_event_is_converted_to_maintenance_periods(event, expected):
     assert periods(imported(ics(event, head=CUSTOM), "Europe/Paris")) == expected
 
 
@@ -106,7 +106,7 @@ def test_the_newest_version_of_an_event_wins():
     assert periods(imported(ics(*versions))) == ["03-02 10:00 1h"]
 
 
-def test_a_changed_event_keeps_what_the_calendar_does_not_say():
+def test_updated_event_keeps_window_fields_that_the_calendar_lacks():
     [(name, before)] = imported(ics(f"{WEEKLY} SUMMARY:old")).items()
     entry = entries_of(ics("DTSTART:20260701T100000Z DURATION:PT1H SUMMARY:a\\,~b"), "")[name]
     after = stored(name, window_of(entry, before | {"type": "inactive"}, {}))
@@ -137,7 +137,7 @@ def test_a_changed_event_keeps_what_the_calendar_does_not_say():
         (f"{WEEKLY} SUMMARY:patches EXDATE~20260329T200000Z", "content, line 23"),
     ],
 )
-def test_a_bad_event_is_named_and_spoils_no_other(event, told):
+def test_invalid_event_is_reported_without_affecting_others(event, told):
     content = ics(event, head=f"{CUSTOM} BEGIN:VEVENT UID:good {WEEKLY} END:VEVENT")
     good, bad = sorted(each.problem for each in entries_of(content, "").values())
     assert (good, told in bad) == ("", True), bad
@@ -155,7 +155,7 @@ def test_a_bad_event_is_named_and_spoils_no_other(event, told):
         ics(f"{WEEKLY} END~VEVENT"),
     ],
 )
-def test_what_is_no_whole_calendar_is_refused(content):
+def test_invalid_or_truncated_calendar_is_rejected(content):
     with pytest.raises(InputError, match="content"):
         entries_of(content, "")
 
@@ -189,7 +189,7 @@ def test_an_all_day_series_has_the_same_days_in_every_zone(zone, until):
     assert days(imported(ics(OUTLOOK_MOVED), zone, imported(ics(series), zone)), zone) == [2, 11, 23]
 
 
-def test_a_period_that_is_named_by_its_midnight_is_moved():
+def test_recurrence_id_at_midnight_moves_that_days_period():
     moved = "RECURRENCE-ID;TZID=Europe/Paris:20260329T000000 DTSTART:20260330T100000Z DURATION:PT2H"
     assert starts(WEEKLY, moved) == ["03-22 21:00", "03-30 10:00", "04-05 20:00"]
 
@@ -223,7 +223,7 @@ def test_a_notice_of_completed_work_ends_the_window():
 
 
 @pytest.mark.parametrize("change", [" EXDATE:20260329T200000Z", ";INTERVAL=2"])
-def test_a_moved_period_goes_when_a_newer_series_deletes_it(change):
+def test_moved_period_is_removed_when_a_newer_series_deletes_it(change):
     assert "03-30 10:00" not in starts(f"SEQUENCE:1 {MOVED}", f"SEQUENCE:2 {WEEKLY}{change}")
     assert "03-30 10:00" in starts(f"SEQUENCE:1 {MOVED}", f"SEQUENCE:2 {WEEKLY}")
 
@@ -247,7 +247,7 @@ def test_a_series_begins_with_its_start_and_stops_at_its_earlier_end(rule, expec
     assert days(imported(ics(f"{ONCE} RRULE:FREQ=WEEKLY;{rule}")), "UTC") == expected
 
 
-def test_equally_new_events_with_one_uid_all_count():
+def test_events_with_the_same_uid_and_version_are_all_imported():
     later = "DTSTART:20260317T220000Z DURATION:PT4H"
     assert starts(later, ONCE) == ["03-10 22:00", "03-17 22:00"]
     assert starts(later, ONCE, f"{ONCE} STATUS:CANCELLED") == ["03-17 22:00"]
@@ -259,7 +259,7 @@ def test_the_later_stamp_decides_between_equal_sequence_numbers():
     assert ["other versions" in each.note for each in entries_of(content, "").values()] == [True]
 
 
-def test_text_that_is_not_folded_stays_text():
+def test_unfolded_description_lines_stay_in_the_description():
     text = "DESCRIPTION:New~card. Expect~cuts. Duration:~two~hours End:~04:00 https://example.org Status:~cancelled"
     [window] = imported(ics(f"{text} {ONCE} X-NOTE:a b Summary:work")).values()
     assert (
@@ -306,7 +306,7 @@ def test_a_zone_is_found_by_its_name_in_any_case_or_by_its_definition(name, expe
     assert starts(event, head=" ".join(zones), timezone="Africa/Tunis") == expected
 
 
-def test_a_definition_that_cannot_be_read_is_not_guessed():
+def test_invalid_time_zone_definition_is_reported():
     content = ics("DTSTART;TZID=Odd:20260322T220000 DURATION:PT1H", head=defined_zone("Odd", "one", "two"))
     assert ["TZID: 'Odd'" in each.problem for each in entries_of(content, "UTC").values()] == [True]
 
@@ -397,7 +397,7 @@ def export(window):
 
 
 @pytest.mark.parametrize("sent", EXPORTED)
-def test_the_export_imports_as_unchanged_and_elsewhere_as_the_same_periods(sent):
+def test_exported_window_round_trips_through_import(sent):
     there = {"w": stored("w", sent)}
     content = export(there["w"])
     assert imported(content, "", there) == there
@@ -407,12 +407,12 @@ def test_the_export_imports_as_unchanged_and_elsewhere_as_the_same_periods(sent)
     assert elsewhere["w"] | times == there["w"] | times
 
 
-def test_blanks_that_a_calendar_loses_are_no_change():
+def test_whitespace_lost_in_export_does_not_count_as_a_change():
     there = {"w": stored("w", NIGHT | {"reason": "two\r\nlines "})}
     assert imported(export(there["w"]), "", there) == there
 
 
-def test_the_export_is_what_other_calendars_expect():
+def test_export_includes_time_zone_ids_and_transitions():
     content = export(stored("w", EXPORTED[3]))
     assert "DTSTART;TZID=Europe/Paris:20260307T220000\r\n" in content
     assert "UNTIL=20260502T215959Z" in content

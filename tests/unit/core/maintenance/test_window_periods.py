@@ -40,7 +40,7 @@ def test_a_window_can_end_in_the_second_that_it_began_but_not_before():
     assert parse(KIND.struct, after).stop == datetime(2026, 3, 1, 21, 0, 0, 1000, UTC)
 
 
-def test_a_period_whose_start_the_clocks_skip_can_be_ended():
+def test_period_starting_in_a_dst_gap_can_be_ended():
     nightly = window("w" * 64, "2026-03-01T02:30", "2026-03-01T05:00", rrule="FREQ=DAILY", exceptions=["2026-12-25"])
     now = at("2026-03-29T02:00Z")
     after, past = (document_of(parse(KIND.struct, each)) for each in end_current_period(nightly, now))
@@ -66,11 +66,11 @@ FUTURE = at("2026-03-01T23:00Z")
 FIVE = [window(f"w{i}", "2026-03-01T12:00", datetime.fromtimestamp(FUTURE - i, UTC)) for i in (3, 1, 0, 4, 2)]
 
 
-def test_of_five_windows_the_latest_end_counts():
+def test_overlapping_windows_use_the_latest_end():
     mark = find_covering_window(build_rule_set(KIND, FIVE, {}), {"component": "web1"}, FUTURE - 60)
     assert (mark.window, mark.until) == ("w0", FUTURE)
 
 
 @pytest.mark.parametrize(("host", "now"), [("unknown", FUTURE - 60), ("web1", FUTURE)])
-def test_nothing_covers_an_unknown_host_or_after_the_end(host, now):
+def test_no_window_covers_an_unknown_host_or_a_time_after_the_end(host, now):
     assert find_covering_window(build_rule_set(KIND, FIVE, {}), {"component": host}, now) is None

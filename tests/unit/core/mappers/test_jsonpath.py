@@ -38,23 +38,23 @@ WHOLE: dict[str, Any] = {
         ("$['']", ABSENT),
     ],
 )
-def test_where_a_path_leads(path, found):
+def test_path_selects_the_expected_value(path, found):
     assert Path(path, "x").find(WHOLE, "part") == found
 
 
 @pytest.mark.parametrize(
     "text", ["a", "", "$a", "$..a", "$.", "$.a[", "$.a[b]", "$[1.5]", "$.a b", "$." + "a" * 1000, 5]
 )
-def test_what_is_no_path(text):
+def test_invalid_path_is_rejected(text):
     with pytest.raises(InputError, match=r"fields\.x: "):
         Path(text, "fields.x")
 
 
-def test_what_is_meant_as_a_path():
+def test_paths_are_distinguished_from_literal_text():
     assert [is_path(text) for text in ("$", "$.a", "@['a']", "$5", "@home", "a.b", "")] == [True] * 3 + [False] * 4
 
 
-def test_a_part_is_replaced_and_the_rest_stays_as_it_was():
+def test_replacing_a_value_does_not_mutate_the_document():
     before = {"a": [{"b": 1}, {"c": 2}], "d": 3}
     assert Path("$.a[*].b", "x").replaced(before, lambda _found: "new") == {"a": [{"b": "new"}, {"c": 2}], "d": 3}
     assert Path("$.a[1].c", "x").replaced(before, lambda found: [found]) == {"a": [{"b": 1}, {"c": [2]}], "d": 3}

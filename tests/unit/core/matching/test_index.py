@@ -89,13 +89,13 @@ def test_wildcard_rules_are_not_tested_one_by_one():
         (lambda n: {"$or": [{"event_type": "check", "component": f"host{n}"}, {"component": f"h{n}"}]}, "h7"),
     ],
 )
-def test_of_a_thousand_rules_those_of_one_entity_are_looked_at(make, other):
+def test_index_returns_only_the_candidate_rules_for_the_entity(make, other):
     known = [make(number) for number in range(1000)]
     assert Index(known).places(event(component=other)) == [7]
     assert Index(known).places(event(component="elsewhere")) == []
 
 
-def test_a_thousand_regular_expressions_are_looked_for_together():
+def test_index_selects_the_matching_regex_among_a_thousand():
     known = [{"output": {"$regex": f"error {number} of (disk|fan)"}} for number in range(1000)]
     assert Index(known).places(event(output="all is well")) == []
     assert Index(known).places(event(output="error 500 of fan")) == [500]
@@ -108,11 +108,11 @@ def test_conditions_that_rules_share_are_tested_once():
     assert len(made.places(event(state=2, value=5))) == 1000
 
 
-def test_a_pattern_that_cannot_be_true_is_never_looked_at():
+def test_unsatisfiable_pattern_is_never_a_candidate():
     assert Index([{"component": {"$in": []}}]).places(event()) == []
 
 
-def test_expressions_too_large_together_are_looked_for_apart():
+def test_oversized_regex_set_is_split():
     known = [{"output": {"$regex": f"x{number}|[^a-z]{{900}}[0-9]{{900}}"}} for number in range(100)]
     made = Index(known)
     assert len(made._searches[0][1]._sets) > 1
@@ -120,7 +120,7 @@ def test_expressions_too_large_together_are_looked_for_apart():
 
 
 @pytest.mark.parametrize("text", ["", "a", "a.b", "A\nb", "b a", "é", "ab\n", "\0"])
-def test_a_set_of_expressions_finds_what_each_finds_alone(text):
+def test_regex_set_agrees_with_individual_regexes(text):
     sources = [
         "",
         "^$",
@@ -140,7 +140,7 @@ def test_a_set_of_expressions_finds_what_each_finds_alone(text):
     assert sorted(regex.RegexSet(regexes).matching(text)) == expected
 
 
-def test_an_expression_that_fits_no_set_is_looked_for_alone(monkeypatch):
+def test_regexes_are_matched_individually_if_the_set_does_not_compile(monkeypatch):
     def too_large(_set):
         raise regex.re2.error
 
@@ -148,10 +148,10 @@ def test_an_expression_that_fits_no_set_is_looked_for_alone(monkeypatch):
     assert Index([{"a": {"$regex": each}} for each in "xyz"]).places(event(a="zx")) == [0, 2]
 
 
-def test_expressions_are_looked_for_in_texts_alone():
+def test_regexes_match_only_string_values():
     known = [{"a": {"$regex": "x"}}]
     assert [Index(known).places(event(a=value)) for value in (5, [5], [5, "x"], "x")] == [[], [], [0], [0]]
 
 
-def test_documents_are_found_as_events_are():
+def test_index_works_on_plain_documents():
     assert Index([{"state": 2}, {"state": True}, {"tags": "a"}]).places({"state": 2.0, "tags": ["b", "a"]}) == [0, 2]

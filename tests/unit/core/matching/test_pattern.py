@@ -163,12 +163,12 @@ def nested(depth: int, inner: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("pattern", MATCHES, ids=str)
-def test_an_event_that_matches(pattern):
+def test_matching_pattern_returns_true(pattern):
     assert compile_pattern(pattern)(EVENT) is True
 
 
 @pytest.mark.parametrize("pattern", MISSES, ids=str)
-def test_an_event_that_does_not_match(pattern):
+def test_non_matching_pattern_returns_false(pattern):
     assert compile_pattern(pattern)(EVENT) is False
 
 
@@ -180,18 +180,18 @@ def test_the_stored_document_of_an_event_matches_as_the_event_does(pattern):
 
 
 @pytest.mark.parametrize("pattern", MISSES, ids=str)
-def test_the_stored_document_of_an_event_misses_as_the_event_does(pattern):
+def test_non_matching_pattern_also_rejects_the_stored_document(pattern):
     assert compile_pattern(pattern)(to_document(EVENT)) is False
 
 
 @pytest.mark.parametrize("pattern", MATCHES, ids=str)
-def test_not_turns_every_pattern_round(pattern):
+def test_not_and_nor_negate_a_pattern(pattern):
     assert compile_pattern({"$not": pattern})(EVENT) is False
     assert compile_pattern({"$nor": [pattern]})(EVENT) is False
 
 
 @pytest.mark.parametrize(("pattern", "field"), REFUSED, ids=str)
-def test_a_pattern_that_is_refused_names_the_place(pattern, field):
+def test_invalid_pattern_error_names_the_field(pattern, field):
     with pytest.raises(InvalidPattern) as caught:
         compile_pattern(pattern)
     assert caught.value.field == field
@@ -221,7 +221,7 @@ def test_patterns_match_plain_documents():
     assert not matches({})
 
 
-def test_a_field_of_a_document_goes_before_extra():
+def test_top_level_field_takes_precedence_over_extra():
     matches = compile_pattern({"a": 1})
     assert matches({"a": 1, "extra": {"a": 2}})
     assert matches({"extra": {"a": 1}})
@@ -230,12 +230,12 @@ def test_a_field_of_a_document_goes_before_extra():
 
 
 @pytest.mark.parametrize("subject", [None, 5, "text", []])
-def test_what_has_no_fields_matches_nothing_but_absence(subject):
+def test_non_object_matches_only_null_conditions(subject):
     assert compile_pattern({"a": None})(subject)
     assert not compile_pattern({"a": 1})(subject)
 
 
-def test_a_struct_inside_is_read_like_an_object():
+def test_pattern_can_match_fields_of_a_nested_struct():
     assert compile_pattern({"perf_data_array.unit": "%"})(EVENT)
     assert not compile_pattern({"perf_data_array.nothing": "%"})(EVENT)
 
@@ -249,7 +249,7 @@ near_patterns = st.recursive(
 
 
 @given(near_patterns)
-def test_anything_is_compiled_or_refused_and_then_answers(pattern):
+def test_arbitrary_pattern_is_rejected_or_returns_a_boolean(pattern):
     try:
         matches = compile_pattern(pattern)
     except InvalidPattern as error:
@@ -260,7 +260,7 @@ def test_anything_is_compiled_or_refused_and_then_answers(pattern):
 
 
 @given(st.integers(0, 3), st.integers(0, 3))
-def test_comparisons_are_those_of_numbers(state, value):
+def test_comparison_operators_compare_numerically(state, value):
     event = good(state=state)
     assert compile_pattern({"state": value})(event) == (state == value)
     assert compile_pattern({"state": {"$gt": value}})(event) == (state > value)
@@ -286,6 +286,6 @@ def test_a_key_may_have_dots(path, subject):
     assert compile_pattern({f"{path}.more": {"$exists": False}})(subject)
 
 
-def test_a_struct_without_extra_fields_has_only_its_own():
+def test_pattern_works_on_a_struct_without_extra():
     host = msgspec.defstruct("Host", ["name"])("web")
     assert compile_pattern({"name": "web", "team": {"$exists": False}})(host)

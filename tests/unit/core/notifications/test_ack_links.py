@@ -29,7 +29,7 @@ def test_a_token_is_masked(output, text):
     assert TOKEN[:-5] not in OUTPUTS[output](text)
 
 
-def test_only_a_complete_token_gives_the_id_of_its_link():
+def test_link_id_is_parsed_only_from_a_complete_token():
     assert (parse_link_id(TOKEN), parse_link_id(TOKEN[:-1])) == (LINK.id, None)
 
 

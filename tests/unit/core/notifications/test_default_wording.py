@@ -160,7 +160,7 @@ def test_a_cancelled_alarm_that_did_not_recover_is_not_labelled_resolved():
         ({"infos": {"runbook_url": 7}}, ""),
     ],
 )
-def test_only_a_web_url_is_a_runbook(facts, expected):
+def test_runbook_must_be_a_web_url(facts, expected):
     assert message(**facts).content.runbook == expected
 
 
@@ -202,7 +202,7 @@ def test_the_resolution_of_a_cause_with_one_follower_is_in_the_singular():
     assert sent.subject == "Resolved: db01. Its related alarm has cleared."
 
 
-def test_a_rule_s_own_body_keeps_only_a_runbook_of_a_sensible_length():
+def test_custom_body_includes_the_runbook_unless_it_is_too_long():
     contents = [replace(message(infos={"runbook_url": RUNBOOK * n}), body=" own ").content for n in (1, 100)]
     assert [(each.output, each.runbook) for each in contents] == [("own", RUNBOOK), ("own", "")]
 

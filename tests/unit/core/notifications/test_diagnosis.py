@@ -42,12 +42,12 @@ def notice(phase=Phase.NOTIFYING, **fields):
         (HOOK | {"start": "2040-01-02T08:01:00Z"}, Diagnosis("idle", "r0")),
     ],
 )
-def test_a_silence_that_the_rules_ask_for_is_only_listed(rule, expected):
+def test_alarm_that_no_rule_should_page_is_listed_without_being_a_fault(rule, expected):
     assert diagnosis(rule) == expected
     assert expected.only_listed
 
 
-def test_a_marked_alarm_is_only_listed():
+def test_alarm_or_cause_marked_unnotified_is_diagnosed_as_unnotified():
     marked = critical_alarm(unnotified=UnnotifiedMark(BEGAN, "r0", "gap", "db"))
     assert diagnosis(PAGE, alarm=marked) == diagnosis(PAGE, cause=marked) == Diagnosis("unnotified", "r0")
 
@@ -63,12 +63,12 @@ def test_a_change_that_the_pipeline_lost_is_overdue(rule):
     assert found.deadline < NOW
 
 
-def test_the_pipelines_own_belief_does_not_excuse_a_missing_message():
+def test_missing_message_is_diagnosed_even_if_the_notice_claims_it_was_handled():
     assert diagnosis(PAGE, notices=[notice()]) == Diagnosis("lost", "r0", deadline=BEGAN + 5 + 240)
     assert diagnosis(PAGE, notices=[notice(Phase.HANDLED)]) == Diagnosis("stuck", "r0", deadline=BEGAN + 5 + 660)
 
 
-def test_a_rule_for_certain_changes_is_idle_unless_it_saw_one():
+def test_rule_on_specific_changes_is_idle_until_one_occurs():
     rule = PAGE | {"on": ["stateinc"]}
     assert diagnosis(rule, rules_saved_at={"r0": BEGAN + 1}).reason == "idle"
     assert diagnosis(rule, alarm=critical_alarm(steps=[step("stateinc", BEGAN, muted=True)])).reason == "idle"
@@ -87,11 +87,11 @@ def test_the_deadline_counts_from_whatever_made_the_page_due():
     assert diagnosis(PAGE, alarm=follower, cause=critical_alarm("sw", steps=steps)).deadline == NOW + 660
 
 
-def test_the_pipelines_clock_excuses_only_a_long_after():
+def test_waiting_notice_is_stuck_unless_the_rule_has_a_long_delay():
     waiting = [notice(Phase.WAITING, log=[LogEntry(NOW, Verdict("young", until=NOW + 5))])]
     assert diagnosis(PAGE | {"after": "12m"}, notices=waiting) == Diagnosis("young", "r0", until=NOW + 5)
     assert diagnosis(PAGE, notices=waiting) == Diagnosis("stuck", "r0", deadline=NOW + 5 + 660)
 
 
-def test_an_alarm_older_than_the_outbox_is_only_listed():
+def test_alarm_older_than_outbox_retention_is_diagnosed_as_expired():
     assert diagnosis(PAGE, messages_kept_since=BEGAN) == Diagnosis("expired", "r0")

@@ -191,7 +191,7 @@ def following(name: str = "sw", since: float = 0.0) -> dict[str, Any]:
     return {"cause": Cause(name, name, "parent", name, name, since)}
 
 
-def test_the_second_on_call_is_told_after_fifteen_minutes_and_all_hear_of_the_end():
+def test_escalation_pages_the_second_on_call_and_resolution_notifies_everyone():
     desk = Desk(rule(**ESCALATING))
     assert desk.open() == desk.wait(4) == []
     assert desk.wait(1) == ["a opened > room ann@example.org"]
@@ -213,7 +213,7 @@ def test_reminders_go_on_until_somebody_acknowledges_and_again_once_that_is_remo
     assert desk.happen("ackremove", ack=None) == ["a reminder > pager"]
 
 
-def test_comments_and_changes_of_state_put_off_neither_reminder_nor_escalation():
+def test_comments_and_state_changes_do_not_delay_reminders_or_escalation():
     desk = Desk(rule(after=0, on=["opened", "stateinc", "comment"], repeat="10m", **ESCALATING))
     desk.open()
     desk.wait(9 * MINUTE)
@@ -237,14 +237,14 @@ def test_after_a_handover_the_next_on_call_gets_the_first_message_and_not_a_remi
         ("pending_until", MONDAY + HOUR, "pending"),
     ],
 )
-def test_a_mark_holds_the_message_back_until_it_goes(field, mark, reason):
+def test_muted_alarm_is_paged_when_the_mute_ends(field, mark, reason):
     desk = Desk(rule())
     assert desk.open(**{field: mark}) == desk.wait(MINUTE) == []
     assert desk.why() == [reason]
     assert desk.happen("", **{field: None}) == ["a opened > pager"]
 
 
-def test_an_alarm_that_is_over_before_the_first_round_says_so():
+def test_alarm_closed_before_the_first_round_sends_nothing():
     desk = Desk(rule())
     desk.open()
     desk.records.encoded.clear()
@@ -253,7 +253,7 @@ def test_an_alarm_that_is_over_before_the_first_round_says_so():
     assert desk.why() == ["ok"]
 
 
-def test_what_burns_at_night_is_told_when_the_hours_of_the_rule_begin():
+def test_off_hours_alarm_is_paged_when_the_rules_hours_begin():
     hours = {"start": "2030-01-07T11:00", "stop": "2030-01-07T18:00", "rrule": "FREQ=DAILY", "timezone": "Europe/Paris"}
     desk = Desk(rule(**hours))
     assert desk.open() + desk.wait(5) + desk.wait(HOUR - 6) == []
@@ -273,7 +273,7 @@ def test_the_team_and_the_assignee_of_an_alarm_are_contacts():
     assert desk.happen("assign", assignee=Assignee("ann", "", 0.0, "bob")) == ["a opened > bob@example.org"]
 
 
-def test_only_those_who_know_of_an_alarm_hear_what_happens_to_it_and_only_once():
+def test_updates_go_once_and_only_to_notified_recipients():
     desk = Desk(rule(on=["opened", "stateinc", "comment", "snooze"]))
     assert desk.open() + desk.happen("comment") + desk.wait(5) == ["a opened > pager"]
     assert desk.happen("comment") == ["a comment > pager"]
@@ -282,7 +282,7 @@ def test_only_those_who_know_of_an_alarm_hear_what_happens_to_it_and_only_once()
     assert desk.happen("stateinc", state=3) + desk.end() == []
 
 
-def test_a_rule_on_actions_tells_at_once_and_once_for_a_group():
+def test_action_rule_notifies_immediately_and_once_per_group():
     desk = Desk(rule(on=["ack"]), rule("later", on=["ack"], start="2031-01-01T00:00:00Z"))
     assert desk.open("sw") + desk.open(**following()) == []
     assert desk.happen("ack", "sw", ack=ANN) + desk.happen("ack", ack=ANN) == ["sw ack > pager"]
@@ -290,22 +290,22 @@ def test_a_rule_on_actions_tells_at_once_and_once_for_a_group():
     assert desk.happen("ack", "sw", state=1) == []
 
 
-def test_a_follower_that_is_assigned_by_itself_is_told_to_its_assignee():
+def test_individually_assigned_follower_notifies_its_assignee():
     desk = Desk(rule(on=["assign"], to=["alarm:assignee"]))
     assert desk.open("sw") + desk.open(**following()) == []
     assert desk.happen("assign", alone=True, assignee=Assignee("ann", "", 0.0, "bob")) == ["a assign > bob@example.org"]
 
 
-def test_news_that_an_earlier_release_stored_is_read_and_folded_as_it_was():
+def test_change_stored_by_an_earlier_release_decodes_with_alone_false():
     assert not msgspec.json.decode(b'["a", "e1", ["ack"], ["r"], [], 2, 5.0]', type=AlarmChange).alone
 
 
-def test_a_rule_on_ends_alone_tells_each_once():
+def test_resolve_only_rule_sends_one_message():
     desk = Desk(rule(on=["resolve"], pattern={"connector": "c"}))
     assert desk.open() + desk.end() == ["a resolve > pager"]
 
 
-def test_two_rules_with_one_receiver_are_one_message():
+def test_two_rules_with_the_same_receiver_send_one_message():
     desk = Desk(rule(), rule("slow", after="30s", to=["pager", "room"]), rule("late", after="1h"))
     assert desk.open() + desk.wait(5) == ["a opened > pager"]
     assert desk.wait(25) == ["a opened > room"]
@@ -314,7 +314,7 @@ def test_two_rules_with_one_receiver_are_one_message():
     assert desk.end() == ["a resolve > pager", "a resolve > room"]
 
 
-def test_those_whom_a_deleted_rule_told_still_hear_of_the_end():
+def test_recipients_of_a_deleted_rule_still_get_the_resolution():
     desk = Desk(rule(after=0, **ESCALATING))
     desk.open()
     desk.use()
@@ -332,7 +332,7 @@ def test_a_cause_escalates_for_its_followers_until_these_are_handled():
     assert desk.end() + desk.end("sw") == ["sw resolve > pager"]
 
 
-def test_an_alarm_that_was_told_before_it_got_a_cause_stops_reminding_and_has_its_own_end():
+def test_alarm_grouped_after_paging_stops_reminders_but_sends_its_resolution():
     desk = Desk(rule(after=0, repeat="10m"))
     assert desk.open() + desk.open("sw") + desk.happen("join", **following()) == [
         "a opened > pager",
@@ -348,7 +348,7 @@ def test_followers_of_a_cause_that_is_ok_again_wait_until_they_leave_it():
     assert desk.happen("leave", cause=None) == ["a opened > pager"]
 
 
-def test_a_first_message_waits_for_grouping_but_not_for_ever():
+def test_first_message_waits_a_bounded_time_for_grouping():
     desk = Desk(rule())
     desk.grouped_until = desk.now
     assert desk.open() + desk.wait(5) + desk.wait(29) == []
@@ -364,7 +364,7 @@ def test_an_operator_sends_an_alarm_once_to_each_receiver():
     assert list(desk.notices) == [f"a/{BY_HAND}"]
 
 
-def test_the_notice_of_an_alarm_that_is_gone_is_over():
+def test_notice_of_a_deleted_alarm_is_closed():
     desk = Desk(rule())
     desk.open()
     desk.alarms.clear()
@@ -386,14 +386,14 @@ def test_a_rule_with_a_notifier_is_held_back_by_neither_an_ack_nor_time():
     assert explain_silence(direct, snapshot_alert(desk.alarms["a"]), desk.now) is None
 
 
-def test_a_digest_lists_its_messages_and_is_neither_an_end_nor_a_test():
+def test_digest_lists_its_messages_and_is_not_a_resolution_or_a_test():
     lines = (DigestItem("n1", "a", "a is down", ("opened",)), DigestItem("n2", "b", "b is over", ("resolve",)))
     digest = Message("d", "", ("resolve", "test"), "2 messages", None, {}, folded=lines)
     assert (digest.details, digest.is_end, digest.is_test) == (["- a is down", "- b is over"], False, False)
     assert Message("n", "", ("test",), "a test", None, {}).is_test
 
 
-def test_a_mail_address_is_a_receiver_of_mails():
+def test_mail_address_becomes_a_mail_receiver():
     found = mailbox("ann@example.org")
     assert (found.notifier, found.settings) == ("mail", {"to": ["ann@example.org"]})
 
@@ -403,13 +403,13 @@ def test_a_contact_with_a_bad_address_is_refused():
         Contact(id="ann", to=["room", "the room"]).check()
 
 
-def test_a_rule_whose_pattern_fails_beyond_its_index_is_not_met():
+def test_rule_does_not_trigger_if_only_its_indexed_condition_matches():
     desk = Desk(rule(after=0, pattern={"component": "a", "state": {"$gte": 3}}))
     assert desk.open() == []
     assert desk.change.triggered == ()
 
 
-def test_addresses():
+def test_recipient_addresses_are_parsed_by_kind():
     assert address_of("rota:ops/2") == Address("rota", "ops", 2)
     assert [address_of(each).kind for each in ("room", "a@b.org", "contact:a", "alarm:owner")] == [
         *("receiver", "mail", "contact", "alarm")
@@ -430,13 +430,13 @@ def test_addresses():
         ({"escalate": [{"after": 60, "to": ["the room"]}]}, "escalate[0].to[0]"),
     ],
 )
-def test_a_rule_that_cannot_work_is_refused(fields, field):
+def test_invalid_notification_rule_is_rejected(fields, field):
     with pytest.raises(InvalidRule) as refused:
         KIND.demand_good(parse(NotificationRule, rule(**fields)))
     assert refused.value.field == field
 
 
-def test_short_breaks_pause_the_wait_for_after():
+def test_short_recovery_pauses_the_notification_delay():
     desk = Desk(rule(after="2m", on=["opened", "resolve"]))
     desk.open()
     assert desk.wait(100) + desk.happen("statedec", state=0) + desk.wait(50) + desk.happen("stateinc", state=2) == []
@@ -444,7 +444,7 @@ def test_short_breaks_pause_the_wait_for_after():
     assert desk.wait(1) == ["a opened > pager"]
 
 
-def test_a_long_break_starts_the_wait_again():
+def test_long_recovery_restarts_the_notification_delay():
     desk = Desk(rule(after="2m"))
     desk.open()
     assert desk.wait(100) + desk.happen("statedec", state=1) + desk.wait(HOUR) + desk.happen("stateinc", state=2) == []
@@ -478,7 +478,7 @@ def test_an_alarm_that_gets_a_team_is_paged_without_a_change_of_state():
     assert desk.open() + desk.happen("", team="web") == ["a opened > pager"]
 
 
-def test_a_worse_state_is_one_message_to_each_step_so_far():
+def test_worse_state_notifies_every_escalation_step_reached_so_far():
     desk = Desk(rule(after=0, pattern={"state": {"$gt": 0}}, **TO_BOSS))
     desk.open(state=3)
     desk.wait(15 * MINUTE)
@@ -494,7 +494,7 @@ def test_an_assignment_does_not_put_off_the_escalation():
     assert desk.wait(5 * MINUTE) == ["a escalation > boss"]
 
 
-def test_addresses_that_name_nobody_mark_the_alarm_until_a_shift_begins():
+def test_alarm_without_recipients_is_marked_unnotified_until_a_shift_begins():
     desk = Desk(rule(after=0, to=["rota:ops", "gone", "contact:gone", "rota:gone", "alarm:team"]), now=MONDAY - 90)
     assert desk.open() == desk.wait(89) == []
     assert (desk.why(), desk.marks) == (["gap", *["unknown"] * 4], {"a": "gap"})
@@ -518,7 +518,7 @@ def test_a_page_says_who_did_not_respond_and_who_is_next():
     )
 
 
-def test_slow_steps_in_a_row_do_not_put_off_the_mark():
+def test_consecutive_slow_deliveries_do_not_postpone_the_unnotified_mark():
     desk = Desk(rule(after=0, **TO_BOSS))
     desk.fail("pager", "boss", result=DeliveryResult.PENDING)
     assert (desk.open() + desk.wait(179), desk.marks) == (["a opened > pager"], {})
@@ -540,7 +540,7 @@ def test_a_rule_that_reaches_nobody_needs_no_fallback_while_another_reaches_some
     assert (desk.open(), desk.marks) == (["a opened > pager"], {})
 
 
-def test_a_feed_to_a_program_does_not_stand_in_for_a_person():
+def test_webhook_feed_does_not_count_as_notifying_a_person():
     desk = Desk(rule(after=0, to=["alarm:team"]), rule("feed", to=[], notifier="webhook"))
     assert (desk.open(), desk.marks) == ([], {"a": "unknown"})
 
@@ -568,7 +568,7 @@ def test_people_who_were_not_notified_get_one_message_about_an_acknowledged_caus
     assert desk.wait(HOUR) == []
 
 
-def test_an_acknowledgement_before_the_first_page_holds_back_the_people_responsible_for_the_cause():
+def test_ack_before_the_first_page_suppresses_the_page_for_the_cause():
     desk = Desk(rule(after="1m"))
     assert desk.open("sw") + desk.open(**following()) + desk.wait(30) + desk.ack("sw") + desk.wait(HOUR) == []
 
@@ -592,20 +592,20 @@ def test_a_flapping_cause_is_paged_again_when_its_group_has_multiplied():
     assert desk.messages[-1].context.occasion == "group_grew"
 
 
-def test_the_others_learn_who_acknowledged_from_a_message():
+def test_ack_from_a_message_link_notifies_the_other_recipients():
     desk = Desk(rule(after=0, **ESCALATING))
     desk.open()
     desk.wait(15 * MINUTE)
     assert desk.ack(alone=True, from_message="ann@example.org") == ["a ack > room bob@example.org"]
 
 
-def test_a_receiver_that_keeps_ringing_learns_of_the_acknowledgement_and_the_end():
+def test_repeating_receiver_is_sent_the_ack_and_the_resolution():
     desk = Desk(rule(after=0, on=["opened"], to=["pager", "room"]), repeating={"pager"})
     desk.open()
     assert desk.ack() + desk.end() == ["a ack > pager", "a resolve > pager"]
 
 
-def test_a_pager_of_somebody_who_is_off_call_still_gets_the_end():
+def test_pager_of_someone_now_off_call_still_gets_the_resolution():
     contacts = DIRECTORY.contacts | {"ann": Contact(id="ann", to=["ann@example.org", "pager"])}
     desk = Desk(rule(after=0, to=["rota:ops"]), now=MONDAY + WEEK - MINUTE, contacts=contacts, tracking={"pager"})
     assert desk.open() + desk.ack() + desk.wait(HOUR) == ["a opened > ann@example.org pager", "a ack > bob@example.org"]
@@ -649,7 +649,7 @@ def test_the_fallback_does_not_depend_on_the_templates_of_the_rule():
     assert (message.context.occasion, message.body) == ("fallback", None)
 
 
-def test_a_worse_page_behind_an_undelivered_one_does_not_put_off_the_next_step():
+def test_worse_state_during_a_pending_delivery_does_not_delay_escalation():
     desk = Desk(rule(after=0, **TO_BOSS))
     desk.fail("pager", result=DeliveryResult.PENDING)
     assert desk.open(state=3) + desk.wait(170) + desk.happen("", state=2) == ["a opened > pager", "a stateinc > pager"]
@@ -680,7 +680,7 @@ def test_a_late_follower_is_paged_again_when_its_own_acknowledgement_ends():
     assert desk.ack() + desk.happen("ackremove", ack=None) == ["sw reminder > pager"]
 
 
-def test_the_end_of_a_cause_s_acknowledgement_pages_although_a_late_follower_has_just_been_paged():
+def test_removing_the_ack_of_a_cause_pages_even_right_after_a_late_follower():
     assert with_late_follower().happen("ackremove", "sw", ack=None) == ["sw reminder > pager"]
 
 
@@ -726,18 +726,18 @@ def test_a_flapping_alarm_that_stays_down_is_paged_once_more():
     assert [message.context.occasion for message in desk.messages] == ["problem", "group_grew", "stayed_down"]
 
 
-def test_a_fallback_that_fails_too_leaves_the_mark():
+def test_alarm_stays_marked_unnotified_if_the_fallback_also_fails():
     desk = Desk(rule(after=0), fallback=["boss"])
     desk.fail("pager", "boss")
     assert (desk.open(), desk.marks) == (["a opened > pager", "a opened > boss"], {"a": "failed"})
 
 
-def test_a_rule_that_is_not_on_opened_waits_for_one_of_its_words():
+def test_rule_without_opened_waits_for_one_of_its_triggers():
     desk = Desk(rule(after=0, on=["statedec"]))
     assert desk.open(state=3) + desk.happen("statedec", state=2) == ["a opened > pager"]
 
 
-def test_an_edited_rule_takes_up_an_open_alarm_and_counts_from_then():
+def test_edited_rule_applies_to_open_alarms_with_a_fresh_delay():
     desk = Desk()
     desk.open()
     desk.use(rule(after="1m"))
@@ -746,7 +746,7 @@ def test_an_edited_rule_takes_up_an_open_alarm_and_counts_from_then():
     assert desk.wait(1) == ["a opened > pager"]
 
 
-def test_a_change_that_arrives_again_does_not_turn_the_clock_back():
+def test_redelivered_change_does_not_reset_the_delay():
     desk = Desk(rule(after="1m"))
     desk.open()
     opening = desk.change
@@ -757,7 +757,7 @@ def test_a_change_that_arrives_again_does_not_turn_the_clock_back():
     assert desk.wait(1) == ["a opened > pager"]
 
 
-def test_the_message_of_a_rule_with_a_notifier_is_followed_until_it_is_delivered():
+def test_undelivered_webhook_message_marks_the_alarm_as_delayed():
     desk = Desk(rule("feed", to=[], notifier="webhook"))
     desk.fail("", result=DeliveryResult.PENDING)
     assert (desk.open() + desk.round(desk.change), desk.marks) == ([], {})
@@ -798,7 +798,7 @@ def test_acknowledged_followers_do_not_wait_for_grouping():
     assert desk.wait(5) == ["sw opened > pager"]
 
 
-def test_two_alarms_that_are_briefly_each_other_s_cause_end_the_round():
+def test_temporary_cause_cycle_does_not_block_notification():
     desk = Desk(rule())
     assert desk.open("a") + desk.open("b", **following("a")) + desk.happen("join", **following("b")) == []
     assert desk.wait(5) == []
@@ -833,13 +833,13 @@ def test_the_directory_knows_the_fallback_and_the_kinds_of_receivers():
 LEGACY = {"_id": "a/r", "rule": "r", "alarm_id": "a", "armed": True, "since": MONDAY - HOUR, "state": 2, "count": 2}
 
 
-def test_a_step_that_names_nobody_does_not_put_off_the_reminder():
+def test_step_without_recipients_does_not_delay_the_reminder():
     desk = Desk(rule(after=0, repeat="30m", escalate=[{"after": "10m", "to": ["rota:ops/3"]}]))
     assert desk.open() + desk.wait(10 * MINUTE) == ["a opened > pager"]
     assert desk.wait(20 * MINUTE) == ["a reminder > pager"]
 
 
-def test_somebody_on_call_gets_the_end_although_the_rule_named_them_directly_before():
+def test_person_on_call_gets_the_resolution_after_the_rule_switches_to_a_rota():
     desk = Desk(rule(after=0, to=["contact:ann"]))
     desk.open()
     desk.use(rule(after=0, to=["rota:ops"]))
@@ -922,7 +922,7 @@ def test_an_escalation_of_an_earlier_release_goes_on_from_its_step_and_its_time(
     assert desk.wait(1) + desk.end() == ["a escalation > boss", "a resolve > pager room boss"]
 
 
-def test_an_acknowledged_notice_of_an_earlier_release_has_no_escalation_to_go_on():
+def test_acknowledged_notice_of_an_earlier_release_does_not_escalate():
     log = [{"t": MONDAY, "verdict": {"reason": "acknowledged", "detail": "ann"}}]
     assert upgraded(rule(), told=["pager"], log=log).notices["a/r"].runs == []
 

@@ -54,7 +54,7 @@ def test_a_problem_waits_for_the_hours_of_its_rule_and_for_grouping():
     assert summarise(desk) == ("waiting", "grouping")
 
 
-def test_a_problem_waits_while_its_deliveries_do_not_count():
+def test_problem_is_waiting_while_delivery_is_pending():
     desk = Desk(rule(after=0))
     desk.fail("pager", result=DeliveryResult.PENDING)
     desk.open()
@@ -67,7 +67,7 @@ def test_a_problem_waits_while_its_deliveries_do_not_count():
     assert derive_problem_state(desk.alarms["a"], None, [notice]).reason == "delivering"
 
 
-def test_the_mark_nobody_notified_comes_first_and_names_the_address():
+def test_unnotified_mark_takes_precedence_and_names_the_address():
     desk = Desk(rule(after=0))
     desk.fail("pager")
     desk.open("sw")
@@ -109,7 +109,7 @@ def test_a_mute_has_an_author_and_an_end(fields, expected):
     assert (found.state, found.reason, found.by, found.until) == ("muted", *expected)
 
 
-def test_a_mute_that_has_ended_unseen_by_the_sender_is_not_shown():
+def test_ended_mute_is_hidden_before_the_sender_processes_it():
     desk = Desk(rule(after=0))
     desk.open(maintenance=WINDOW)
     desk.alarms["a"].maintenance = None

@@ -30,7 +30,7 @@ def telling(**fields: Any) -> Telling:
     return compile_action(KIND, parse(NotificationRule, rule), {})
 
 
-def test_the_words_of_a_rule_without_templates():
+def test_rule_without_templates_uses_the_default_wording():
     message = telling(on=["stateinc", "opened"]).message("n1", ALERT)
     assert (message.subject, message.happened) == ('CRITICAL web disk: a "quote"', ("opened", "stateinc"))
     assert message.body is None
@@ -39,7 +39,7 @@ def test_the_words_of_a_rule_without_templates():
     assert telling(on=["opened", "resolve"]).message("n2", ended).subject == "Resolved: web"
 
 
-def test_templates_see_the_alert_and_what_is_known_of_the_entity():
+def test_templates_can_use_alert_and_entity_fields():
     body = "{{ ack.author }} {{ state_name }} {{ output|tojson }}"
     message = telling(subject="{{ rule }}\n{{ infos.owner }}", body=body).message("n1", ALERT)
     assert (message.subject, message.text) == ("r dba", 'ann critical "a \\"quote\\""')
@@ -56,7 +56,7 @@ def test_templates_see_the_alert_and_what_is_known_of_the_entity():
         ({"body": "{{"}, "body", "a template"),
     ],
 )
-def test_what_cannot_be_is_refused(fields, field, allowed):
+def test_invalid_rule_is_rejected_with_the_allowed_values(fields, field, allowed):
     with pytest.raises(InvalidRule) as refused:
         telling(**fields)
     assert refused.value.field == field

@@ -77,7 +77,7 @@ def step(kind, value=2, t=0.0, e="e", message=""):
     return Step(kind, t, "", message, value, e)
 
 
-def test_a_trial_follows_the_escalations_through_a_handover_and_a_gap():
+def test_dry_run_follows_escalations_through_a_handover_and_a_gap():
     steps = [{"after": "15m", "to": ["rota:ops/3", "chat"]}, {"after": "2d", "to": ["pager"]}]
     (found,) = trial({"to": ["rota:ops"], "repeat": "5m", "escalate": steps})
     assert [(each.stage, each.passed) for each in found.stages] == [(name, True) for name in STAGES]
@@ -130,7 +130,7 @@ def test_only_its_schedule_holds_a_write_back_rule_back(schedule, is_sent):
     assert (found.on, found.subject, found.plan) == (["ack", "ackremove"], "", [])
 
 
-def test_a_follower_is_told_through_its_cause_unless_that_is_in_maintenance():
+def test_follower_is_notified_through_its_cause_unless_that_is_in_maintenance():
     (found,) = trial({"to": ["chat"]}, leader=alarm(id="c", component="sw"), **BEHIND)
     assert (said(found.stages[5].verdicts), said(found.plan)) == (["0 folded sw"], ["0 opened chat"])
     assert (found.plan[0].through, found.subject) == ("sw", "CRITICAL sw")
@@ -138,7 +138,7 @@ def test_a_follower_is_told_through_its_cause_unless_that_is_in_maintenance():
     assert (said(found.plan), found.stages[-1].passed) == (["0 maintenance work", "300 opened chat"], False)
 
 
-def test_two_rules_tell_a_receiver_once_and_a_template_may_fail():
+def test_dry_run_deduplicates_receivers_and_reports_template_errors():
     _, second, third = trial({"to": ["chat"]}, {"to": ["chat"]}, {"to": ["chat", "pager"], "body": "{{ nothing }}"})
     assert (second.stages[5].passed, said(second.stages[5].verdicts), second.plan) == (False, ["0 twice chat"], [])
     assert (third.stages[5].passed, said(third.plan)) == (True, ["0 opened pager"])
@@ -150,7 +150,7 @@ def test_a_problem_began_when_the_alarm_last_left_ok():
     assert (problem_started_at(alarm(steps=steps)), problem_started_at(alarm(steps=steps[:1]))) == (30, NOW - 60)
 
 
-def test_a_forecast_changes_no_notice_and_has_an_end(monkeypatch):
+def test_escalation_forecast_is_finite_and_does_not_modify_the_notice(monkeypatch):
     (ready,) = rules({"to": ["chat"], "escalate": [{"after": "1m", "to": ["pager"]}] * 5}).rules
     notice = Notice(id="a/r0", rule="r0", alarm_id="a", phase=Phase.WAITING, armed=True, since=0.0)
     before = msgspec.json.encode(notice)
@@ -201,7 +201,7 @@ def test_a_rule_without_a_notice_says_why_it_is_silent(facts, held):
     assert (said(found.held()), found.matching()) == (held, ["r0"])
 
 
-def test_a_notice_says_what_holds_it_now_and_whom_it_missed():
+def test_explanation_shows_the_current_hold_and_missed_recipients():
     def notice(*reasons, **fields):
         log = [LogEntry(NOW - 9, Verdict(each)) for each in reasons]
         return Notice(id="a/r0", rule="r0", alarm_id="a", phase=Phase.WAITING, log=log, **fields)
@@ -227,7 +227,7 @@ def test_a_message_about_the_cause_from_before_the_alarm_is_marked_as_earlier():
     assert [(each.through, each.earlier) for each in found] == [("sw", True), ("sw", False)]
 
 
-def test_an_alarm_that_is_over_meets_rules_as_it_was():
+def test_resolved_alarm_is_matched_against_rules_in_its_earlier_state():
     steps = [step("stateinc", 1), step("stateinc", 2), step("statedec", 1), step("statedec", 0)]
     assert [each["state"] for each in applied_rules.alerts_of(alarm(state=0, steps=steps))] == [0, 2, 1]
     (alert,) = applied_rules.alerts_of(alarm(steps=steps))
@@ -242,7 +242,7 @@ def test_the_first_event_and_the_newest_are_shown():
     assert (found[0].steps, found[0].trail, found[1].trail) == (["ack", "comment"], [], None)
 
 
-def test_windows_and_timing_rules_mark_an_alarm_have_ended_or_match():
+def test_windows_and_timing_rules_are_listed_as_applied_ended_or_matching():
     def timing(around, **fields):
         found = applied_rules.timing_of(alarm(**fields), around, NOW)
         return [f"{each.kind} {each.rule} {each.effect}" for each in found]

@@ -70,7 +70,7 @@ def spans(overrides):
         ("ATTENDEE;ROLE=OPT-PARTICIPANT:mailto:am@example.org\nATTENDEE:mailto:zoe@example.org", "zoe"),
     ],
 )
-def test_an_event_names_a_contact(lines, contact):
+def test_calendar_event_is_matched_to_a_contact(lines, contact):
     overrides, [told] = taken(file_of(f"UID:1\n{TIMES}\n{lines}"), Al="alice")
     assert (spans(overrides), told.contact) == ([(contact, "03-23 08", "03-30 07")], contact)
 
@@ -98,13 +98,13 @@ def test_an_event_names_a_contact(lines, contact):
         ("SUMMARY:Zoe\nDTSTART:20260401T000000Z\nDTEND:20260331T000000Z", "after start"),
     ],
 )
-def test_an_event_is_refused_alone_and_with_its_reason(lines, reason):
+def test_invalid_event_is_rejected_without_affecting_others(lines, reason):
     overrides, told = taken(file_of(f"UID:1\n{lines}", f"UID:2\n{TIMES}\nSUMMARY:ajones"))
     assert [each.contact for each in overrides] == ["ajones"]
     assert [reason in each.reason for each in told if each.outcome == "refused"] == [True]
 
 
-def test_a_series_follows_the_clocks_with_its_moved_and_skipped_shifts():
+def test_recurring_shifts_respect_dst_moves_and_exceptions():
     zone = "TZID=Romance Standard Time"
     series = f"UID:1\nSUMMARY:Alice\nDTSTART;{zone}:20260314T180000\nDTEND;{zone}:20260315T090000\nRRULE:FREQ=WEEKLY"
     moved = f"UID:1\nRECURRENCE-ID;{zone}:20260404T180000\nSUMMARY:Zoe\nDTSTART;VALUE=DATE:20260404"
@@ -127,7 +127,7 @@ def test_the_higher_layer_wins_and_then_the_later_shift():
         assert (len(overrides), on_call(Rota(id="x", overrides=overrides), NOW + 5 * DAY)) == (2, [first])
 
 
-def test_what_is_over_or_cancelled_needs_no_contact():
+def test_past_and_cancelled_events_need_no_matching_contact():
     past = "SUMMARY:Somebody who left\nDTSTART;VALUE=DATE:20200101"
     assert taken(file_of(past, f"{TIMES}\nSTATUS:CANCELLED")) == (
         [],
@@ -143,7 +143,7 @@ def test_two_years_of_three_shifts_a_day_are_imported():
     assert len(taken(file_of(*shifts), days=731)[0]) == 3 * 731
 
 
-def test_too_many_shifts_are_refused_whole():
+def test_import_with_too_many_shifts_is_rejected():
     with pytest.raises(InputError, match="fewer days"):
         taken(file_of("SUMMARY:zoe\nDTSTART:20260101T000000Z\nDURATION:PT1H\nRRULE:FREQ=HOURLY"))
 

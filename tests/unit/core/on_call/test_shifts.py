@@ -51,18 +51,18 @@ def test_a_handover_keeps_its_local_time_in_autumn():
     assert lengths(rota(), "2026-10-19T09:00+02:00", "2026-10-26T10:00+01:00") == [("abc", 169), ("bca", 1)]
 
 
-def test_a_handover_that_clocks_skip_happens_when_they_jump():
+def test_handover_in_a_dst_gap_happens_at_the_clock_change():
     daily = rota(start="2026-03-28T02:30", every="1d")
     assert lengths(daily, "2026-03-28T02:30+01:00", "2026-03-30T02:30+02:00") == [("abc", 23.5), ("bca", 23.5)]
 
 
-def test_a_handover_that_clocks_show_twice_happens_once():
+def test_handover_in_a_repeated_dst_hour_happens_once():
     daily = rota(start="2026-10-24T02:30", every="1d")
     times = ("02:29+02:00", "02:30+02:00", "02:00+01:00", "02:30+01:00")
     assert [on_call(daily, at(f"2026-10-25T{each}"))[0] for each in times] == ["a", "b", "b", "b"]
 
 
-def test_an_old_rota_is_not_walked_through(monkeypatch):
+def test_on_call_lookup_does_not_iterate_over_past_turns(monkeypatch):
     asked, real = [], turns.earliest
     monkeypatch.setattr(turns, "earliest", lambda *given: asked.append(given) or real(*given))
     assert on_call(rota(start="1976-01-01T00:00", every="1h"), at("2026-01-01T01:30+01:00"))[0] == "b"
@@ -81,7 +81,7 @@ def test_a_member_with_two_turns_is_not_their_own_second():
         (["Mon-Fri 18:00-09:00", "sat, sun"], "03-27T17", "03-30T00", [("abc", 53), ("off-hours", 2)]),
     ],
 )
-def test_hours_follow_the_clocks(hours, since, until, found):
+def test_rota_hours_respect_dst_changes(hours, since, until, found):
     assert lengths(rota(hours=hours), f"2026-{since}:00Z", f"2026-{until}:00Z") == found
 
 
@@ -99,7 +99,7 @@ def test_hours_follow_the_clocks(hours, since, until, found):
         ([("b", 1), ("a", 2)], "bac"),
     ],
 )
-def test_who_is_replaced_goes_last(standing_in, line):
+def test_overridden_member_moves_to_the_last_position(standing_in, line):
     found = rota(overrides=[stand_in(contact, place=place) for contact, place in standing_in])
     assert "".join(on_call(found, at("2026-03-24T18:00+01:00"))) == line
     assert "".join(on_call(found, at("2026-03-25T09:00+01:00"))) == "abc"
@@ -109,7 +109,7 @@ SPANS = st.tuples(st.sampled_from("abx"), st.integers(0, 60), st.integers(1, 30)
 
 
 @given(st.sampled_from(["2026-03-28", "2026-10-24"]), st.sampled_from(["1h", "90m", "1d"]), st.lists(SPANS, max_size=4))
-def test_the_shifts_shown_are_those_that_are_told(day, every, spans):
+def test_listed_shifts_agree_with_the_on_call_lookup(day, every, spans):
     since = at(f"{day}T00:00Z")
 
     def text(hours):
@@ -145,7 +145,7 @@ def test_a_rota_of_an_earlier_release_changes_only_if_a_member_had_no_shift():
     st.sampled_from([["Mon-Fri 09:00-18:00"], ["Sun 22:00-06:00", "Wed"], ["Sat,Sun", "Fri 18:00-09:00"]]),
     st.integers(0, 167),
 )
-def test_members_follow_each_other_whatever_the_hours(every, hours, start_hour):
+def test_members_rotate_in_order_for_any_rota_hours(every, hours, start_hour):
     start = at("2026-03-23T00:00Z") + start_hour * HOUR
     typed = {"every": every, "hours": hours, "start": datetime.fromtimestamp(start, UTC), "timezone": "UTC"}
     found = rota(**typed, members=[f"m{number}" for number in range(11)], turns="covered")
@@ -165,7 +165,7 @@ def test_a_monthly_turn_changes_on_the_same_day_or_on_the_last():
     assert [on_call(quarterly, at(f"2036-01-01T{hour}:00Z"))[0] for hour in ("07", "08")] == ["a", "b"]
 
 
-def test_the_duty_lasts_until_the_first_changes():
+def test_duty_lasts_until_the_first_on_call_changes():
     duty = duty_of(rota(overrides=[stand_in("x", place=2)]), at("2026-03-24T00:00Z"), {"a": "Alice"})
     assert (duty.first, duty.second, duty.next) == (Person("a", "Alice"), Person("b", "b"), Person("b", "b"))
     assert (duty.until, duty.gap) == (at("2026-03-30T09:00+02:00"), None)
@@ -197,7 +197,7 @@ def test_a_rota_without_turns_has_gaps_around_its_overrides():
         ({"overrides": [stand_in("a", stop="2026-03-24T18:00:00.0001")]}, "overrides[0].stop", "after start"),
     ],
 )
-def test_a_mistake_is_named(more, field, allowed):
+def test_invalid_rota_is_rejected_naming_the_field(more, field, allowed):
     with pytest.raises(InputError) as raised:
         rota(**more)
     assert (raised.value.field, allowed in raised.value.allowed) == (field, True)
@@ -218,20 +218,20 @@ def made(contact, start, stop, by="me", **more):
     return Override(contact=contact, start=times[0], stop=times[1], by=by, **more)
 
 
-def test_an_override_that_is_added_again_wins_and_is_there_once():
+def test_repeated_override_is_deduplicated_and_takes_precedence():
     assert overrides.append_override([made("a", 1, 2), made("b", 1, 2)], made("a", 1, 2)) == [
         made("b", 1, 2),
         made("a", 1, 2),
     ]
 
 
-def test_removing_keeps_the_past():
+def test_removing_an_override_keeps_its_elapsed_part():
     there = [made("past", 1, 2), made("running", 2, 4), made("declared", 2, 4, by=""), made("later", 5, 6)]
     gone = [each for one in there for each in overrides.find_overrides(there, overrides.id_of(one), 3 * DAY)]
     assert overrides.remove_overrides(there, gone, 3 * DAY) == [made("past", 1, 2), made("running", 2, 3)]
 
 
-def test_an_import_replaces_the_last_one_of_its_place_and_loses_to_people():
+def test_import_replaces_imported_overrides_and_yields_to_manual_ones():
     same, second = made("same", 2, 4, imported=True), made("second", 5, 6, place=2, imported=True)
     there = [made("declared", 5, 6, by=""), same, second, made("old", 5, 6, imported=True), made("person", 5, 6)]
     new = [same, made("new", 5, 6, imported=True)]

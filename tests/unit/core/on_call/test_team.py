@@ -47,7 +47,7 @@ def test_an_address_reaches_its_people_or_is_reported_as_missing(address, team, 
     assert (audience.people, bool(audience.missing)) == (reached.split(), not reached)
 
 
-def test_whoever_is_on_call_for_a_team_is_handed_over_with_the_rota():
+def test_team_recipient_is_valid_until_the_next_rota_handover():
     audience = DIRECTORY.audience(["alarm:team"], ["team:net"], START.timestamp() + 60)
     assert audience.destinations["ann@example.org"].via_rota
     assert audience.valid_until == START.timestamp() + 7 * 86_400

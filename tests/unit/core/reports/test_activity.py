@@ -56,7 +56,7 @@ def test_a_receiver_that_two_contacts_share_belongs_to_neither():
         ("2026-06-13 12:00", "off_hours"),
     ],
 )
-def test_the_times_of_a_friday_and_a_saturday(moment, expected):
+def test_time_of_day_is_classified_on_weekdays_and_weekends(moment, expected):
     assert time_of_day(datetime.fromisoformat(moment)) == expected
 
 

@@ -19,11 +19,11 @@ def flapping(**fields: Any) -> Any:
     return parse_submitted_rule(kinds()["flapping-rule"], FLAPPING | fields)
 
 
-def test_numbers_and_switches_may_be_in_quotes():
+def test_quoted_numbers_and_booleans_are_converted():
     assert flapping(changes="5", priority=10.0, enabled="No") == flapping(changes=5, priority=10, enabled=False)
 
 
-def test_texts_and_patterns_stay_as_they_are():
+def test_strings_and_patterns_are_not_converted():
     rule = flapping(changes="5", description="true", pattern={"infos.rack": "12", "component": "007"})
     assert (rule.description, rule.pattern) == ("true", {"infos.rack": "12", "component": "007"})
 
@@ -47,7 +47,7 @@ def test_values_in_lists_of_objects_may_be_in_quotes():
 
 
 @pytest.mark.parametrize(("field", "value"), [("changes", "5,5"), ("changes", 5.5), ("enabled", "maybe")])
-def test_a_value_that_spells_nothing_is_rejected_by_name(field, value):
+def test_unconvertible_value_is_rejected_naming_the_field(field, value):
     with pytest.raises(InputError) as caught:
         flapping(**{field: value})
     assert (caught.value.field, caught.value.value) == (field, repr(value))

@@ -52,7 +52,7 @@ DURATION_READERS = {
 
 @pytest.mark.parametrize("read", DURATION_READERS.values(), ids=DURATION_READERS)
 class TestDurations:
-    def test_every_form_means_the_same_everywhere(self, read):
+    def test_every_duration_parser_accepts_the_same_formats(self, read):
         forms = {"1h30m": 5400, "1H 30M": 5400, "1.5h": 5400, "15min": 900, "2w": 1_209_600, "2 Days": 172_800}
         assert {text: read(text) for text in forms} == forms
 
@@ -109,7 +109,7 @@ class TestDates:
             "20261229T0000Z",
         ],
     )
-    def test_every_form_means_the_same_everywhere(self, read, text):
+    def test_every_date_parser_accepts_the_same_formats(self, read, text):
         assert read(text) == datetime(2026, 12, 29, tzinfo=UTC)
 
     @pytest.mark.parametrize(

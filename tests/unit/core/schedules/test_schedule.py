@@ -54,13 +54,13 @@ def days(found, count=4):
         ("02:15", "02:45", "03:00+02 to 03:30+02", "02:15+02 to 02:45+01"),
     ],
 )
-def test_a_night_of_a_clock_change(start, stop, spring, autumn):
+def test_weekly_period_handles_both_dst_changes(start, stop, spring, autumn):
     found = schedule(f"2025-01-05T{start}", f"2025-01-05T{stop}", "FREQ=WEEKLY")
     assert [shown(found.next(at(day))) for day in CHANGES[PARIS]] == [spring, autumn]
 
 
 @given(st.sampled_from(sorted(CHANGES)), st.integers(0, 1), st.integers(0, 95), st.integers(1, 60))
-def test_whenever_the_wall_clock_is_within_the_times_a_daily_period_applies(zone, change, begin, length):
+def test_daily_period_follows_the_local_wall_clock(zone, change, begin, length):
     first, quarter = datetime(2020, 1, 15), timedelta(minutes=15)
     times = first + begin * quarter, first + (begin + length) * quarter
     found = schedule(*(each.isoformat() for each in times), "FREQ=DAILY", zone)
@@ -99,7 +99,7 @@ def test_skipping_the_past_changes_no_period(rule, first):
         ("FREQ=HOURLY", ["2026-01-01/2100-01-01", "2050-01-01/2899-12-31"], 2900),
     ],
 )
-def test_a_rare_date_is_found_with_little_work(rule, exceptions, next_year):
+def test_rare_recurrence_is_found_within_the_work_budget(rule, exceptions, next_year):
     with budget.limited(100_000):
         found = schedule("2026-12-20T22:00", "2026-12-20T23:00", rule, "UTC", exceptions=exceptions)
         assert datetime.fromtimestamp(found.next(at("2027-01-01")).start, UTC).year == next_year
@@ -116,7 +116,7 @@ def test_a_rule_that_rarely_matches_stops_at_the_horizon():
     assert len(list(found.periods(0))) == 1
 
 
-def test_work_is_limited_only_within_a_budget():
+def test_recurrence_expansion_is_limited_only_inside_a_budget_context():
     found = schedule("2026-12-20T22:00", "2026-12-20T23:00", "FREQ=HOURLY")
     with pytest.raises(InputError, match="too many dates"), budget.limited(1000):
         list(found.periods(0))
@@ -131,7 +131,7 @@ def test_exceptions_are_days_ranges_or_single_starts():
 
 
 @pytest.mark.parametrize("end", ["COUNT=3", "UNTIL=20261222", "UNTIL=20261222T210000Z", "UNTIL=20261222T220000"])
-def test_a_rule_ends(end):
+def test_finite_recurrence_has_no_periods_after_its_end(end):
     found = schedule("2026-12-20T22:00", "2026-12-20T23:00", f"rrule:freq=daily;{end}")
     assert days(found) == [20, 21, 22]
     assert at("2026-12-22T23:00") <= found.end() <= at("2026-12-23T01:00")
@@ -139,7 +139,7 @@ def test_a_rule_ends(end):
     assert list(found.periods(at("2028-01-01"))) == []
 
 
-def test_a_single_period_and_one_without_an_end():
+def test_schedule_supports_single_and_open_ended_periods():
     once = schedule("2026-10-25T02:30", "2026-10-25T02:30")
     assert [shown(each) for each in once.periods(0)] == ["02:30+02 to 02:30+01"]
     assert (list(once.periods(once.end())), once.next(once.end())) == ([], None)
@@ -174,7 +174,7 @@ def test_a_single_period_and_one_without_an_end():
         ({"entities": ["component:a", "web1"]}, "entities[1]", "component:web1"),
     ],
 )
-def test_what_cannot_work_is_refused_with_the_cure(changes, field, cure):
+def test_invalid_schedule_is_rejected_with_a_hint(changes, field, cure):
     with pytest.raises(InvalidRule) as refused:
         schedule(**{"start": "2026-12-20T22:00", "stop": "2026-12-20T23:00"} | changes)
     assert (refused.value.field, cure in refused.value.allowed) == (field, True)
@@ -184,11 +184,11 @@ def test_what_cannot_work_is_refused_with_the_cure(changes, field, cure):
     ("typed", "seconds", "text"),
     [(90, 90, "1m30s"), ("90", 90, "1m30s"), ("1H 30 min", 5400, "1h30m"), ("1w1s", 604_801, "7d"), ("0s", 0, "0s")],
 )
-def test_durations(typed, seconds, text):
+def test_durations_are_parsed_and_formatted(typed, seconds, text):
     assert (seconds_of(typed, "after"), text_of(seconds)) == (seconds, text)
 
 
 @pytest.mark.parametrize("typed", ["soon", "", -1, "400d", "5 months", float("nan")])
-def test_what_is_no_duration_is_refused(typed):
+def test_invalid_duration_is_rejected(typed):
     with pytest.raises(InputError, match=r"after: .* such as 90s"):
         seconds_of(typed, "after")
