@@ -21,7 +21,7 @@ echo "$1" >>"$0.calls"
         ("E: The repository is not signed.", 1, ["update"]),
     ],
 )
-def test_it_waits_for_another_update_but_fails_on_other_errors(tmp_path, error, exit_code, calls):
+def test_install_retries_on_an_apt_lock_but_fails_on_other_errors(tmp_path, error, exit_code, calls):
     (tmp_path / "apt-get").write_text(FAILS_ONCE)
     (tmp_path / "apt-get").chmod(0o755)
     environ = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "ERROR": error}

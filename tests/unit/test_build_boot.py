@@ -89,7 +89,7 @@ def test_systemd_starts_a_site_that_root_built(boot):
     assert "ExecStart=-/opt/canopsis/bin/hypcontrol start\n" in boot.unit().read_text()
 
 
-def test_the_unit_is_that_of_the_role(boot):
+def test_systemd_unit_matches_the_role_template(boot):
     """One text: a variable that the role's template gets must be given here too."""
     most = int(boot.good("open_files"))
     values = {"supervisor_prefix": "/srv/a", "supervisor_user": "canopsis", "supervisor_open_files": most}
@@ -115,7 +115,7 @@ def test_a_unit_that_was_switched_off_stays_off(boot):
     assert boot.asked() == ["daemon-reload", "--quiet is-enabled canopsis.service"]
 
 
-def test_a_host_without_systemd_is_told_the_command(boot):
+def test_start_command_is_printed_on_a_host_without_systemd(boot):
     (boot.folder / "systemd").rmdir()
     said = boot.good("start_at_boot")
     assert "this host has no systemd" in said
@@ -123,21 +123,21 @@ def test_a_host_without_systemd_is_told_the_command(boot):
     assert (boot.asked(), list((boot.folder / "units").iterdir())) == ([], [])
 
 
-def test_a_systemd_that_fails_is_told(boot):
+def test_systemd_failure_is_reported(boot):
     (boot.folder / "bin/systemctl").write_text('#!/bin/sh\ncase "$*" in *enable*) exit 1 ;; esac\n')
     done = boot.run("start_at_boot")
     assert done.returncode == 1
     assert "systemd could not take it over; see journalctl -u canopsis.service" in done.stderr
 
 
-def test_a_program_that_does_not_run_under_systemd_is_told(boot):
+def test_program_that_fails_under_systemd_produces_a_warning(boot):
     (boot.folder / "down").touch()
     done = boot.run("start_at_boot")
     assert done.returncode == 0
     assert "not all of it runs; see /opt/canopsis/bin/hypcontrol status" in done.stderr
 
 
-def test_each_folder_has_a_unit_of_its_own(boot):
+def test_each_prefix_has_its_own_systemd_unit(boot):
     boot.good("start_at_boot")
     boot.good("start_at_boot", "/srv/one+two/a-b_c")
     assert sorted(path.name for path in (boot.folder / "units").iterdir()) == [
@@ -146,7 +146,7 @@ def test_each_folder_has_a_unit_of_its_own(boot):
     ]
 
 
-def test_remove_takes_the_unit_away(boot):
+def test_remove_disables_and_deletes_the_unit(boot):
     boot.good("start_at_boot")
     boot.asked()
     assert f"Removed {boot.unit()}" in boot.good("forget_boot")
@@ -154,14 +154,14 @@ def test_remove_takes_the_unit_away(boot):
     assert not boot.unit().exists()
 
 
-def test_remove_leaves_the_unit_of_something_else(boot):
+def test_remove_keeps_the_unit_of_another_installation(boot):
     boot.unit().write_text("[Unit]\nDescription=Canopsis in /opt/other\n")
     assert boot.good("forget_boot") == ""
     assert boot.unit().exists()
     assert boot.asked() == []
 
 
-def test_an_ordinary_user_is_told_one_line_that_works(boot):
+def test_non_root_user_is_shown_a_working_crontab_command(boot):
     (boot.folder / "crontab").write_text("5 4 * * * mine\n")
     said = boot.good("tell_boot", "/home/a/canopsis")
     line = said.splitlines()[1]
@@ -171,17 +171,17 @@ def test_an_ordinary_user_is_told_one_line_that_works(boot):
     assert boot.good("tell_boot", "/home/a/canopsis") == ""
 
 
-def test_a_host_without_crontab_is_told_where_it_is(boot):
+def test_missing_crontab_command_suggests_the_cron_package(boot):
     (boot.folder / "bin/crontab").unlink()
     said = boot.run("PATH=$PATH:/nowhere; command() { return 1; }; tell_boot").stdout
     assert "(crontab is in the Debian package cron)" in said
 
 
-def test_root_has_done_it_already(boot):
+def test_no_crontab_hint_is_shown_when_a_systemd_unit_exists(boot):
     boot.good("start_at_boot")
     assert boot.good("tell_boot") == ""
 
 
-def test_a_line_of_the_crontab_that_stays_is_named(boot):
+def test_remove_warns_about_a_remaining_crontab_entry(boot):
     (boot.folder / "crontab").write_text("@reboot /home/a/bin/hypcontrol start\n")
     assert "remove its line with crontab -e" in boot.run("forget_boot", "/home/a").stderr

@@ -42,27 +42,27 @@ def bash(tools: Path, script: str, *inside: str) -> subprocess.CompletedProcess[
     return subprocess.run(argv, env=env, capture_output=True, text=True, check=False)
 
 
-def test_a_host_with_loopback_alone_has_its_localhost(tools):
+def test_localhost_check_passes_with_only_a_loopback_interface(tools):
     if os.geteuid() != 0 or subprocess.run([*LOOPBACK_ALONE, "true"], capture_output=True, check=False).returncode:
         pytest.skip("needs the right to make a network namespace")
     done = bash(tools, "check_name", *LOOPBACK_ALONE)
     assert (done.returncode, done.stdout.strip(), done.stderr) == (0, "", "")
 
 
-def test_a_localhost_that_leads_elsewhere_is_named(tools):
+def test_misconfigured_localhost_is_reported(tools):
     put(tools, "other", "exit 1")
     assert "add '127.0.0.1 localhost' to /etc/hosts" in bash(tools, f"PYTHON={tools}/other; check_name").stdout
 
 
 @pytest.mark.parametrize("options", ["rw,nosuid,noexec,relatime", "noexec"])
-def test_a_noexec_mount_is_named(tools, options):
+def test_noexec_mount_is_reported(tools, options):
     put(tools, "findmnt", f"echo '{options} /srv/a disk'")
     done = bash(tools, "check_mount")
     assert "/srv/a disk is mounted noexec; choose another folder with --prefix" in done.stdout
 
 
 @pytest.mark.parametrize("script", ["echo 'rw,relatime /srv'", "exit 1", "echo 'rw,nonoexec /srv'"])
-def test_any_other_mount_is_taken(tools, script):
+def test_mount_without_noexec_is_accepted(tools, script):
     put(tools, "findmnt", script)
     done = bash(tools, "check_mount")
     assert (done.returncode, done.stdout.strip()) == (0, "")
@@ -80,7 +80,7 @@ def test_a_download_without_a_network_says_what_to_do(tools):
     assert list(tools.iterdir()) == []
 
 
-def test_sources_that_cannot_be_reached_are_told_as_that(tools):
+def test_unreachable_apt_sources_are_reported_as_unreachable(tools):
     """apt ends well then, and would offer nothing at all."""
     said = "Err:1 http://name:secret@127.0.0.1:1/debian bookworm InRelease"
     put(tools, "apt-get", f'case " $* " in *" update "*) echo "{said}"; exit 0 ;; esac; exit 100')
@@ -94,14 +94,14 @@ def test_sources_that_cannot_be_reached_are_told_as_that(tools):
     assert "do not offer" not in done.stderr
 
 
-def test_one_source_of_several_that_cannot_be_reached_is_no_hindrance(tools):
+def test_one_unreachable_apt_source_is_tolerated(tools):
     download = "'http://b/bash_5.2_amd64.deb' bash_5.2_amd64.deb 1490652 MD5Sum:0"
     put(tools, "apt-get", f'case " $* " in *" update "*) echo "Err:1 http://a b" ;; *) echo "{download}" ;; esac')
     done = bash(tools, "apt_lists; cat $(apt_folder)/base")
     assert (done.returncode, done.stdout.strip()) == (0, "bash")
 
 
-def test_a_fitting_python_of_the_host_s_sources_is_offered(tools):
+def test_supported_python_from_apt_is_suggested(tools):
     put(tools, "apt-cache", 'for last; do :; done\n[ "$last" = python3.12 ] && echo "Version: 3.12.4-1"\ntrue')
     said = bash(tools, "offered_python").stdout
     sudo = "" if os.geteuid() == 0 else "sudo "
@@ -109,12 +109,12 @@ def test_a_fitting_python_of_the_host_s_sources_is_offered(tools):
     assert said.startswith(f"{sudo}apt-get update && {sudo}apt-get install {packages}")
 
 
-def test_a_host_without_a_fitting_python_is_told_where_one_is(tools):
+def test_host_without_a_supported_python_is_pointed_to_debian_releases(tools):
     put(tools, "apt-cache", 'echo "Version: 3.9.2-3"')
     assert bash(tools, "offered_python").stdout.startswith("Debian 12 and 13 have a fitting one")
 
 
-def test_a_user_without_home_is_asked_of_the_host(tools):
+def test_unset_home_is_looked_up_with_getent(tools):
     put(tools, "getent", "echo 'a:x:7:7::/srv/a:/bin/sh'")
     assert bash(tools, "unset HOME; home_folder").stdout.startswith("/srv/a")
     put(tools, "getent", "exit 2")
@@ -122,7 +122,7 @@ def test_a_user_without_home_is_asked_of_the_host(tools):
     assert done.returncode != 0
 
 
-def test_ctrl_c_tells_that_the_same_command_goes_on(tools):
+def test_ctrl_c_suggests_rerunning_the_command(tools):
     done = bash(tools, "kill -INT $$; exit 0")
     assert done.returncode == 130
     assert "interrupted; run the same command again" in done.stderr
@@ -135,12 +135,12 @@ def test_ctrl_c_tells_that_the_same_command_goes_on(tools):
         ("one\n\nusage: ansible-playbook\n", "one\nusage: ansible-playbook\n"),
     ],
 )
-def test_a_playbook_that_did_not_begin_says_why_too(tools, log, shown):
+def test_playbook_failure_is_shown_even_before_the_first_task(tools, log, shown):
     (tools / "log").write_text(log)
     assert bash(tools, f"why_stopped {tools}/log").stdout.startswith(shown)
 
 
-def test_settings_of_whoever_types_the_command_are_dropped():
+def test_interfering_environment_variables_are_unset():
     """Another broker's or Python's would make ours fail, or be built wrongly."""
     alien = dict.fromkeys(("PYTHONHOME", "PYTHONPATH", "RABBITMQ_NODENAME", "ANSIBLE_CONFIG"), "/nowhere")
     trace = ["bash", "-x", str(ROOT / "build-install.sh"), "--help"]
@@ -149,7 +149,7 @@ def test_settings_of_whoever_types_the_command_are_dropped():
     assert {name for name in alien if f"+ unset {name}\n" in done.stderr} == set(alien)
 
 
-def test_a_command_of_the_broker_begins_in_a_folder_that_its_user_may_read(tmp_path):
+def test_broker_command_runs_in_a_directory_that_its_user_can_read(tmp_path):
     """Root in its own home runs a command of the site, which becomes the site's user."""
     parent, closed = tmp_path / "parent", tmp_path / "parent/checkout"
     closed.mkdir(parents=True)

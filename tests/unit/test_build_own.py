@@ -46,7 +46,7 @@ def recipe(prefix: Path) -> str:
     return done.stdout
 
 
-def test_own_packages_are_laid_with_what_they_need(prefix):
+def test_custom_wheels_are_installed_with_their_dependencies(prefix):
     own = prefix / "etc/packages"
     make_wheel(own, "ours", "1.0", "X = 7", needs="theirs", points="[canopsis.engines]\ntally = ours:X\n")
     make_wheel(own, "theirs", "1.0", needs="brought")
@@ -57,7 +57,7 @@ def test_own_packages_are_laid_with_what_they_need(prefix):
     assert said == "[7]\n"
 
 
-def test_a_site_without_own_packages(prefix):
+def test_build_succeeds_without_custom_wheels(prefix):
     done = bash(prefix, LAY)
     assert (done.returncode, done.stderr) == (0, "")
 
@@ -102,7 +102,7 @@ def test_a_wheel_that_cannot_be_installed_is_named(prefix, make, why):
     assert len(done.stderr.splitlines()) == 1
 
 
-def test_another_set_of_wheels_makes_another_environment(prefix):
+def test_changing_the_wheels_changes_the_environment_recipe(prefix):
     found = [recipe(prefix)]
     for code in ("X = 1", "X = 2"):
         wheel = make_wheel(prefix / "etc/packages", "ours", "1.0", code)
@@ -113,7 +113,7 @@ def test_another_set_of_wheels_makes_another_environment(prefix):
 
 
 @pytest.mark.parametrize("name", ["ours-1.0.tar.gz", "ours.whl/"])
-def test_what_is_no_wheel_is_named_before_anything_is_built(prefix, name):
+def test_non_wheel_file_is_rejected_before_the_build(prefix, name):
     path = prefix / "etc/packages" / name
     path.parent.mkdir(parents=True)
     if name.endswith("/"):

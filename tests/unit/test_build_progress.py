@@ -14,7 +14,7 @@ show_playbook
 """
 
 
-def test_each_role_is_listed_once_and_roles_that_take_turns_keep_their_own_times(tmp_path):
+def test_interleaved_roles_are_listed_once_with_their_total_times(tmp_path):
     roles = ["supervisor", "rabbitmq", "mongodb", "mongodb", "rabbitmq", "rabbitmq", "engines", "supervisor", "smoke"]
     output = "".join(f"TASK [{role} : Do something] ***\n" for role in roles) + "PLAY RECAP ***\n"
     log = tmp_path / "log"

@@ -37,7 +37,7 @@ def demand(tmp_path, package, after, outcome):
         ("erlang", "3.10.8-1.1", "25.2.3", True, "goes"),
     ],
 )
-def test_a_broker_stays_that_the_next_release_could_not_follow(tmp_path, package, before, after, data, outcome):
+def test_broker_is_not_upgraded_along_an_unsupported_path(tmp_path, package, before, after, data, outcome):
     records = tmp_path / "var/lib/packages"
     records.mkdir(parents=True)
     for name, version in {"erlang": "25.2.3-abc", "rabbitmq-server": before}.items():
@@ -57,7 +57,7 @@ def test_a_broker_stays_that_the_next_release_could_not_follow(tmp_path, package
         ([], 10, "stays"),
     ],
 )
-def test_mongodb_goes_by_its_data_not_by_who_opened_them_last(tmp_path, series, engine, outcome):
+def test_mongodb_upgrade_check_uses_the_version_of_the_data_files(tmp_path, series, engine, outcome):
     for folder in ("var/lib/packages", "etc", "disk"):
         (tmp_path / folder).mkdir(parents=True)
     (tmp_path / "var/lib/packages/mongodb.info").write_text("version 6.0.5-abc\n")

@@ -52,7 +52,7 @@ class Server:
         return [None if error is None else type(error) for error in errors]
 
 
-def test_who_comes_alone_is_served_alone():
+def test_sequential_calls_run_in_separate_batches():
     server = Server()
     server.enough.set()
     for number in (1, 2, 3):
@@ -60,13 +60,13 @@ def test_who_comes_alone_is_served_alone():
     assert server.turns == [[1], [2], [3]]
 
 
-def test_those_who_come_meanwhile_share_the_next_turn():
+def test_calls_made_during_a_batch_share_the_next_batch():
     server = Server()
     assert server.together(1, 2, 3, 4) == [None] * 4
     assert [len(turn) for turn in server.turns] == [1, 3]
 
 
-def test_a_turn_has_a_bound_but_one_alone_may_be_larger():
+def test_batch_size_is_limited_but_an_oversized_call_still_runs():
     server = Server()
     assert server.together(1, 60, 60, 60, 500) == [None] * 5
     assert sorted(chain(*server.turns)) == [1, 60, 60, 60, 500]
@@ -74,11 +74,11 @@ def test_a_turn_has_a_bound_but_one_alone_may_be_larger():
     assert len(server.turns) > 2
 
 
-def test_the_error_of_one_is_not_the_error_of_another():
+def test_error_in_one_call_does_not_affect_the_others():
     assert Server().together(1, 7, 3) == [None, InputError, None]
 
 
-def test_what_breaks_a_turn_is_known_to_all_of_it_and_others_go_on():
+def test_batch_failure_reaches_all_its_callers_and_later_batches_run():
     server = Server()
     found = server.together(1, 13, 3)
     assert found[0] is None
@@ -88,7 +88,7 @@ def test_what_breaks_a_turn_is_known_to_all_of_it_and_others_go_on():
 
 
 @pytest.mark.parametrize("threads", [2, 16])
-def test_nobody_is_forgotten(threads):
+def test_every_concurrent_call_is_processed_once(threads):
     server = Server()
     server.enough.set()
     with ThreadPoolExecutor(threads) as pool:

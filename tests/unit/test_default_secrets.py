@@ -81,7 +81,7 @@ def test_no_secret_has_a_default():
     assert findings(ROOT, files()) == []
 
 
-def test_the_files_that_could_have_one_are_looked_at():
+def test_secret_scan_covers_the_variable_files():
     names = files()
     roles = {path.name for path in (ROOT / "roles").iterdir() if path.is_dir()}
     assert {name.split("/")[1] for name in names if SPECS.match(name)} == roles
@@ -111,7 +111,7 @@ def test_the_files_that_could_have_one_are_looked_at():
         ),
     ],
 )
-def test_a_planted_one_is_found(tmp_path, name, text, found):
+def test_planted_secret_is_detected(tmp_path, name, text, found):
     assert planted(tmp_path, name, text) == [f"{name}: {found}"]
 
 
@@ -126,7 +126,7 @@ def test_a_planted_one_is_found(tmp_path, name, text, found):
         ("docs/example.yml", "a_password: hunter2\n"),
     ],
 )
-def test_what_is_no_default_passes(tmp_path, name, text):
+def test_harmless_content_is_not_flagged_as_a_secret(tmp_path, name, text):
     assert planted(tmp_path, name, text) == []
 
 

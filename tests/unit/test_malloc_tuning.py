@@ -29,5 +29,5 @@ def resident(*argv: str) -> int:
     return int(done.stdout) * 1024
 
 
-def test_large_blocks_are_given_back():
+def test_freed_large_blocks_are_returned_to_the_os():
     assert resident() - resident("told") > 40 * MIB

@@ -8,7 +8,7 @@ import pytest
 from canopsis.moved_modules import MOVED, RENAMED
 
 
-def test_an_old_name_gives_the_module_and_warns_its_importer():
+def test_old_module_path_imports_with_a_deprecation_warning():
     for old, new in MOVED.items():
         module = import_module(new)
         sys.modules.pop(old, None)
@@ -20,7 +20,7 @@ def test_an_old_name_gives_the_module_and_warns_its_importer():
 
 
 @pytest.mark.filterwarnings("ignore:.*has moved")
-def test_a_former_name_is_found_and_warns_its_user():
+def test_renamed_attribute_resolves_with_a_deprecation_warning():
     for module, names in RENAMED.items():
         for name in names:
             with pytest.warns(DeprecationWarning, match=rf"{module}\.{name} ") as warned:

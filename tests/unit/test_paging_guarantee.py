@@ -100,13 +100,13 @@ class TestPeople:
     FAILS = Report(0, "db/raid", CRITICAL)
     DEAD_PAGER = Outage(-1, 14 * HOUR, ALICE, rejects=True)
 
-    def test_a_chat_room_does_not_stand_in_for_a_person_whose_page_failed(self):
+    def test_failed_page_escalates_even_if_a_chat_room_was_notified(self):
         assert pages(self.DEAD_PAGER, self.FAILS, rules=(replace(THEN_BOSS, to=("rota:ops", CHAT)),))[:2] == [
             (0, CHAT, "CRITICAL db raid"),
             (0, BOSS, "CRITICAL db raid (escalated)"),
         ]
 
-    def test_the_chat_of_another_rule_does_not_stand_in_either(self):
+    def test_failed_page_uses_the_fallback_even_if_another_rule_notified_a_chat(self):
         received = pages(self.DEAD_PAGER, self.FAILS, rules=(ON_CALL, Rule("chat", (CHAT,))))
         assert (0, FALLBACK, "CRITICAL db raid (fallback)") in received
 
@@ -124,10 +124,10 @@ class TestPeople:
 class TestCauses:
     STALE_HOST = (Report(0, "db", CRITICAL), Report(MINUTE, "db/raid", OK), Report(20 * MINUTE, "db/raid", CRITICAL))
 
-    def test_a_service_that_was_ok_after_its_host_fell_is_paged_by_itself(self):
+    def test_service_that_was_ok_after_its_host_failed_is_paged_separately(self):
         assert pages(*self.STALE_HOST)[:2] == [(0, ALICE, "CRITICAL db"), (20, ALICE, "CRITICAL db raid")]
 
-    def test_a_window_on_the_host_check_does_not_mute_that_service(self):
+    def test_host_only_window_does_not_mute_an_independently_failing_service(self):
         received = pages(Window(-1, HOUR, "db", host_only=True), *self.STALE_HOST)
         assert received[0] == (20, ALICE, "CRITICAL db raid")
 
@@ -143,7 +143,7 @@ class TestCauses:
             (120, BOB, "CRITICAL sw is down (handover): 2 related alarms on 2 hosts"),
         ]
 
-    def test_a_cause_that_recovers_again_and_again_holds_a_page_for_five_minutes(self):
+    def test_flapping_cause_delays_a_page_by_at_most_five_minutes(self):
         first, *_ = pages(Report(0.5, "db/sql", CRITICAL), *crash_loop("sw", down=1.5, up=48.5, times=100))
         assert first.minute <= 5
 
@@ -196,7 +196,7 @@ class TestNewEvidence:
     FAILS = Report(0, "db/sql", CRITICAL, "disk")
 
     @pytest.mark.parametrize("action", ["ack", "cancel"])
-    def test_a_return_after_ok_ends_the_mute_and_is_called_a_return(self, action):
+    def test_problem_returning_after_ok_ends_the_mute_and_pages_as_back(self, action):
         recovers, returns = replace(self.FAILS, at=120, state=OK), replace(self.FAILS, at=150)
         assert pages(self.FAILS, Act(MINUTE, "db/sql", action), recovers, returns)[:2] == [
             (0, ALICE, "CRITICAL db sql"),
@@ -204,11 +204,11 @@ class TestNewEvidence:
         ]
 
     @pytest.mark.parametrize(("action", "note"), [("ack", "acknowledgement"), ("cancel", "cancellation")])
-    def test_a_new_key_ends_the_mute(self, action, note):
+    def test_new_alert_key_ends_the_mute(self, action, note):
         received = pages(self.FAILS, Act(MINUTE, "db/sql", action), replace(self.FAILS, at=10 * MINUTE, key="locks"))
         assert received[1] == (10, ALICE, f"CRITICAL db sql ({note} ended)")
 
-    def test_the_same_key_leaves_the_acknowledgement(self):
+    def test_same_alert_key_keeps_the_acknowledgement(self):
         again, recovers = replace(self.FAILS, at=10 * MINUTE), replace(self.FAILS, at=HOUR, state=OK)
         assert pages(self.FAILS, Act(MINUTE, "db/sql", "ack"), again, recovers) == [(0, ALICE, "CRITICAL db sql")]
 
@@ -218,11 +218,11 @@ class TestPastProblems:
         received = play(Restart(-1, HOUR), Report(0, "db/sql", CRITICAL), Report(50 * MINUTE, "db/sql", OK))
         assert received == [(60, ALICE, "Was CRITICAL for 50m: db sql")]
 
-    def test_a_page_that_outlives_its_problem_becomes_one_message_about_the_past(self):
+    def test_page_delayed_past_recovery_becomes_one_past_tense_message(self):
         outage = Outage(-1, 100, ALICE, rejects=False)
         received = play(outage, Report(0, "db/sql", CRITICAL), Report(20, "db/sql", OK), rules=(THEN_BOSS,))
         assert [each[1:] for each in received] == [(ALICE, "Was CRITICAL for 20s: db sql")]
 
-    def test_a_past_storm_is_one_message(self):
+    def test_storm_that_ended_during_sender_downtime_sends_one_message(self):
         reports = [Report(at, name, state) for at, state in ((0, CRITICAL), (600, OK)) for name in ("sw", "db", "web")]
         assert [each[:2] for each in play(Restart(-1, HOUR), *reports)] == [(60, ALICE)]

@@ -119,40 +119,40 @@ class TestTamperedDay:
         ("destination", "kind"),
         [("alice-phone", "silence"), ("boss-phone", "page_late"), ("bob@example.org", "page_late")],
     )
-    def test_a_dropped_page_is_found(self, day, seen, destination, kind):
+    def test_oracle_detects_a_dropped_page(self, day, seen, destination, kind):
         seen.explanations.clear()
         seen.messages.remove(self.first_to(seen, destination))
         assert kind in self.kinds(day, seen)
 
-    def test_a_page_that_fails_unnoticed_is_found(self, day, seen):
+    def test_oracle_detects_an_unnoticed_delivery_failure(self, day, seen):
         page = self.first_to(seen, "alice-phone")
         page.delivered, page.failed = inf, page.delivered
         assert self.kinds(day, seen) == {"silence", "waited_too_long", "why_untrue"}
 
-    def test_a_repeated_page_is_found(self, day, seen):
+    def test_oracle_detects_a_duplicate_page(self, day, seen):
         page, delay = self.first_to(seen, "alice-phone"), 5 * MINUTE
         seen.messages.append(replace(page, id="copy", created=page.created + delay, delivered=page.delivered + delay))
         assert self.kinds(day, seen) == {"flood"}
 
-    def test_a_page_for_a_follower_is_found(self, day, seen):
+    def test_oracle_detects_a_separate_page_for_a_follower(self, day, seen):
         page = self.first_to(seen, "alice-phone")
         seen.messages.append(replace(page, id="copy", entity="server", alarm_id=self.alarm_of(seen, "server").id))
         assert self.kinds(day, seen) == {"follower_paged_alone"}
 
-    def test_a_page_to_the_previous_shift_is_found(self, day, seen):
+    def test_oracle_detects_a_page_to_the_previous_shift(self, day, seen):
         seen.messages.append(replace(self.first_to(seen, "alice-phone"), id="copy", created=self.START + 45 * MINUTE))
         assert self.kinds(day, seen) == {"page_without_reason"}
 
-    def test_an_active_alarm_labelled_resolved_is_found(self, day, seen):
+    def test_oracle_detects_an_active_alarm_labelled_resolved(self, day, seen):
         self.first_to(seen, "alice-phone").subject = "Resolved: switch"
         assert self.kinds(day, seen) == {"resolved_while_open"}
 
-    def test_a_mark_on_an_alarm_that_reached_somebody_is_found(self, day, seen):
+    def test_oracle_detects_a_false_unnotified_mark(self, day, seen):
         rows = self.alarm_of(seen, "switch").rows
         rows.insert(1, (self.START + MINUTE, rows[0][1]._replace(unnotified=True)))
         assert self.kinds(day, seen) == {"needless_mark"}
 
-    def test_an_untrue_explanation_is_found(self, day, seen):
+    def test_oracle_detects_an_incorrect_explanation(self, day, seen):
         first_page = self.first_to(seen, "alice-phone")
         seen.explanations[0] = replace(
             seen.explanations[0],

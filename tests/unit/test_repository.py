@@ -57,19 +57,19 @@ def documents() -> list[Path]:
     return list(files("*.md"))
 
 
-def test_there_is_no_circle_of_imports():
+def test_there_are_no_import_cycles():
     graph = grimp.build_graph("canopsis", cache_dir=None)
     imported = {module: graph.find_modules_directly_imported_by(module) for module in graph.modules}
     assert set(TopologicalSorter(imported).static_order()) == graph.modules
 
 
-def test_only_the_runner_catches_everything():
+def test_broad_except_is_used_only_in_the_runtime_package():
     broad = re.compile(r"^\s*except\s*(\(?(Base)?Exception\)?( as \w+)?)?:", re.MULTILINE)
     found = [shown(path) for path in files("*.py", folders=CODE) if broad.search(path.read_text())]
     assert {name.startswith("canopsis/runtime/") for name in found} == {True}, found
 
 
-def test_nothing_is_left_undone():
+def test_code_has_no_unfinished_work_markers():
     found = [
         shown(path, number)
         for path in files("*.py", "*.yml", "*.sh", "control", "*.j2")
@@ -89,7 +89,7 @@ def test_no_error_is_swallowed_in_the_roles():
     assert found == []
 
 
-def test_every_role_specifies_its_variables_and_explains_itself():
+def test_every_role_has_argument_specs_and_a_readme():
     roles = [path for path in sorted((ROOT / "roles").glob("*")) if path.is_dir()]
     assert roles
     for wanted in ("meta/argument_specs.yml", "README.md", "tasks/main.yml"):
@@ -97,14 +97,14 @@ def test_every_role_specifies_its_variables_and_explains_itself():
 
 
 @pytest.mark.skipif(str(ROOT.parent) in EVERYWHERE, reason="the checkout lies in a folder that every host has")
-def test_no_text_names_the_folder_it_is_developed_in():
+def test_no_file_contains_the_local_checkout_path():
     place = f"{ROOT.parent}/"
     texts = files("*.py", "*.md", "*.yml", "*.sh", "*.cfg", "*.toml", "*.txt", "*.j2", "control")
     assert [shown(path) for path in texts if place in path.read_text()] == []
 
 
 @pytest.mark.parametrize("document", documents(), ids=shown)
-def test_links_lead_somewhere(document):
+def test_documentation_links_resolve(document):
     for target in LINK.findall(document.read_text()):
         if "://" in target or target.startswith("mailto:"):
             continue
@@ -127,7 +127,7 @@ def test_every_page_is_in_the_table_of_the_readme():
     assert [shown(page) for page in sorted((ROOT / "docs").rglob("*.md")) if page not in named] == []
 
 
-def test_the_two_commands_of_the_readme_can_be_run():
+def test_readme_commands_are_executable():
     text = (ROOT / "README.md").read_text()
     for command in COMMANDS:
         assert command in text
@@ -156,7 +156,7 @@ def pins(name: str) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("name", ["runtime.txt", "deploy.txt", "apprise.txt"])
-def test_what_is_tested_is_what_is_installed(name):
+def test_dev_pins_match_the_installed_pins(name):
     tested = pins("dev.txt")
     wanted = pins(name)
     assert wanted
@@ -199,7 +199,7 @@ def blocks(document: str, language: str) -> list[str]:
     return re.findall(rf"```{language}\n(.*?)```", (ROOT / "docs" / document).read_text(), re.DOTALL)
 
 
-def test_the_examples_of_events_are_good_ones():
+def test_documented_event_examples_are_valid():
     examples = [json.loads(block) for block in blocks("event-format.md", "json")]
     event = normalise(examples[0], now=1_795_600_000.0)
     assert isinstance(event, Check)
@@ -211,7 +211,7 @@ def test_the_examples_of_events_are_good_ones():
     assert metrics == ["load1", "disk /var", "time"]
 
 
-def test_the_documented_fields_of_an_alert_are_those_it_has():
+def test_documented_alert_fields_match_a_real_alert():
     event = normalise(json.loads(blocks("event-format.md", "json")[0]), now=1_795_600_000.0)
     event.event_id = "9b1d"
     change = apply(event, None, LifecycleRules(60.0, 60.0), event.timestamp)

@@ -19,5 +19,5 @@ from canopsis.core.addresses import is_safe_for_secrets
         ("http://", False),
     ],
 )
-def test_a_secret_is_encrypted_or_stays_on_its_host(url, kept):
+def test_url_is_safe_for_secrets_only_with_tls_or_on_localhost(url, kept):
     assert is_safe_for_secrets(url) is kept

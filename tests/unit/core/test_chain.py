@@ -30,7 +30,7 @@ def texts(next_of: Mapping[str, Sequence[str]], known: Sequence[str] | None = No
         {"a": ("c",), "b": ("c",), "c": ()},
     ],
 )
-def test_good_chains(good):
+def test_valid_chain_has_no_faults(good):
     assert texts(good) == []
 
 
@@ -41,12 +41,12 @@ def test_good_chains(good):
         ({"x": ("a",), "a": ("b",), "b": ("a",)}, "a -> b -> a"),
     ],
 )
-def test_a_circle_is_told_with_its_path(bad, path):
+def test_cycle_is_reported_with_its_path(bad, path):
     (text,) = texts(bad)
     assert text == f"[engine:a] next: events go in a circle: {path}; needed: an end"
 
 
-def test_an_unknown_engine_names_the_nearest():
+def test_unknown_engine_error_suggests_the_closest_name():
     known = ["alarm", "context"]
     assert texts({"alarms": ()}, known) == ["[engine:alarms]: unknown engine alarms; needed: alarm"]
     assert nearest("zzz", known) == "one of alarm, context"
@@ -57,27 +57,27 @@ def test_an_engine_that_cannot_be_loaded_says_why():
     assert fault.text() == "the engine ours cannot be loaded; needed: ImportError: no module named lost"
 
 
-def test_an_engine_that_stands_twice():
+def test_duplicate_engine_is_reported():
     assert list(map(str, faults([Link("a"), Link("a")], ["a"]))) == ["[engine:a]: a is listed 2 times; needed: once"]
 
 
-def test_a_next_that_is_not_there():
+def test_missing_next_engine_is_reported():
     (text,) = texts({"alarm": ("eventstor",), "eventstore": ()})
     assert text == "[engine:alarm] next: alarm is followed by eventstor, which does not exist; needed: eventstore"
 
 
-def test_no_engine_at_all():
+def test_empty_chain_is_reported():
     assert texts({}) == ["there is no engine to process events; needed: at least one"]
 
 
-def test_instances_of_one_process_are_equal():
+def test_engines_of_one_process_must_have_the_same_instance_count():
     chain = [Link("a", ("b",), instances=2), Link("b"), Link("c", process="other", instances=5), Link("d")]
     (fault,) = faults(chain, "abcd")
     assert (fault.engine, fault.key) == ("b", "instances")
     assert fault.found == "instances of process worker: 1 and 2"
 
 
-def test_everything_at_once():
+def test_all_faults_are_reported_together():
     assert len(texts({"a": ("a", "gone"), "b": ()}, known=["a"])) == 3
 
 
@@ -86,7 +86,7 @@ GRAPHS = st.dictionaries(NAMES, st.lists(NAMES, unique=True, max_size=4), min_si
 
 
 @given(GRAPHS)
-def test_a_circle_is_found_exactly_when_there_is_one(graph):
+def test_cycle_is_reported_if_and_only_if_one_exists(graph):
     inner = {name: [each for each in following if each in graph] for name, following in graph.items()}
     try:
         tuple(TopologicalSorter(inner).static_order())
@@ -102,6 +102,6 @@ def test_a_circle_is_found_exactly_when_there_is_one(graph):
 
 
 @given(GRAPHS)
-def test_each_missing_next_is_told(graph):
+def test_every_missing_next_engine_is_reported(graph):
     missing = sum(1 for following in graph.values() for each in following if each not in graph)
     assert sum("does not exist" in text for text in texts(graph)) == missing

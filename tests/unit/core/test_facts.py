@@ -17,26 +17,26 @@ from canopsis.core.facts import UNKNOWN, KnownEntity, inherited, subject_of
 OWN = KnownEntity({"site": "paris", "apps": ["a", "b"]}, team="net", parents=("sw",))
 
 
-def test_a_service_inherits_what_it_does_not_say_itself():
+def test_service_inherits_unset_facts_from_its_host():
     host = KnownEntity({"site": "lyon", "rack": 1}, enabled=False, tags=("prod",), team="other", owner="ann")
     infos = {"site": "paris", "rack": 1, "apps": ["a", "b"]}
     assert inherited(OWN, host) == KnownEntity(infos, False, "", 1, ("prod",), "net", "ann", ("sw",))
     assert (inherited(OWN, UNKNOWN), inherited(UNKNOWN, host)) == (OWN, host)
 
 
-def test_patterns_see_an_entity_like_its_alarm():
+def test_entity_exposes_the_same_pattern_fields_as_its_alarm():
     found = subject_of("resource:a%2Fb/disk", OWN, ["connector:icinga/p1"])
     assert found.items() >= {"component": "a/b", "resource": "disk", "connector_name": ["p1"], "team": "net"}.items()
     assert subject_of("connector:icinga/p1", UNKNOWN)["connector"] == ["icinga"]
 
 
-def test_what_is_known_or_pinned_is_no_news():
+def test_unchanged_or_pinned_facts_produce_no_update():
     said = {"team": " net", "owner": "bob", "parents": ["sw"], "infos": {"apps": ["b", "a"], "rack": 1, "none": None}}
     news = extract_fact_update(said, OWN, {"owner", "infos.rack"})
     assert (news.infos, news.fields, news.refused) == ({}, {}, [])
 
 
-def test_news_are_added():
+def test_fact_update_is_merged_into_the_entity():
     news = extract_fact_update({"team": "", "parents": "a, b,", "infos": {"site": "lyon", "up": True}}, OWN, ())
     assert news.added_to(OWN) == KnownEntity({"site": "lyon", "apps": ["a", "b"], "up": True}, parents=("a", "b"))
 
@@ -54,7 +54,7 @@ def test_news_are_added():
         ({"infos": {"list": [1]}}, "infos.list"),
     ],
 )
-def test_what_can_be_no_fact_is_named(said, field):
+def test_invalid_fact_is_rejected_by_name(said, field):
     news = extract_fact_update(said, OWN, ())
     assert ([each.partition(":")[0] for each in news.refused], news.infos, news.fields) == ([field], {}, {})
 
@@ -73,11 +73,11 @@ def after(pauses, habit=None):
     return habit
 
 
-def test_a_source_is_not_watched_on_little_evidence():
+def test_silence_timeout_is_learned_only_after_enough_samples():
     assert [after(pauses).watch() for pauses in ([600] * 9, [20] * 29, [20] * 30)] == [None, None, SilenceTimeout(180)]
 
 
-def test_two_outages_are_forgiven_and_a_third_is_a_habit_for_a_week():
+def test_third_long_gap_raises_the_silence_timeout_for_a_week():
     habit = after([300] * 300 + [7200, 300, 7200, 300])
     assert habit.watch() == SilenceTimeout(900)
     habit = after([7200, 300], habit)
@@ -85,16 +85,16 @@ def test_two_outages_are_forgiven_and_a_third_is_a_habit_for_a_week():
     assert after([300] * (8 * 288), habit).watch() == SilenceTimeout(900)
 
 
-def test_old_pauses_go_one_at_a_time():
+def test_one_very_long_gap_does_not_erase_the_learned_timeout():
     assert after([300] * 20 + [30 * 86_400, 300]).watch() == SilenceTimeout(900)
 
 
-def test_an_outage_of_the_site_teaches_nothing():
+def test_site_outage_does_not_affect_the_learned_sending_pattern():
     habit = after([60] * 10)
     assert habit.after(9000.0, awake_since=8000.0) == SendingPattern(0.0, 9000.0, habit.pauses)
 
 
-def test_the_alarm_of_a_silent_entity():
+def test_silent_entity_alarm_has_the_expected_names_output_and_deadline():
     names = {"connector": "icinga", "connector_name": "p1", "component": "p1", "resource": "icinga events"}
     assert names_of_alarm("connector:icinga/p1", ()) == names
     assert names_of_alarm("component:web", ())["connector"] == "canopsis"
@@ -105,7 +105,7 @@ def test_the_alarm_of_a_silent_entity():
     assert SilenceTimeout(300).deadline(1000) == 1330
 
 
-def test_the_alarm_of_a_silent_source_is_on_a_service_that_leads_back_to_it():
+def test_silent_source_and_its_alarm_entity_map_to_each_other():
     assert alarm_entity_of_source("connector:icinga/p1") == "resource:p1/icinga events"
     assert source_of_alarm("resource:p1/icinga events") == "connector:icinga/p1"
     assert source_of_alarm("component:icinga events") is None

@@ -37,12 +37,12 @@ def worker(**changes: object) -> Instance:
     return replace(WORKER, **changes)
 
 
-def test_nothing_is_wrong():
+def test_healthy_site_has_no_problems():
     assert told() == []
     assert health.worst([]) == "well"
 
 
-def test_the_worst_comes_first_and_names_the_site():
+def test_worst_problem_is_listed_first_and_sets_the_site_state():
     found = health.problems(
         replace(GOOD, letters=DeadLetterSummary(99, "x"), servers=(replace(DATABASE, error="timed out"), BROKER))
     )
@@ -51,19 +51,19 @@ def test_the_worst_comes_first_and_names_the_site():
     assert health.worst(found[1:]) == "degraded"
 
 
-def test_events_that_wait_are_told_however_short_the_queue_is():
+def test_high_event_latency_is_reported_even_with_a_short_queue():
     assert told(instances=(CLEANER, worker(waited=30.0))) == []
     severity, where, what = one(instances=(CLEANER, worker(waited=151.4)))
     assert (severity, where) == ("degraded", "worker:h1:1")
     assert "waited 151 s" in what
 
 
-def test_a_problem_as_a_line():
+def test_problem_is_formatted_as_one_line():
     assert Problem("down", "a", "b").text() == "a: b"
     assert Problem("down", "a", "b", "c").text() == "a: b; c"
 
 
-def test_a_way_to_log_in_that_does_not_answer_is_told_and_takes_nothing_down():
+def test_unreachable_login_provider_is_reported_as_degraded():
     hosts = ("ldap1:636", "ldap2:636")
     severity, where, what = one(logins=(Server("ldap", hosts, error="timed out"),))
     assert (severity, where) == ("degraded", "login by ldap")
@@ -73,7 +73,7 @@ def test_a_way_to_log_in_that_does_not_answer_is_told_and_takes_nothing_down():
 
 
 class TestServers:
-    def test_away(self):
+    def test_unreachable_database_is_reported_as_down(self):
         found = one(servers=(replace(DATABASE, error="timed out"),))
         assert found == ("down", "mongodb (h1:27017)", "does not answer the web server: timed out")
 
@@ -82,37 +82,37 @@ class TestServers:
         assert problem.severity == "down"
         assert "[webserver] in etc/storage.conf" in problem.text()
 
-    def test_blocked(self):
+    def test_blocked_broker_is_reported_as_down(self):
         found = one(servers=(replace(BROKER, blocked="low on memory"),))
         assert found == ("down", "rabbitmq-server (h1:5672, h2:5672)", "takes no messages: low on memory")
 
-    def test_one_of_several_hosts(self):
+    def test_one_unreachable_broker_node_is_reported_as_degraded(self):
         found = one(servers=(replace(BROKER, away={"h2:5672": "refused"}),))
         assert found == ("degraded", "rabbitmq-server on h2:5672", "does not answer: refused")
 
     @pytest.mark.parametrize(("schema", "severity"), [((0, 1), "down"), ((2, 1), "degraded")])
-    def test_a_database_of_another_release(self, schema, severity):
+    def test_database_schema_mismatch_is_reported(self, schema, severity):
         assert one(schema=schema)[:2] == (severity, "the database")
 
 
 class TestProcesses:
-    def test_a_process_that_nobody_runs(self):
+    def test_process_without_instances_is_reported_as_down(self):
         assert one(instances=(WORKER,)) == ("down", "process cleaner", "no instance is running")
 
-    def test_no_engine_and_no_chain(self):
+    def test_missing_engines_are_reported_without_a_known_chain(self):
         assert one(instances=(), chain=(), queues=()) == ("down", "engines", "no engine process is running")
         assert told(chain=(), queues=()) == []
 
-    def test_who_cannot_be_asked_is_not_told(self):
+    def test_unavailable_instance_and_queue_data_adds_no_problems(self):
         assert told(instances=None, queues=None) == []
 
     @pytest.mark.parametrize(("held", "severity"), [(frozenset(), "down"), (frozenset({1}), "degraded")])
-    def test_partitions_that_no_one_holds(self, held, severity):
+    def test_unassigned_partitions_are_reported(self, held, severity):
         free = "0" if held else "0, 1"
         found = one(instances=(CLEANER, worker(partitions=held)))
         assert found == (severity, "process worker", f"no process works on partitions {free}")
 
-    def test_shortly_after_a_start_it_is_starting_and_not_well(self):
+    def test_unassigned_partitions_just_after_startup_are_reported_as_starting(self):
         young = worker(partitions=frozenset(), starts=(7.0,))
         assert one(instances=(CLEANER, young)) == (
             "starting",
@@ -120,7 +120,7 @@ class TestProcesses:
             "no process works on partitions 0, 1 yet",
         )
 
-    def test_a_host_of_three_that_is_away(self):
+    def test_host_that_stopped_reporting_is_reported_as_degraded(self):
         gone = [
             replace(each, id=each.id.replace("h1", "h3"), host="h3", age=age, partitions=frozenset())
             for each, age in ((CLEANER, 40.0), (WORKER, 41.0))
@@ -132,18 +132,18 @@ class TestProcesses:
     @pytest.mark.parametrize(
         "state", ["waiting for the broker: ACCESS_REFUSED", "waiting for the broker: cannot subscribe"]
     )
-    def test_an_instance_that_does_not_work(self, state):
+    def test_stalled_instance_is_down_if_alone_and_degraded_otherwise(self, state):
         assert one(instances=(cleaner(state=state), WORKER)) == ("down", "cleaner:h1:1", state)
         second = cleaner(id="instance:cleaner:h2:1", host="h2", state=state)
         assert one(instances=(CLEANER, second, WORKER)) == ("degraded", "cleaner:h2:1", state)
 
     @pytest.mark.parametrize("state", ["starting cleaner_events", "waiting for the broker: Connection refused"])
-    def test_an_instance_that_starts(self, state):
+    def test_starting_instance_is_reported_as_down_after_the_grace_period(self, state):
         starting = cleaner(state=state, starts=(2.0,))
         assert one(instances=(starting, WORKER))[0] == "starting"
         assert one(instances=(replace(starting, starts=(60.0,)), WORKER))[0] == "down"
 
-    def test_an_instance_that_keeps_dying(self):
+    def test_crash_looping_instance_is_reported(self):
         dying = cleaner(starts=(290.0, 200.0, 40.0), error="ValueError: year -2")
         assert one(instances=(dying, WORKER)) == (
             "down",
@@ -159,18 +159,18 @@ class TestProcesses:
         )
         assert told(instances=(cleaner(starts=(400.0, 200.0, 40.0)), WORKER)) == []
 
-    def test_an_instance_that_ended_by_an_error(self):
+    def test_crashed_instance_is_reported_with_its_error(self):
         ended = cleaner(ended=True, error="ValueError: x", age=60.0)
         assert told(instances=(ended, WORKER)) == [
             ("down", "process cleaner", "no instance is running"),
             ("down", "cleaner:h1:1", "ended: ValueError: x"),
         ]
 
-    def test_an_instance_of_no_process_of_the_chain(self):
+    def test_stalled_instance_outside_the_chain_is_reported(self):
         other = cleaner(id="instance:old:h1:1", process="old", state="waiting for the database")
         assert one(instances=(CLEANER, WORKER, other))[:2] == ("down", "old:h1:1")
 
-    def test_a_beat_that_fails(self):
+    def test_failing_periodic_task_is_reported_as_degraded(self):
         failing = worker(beats={"alarm": "timed out"})
         assert one(instances=(CLEANER, failing)) == (
             "degraded",
@@ -181,24 +181,24 @@ class TestProcesses:
 
 
 class TestQueues:
-    def test_deleted(self):
+    def test_missing_queue_or_exchange_is_reported_as_down(self):
         assert one(queues=(Queue("in", None), *QUEUES[1:]))[:2] == ("down", "queue in")
         broker = replace(BROKER, missing=("canopsis.dead",))
         assert one(servers=(DATABASE, broker))[:2] == ("down", "exchange canopsis.dead")
 
-    def test_nobody_reads_it(self):
+    def test_queue_without_a_consumer_is_reported_as_down(self):
         unread = (Queue("in", 3), *QUEUES[1:])
         assert one(queues=unread) == ("down", "queue in", "it has no consumer, 3 messages wait")
         assert one(queues=unread, instances=(cleaner(starts=(3.0,)), WORKER))[0] == "starting"
 
-    def test_a_queue_whose_leader_is_busy_seems_unread(self):
+    def test_empty_queue_may_lack_a_consumer_for_twenty_seconds(self):
         assert told(queues=(Queue("in", 0, 0, unread_for=19.0), *QUEUES[1:])) == []
         assert one(queues=(Queue("in", 0, 0, unread_for=21.0), *QUEUES[1:]))[1] == "queue in"
 
-    def test_a_process_that_is_missing_is_told_once(self):
+    def test_missing_process_is_not_also_reported_for_its_queue(self):
         assert one(queues=(Queue("in", 3), *QUEUES[1:]), instances=(WORKER,))[1] == "process cleaner"
 
-    def test_a_backlog(self):
+    def test_persistent_backlog_is_reported_as_degraded(self):
         long = Queue("in", 1000, 1, standing_for=60.0)
         assert one(queues=(long, *QUEUES[1:])) == (
             "degraded",
@@ -209,7 +209,7 @@ class TestQueues:
             assert told(queues=(less, *QUEUES[1:])) == []
 
 
-def test_dead_letters():
+def test_ten_recent_dead_letters_are_reported_as_degraded():
     assert one(letters=DeadLetterSummary(10, "not JSON")) == (
         "degraded",
         "dead letters",
@@ -218,7 +218,7 @@ def test_dead_letters():
     assert told(letters=DeadLetterSummary(9, "not JSON")) == []
 
 
-def test_the_chain_as_it_is_kept():
+def test_processes_are_read_from_the_stored_chain():
     kept = {"cleaner": {"queues": ["in"], "partitions": 0}, "idle": {}}
     assert health.processes(kept) == (Process("cleaner", ("in",)), Process("idle"))
 
@@ -230,12 +230,12 @@ class TestReady:
         servers = (DATABASE, replace(BROKER, **changes))
         return health.not_ready_reasons(servers, entry, idle_for, 30.0)
 
-    def test_ready(self):
+    def test_readiness_tolerates_an_unknown_or_briefly_idle_queue(self):
         assert self.refusals() == []
         assert self.refusals(None, 99.0) == []
         assert self.refusals(idle_for=30.0) == []
 
-    def test_not_ready(self):
+    def test_readiness_fails_with_a_reason_for_each_broker_problem(self):
         assert self.refusals(error="secret") == ["rabbitmq-server away"]
         assert self.refusals(missing=("canopsis.events",)) == ["rabbitmq-server has no exchange canopsis.events"]
         assert self.refusals(blocked="secret") == ["rabbitmq-server takes no messages"]
@@ -243,7 +243,7 @@ class TestReady:
         assert self.refusals(idle_for=31.0) == ["new events are not read by any process"]
 
 
-def test_unusable_rules_are_a_warning_on_a_site_that_is_well():
+def test_unusable_rules_are_only_a_warning():
     rules = [health.UnusableRule("event-filter", f"r{number}") for number in range(health.MAX_LISTED_RULES + 2)]
     severity, where, what = one(unusable=rules)
     assert (severity, where) == ("warning", "rules (event-filter)")
@@ -251,7 +251,7 @@ def test_unusable_rules_are_a_warning_on_a_site_that_is_well():
     assert health.worst(health.problems(replace(GOOD, unusable=rules))) == "well"
 
 
-def test_silent_sources_are_a_warning_on_a_site_that_is_well():
+def test_silent_sources_are_only_a_warning():
     silent = [health.SilentSource("nagios", f"p{number}", 86_460.0) for number in range(health.MAX_LISTED_SOURCES + 2)]
     what = "has been silent since 1970-01-02 00:01 UTC: its problems go unseen"
     assert one(silent=silent[:1]) == ("warning", "source nagios/p0", what)

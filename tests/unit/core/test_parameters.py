@@ -5,7 +5,7 @@ import pytest
 from canopsis.core import parameters
 
 
-def test_a_scale_of_states_is_a_known_one():
+def test_unknown_state_scale_is_rejected():
     read = parameters.scale("").read
     assert read("nagios", 0.0) == "nagios"
     with pytest.raises(ValueError, match="richter"):

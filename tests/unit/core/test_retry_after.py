@@ -9,5 +9,5 @@ from canopsis.core.retry_after import seconds_to_wait
     ("given", "seconds"),
     [(" 7", 7), ("Thu, 01 Jan 1970 00:02:00 GMT", 60), ("Thu, 01 Jan 1970 00:00:01 GMT", 0), ("soon", None)],
 )
-def test_it_is_a_number_or_a_date(given, seconds):
+def test_retry_after_accepts_seconds_or_an_http_date(given, seconds):
     assert seconds_to_wait(given, 60.0) == seconds

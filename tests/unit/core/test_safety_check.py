@@ -36,7 +36,7 @@ def test_an_alarm_is_listed_after_15_critical_minutes():
 
 
 @pytest.mark.parametrize("kind", ["stateinc", "statedec", "changestate"])
-def test_the_minutes_count_from_the_last_change_of_state(kind):
+def test_critical_duration_counts_from_the_last_state_change(kind):
     alarm = critical_alarm(steps=[step("stateinc", BEGAN), step(kind, BEGAN + 60), step("comment", NOW)])
     assert not is_listed(alarm)
     assert is_listed(alarm, now=NOW + 60)
@@ -66,7 +66,7 @@ def test_maintenance_of_the_cause_mutes_an_alarm():
     ("host", "seconds_before", "listed"),
     [("db", 600, False), ("db", 601, True), ("sw", 600, False), ("sw", 601, True), ("web", 0, True)],
 )
-def test_a_message_counts_if_it_named_the_entity_or_the_cause_lately(host, seconds_before, listed):
+def test_recent_message_about_the_entity_or_its_cause_counts_as_notification(host, seconds_before, listed):
     messages = [DeliveredMessage(f"component:{host}", t, ["opened"]) for t in (BEGAN - seconds_before, 0.0)]
     assert is_listed(critical_alarm(cause=grouped_under("sw")), *messages, cause=critical_alarm("sw")) == listed
 
@@ -109,7 +109,7 @@ def test_a_summary_waits_for_the_deadline():
     assert summaries(lambda _: {"a": Diagnosis("stuck", deadline=NOW + 300)}) == {5: ["a"]}
 
 
-def test_a_page_gets_time_for_retries_after_the_alarm_was_only_listed():
+def test_summary_allows_time_for_retries_once_an_unnotified_alarm_becomes_lost():
     assert summaries(lambda minute: {"a": Diagnosis("unnotified") if minute < 10 else LOST}) == {14: ["a"]}
 
 
@@ -117,5 +117,5 @@ def test_a_sender_that_was_down_gets_time_to_catch_up():
     assert summaries(lambda _: {"a": LOST}, lambda minute: None if minute < 40 else NOW + 2400) == {44: ["a"]}
 
 
-def test_patience_ends_although_the_deadline_keeps_moving():
+def test_summary_is_sent_eventually_even_if_the_deadline_keeps_moving():
     assert summaries(lambda minute: {"a": Diagnosis("stuck", deadline=NOW + 60 * minute + 1)}) == {29: ["a"]}

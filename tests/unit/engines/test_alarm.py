@@ -106,7 +106,7 @@ class Database:
         document["rev"] += 1
 
 
-def test_quiet_check_writes_nothing_and_is_read_once():
+def test_ok_checks_write_nothing_and_read_the_database_once():
     alarms, ctx = engine(), FakeContext()
     for at in range(3):
         effects = alarms.process(Batch([check(0, at)]), ctx)
@@ -114,7 +114,7 @@ def test_quiet_check_writes_nothing_and_is_read_once():
     assert ctx.reads == [("open_alarms", "component:web")]
 
 
-def test_first_problem_is_inserted_and_told():
+def test_first_problem_is_inserted_and_published():
     effects = engine().process(Batch([check(2, 0, output="down")]), FakeContext())
     (insert,) = writes(effects)
     assert isinstance(insert, Insert)
@@ -125,7 +125,7 @@ def test_first_problem_is_inserted_and_told():
     assert effects.publish[0].routing_key == "nagios.central.check.component.web"
 
 
-def test_repeat_of_an_open_alarm_writes_and_tells_nothing():
+def test_unchanged_check_writes_and_publishes_nothing():
     alarms, ctx = engine(), FakeContext()
     alarms.process(Batch([check(2, 0)]), ctx)
     effects = alarms.process(Batch([check(2, 1), check(2, 2)]), ctx)
@@ -155,7 +155,7 @@ def test_opened_and_changed_in_one_batch_is_one_insert():
     assert len(insert.document["steps"]) == 3
 
 
-def test_replayed_event_is_told_again_and_not_written():
+def test_replayed_event_is_republished_without_a_write():
     alarms, ctx = engine(), FakeContext()
     first = alarms.process(Batch([check(2, 0)]), ctx)
     again = alarms.process(Batch([check(2, 0)]), ctx)
@@ -163,7 +163,7 @@ def test_replayed_event_is_told_again_and_not_written():
     assert told(again) == told(first)
 
 
-def test_last_event_of_silent_repeats_goes_along_with_the_next_write():
+def test_last_event_time_of_unchanged_checks_is_saved_with_the_next_write():
     alarms, ctx = engine(), FakeContext()
     alarms.process(Batch([check(2, 0), check(2, 7)]), ctx)
     ack = event("web", event_type="ack", event_id="a", timestamp=NOW - 1000 + 8, author="me", output="on it")
@@ -184,7 +184,7 @@ def test_resolved_and_opened_again_in_one_batch_are_two_alarms():
     assert [alert["kind"] for alert in told(effects)] == ["resolved", "opened"]
 
 
-def test_a_resolve_that_comes_again_is_told_again():
+def test_redelivered_resolve_is_republished():
     database, alarms = Database(), engine(resolve_delay=10)
     database.apply(alarms.process(Batch([check(2, 0), check(0, 1)]), database.context()))
     resolve = event("web", event_type="resolve", timestamp=NOW - 1000 + 20, event_id="r")
@@ -199,7 +199,7 @@ def test_a_resolve_that_comes_again_is_told_again():
     assert engine(resolve_delay=10).process(Batch([other]), ctx).publish == []
 
 
-def test_perf_and_log_events_are_not_looked_at():
+def test_perf_and_log_events_are_forwarded_without_database_reads():
     ctx = FakeContext()
     events = [event("web", event_type=kind) for kind in ("perf", "log")]
     assert engine().process(Batch(events), ctx) == Effects(forward=events)
@@ -212,7 +212,7 @@ def test_one_read_for_all_unknown_entities_of_a_batch():
     assert ctx.reads == [("open_alarms", "component:a", "component:b", "component:c")]
 
 
-def test_lost_database_leaves_nothing_remembered():
+def test_failed_database_read_leaves_the_cache_unchanged():
     alarms, ctx = engine(), FakeContext(away=True)
     with pytest.raises(StoreError):
         alarms.process(Batch([check(2, 0)]), ctx)
@@ -220,7 +220,7 @@ def test_lost_database_leaves_nothing_remembered():
     assert len(writes(alarms.process(Batch([check(2, 0)]), ctx))) == 1
 
 
-def test_forgets_a_partition_only():
+def test_forget_clears_only_the_given_partition():
     alarms, ctx = engine(), FakeContext()
     components = [f"c{number}" for number in range(30)]
     events = [check(0, 0, component=name) for name in components]
@@ -235,7 +235,7 @@ def test_forgets_a_partition_only():
     assert len(ctx.reads[-1]) == 31
 
 
-def test_memory_is_bounded(monkeypatch):
+def test_entity_cache_size_is_bounded(monkeypatch):
     monkeypatch.setattr(alarm_module, "MAX_CACHED_ENTITIES", 2)
     alarms, ctx = engine(), FakeContext()
     for name in ("a", "b"):
@@ -265,7 +265,7 @@ def test_beat_publishes_a_resolve_event_for_each_alarm_that_is_due():
     )
 
 
-def test_a_beat_times_alarms_anew_once_after_a_start():
+def test_beat_recomputes_wake_times_once_after_startup():
     """Delays are others now, or an engine of the release before has changed an alarm and not timed it."""
     database = Database()
     events = [check(state, state == 0, component=name) for name in ("web", "db", "disk") for state in (2, 0)]
@@ -285,7 +285,7 @@ def test_a_beat_times_alarms_anew_once_after_a_start():
     assert effects.publish == [], "nothing that anybody wants to hear of"
 
 
-def test_delays_are_options():
+def test_resolve_delay_is_configurable():
     database, alarms = Database(), engine(resolve_delay=5)
     database.apply(alarms.process(Batch([check(2, 0), check(0, 1)]), database.context()))
     early = event("web", event_type="resolve", timestamp=NOW - 1000 + 5, event_id="early")
@@ -337,7 +337,7 @@ def without_rev(documents: dict[str, dict[str, Any]]) -> dict[str, dict[str, Any
 
 
 @given(STORIES, st.sets(st.integers(1, 24)))
-def test_batches_change_nothing(events, cuts):
+def test_batch_boundaries_do_not_affect_the_result(events, cuts):
     one_by_one, alerts = run(events, set(range(25)))
     batched, same_alerts = run(events, cuts)
     assert without_rev(batched) == without_rev(one_by_one)
@@ -367,7 +367,7 @@ def test_a_late_check_of_the_same_batch_opens_nothing():
     assert [getattr(each, "late", None) for each in effects.forward] == [False, True]
 
 
-def test_after_a_restart_the_newest_check_is_looked_up_once_an_entity():
+def test_newest_check_is_looked_up_once_per_entity_after_a_restart():
     ctx = FakeContext(log=[check(0, 600, "seen")])
     alarms = engine()
     assert by_kind(alarms.process(Batch([check(2, 0, "late")]), ctx)) == {"late": 1}
@@ -378,7 +378,7 @@ def test_after_a_restart_the_newest_check_is_looked_up_once_an_entity():
     assert len(writes(alarms.process(Batch([check(2, 601, "on-time")]), ctx))) == 1
 
 
-def test_a_check_of_after_the_start_cannot_be_late_for_one_of_before():
+def test_check_newer_than_engine_startup_needs_no_lateness_lookup():
     alarms, ctx = engine(), FakeContext(now=NOW - 500)
     alarms.process(Batch([check(0, 0, component="another")]), ctx)
     ctx.reads.clear()
@@ -386,14 +386,14 @@ def test_a_check_of_after_the_start_cannot_be_late_for_one_of_before():
     assert "newest_checks" not in [name for name, *_ in ctx.reads]
 
 
-def test_a_late_check_that_changes_nothing_is_marked_too():
+def test_late_check_is_counted_even_without_a_state_change():
     alarms, ctx = engine(), FakeContext()
     effects = alarms.process(Batch([check(0, 600), check(0, 0)]), ctx)
     assert by_kind(effects) == {"late": 1}
     assert ctx.reads == [("open_alarms", "component:web")]
 
 
-def test_a_late_ok_does_not_close_an_alarm_that_another_worker_left():
+def test_late_ok_does_not_close_an_alarm_written_by_another_worker():
     database = Database()
     database.apply(engine().process(Batch([check(2, 0, "e1"), check(2, 600, "e2")]), database.context()))
     (document,) = database.documents.values()
@@ -409,7 +409,7 @@ def _ahead(state: int) -> Event:
     return msgspec.structs.replace(check(state, 0, "ahead"), timestamp=NOW + 3 * 3600)
 
 
-def test_a_clock_that_was_ahead_does_not_deafen():
+def test_checks_still_apply_after_a_fast_clock_is_corrected():
     database, alarms = Database(), engine()
     ahead, stamped = database.context(), _ahead(2)
     ahead.now = NOW + 3 * 3600
@@ -423,7 +423,7 @@ def test_a_clock_that_was_ahead_does_not_deafen():
         assert by_kind(effects) == {}
 
 
-def test_a_quiet_check_forgets_the_time_that_was_ahead():
+def test_ok_check_resets_a_cached_future_timestamp():
     alarms, ahead = engine(), FakeContext(now=NOW + 3 * 3600)
     alarms.process(Batch([_ahead(0)]), ahead)
     ctx = FakeContext(log=[check(0, 900, "before")])
@@ -431,7 +431,7 @@ def test_a_quiet_check_forgets_the_time_that_was_ahead():
     assert by_kind(alarms.process(Batch([check(2, 850, "late")]), ctx)) == {"late": 1}
 
 
-def test_a_request_that_is_sent_again_moves_nothing():
+def test_resent_events_do_not_change_the_alarm():
     database, alarms = Database(), engine()
     comment = event("web", event_type="comment", event_id="c", timestamp=NOW - 997, author="me", output="hm")
     request = [check(2, 1, "a"), check(0, 2, "b")]
@@ -448,7 +448,7 @@ def test_a_request_that_is_sent_again_moves_nothing():
     assert document["state"] == 0
 
 
-def test_a_repeat_is_one_whatever_time_it_is_stamped_with():
+def test_duplicate_is_detected_regardless_of_its_timestamp():
     database = Database()
     database.apply(engine().process(Batch([check(2, 0, "x"), check(0, 1, "b")]), database.context()))
     ctx = database.context()
@@ -457,7 +457,7 @@ def test_a_repeat_is_one_whatever_time_it_is_stamped_with():
     assert (effects.write, by_kind(effects)) == ({}, {"repeated": 1})
 
 
-def test_what_the_event_log_holds_no_more_is_known_by_its_alarm():
+def test_duplicate_missing_from_the_event_log_is_detected_by_its_alarm_id():
     database = Database()
     first = engine(resolve_delay=0)
     resolve = event("web", event_type="resolve", timestamp=NOW - 990, event_id="r")
@@ -471,7 +471,7 @@ def test_what_the_event_log_holds_no_more_is_known_by_its_alarm():
     assert len(writes(alarms.process(Batch([check(2, 2, "y")]), ctx))) == 1, "and the next problem opens"
 
 
-def test_another_check_under_a_known_id_counts_under_its_own():
+def test_different_check_with_a_reused_id_gets_a_derived_id():
     database, alarms = Database(), engine()
     burns, is_out = check(2, 0, "fingerprint"), check(0, 60, "fingerprint")
     database.apply(alarms.process(Batch([burns]), database.context()))
@@ -491,7 +491,7 @@ def test_another_check_under_a_known_id_counts_under_its_own():
     assert (again.write, [each.event_id for each in again.forward]) == ({}, [own.event_id])
 
 
-def test_both_in_one_batch():
+def test_reused_id_and_true_duplicate_are_distinguished_within_a_batch():
     effects = engine().process(Batch([check(2, 0, "id"), check(0, 1, "id"), check(2, 0, "id")]), FakeContext())
     first, second, third = [each.event_id for each in effects.forward]
     assert first == third == "id"
@@ -502,7 +502,7 @@ def test_both_in_one_batch():
     assert (insert.document["state"], insert.document["written_by"]) == (0, ["id", second])
 
 
-def test_a_thousand_changes_of_one_batch_are_one_small_document_and_its_segments():
+def test_large_batch_of_changes_is_archived_into_step_segments():
     events = [check(at % 2 + 1, at / 10, f"e{at}") for at in range(1000)]
     effects = engine().process(Batch(events), FakeContext())
     assert list(effects.write) == ["alarm_steps", "alarms", "news"], "what an alarm points to is written first"
@@ -514,7 +514,7 @@ def test_a_thousand_changes_of_one_batch_are_one_small_document_and_its_segments
     assert steps + len(insert.document["steps"]) - 1 == 1001
 
 
-def test_a_folded_alarm_is_written_whole_under_its_guard():
+def test_alarm_with_archived_steps_is_stored_as_cached():
     database, alarms = Database(), engine()
     database.apply(alarms.process(Batch([check(2, 0)]), database.context()))
     for begin in range(1, 201, 50):
@@ -526,7 +526,7 @@ def test_a_folded_alarm_is_written_whole_under_its_guard():
     assert msgspec.convert(document, Alarm).steps == alarms._memory["component:web"].alarm.steps
 
 
-def test_alerts_of_steps_that_went_to_a_segment_are_told_again():
+def test_redelivered_events_with_archived_steps_are_republished():
     database = Database()
     events = [check(at % 2 + 1, at / 10, f"e{at}") for at in range(400)]
     effects = engine().process(Batch(events), database.context())
@@ -539,13 +539,13 @@ def test_alerts_of_steps_that_went_to_a_segment_are_told_again():
     assert {alert["kind"] for alert in told(again)} == {"opened", "changed"}
 
 
-def test_soft_states_are_an_option():
+def test_soft_states_open_alarms_only_when_enabled():
     soft = check(2, 0, state_type=0)
     assert engine().process(Batch([soft]), FakeContext()).write == {}
     assert len(writes(engine(soft_states=True).process(Batch([soft]), FakeContext()))) == 1
 
 
-def test_quiet_entities_of_a_batch_that_moves_are_not_looked_up():
+def test_duplicate_lookup_covers_only_entities_that_change():
     ctx = FakeContext()
     engine().process(Batch([check(0, 0, component="quiet"), check(2, 0, component="loud")]), ctx)
     assert [read for read in ctx.reads[1:] if read[0] != "rules"] == [
@@ -564,7 +564,7 @@ def _nameless(state: int) -> Event:
     return msgspec.structs.replace(check(state, state, "y"), event_id="")
 
 
-def test_what_came_of_an_action_goes_on_with_its_event():
+def test_action_outcome_is_forwarded_with_its_event():
     events = [ack("early"), check(2, 1, "e1"), ack("a1"), ack("a2", alarm_id="another")]
     alarms, database = engine(), Database()
     passed = alarms.process(Batch(events), database.context()).forward

@@ -440,7 +440,7 @@ class Worker(RuleBasedStateMachine):
                 assert all(one <= other for one, other in pairwise(times))
 
 
-def test_every_event_counts_once_in_its_place(monkeypatch):
+def test_every_event_is_applied_exactly_once_and_in_order(monkeypatch):
     monkeypatch.setattr(core_steps, "MAX_INLINE_STEPS", 4)
     monkeypatch.setattr(core_steps, "MAX_SEGMENT_STEPS", 7)
     run_state_machine_as_test(Worker, settings=settings())

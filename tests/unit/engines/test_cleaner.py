@@ -63,7 +63,7 @@ def test_ids_differ_by_body():
     assert len(ids) == 2
 
 
-def test_nothing_stable_takes_a_new_id():
+def test_message_without_id_or_timestamp_gets_a_fresh_event_id():
     ctx = FakeContext()
     assert clean(message(body(STATELESS)), ctx=ctx).forward[0].event_id == "new-1"
     assert clean(message(body(STATELESS)), ctx=ctx).forward[0].event_id == "new-2"
@@ -88,7 +88,7 @@ def test_broken_body_is_one_dead_letter_with_its_bytes(broken):
     assert effects.forward == []
 
 
-def test_bad_element_leaves_its_neighbours():
+def test_invalid_event_does_not_affect_the_rest_of_the_message():
     events = (GOOD, GOOD | {"state": 7}, GOOD | {"component": "db"})
     effects = clean(message(body(*events), message_id="m"))
     assert [event.component for event in effects.forward] == ["web", "db"]
@@ -108,7 +108,7 @@ def test_several_messages_keep_their_order():
 
 
 @given(st.lists(st.binary(max_size=200) | st.text(max_size=50).map(str.encode), max_size=5))
-def test_no_bytes_make_it_raise_or_lose_count(bodies):
+def test_arbitrary_bytes_never_raise_and_are_all_counted(bodies):
     effects = clean(*map(message, bodies))
     assert effects.incoming >= len(bodies)
 
@@ -121,7 +121,7 @@ _JSON = st.recursive(
 
 
 @given(st.dictionaries(st.sampled_from([*GOOD, "event_type", "perf_data", "tags", "extra", "$x", "a.b"]), _JSON))
-def test_no_field_makes_it_raise(fields):
+def test_arbitrary_field_values_never_raise(fields):
     effects = clean(message(json.dumps(GOOD | fields).encode()))
     assert effects.incoming == 1
 
@@ -139,20 +139,20 @@ def test_refused_elements_are_counted_by_source():
     assert effects.counts == {("c/n", "refused"): 2, ("unknown", "refused"): 2}
 
 
-def test_mended_events_are_counted_by_source():
+def test_events_with_warnings_are_counted_by_source():
     effects = clean(message(body(GOOD | {"tags": 5}, GOOD, GOOD | {"output": 5})))
     assert effects.counts == {("c/n", "warnings"): 2}
     assert [len(event.warnings) for event in effects.forward] == [1, 0, 1]
 
 
-def test_a_refused_neighbour_of_bad_bytes_keeps_them():
+def test_rejected_event_keeps_its_invalid_utf8_bytes():
     effects = clean(message(b"[" + body(GOOD | {"state": 9, "output": "caf#"}).replace(b"#", b"\xe9") + b",{}]"))
     first, _ = effects.dead
     assert json.loads(first.body)["output"] == "caf\udce9"
 
 
 @pytest.mark.parametrize("value", [0, "", "yesterday", None, NOW + 9, 253402300799])
-def test_a_check_without_a_time_of_its_own_counts_each_time(value):
+def test_identical_checks_without_a_timestamp_get_different_ids(value):
     ctx = FakeContext()
     sent = message(body(GOOD | {"timestamp": value}))
     assert [clean(sent, ctx=ctx).forward[0].event_id for _ in range(2)] == ["new-1", "new-2"]

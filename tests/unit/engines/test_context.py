@@ -49,7 +49,7 @@ def test_new_entities_are_written_with_their_parents():
     assert effects.forward == events
 
 
-def test_what_is_seen_is_neither_read_nor_written_again():
+def test_cached_entity_is_not_read_or_written_again():
     engine, ctx = ContextEngine(PARTITIONS), FakeContext()
     engine.process(Batch([disk()]), ctx)
     again = engine.process(Batch([disk(), disk()]), ctx)
@@ -77,7 +77,7 @@ def test_another_connector_is_added_to_its_entities_only():
     assert set(changes) == {"resource:web/disk", "component:web", "connector:zabbix/central"}
 
 
-def test_only_what_is_not_stored_is_written_as_new():
+def test_only_unknown_entities_are_inserted():
     stored = {"component:web": {"_id": "component:web", "connectors": []}}
     effects = ContextEngine(PARTITIONS).process(Batch([disk()]), FakeContext(entities=stored))
     new = {each.id: each.new for each in effects.write["entities"] if isinstance(each, Upsert)}
@@ -112,7 +112,7 @@ def test_several_connectors_of_one_batch_are_one_write():
     assert connectors == ["connector:a/central", "connector:b/central"]
 
 
-def test_lost_database_leaves_nothing_remembered():
+def test_failed_database_read_leaves_the_cache_unchanged():
     engine, ctx = ContextEngine(PARTITIONS), FakeContext(away=True)
     with pytest.raises(StoreError):
         engine.process(Batch([disk()]), ctx)
@@ -134,7 +134,7 @@ def test_forgets_the_entities_of_a_partition_only():
     assert len(upserts(engine.process(Batch(events), ctx))) == 41
 
 
-def test_memory_is_bounded(monkeypatch):
+def test_entity_cache_size_is_bounded(monkeypatch):
     monkeypatch.setattr(context, "MAX_CACHED_ENTITIES", 3)
     engine, ctx = ContextEngine(PARTITIONS), FakeContext()
     for number in range(4):
@@ -144,7 +144,7 @@ def test_memory_is_bounded(monkeypatch):
     assert len(ctx.reads) == 1
 
 
-def test_what_is_known_of_an_entity_goes_on_with_its_events():
+def test_entity_facts_are_forwarded_in_the_envelope():
     one = event("web")
     stored = {one.entity_id: {"_id": one.entity_id, "infos": {"app%2Ename": "shop"}, "enabled": False, "impact": 7}}
     engine, ctx = ContextEngine(PARTITIONS), FakeContext(entities=stored)
@@ -157,7 +157,7 @@ def test_what_is_known_of_an_entity_goes_on_with_its_events():
     assert engine.process(Batch([one]), ctx).envelope.entities == {}
 
 
-def test_infos_that_rules_noted_are_stored_once_and_go_on():
+def test_infos_set_by_rules_are_stored_once_and_forwarded():
     one = event("web")
     stored = {one.entity_id: {"_id": one.entity_id, "infos": {"site": "Lyon"}}}
     engine, ctx = ContextEngine(PARTITIONS), FakeContext(entities=stored)

@@ -59,14 +59,14 @@ def test_counters_survive_a_lost_partition_and_a_repeat():
     assert len(first) == 1
 
 
-def test_counters_that_went_silent_begin_anew():
+def test_idle_counters_expire():
     engine = CollectdGateway()
     through(engine, counter(NOW - 10, 1000))
     later = NOW + 2 * EXPIRY_SECONDS
     assert len(through(engine, counter(later, 1500), at=later).drop) == 1
 
 
-def test_broken_line_is_dead_and_its_neighbours_go_on():
+def test_invalid_line_is_dead_lettered_and_other_lines_are_forwarded():
     body = b"\n".join([load(NOW), b"PUTVAL nonsense", load(NOW, "h2")])
     effects = through(CollectdGateway(), body)
     assert [event.component for event in effects.forward] == ["h1", "h2"]
@@ -79,14 +79,14 @@ def test_broken_message_keeps_its_bytes():
     assert through(CollectdGateway(), b"\xff\xfe").dead[0].body == b"\xff\xfe"
 
 
-def test_what_it_forwards_passes_the_cleaner_unchanged():
+def test_forwarded_collectd_event_is_already_normalised():
     (event,) = through(CollectdGateway(), load(NOW)).forward
     (raw,) = decode(encode(event))
     assert normalise(raw, NOW) == event
 
 
 @given(st.lists(st.binary(max_size=80) | st.sampled_from([load(NOW), counter(NOW, 5), b'[{"host": 1}]']), max_size=4))
-def test_no_bytes_make_it_raise_or_lose_count(bodies):
+def test_arbitrary_bytes_never_raise_and_are_all_counted(bodies):
     empty_lists = [body for body in bodies if b"".join(body.split()) == b"[]"]
     assert through(CollectdGateway(), *bodies).incoming >= len(bodies) - len(empty_lists)
 
@@ -121,7 +121,7 @@ def test_every_message_is_a_dead_letter_with_the_brokers_reason():
         ({"x-death": ["odd"]}, "without a reason"),
     ],
 )
-def test_reason_of_the_broker(headers, said):
+def test_dead_letter_reason_is_read_from_the_broker_headers(headers, said):
     assert said in reason_of(headers)
 
 
@@ -140,7 +140,7 @@ def test_registry_knows_every_engine_of_the_default_chain():
 UPS = b"PUTVAL h1/ups/ups_power N:3:4"
 
 
-def test_own_types_are_known_besides_the_bundled_ones(tmp_path):
+def test_custom_collectd_types_extend_the_bundled_ones(tmp_path):
     own = tmp_path / "ups.db"
     own.write_text("ups_power in:GAUGE:0:U, out:GAUGE:0:U\nload value:GAUGE:U:U # ours has one value\n")
     (letter,) = through(CollectdGateway(), UPS).dead
@@ -159,7 +159,7 @@ def test_own_types_are_known_besides_the_bundled_ones(tmp_path):
     ("content", "what"),
     [(b"ups value", r"own\.db line 1: 'value'"), (b"\xff", "cannot be read: not UTF-8"), (None, "No such file")],
 )
-def test_own_types_that_are_none_are_told(tmp_path, content, what):
+def test_invalid_custom_types_file_is_a_config_error(tmp_path, content, what):
     own = tmp_path / "own.db"
     if content is not None:
         own.write_bytes(content)

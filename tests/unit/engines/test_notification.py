@@ -58,18 +58,18 @@ def resolve(name: str = "end") -> Any:
     return act("resolve", name, timestamp=NOW)
 
 
-def test_without_an_alert_nothing_is_read():
+def test_rules_are_not_read_for_a_batch_without_alerts():
     chain = Chain(rule())
     assert chain.told(check(0, "quiet")) == []
     assert ("rules", "notification-rule", "table") not in chain.ctx.reads
 
 
-def test_nobody_is_told_of_an_alarm_that_tries_the_site():
+def test_alarm_with_the_test_tag_sends_no_notification():
     assert Chain(rule()).told(check(2, "e1", tags=["canopsis:test"])) == []
     assert Chain(rule()).told(check(2, "e1", tags=["other"])) != []
 
 
-def test_each_rule_tells_of_what_it_is_for():
+def test_each_rule_notifies_only_for_its_triggers_and_pattern():
     chain = Chain(rule("both", "opened", "stateinc"), rule("ack", "ack"), rule("other", pattern={"component": "db"}))
     assert chain.told(check(2, "e1")) == [("both", ["opened", "stateinc"])]
     assert chain.told(act("ack", "e2"), check(1, "e3"), check(2, "e4", output="x")) == [
@@ -81,7 +81,7 @@ def test_each_rule_tells_of_what_it_is_for():
     assert first["order"] < second["order"]
 
 
-def test_the_same_event_has_the_same_notification():
+def test_same_event_produces_the_same_notification_id():
     first, second = Chain(rule()), Chain(rule())
     first.told(check(2, "e1"))
     second.told(check(2, "e1"))
@@ -90,7 +90,7 @@ def test_the_same_event_has_the_same_notification():
     assert [each["_id"] for each in first.written] == [each["_id"] for each in second.written]
 
 
-def test_the_end_is_told_to_those_who_heard_of_the_alarm():
+def test_resolution_is_sent_by_the_rules_that_announced_the_alarm():
     critical = rule("critical", pattern={"state": 2})
     chain = Chain(critical, rule("minor", pattern={"state": 1}), rule("ends", "resolve"), rule("opens", "opened"))
     assert chain.told(check(2, "e1"), check(0, "e2"), resolve()) == [
@@ -104,7 +104,7 @@ def test_the_end_is_told_to_those_who_heard_of_the_alarm():
     assert later.told(check(0, "e2"), resolve()) == [("critical", ["resolve"])]
 
 
-def test_a_snoozed_alarm_is_quiet_until_it_is_back():
+def test_snoozed_alarm_suppresses_notifications_but_not_its_resolution():
     chain = Chain(rule("r", "opened", "ack", "snooze", "unsnooze", "resolve"))
     chain.told(check(2, "e1"))
     assert chain.told(act("snooze", "e2", duration=60), act("ack", "e3")) == [("r", ["snooze"])]
@@ -115,7 +115,7 @@ def test_a_snoozed_alarm_is_quiet_until_it_is_back():
     assert quiet.told(check(0, "e3"), resolve()) == [("r", ["resolve"])]
 
 
-def test_patterns_see_what_is_known_of_the_entity():
+def test_rule_patterns_can_match_entity_facts():
     chain = Chain(rule(pattern={"infos.owner": "dba"}))
     assert chain.told(check(2, "e1"), **{"component:web": KnownEntity({"owner": "dba"})}) == [("r", ["opened"])]
     assert msgspec.json.decode(chain.written[0]["alert"])["infos"] == {"owner": "dba"}

@@ -67,7 +67,7 @@ def write_chain(package: Path, **given: object):
 
 
 @pytest.mark.full
-def test_an_engine_of_an_installed_package_is_one_of_the_site(package):
+def test_engine_from_an_installed_package_can_be_used_in_the_chain(package):
     write_chain(package, next="quarantine\n[engine:quarantine]")
     done = canopsis(package, "config", "check")
     assert (done.returncode, done.stderr) == (0, "")
@@ -80,7 +80,7 @@ def test_an_engine_of_an_installed_package_is_one_of_the_site(package):
 
 
 @pytest.mark.full
-def test_a_package_that_cannot_be_loaded_says_why_and_holds_nothing_up(package):
+def test_unloadable_package_is_reported_without_blocking_other_engines(package):
     broken = ("none = ours:NOTHING", "lost = ours.lost:MANIFEST", "alarm = ours:MANIFEST", "count = ours:MANIFEST")
     install_points(package, "tally = ours:MANIFEST", *broken)
     write_chain(package, next="lost,none,count\n[engine:lost]\n[engine:none]\n[engine:count]")
@@ -107,7 +107,7 @@ class Everything(Options, frozen=True):
     names: Annotated[tuple[str, ...], about("Names.")] = ("a", "b")
 
 
-def test_options_are_keys_of_the_section():
+def test_engine_options_become_config_keys():
     keys = {key.name: key for key in keys_of_options(Everything)}
     assert {name: (key.kind.name, key.default) for name, key in keys.items()} == {
         "delay": ("time", "30s"),
@@ -128,7 +128,7 @@ def test_options_of_a_wrong_type_are_refused():
         manifest.engine({"most": 12}, 8)
 
 
-def test_an_engine_writes_only_what_it_needs():
+def test_base_engine_forwards_events_by_default():
     engine = Manifest("idle", lambda _options, _partitions: Engine()).engine({}, 8)
     engine.forget(None)
     one = event()
@@ -142,7 +142,7 @@ def names(*manifests: tuple[str, ChainPosition]) -> list[tuple[str, tuple[str, .
     return [(manifest.name, following) for manifest, following in placed(made)]
 
 
-def test_a_new_engine_finds_its_place_by_itself():
+def test_engine_is_placed_by_its_before_and_after_constraints():
     line = [
         ("b", ChainPosition()),
         ("a", ChainPosition(after=("b",))),
@@ -154,11 +154,11 @@ def test_a_new_engine_finds_its_place_by_itself():
     assert names(*line, between)[1:] == [("b", ("z",)), ("z", ("a",)), ("a", ("c",)), ("c", ())]
 
 
-def test_places_that_contradict_each_other_are_refused():
+def test_contradictory_chain_positions_are_rejected():
     with pytest.raises(ConfigError, match="contradict each other: "):
         names(("a", ChainPosition(after=("b",))), ("b", ChainPosition(after=("a",))))
 
 
-def test_every_engine_of_ours_has_a_place():
+def test_every_builtin_engine_is_in_the_default_chain():
     assert {engine.name for engine in default_chain().engines} == set(registry.builtin_engines())
     default_chain().check(registry.registry())

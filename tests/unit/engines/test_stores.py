@@ -37,13 +37,13 @@ def measured(component: str = "web", **fields: Any) -> Any:
     return event(component, perf_data_array=items, **fields)
 
 
-def test_events_without_values_add_nothing():
+def test_events_without_perf_data_write_nothing():
     effects = Perfdata(PARTITIONS).process(Batch([event(), event("db")]), FakeContext())
     assert effects.write == {}
     assert len(effects.forward) == 2
 
 
-def test_metrics_are_made_known_once():
+def test_metric_names_are_registered_once():
     engine = Perfdata(PARTITIONS)
     first = engine.process(Batch([measured(), measured()]), FakeContext())
     assert [document["_id"] for document in documents(first, "metric_names")] == [
@@ -55,7 +55,7 @@ def test_metrics_are_made_known_once():
     assert {document["_id"]["e"] for document in documents(again, "metric_names")} == {"component:db"}
 
 
-def test_forgotten_series_are_made_known_again():
+def test_metric_names_are_registered_again_after_forget():
     engine = Perfdata(PARTITIONS)
     events = [measured(f"c{number}") for number in range(20)]
     engine.process(Batch(events), FakeContext())
@@ -67,7 +67,7 @@ def test_forgotten_series_are_made_known_again():
     assert len(documents(engine.process(Batch(events), FakeContext()), "metric_names")) == 40
 
 
-def test_memory_of_series_is_bounded(monkeypatch):
+def test_series_cache_size_is_bounded(monkeypatch):
     monkeypatch.setattr(perfdata, "MAX_CACHED_SERIES", 2)
     engine = Perfdata(PARTITIONS)
     for name in ("a", "b", "a"):
@@ -100,7 +100,7 @@ def progress_in(effects: Effects) -> dict[str, Any]:
 
 
 class TestCompaction:
-    def test_hours_that_are_over_become_hourly_documents(self):
+    def test_completed_hours_are_rolled_up_into_hourly_documents(self):
         hour = NOW // HOUR * HOUR
         events = [measured(timestamp=hour - 30, event_id="1"), measured(timestamp=hour - 20, event_id="2")]
         over, open_hour = logged(*events, received=hour - 10), logged(measured(event_id="3"), received=hour + 1)
@@ -111,13 +111,13 @@ class TestCompaction:
         ctx.progress = progress_in(effects)
         assert Perfdata(PARTITIONS).beat(ctx.now, ctx) == Effects()
 
-    def test_an_hour_that_is_just_over_is_left_alone(self):
+    def test_recently_ended_hour_is_not_rolled_up_yet(self):
         hour = NOW // HOUR * HOUR
         ctx = FakeContext(now=hour + 500, log_segments=logged(measured(), received=hour - 10))
         assert Perfdata(PARTITIONS).beat(ctx.now, ctx) == Effects()
 
     @pytest.mark.parametrize("bound", ["VALUES_AT_ONCE", "DOCUMENTS_AT_ONCE"])
-    def test_a_part_that_was_not_written_is_read_again(self, monkeypatch, bound):
+    def test_unwritten_part_of_a_rollup_is_read_again(self, monkeypatch, bound):
         monkeypatch.setattr(perfdata, bound, 2)
         old = [measured(f"c{at}", timestamp=NOW - 7200, event_id=f"{at}") for at in range(3)]
         ctx = FakeContext(log_segments=logged(*old, received=NOW - 7200))
@@ -134,7 +134,7 @@ class TestCompaction:
         assert {entity for entity, _ in written} == {"component:c0", "component:c1", "component:c2"}
         assert ctx.progress["hourly"] == Progress(ctx.log_segments[0]["_id"])
 
-    def test_what_is_read_at_once_is_bounded(self, monkeypatch):
+    def test_rollup_reads_a_bounded_amount_per_beat(self, monkeypatch):
         monkeypatch.setattr(perfdata, "BYTES_AT_ONCE", 1)
         old = [logged(measured(event_id=f"{at}"), received=NOW - 8000 + at)[0] for at in range(3)]
         ctx, engine = FakeContext(log_segments=old), Perfdata(PARTITIONS)
@@ -142,7 +142,7 @@ class TestCompaction:
             ctx.progress |= progress_in(engine.beat(NOW, ctx))
             assert ctx.progress["hourly"].segment == segment["_id"]
 
-    def test_without_a_database_it_raises(self):
+    def test_rollup_raises_when_the_database_is_unavailable(self):
         with pytest.raises(StoreError):
             Perfdata(PARTITIONS).beat(NOW, FakeContext(away=True))
 
@@ -158,17 +158,17 @@ class TestEventStore:
         assert [(group.received, group.events) for group in stored(effects)] == [(NOW, events)]
         assert effects.forward == events
 
-    def test_no_events_no_write(self):
+    def test_empty_batch_writes_nothing(self):
         assert EventStore().process(Batch(), FakeContext()) == Effects()
 
-    def test_what_is_stored_already_is_not_stored_again(self):
+    def test_duplicate_event_is_not_stored_again(self):
         before, new = event(event_id="a"), event("db", event_id="b")
         effects = EventStore().process(Batch([before, new, new]), FakeContext(log=[before]))
         assert [each.event_id for group in stored(effects) for each in group.events] == ["b"]
         assert len(effects.forward) == 3
         assert EventStore().process(Batch([before]), FakeContext(log=[before])).write == {}
 
-    def test_another_event_of_a_known_id_is_stored_under_its_own_once(self):
+    def test_different_event_with_a_reused_id_is_stored_once_under_a_derived_id(self):
         before, other = event(event_id="a", state=0), event(event_id="a", state=2)
         ctx = FakeContext(log=[before])
         (kept,) = stored(EventStore().process(Batch([other, other]), ctx))[0].events
@@ -179,7 +179,7 @@ class TestEventStore:
         (both,) = stored(EventStore().process(Batch([before, other]), FakeContext()))
         assert [each.event_id for each in both.events] == ["a", kept.event_id]
 
-    def test_what_was_decided_about_an_event_is_stored_with_it(self):
+    def test_decision_trail_is_stored_with_the_event(self):
         told, quiet = event(event_id="told"), event("db", event_id="quiet")
         envelope = Envelope()
         decision = Decision("event_filter", "enriched", "by-site")
@@ -187,7 +187,7 @@ class TestEventStore:
         (group,) = stored(EventStore().process(Batch([told, quiet], envelope=envelope), FakeContext()))
         assert group.trail == {"told": [decision]}
 
-    def test_what_an_earlier_engine_asked_for_is_not_asked_for_again(self):
+    def test_duplicate_lookup_of_an_earlier_engine_is_reused(self):
         before, other, new = (
             event(event_id="a", state=1),
             event(event_id="a", state=2),
@@ -202,7 +202,7 @@ class TestEventStore:
 
 
 class TestUpkeep:
-    def test_small_segments_of_an_hour_become_one(self):
+    def test_small_segments_of_an_hour_are_merged(self):
         hour = (NOW // HOUR - 2) * HOUR
         small = [logged(measured(event_id=f"{at}"), received=hour + at)[0] for at in range(3)]
         other_hour = logged(measured(event_id="9"), received=hour + HOUR)
@@ -215,14 +215,14 @@ class TestUpkeep:
         assert segments.values(merge.document, "component:web", "time") == [(int(NOW * 1000), 3.5)] * 3
         assert progress_in(effects) == {"merged": Progress(other_hour[0]["_id"])}
 
-    def test_values_that_are_in_hourly_documents_are_left_out(self):
+    def test_merge_omits_values_that_are_already_rolled_up(self):
         small = [logged(measured(event_id=f"{at}"), received=NOW - 8000 + at)[0] for at in range(2)]
         ctx = FakeContext(log_segments=small, progress={"hourly": Progress(small[1]["_id"])})
         (merge,) = EventStore().beat(NOW, ctx).write["event_log"]
         assert isinstance(merge, Merge)
         assert merge.document["v"] == b""
 
-    def test_segments_stay_as_large_as_one_may_be(self, monkeypatch):
+    def test_merged_segments_respect_the_size_limit(self, monkeypatch):
         monkeypatch.setattr(segments, "MAX_SEGMENT_EVENTS", 5)
         small = [
             logged(*(measured(event_id=f"{at}-{n}") for n in range(2)), received=NOW - 8000 + at)[0] for at in range(5)
@@ -230,7 +230,7 @@ class TestUpkeep:
         merges = EventStore().beat(NOW, FakeContext(log_segments=small)).write["event_log"]
         assert [len(merge.ids) for merge in merges if isinstance(merge, Merge)] == [2, 2]
 
-    def test_what_an_earlier_release_stored_moves_into_the_log(self):
+    def test_legacy_events_are_migrated_into_the_event_log(self):
         raw = {"_id": {"e": "component:web", "t": int(NOW * 1000), "k": "a"}, "v": {"time": 3.5}}
         old = [
             to_document(measured(event_id=name)) | {"received": datetime.fromtimestamp(NOW - at, UTC)}

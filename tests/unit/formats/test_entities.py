@@ -41,7 +41,7 @@ def facts(edit):
 
 @given(ENTITIES, st.sampled_from(",;"))
 @example({"component": "a", "enabled": True, "infos": {"x": "a\rb", "y": " ", "z": "", "infos.x": "a\x00b"}}, ",")
-def test_what_is_written_reads_back_the_same(entity, separator):
+def test_exported_entity_round_trips(entity, separator):
     wanted = edit_of(entity)
     for pieces in (sheets.write([[entity]], [*entity.get("infos", ())], separator), objects.write([[], [entity]])):
         [found] = files.read(pieces)
@@ -57,7 +57,7 @@ def test_an_export_has_no_terminal_escapes_and_reads_back_the_same():
 
 
 @given(st.sampled_from("=+-@\t\r "), st.text(max_size=5))
-def test_no_text_becomes_a_formula(sign, rest):
+def test_exported_text_is_escaped_against_formula_injection(sign, rest):
     assert cells.encode_value(sign + rest)[0] in "'\""
 
 
@@ -83,7 +83,7 @@ def test_ordinary_text_is_exported_as_it_is(text):
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "utf-16-be", "utf-32", "cp1252"])
-def test_a_french_spreadsheet_is_read_however_it_is_cut(encoding):
+def test_french_spreadsheet_is_read_with_any_chunk_size(encoding):
     text = "Parc 2026\r\n\r\nNom d'hôte;SERVICE;Équipe;Actif;Étiquettes;N° de Série;infos.Baie\r\n"
     text += "web1;;Réseau;NON;a, b;007;42\r\n;;;;;;\r\nTotal;;;;;;42\r\n"
     data = text.encode(encoding)
@@ -97,7 +97,7 @@ def test_a_french_spreadsheet_is_read_however_it_is_cut(encoding):
     ("cell", "value"),
     [("1.50", "1.50"), ("+33", "+33"), ("9" * 19, "9" * 19), ("'s-Gravenhage", "'s-Gravenhage"), ("[a]", "[a]")],
 )
-def test_what_is_not_plainly_typed_stays_as_it_is(cell, value):
+def test_ambiguous_cell_value_stays_a_string(cell, value):
     assert cells.decode_value(cell) == value
 
 
@@ -139,7 +139,7 @@ def test_a_file_that_cannot_be_read_says_why(text, said):
 
 
 @pytest.mark.parametrize("text", ['[{"Host":"a"},\n{"host":"b"}]', '{"host":"a"}\n{"host":"b"}\n'])
-def test_json_may_be_an_array_or_a_line_for_each(text):
+def test_json_array_and_json_lines_are_accepted(text):
     assert [(each.id, each.place) for each in read(text)] == [
         ("component:a", "line 1, item 1"),
         ("component:b", "line 2, item 2"),

@@ -39,7 +39,7 @@ def from_csv(text: str) -> list[object]:
         ('{"a": "é\\u0000"}', [{"a": "é\x00"}]),
     ],
 )
-def test_json(text, events):
+def test_json_objects_arrays_and_lines_are_parsed(text, events):
     assert from_json(text) == events
 
 
@@ -58,19 +58,19 @@ def test_json(text, events):
         ("[" * 100_000, 1, "not JSON: "),
     ],
 )
-def test_what_is_no_event_is_told_with_its_line(text, line, reason):
+def test_invalid_json_event_is_reported_with_its_line(text, line, reason):
     (found,) = [each for each in from_json(text) if isinstance(each, UnreadableLine)]
     assert found.line == line
     assert found.reason.startswith(reason)
 
 
-def test_a_broken_line_does_not_cost_the_others():
+def test_invalid_line_does_not_affect_other_lines():
     found = from_json('{"a": 1}\n{"a": \n{"a": 3}\n')
     assert [each for each in found if isinstance(each, dict)] == [{"a": 1}, {"a": 3}]
     assert len(found) == 3
 
 
-def test_lines_are_given_on_as_they_come():
+def test_lines_are_parsed_lazily():
     read = 0
 
     def lines() -> Iterator[str]:
@@ -99,12 +99,12 @@ def test_every_layout_gives_the_same_events(events, indent, in_array):
 
 
 @given(st.text())
-def test_no_text_raises(text):
+def test_arbitrary_text_never_makes_the_json_reader_raise(text):
     for found in from_json(text):
         assert isinstance(found, dict | UnreadableLine)
 
 
-def test_csv():
+def test_csv_rows_become_events():
     text = 'component,resource,state,output,tags\nweb1,disk,2,"full, very\nfull",a b\nweb2,,0,,\n'
     assert from_csv(text) == [
         {"component": "web1", "resource": "disk", "state": "2", "output": "full, very\nfull", "tags": ["a", "b"]},
@@ -112,31 +112,31 @@ def test_csv():
     ]
 
 
-def test_csv_with_windows_lines_and_blanks_in_the_header():
+def test_csv_accepts_crlf_and_spaces_in_the_header():
     assert from_csv("component, state\r\nweb1,1\r\n") == [{"component": "web1", "state": "1"}]
 
 
 @pytest.mark.parametrize("row", ["web1", "web1,1,2"])
-def test_csv_rows_of_another_length_are_told(row):
+def test_csv_row_with_the_wrong_cell_count_is_reported(row):
     found = from_csv(f"component,state\nweb0,0\n{row}\nweb2,2\n")
     assert found[1] == UnreadableLine(3, "more or fewer cells than the header has")
     assert found[2] == {"component": "web2", "state": "2"}
 
 
-def test_csv_that_is_none():
+def test_malformed_csv_is_reported():
     (found,) = from_csv('component\n"open\n')
     assert isinstance(found, UnreadableLine)
     assert found.reason.startswith("not CSV: ")
 
 
 @pytest.mark.parametrize("header", ["", "host,state", "component,component", "component,,state"])
-def test_csv_headers_of_no_use(header):
+def test_invalid_csv_header_is_rejected(header):
     with pytest.raises(InputError, match=r"CSV header: .* includes component"):
         from_csv(f"{header}\nweb1,1\n")
 
 
 @given(st.text())
-def test_no_csv_raises_anything_else(text):
+def test_arbitrary_csv_raises_only_input_error(text):
     try:
         from_csv(text)
     except InputError:

@@ -104,7 +104,7 @@ def test_traps_and_columns_are_named_in_any_order_of_files():
         ("ENTERPRISE products", "ENTERPRISE { enterprises 32473 }"),
     ],
 )
-def test_common_mistakes_of_vendors_lose_no_name(correct, broken):
+def test_common_vendor_mib_mistakes_are_tolerated(correct, broken):
     assert names_of(MIB.replace(correct, broken), SMI) == (MIB_NAMES, [])
 
 
@@ -123,7 +123,7 @@ def test_a_missing_import_is_reported_and_not_taken_from_another_vendor():
         ("<html>", "check that it is a MIB"),
     ],
 )
-def test_what_cannot_be_resolved_is_reported(text, problem):
+def test_unresolvable_mib_definition_is_reported(text, problem):
     names, [reported] = names_of(text)
     assert not names
     assert problem in reported
@@ -157,7 +157,7 @@ def test_ignore_drops_and_logonly_logs():
         ((71, "CPU1"), "10.0.8.1", "snmptt-other"),
     ],
 )
-def test_the_wildcard_takes_only_what_the_conditions_reject(values, host, mapper):
+def test_wildcard_applies_only_when_the_exact_conditions_fail(values, host, mapper):
     assert events_of(SNMPTT, f"{ACME}.0.5", *values, host=host).mapper == mapper
 
 
@@ -208,7 +208,7 @@ def test_a_condition_that_no_label_can_meet_is_not_reported(test):
 
 
 @pytest.mark.parametrize(("address", "host"), [("$aA", "10.0.7.1"), ("$2", "ups1")])
-def test_the_prefix_for_zabbix_names_the_host_and_leaves_the_output(address, host):
+def test_zbxtrap_prefix_sets_the_host_and_is_removed_from_the_output(address, host):
     text = f'EVENT a .1.2 "c" Critical\nFORMAT ZBXTRAP {address} Supply $1 has failed'
     [event] = events_of(text, "1.2", 2, "ups1").results
     assert (event["component"], event["output"]) == (host, "Supply 2 has failed")
@@ -248,7 +248,7 @@ def test_variables_that_the_trap_lacks_are_empty():
         ("NODES router1", "router1", False),
     ],
 )
-def test_what_is_not_understood_is_reported(line, problem, is_kept):
+def test_unsupported_snmptt_line_is_reported(line, problem, is_kept):
     documents, [reported] = convert(f'\nEVENT a .1.2 "c" Minor\n{line}')
     assert reported.startswith("f:2: a")
     assert problem in reported
@@ -257,7 +257,7 @@ def test_what_is_not_understood_is_reported(line, problem, is_kept):
 
 @pytest.mark.parametrize(("encoding", "newline"), [("utf-16", "\r\n"), ("cp1252", "\r"), ("utf-8-sig", "\n")])
 @pytest.mark.parametrize(("verb", "text"), [("import-mibs", SMI + MIB), ("import-snmptt", SNMPTT)], ids=["mib", "conf"])
-def test_commands_read_files_however_they_were_saved(tmp_path, capsys, verb, text, encoding, newline):
+def test_import_commands_accept_common_encodings_and_line_endings(tmp_path, capsys, verb, text, encoding, newline):
     (tmp_path / "f").write_text(text, encoding, newline=newline)
     assert gateway.main([verb, str(tmp_path / "f")]) == 0
     expected = convert(text) if verb == "import-snmptt" else convert_mibs({"f": text})

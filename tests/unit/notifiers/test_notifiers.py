@@ -30,12 +30,12 @@ def refused(kind: str, given: dict[str, Any]) -> InputError:
 
 
 class TestSecrets:
-    def test_they_are_never_shown(self):
+    def test_secret_settings_are_masked(self):
         assert notifier_of("webhook").shown(WEBHOOK) == SHOWN
         assert notifier_of("mail").shown(MAIL) == MAIL | {"password": MASK}
         assert notifier_of("mail").shown({"password": ""}) == {"password": ""}
 
-    def test_what_is_sent_as_it_is_shown_stays(self):
+    def test_submitting_a_masked_value_keeps_the_stored_secret(self):
         webhook = notifier_of("webhook")
         assert webhook.restored(SHOWN, WEBHOOK) == WEBHOOK
         moved = {"url": "https://other.example.org/x", "headers": {"Authorization": MASK, "X-New": "new"}}
@@ -51,7 +51,7 @@ class TestSecrets:
             ({"headers": {"Authorization": f"Bearer {MASK}"}}, "settings.headers.Authorization"),
         ],
     )
-    def test_a_mask_of_nothing_is_refused(self, given, field):
+    def test_masked_value_without_a_stored_secret_is_rejected(self, given, field):
         with pytest.raises(InputError) as error:
             notifier_of("webhook").restored(WEBHOOK | given, WEBHOOK)
         assert error.value.field == field
@@ -77,7 +77,7 @@ class TestSecrets:
             ("mail", MAIL | {"password": ["S3CRET"]}, "settings.password"),
         ],
     )
-    def test_a_refusal_does_not_show_them(self, kind, given, field):
+    def test_validation_error_does_not_leak_secrets(self, kind, given, field):
         error = refused(kind, given)
         assert error.field == field
         assert "S3CRET" not in f"{error} {error.value} {error.allowed}"
@@ -105,7 +105,7 @@ class TestSecrets:
         ("mail", MAIL | {"host": "a b"}, "settings.host", "a name or an address"),
     ],
 )
-def test_what_cannot_be_is_refused(kind, given, field, allowed):
+def test_invalid_notifier_settings_are_rejected(kind, given, field, allowed):
     error = refused(kind, given)
     assert error.field == field
     assert allowed in error.allowed
@@ -128,7 +128,7 @@ def package(tmp_path, monkeypatch):
 
 
 @pytest.mark.usefixtures("package")
-def test_a_notifier_of_an_installed_package_is_one_of_the_site_and_one_that_is_lost_is_named():
+def test_installed_notifier_is_registered_and_a_broken_one_is_reported():
     settings = {"server": "https://gotify.example.org", "token": "S3CRET"}
     gotify = notifier_of("gotify")
     assert gotify.read(settings) is not None
@@ -145,7 +145,7 @@ def test_every_setting_has_its_help_in_french():
     assert {field["description"] for each in schemas for field in each["properties"].values()} - french.keys() == set()
 
 
-def test_nothing_of_ours_is_broken():
+def test_all_builtin_notifiers_load():
     assert notifiers().broken == {}
     assert set(notifiers().things) >= {"mail", "webhook"}
 
@@ -158,6 +158,6 @@ def test_nothing_of_ours_is_broken():
         ({"host": "own", "sender": "c@example.org"}, ("own", "", "c@example.org")),
     ],
 )
-def test_a_rule_takes_the_whole_server_of_the_site_or_nothing_of_it(own, used):
+def test_rule_settings_are_never_mixed_with_the_site_mail_server(own, used):
     found = notifier_of("mail").read({"to": MAIL["to"]} | own).completed(lambda _kind, name: MAIL | {"host": name})
     assert (found.host, found.password, found.sender) == used

@@ -25,7 +25,7 @@ def current():
 
 
 @pytest.mark.parametrize("release", sorted(path.stem for path in RELEASES.glob("*.txt")))
-def test_nothing_of_a_release_is_missing(release, current):
+def test_public_interface_of_every_release_is_preserved(release, current):
     breaks = find_breaks(from_text((RELEASES / f"{release}.txt").read_text()), current)
     assert not breaks, "\n".join(breaks)
 
@@ -42,7 +42,7 @@ def test_nothing_of_a_release_is_missing(release, current):
         ("command c: --to --to=a", "command c: --to", []),
     ],
 )
-def test_only_what_hurts_a_caller_counts_as_a_break(released, today, expected):
+def test_only_incompatible_changes_count_as_breaks(released, today, expected):
     assert find_breaks(from_text(released), from_text(today)) == expected
 
 

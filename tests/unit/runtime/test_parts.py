@@ -42,7 +42,7 @@ CHAIN = ChainSettings(
 
 
 class TestCounters:
-    def test_batches_add_up_by_engine(self):
+    def test_counters_are_summed_per_engine(self):
         counters = Counters(("a", "b"))
         counters.add({"a": Tally(3, 1, 1, 1, 0.5)})
         counters.add({"a": Tally(2, 2, 0, 0, 0.25), "b": Tally(1, 0, 0, 1)})
@@ -58,13 +58,13 @@ class TestCounters:
         assert counters.read("a").latency == 0.7
         assert counters.read("a").latency == 0.0
 
-    def test_a_reader_keeps_what_it_read(self):
+    def test_counter_snapshot_is_unaffected_by_later_updates(self):
         counters = Counters(("a",))
         before = counters.read("a")
         counters.add({"a": Tally(9)})
         assert before.incoming == 0
 
-    def test_readers_never_see_half_a_batch(self):
+    def test_counter_updates_are_atomic_for_readers(self):
         counters, stop = Counters(("a",)), threading.Event()
 
         def write():
@@ -83,7 +83,7 @@ class TestCounters:
 
 
 class TestSourceCounts:
-    def test_batches_add_up_by_source_and_kind(self):
+    def test_counters_are_summed_per_source_and_kind(self):
         counts = source_counters.SourceCounts()
         counts.add({("a/1", "late"): 2, ("b/1", "refused"): 1})
         counts.add({("a/1", "late"): 1, ("a/1", "warnings"): 5})
@@ -108,10 +108,10 @@ class TestSourceCounts:
             ({"connector": "é" * 200, "connector_name": "n"}, "é" * 58 + "…"),
         ],
     )
-    def test_a_source_has_a_name_of_few_bytes(self, raw, name):
+    def test_source_name_is_derived_from_the_connector_and_bounded(self, raw, name):
         assert source_counters.source_of_raw(raw) == name
 
-    def test_events_and_refused_ones_are_counted_under_one_name(self):
+    def test_accepted_and_rejected_events_use_the_same_source_name(self):
         event = check("a")
         raw = {"connector": event.connector, "connector_name": event.connector_name}
         assert source_counters.source_of(event) == source_counters.source_of_raw(raw)
@@ -124,7 +124,7 @@ class TestLetters:
         assert bson.encode(document)
         return document
 
-    def test_a_letter_keeps_bytes_reason_and_origin(self):
+    def test_dead_letter_keeps_body_reason_and_origin(self):
         raw = message(b"\xff", message_id="m", content_type="text/x", headers={"h": 1}, received=NOW - 9)
         document = self.one(RejectedMessage.of(raw, "not JSON", "body"))
         assert document["body"] == b"\xff"
@@ -133,10 +133,10 @@ class TestLetters:
         assert (document["content_type"], document["message_id"], document["headers"]) == ("text/x", "m", {"h": 1})
         assert document["received"].timestamp() == NOW - 9
 
-    def test_without_a_stamp_it_was_received_now(self):
+    def test_dead_letter_receipt_time_defaults_to_now(self):
         assert self.one(RejectedMessage.of(message(b"x"), "r"))["received"].timestamp() == NOW
 
-    def test_the_same_message_makes_the_same_letter(self):
+    def test_same_message_gives_the_same_dead_letter_id(self):
         raw = message(b"x", message_id="m")
         assert self.one(RejectedMessage.of(raw, "r"))["_id"] == self.one(RejectedMessage.of(raw, "r"))["_id"]
 
@@ -149,14 +149,14 @@ class TestLetters:
             (message(b"x", message_id="m"), 0, "alarm"),
         ],
     )
-    def test_another_message_makes_another_letter(self, raw, index, engine):
+    def test_different_message_gives_a_different_dead_letter_id(self, raw, index, engine):
         first = self.one(RejectedMessage.of(message(b"x", message_id="m"), "r"))
         assert self.one(RejectedMessage.of(raw, "r", index=index), engine)["_id"] != first["_id"]
 
-    def test_without_anything_stable_each_letter_is_its_own(self):
+    def test_dead_letters_without_a_key_get_unique_ids(self):
         assert self.one(RejectedMessage(b"x", "r"))["_id"] != self.one(RejectedMessage(b"x", "r"))["_id"]
 
-    def test_same_letters_of_one_batch_are_one_write(self):
+    def test_identical_dead_letters_in_a_batch_are_written_once(self):
         dead = RejectedMessage(b"x", "r", key="k")
         assert len(dead_letters.dead_letter_writes([("a", dead), ("a", dead)], NOW)["dead_letters"]) == 1
         assert dead_letters.dead_letter_writes([], NOW) == {}
@@ -169,7 +169,7 @@ class TestLetters:
         assert document["headers"]["n\\0"] == 1
         assert document["headers"]["big"] == str(1 << 70)
 
-    def test_a_huge_body_is_cut_and_says_so(self, monkeypatch):
+    def test_oversized_dead_letter_is_truncated_and_records_its_size(self, monkeypatch):
         monkeypatch.setattr(dead_letters, "KEPT_BYTES", 3)
         document = self.one(RejectedMessage(b"12345", "r" * 9000))
         assert (document["body"], document["cut_from_bytes"], len(document["reason"])) == (b"123", 5, 4096)
@@ -186,20 +186,20 @@ class TestSharing:
         assert max(map(len, shares)) <= -(-partitions // len(names))
 
     @given(NAMES, st.integers(1, 40), st.randoms())
-    def test_the_order_of_names_does_not_matter(self, names, partitions, random):
+    def test_partition_assignment_is_independent_of_instance_order(self, names, partitions, random):
         before = assigned_partitions(partitions, names, names[0])
         shuffled = list(names)
         random.shuffle(shuffled)
         assert assigned_partitions(partitions, shuffled, names[0]) == before
 
-    def test_few_partitions_move_when_one_comes(self):
+    def test_adding_an_instance_moves_few_partitions(self):
         names = [f"instance:worker:host{number}:1" for number in range(4)]
         before = {number: name for name in names[:3] for number in assigned_partitions(64, names[:3], name)}
         after = {number: name for name in names for number in assigned_partitions(64, names, name)}
         moved = sum(before[number] != after[number] for number in before)
         assert 16 <= moved <= 40
 
-    def test_one_instance_has_all(self):
+    def test_single_instance_is_assigned_all_partitions(self):
         assert assigned_partitions(8, ["me"], "me") == frozenset(range(8))
 
     def test_an_instance_is_named_by_process_host_and_number(self):
@@ -207,7 +207,7 @@ class TestSharing:
 
 
 class TestIntake:
-    def test_pace_learns_how_many_messages_make_a_batch(self):
+    def test_batch_size_adapts_to_the_events_per_message(self):
         pace = BatchSizer()
         assert pace.messages() == BATCH_MESSAGES
         for _ in range(20):
@@ -219,7 +219,7 @@ class TestIntake:
         pace.learn(0, 0)
         assert pace.messages() == BATCH_MESSAGES
 
-    def test_what_failed_as_a_whole_comes_again_in_parts(self):
+    def test_batch_size_halves_on_failure_and_then_recovers(self):
         pace = BatchSizer()
         for _ in range(20):
             pace.halve()
@@ -234,7 +234,7 @@ class TestIntake:
             pace.learn(1, 100_000)
         assert pace.messages() == 1
 
-    def test_queues_of_a_process(self):
+    def test_intake_lists_the_queues_of_its_process(self):
         cleaner, worker = Intake(CHAIN, "cleaner", REGISTRY), Intake(CHAIN, "worker", REGISTRY)
         assert (cleaner.shared_partitions, worker.shared_partitions) == (0, 4)
         assert cleaner.queues("cleaner_events", ()) == ["Engine_cleaner_events"]
@@ -247,7 +247,7 @@ class TestIntake:
         assert [event.component for event in taken.batches["context"].events] == ["a", "b"]
         assert taken.batches["context"].raw == ()
 
-    def test_what_is_known_of_an_event_reaches_the_next_process(self):
+    def test_event_envelope_reaches_the_next_process(self):
         known, publisher = Envelope(), FakePublisher()
         known.note(check("a"), Decision("event_filter", "enriched"))
         outcome = BatchResult(hops={"context": [check("a"), check("b")]}, envelope=known)
@@ -255,12 +255,12 @@ class TestIntake:
         taken = Intake(CHAIN, "worker", REGISTRY).take([delivery("Engine_context.00", publisher.sent[0][2])])
         assert taken.batches["context"] == Batch([check("a"), check("b")], envelope=known)
 
-    def test_messages_from_outside_stay_as_they_are(self):
+    def test_external_messages_are_passed_on_undecoded(self):
         came = [delivery("Engine_cleaner_events", b"anything"), delivery("Engine_cleaner_events", b"else", 2)]
         taken = Intake(CHAIN, "cleaner", REGISTRY).take(came)
         assert list(taken.batches["cleaner_events"].raw) == came
 
-    def test_a_body_that_is_no_batch_is_refused_and_counted(self):
+    def test_undecodable_batch_is_dead_lettered_and_counted(self):
         taken = Intake(CHAIN, "worker", REGISTRY).take([delivery("Engine_context.00", b"nonsense")])
         outcome = BatchResult()
         taken.add_rejected(outcome)
@@ -304,18 +304,18 @@ class TestOutbox:
         assert (exchange, key) == ("", "Engine_cleaner_events")
         assert decode(body)[0]["component"] == "a"
 
-    def test_alerts_need_no_subscriber_and_events_need_the_chain(self):
+    def test_events_are_published_as_mandatory_and_alerts_are_not(self):
         publisher = FakePublisher()
         sent = [Publication("canopsis.alerts", "k", b"{}"), Publication("canopsis.events", "k", b"{}")]
         Outbox(publisher, REGISTRY, 4).publish(BatchResult(publish=sent))
         assert [mandatory for *_, mandatory in publisher.sent] == [False, True]
 
-    def test_nothing_to_say_waits_for_nothing(self):
+    def test_empty_result_does_not_flush_the_publisher(self):
         publisher = FakePublisher()
         Outbox(publisher, REGISTRY, 4).publish(BatchResult())
         assert publisher.flushes == 0
 
-    def test_what_cannot_travel_is_a_dead_letter(self):
+    def test_unpublishable_message_becomes_a_dead_letter(self):
         publisher = FakePublisher(InputError("routing_key", "long", "255 bytes"))
         sent = [Publication("canopsis.alerts", "long", b"{}"), Publication("canopsis.alerts", "short", b"{}")]
         ((who, dead),) = Outbox(publisher, REGISTRY, 4).publish(BatchResult(publish=sent))
@@ -336,14 +336,14 @@ class TestHealth:
         assert [record.message for record in caplog.records] == ["running", "waiting for the broker: a", "running"]
         assert health.state == "running"
 
-    def test_long_reasons_are_cut(self):
+    def test_long_health_state_is_truncated(self):
         health = Health()
         health.say("waiting: " + "x" * 5000)
         assert len(health.state) == 300
 
 
 class TestSelfMetrics:
-    def test_every_metric_is_told(self):
+    def test_every_engine_metric_is_computed(self):
         assert set(get_args(Metric)) == set(METRICS)
         values = compute_metrics(TallySnapshot(10.0, Tally()), TallySnapshot(20.0, Tally(50, 30, 15, 5, 2.5, 0.3)), 7)
         assert set(values) == set(METRICS)
@@ -359,12 +359,12 @@ class TestSelfMetrics:
         )
         assert (values["cps_evt_per_sec"], values["cps_sec_per_evt"]) == (5.0, 0.05)
 
-    def test_an_idle_engine_has_figures_too(self):
+    def test_idle_engine_reports_zero_rates(self):
         values = compute_metrics(TallySnapshot(5.0, Tally()), TallySnapshot(5.0, Tally()), 0)
         assert values["cps_evt_per_sec"] == values["cps_sec_per_evt"] == 0.0
 
     @pytest.mark.parametrize(("instance", "resource"), [(1, "Engine_alarm"), (2, "Engine_alarm-2")])
-    def test_the_event_is_one_that_the_chain_takes(self, instance, resource):
+    def test_engine_metrics_event_passes_validation(self, instance, resource):
         values = compute_metrics(TallySnapshot(0.0, Tally()), TallySnapshot(1.0, Tally(1)), 0)
         event = perf_event("alarm", "host1", instance, NOW, values)
         taken = normalise(decode(encode(event))[0], NOW)
@@ -372,7 +372,7 @@ class TestSelfMetrics:
         assert {item.metric for item in taken.perf_data_array} == set(METRICS)
 
 
-def test_a_line_of_the_log_has_an_end():
+def test_long_log_record_is_truncated_in_the_middle():
     record = logging.makeLogRecord({"msg": "begin" + "x" * 1_000_000 + "the reason"})
     line = log_format.TruncatingFormatter("%(message)s").format(record)
     assert len(line) == log_format.MAX_RECORD_LENGTH

@@ -48,7 +48,7 @@ def test_events_go_from_engine_to_engine_in_order():
     assert [components(engine.batches[0]) for engine in (first, second, third)] == [["x", "y"]] * 3
 
 
-def test_fan_out_gives_all_to_each_and_joins_again():
+def test_fan_out_copies_events_to_each_branch_and_merges_them():
     engines = {name: FakeEngine(name) for name in "abcd"}
     run(
         Stage(engines["a"], "events", ("b", "c"), ("remote",)),
@@ -62,7 +62,7 @@ def test_fan_out_gives_all_to_each_and_joins_again():
 
 
 @pytest.mark.parametrize(("moves", "here"), [(True, []), (False, ["x"])])
-def test_what_is_moved_goes_to_the_own_queues_where_there_are_any(moves, here):
+def test_moved_events_go_to_the_engines_partition_queues_if_it_has_any(moves, here):
     def act(batch: Batch, _ctx: Context) -> Effects:
         return Effects(move=list(batch.events), rules={("filter", "r"): RuleCount(1)})
 
@@ -76,7 +76,7 @@ def test_what_is_moved_goes_to_the_own_queues_where_there_are_any(moves, here):
     assert outcome.rules == {("filter", "r"): RuleCount(1)}
 
 
-def test_events_for_other_processes_are_hops():
+def test_events_for_other_processes_are_collected_by_engine():
     outcome = run(Stage(FakeEngine("a"), "events", (), ("b", "c")), events=["x", "y"])
     assert {name: [event.component for event in events] for name, events in outcome.hops.items()} == {
         "b": ["x", "y"],
@@ -84,7 +84,7 @@ def test_events_for_other_processes_are_hops():
     }
 
 
-def test_a_raw_engine_gets_messages_of_its_neighbour():
+def test_raw_engine_receives_encoded_events_from_the_previous_engine():
     gateway, cleaner = FakeEngine("gateway"), FakeEngine("cleaner", lambda _batch, _ctx: Effects())
     run(Stage(gateway, "events", ("cleaner",)), Stage(cleaner, "raw"), events=["x", "y"])
     (raw,) = cleaner.batches[0].raw
@@ -115,7 +115,7 @@ def test_effects_of_all_engines_are_gathered():
     assert [message.routing_key for message in outcome.publish] == ["a", "b"]
 
 
-def test_each_engine_is_counted():
+def test_events_are_tallied_per_engine():
     def sort(batch: Batch, _ctx: Context) -> Effects:
         first, second, *rest = batch.events
         return Effects(
@@ -129,7 +129,7 @@ def test_each_engine_is_counted():
     assert a.seconds >= 0
 
 
-def test_poison_becomes_a_dead_letter_and_the_rest_goes_on():
+def test_poison_event_is_dead_lettered_and_others_are_forwarded():
     engine, after = clumsy("bad"), FakeEngine("after")
     outcome = run(Stage(engine, "events", ("after",)), Stage(after, "events"), events=["a", "b", "bad", "c"])
     assert components(after.batches[0]) == ["a", "b", "c"]
@@ -142,7 +142,7 @@ def test_poison_becomes_a_dead_letter_and_the_rest_goes_on():
     assert (tally.incoming, tally.forwarded, tally.dead) == (4, 3, 1)
 
 
-def test_memory_is_thrown_away_before_every_new_try():
+def test_engine_cache_is_cleared_before_each_retry():
     engine = clumsy("bad")
     run(Stage(engine, "events"), events=["a", "bad"])
     assert len(engine.forgotten) == len(engine.batches) - 1
@@ -150,7 +150,7 @@ def test_memory_is_thrown_away_before_every_new_try():
 
 
 @given(st.lists(st.sampled_from(["a", "b", "bad", "worse"]), min_size=1, max_size=40))
-def test_exactly_the_poison_is_taken_out(names):
+def test_only_poison_events_are_removed_from_the_batch(names):
     after = FakeEngine("after")
     outcome = run(Stage(clumsy("bad", "worse"), "events", ("after",)), Stage(after, "events"), events=names)
     good = [name for name in names if name in "ab"]
@@ -160,7 +160,7 @@ def test_exactly_the_poison_is_taken_out(names):
     )
 
 
-def test_finding_one_poison_takes_few_tries():
+def test_poison_event_is_isolated_in_few_attempts():
     engine = clumsy("bad")
     names = [f"n{number}" for number in range(1000)]
     names[700] = "bad"
@@ -168,7 +168,7 @@ def test_finding_one_poison_takes_few_tries():
     assert len(engine.batches) < 30
 
 
-def test_poison_of_two_events_together_is_found_too():
+def test_failure_caused_by_a_pair_of_events_is_isolated():
     def act(batch: Batch, ctx: Context) -> Effects:
         if {"left", "right"} <= set(components(batch)):
             raise KeyError("both")
@@ -197,7 +197,7 @@ def test_poison_message_of_a_raw_engine_keeps_bytes_and_origin():
     assert outcome.tallies["x"].incoming == 3
 
 
-def test_an_engine_that_loses_events_is_found_out():
+def test_event_that_an_engine_loses_is_dead_lettered():
     lossy = FakeEngine("lossy", lambda batch, _ctx: Effects(forward=[e for e in batch.events if e.component != "gone"]))
     outcome = run(Stage(lossy, "events"), events=["a", "gone", "b"])
     ((_, dead),) = outcome.dead
@@ -205,7 +205,7 @@ def test_an_engine_that_loses_events_is_found_out():
     assert "took 2 events but accounts for 1" in dead.reason
 
 
-def test_lost_database_throws_all_memory_away_and_comes_out():
+def test_database_error_clears_all_caches_and_propagates():
     def away(_batch: Batch, _ctx: Context) -> Effects:
         raise StoreError("away")
 
@@ -221,7 +221,7 @@ def test_forget_reaches_every_engine():
     assert [engine.forgotten for engine in engines] == [[frozenset({3})]] * 2
 
 
-def test_stages_of_a_process_know_who_is_near_and_who_is_far():
+def test_stages_distinguish_local_from_remote_successors():
     chain = ChainSettings(
         (
             EngineSettings("b", "here", ("far",)),
@@ -237,7 +237,7 @@ def test_stages_of_a_process_know_who_is_near_and_who_is_far():
     ]
 
 
-def test_what_an_engine_knows_goes_on_to_the_next_and_to_other_processes():
+def test_envelope_is_passed_to_local_and_remote_engines():
     def knows(batch: Batch, ctx: Context) -> Effects:
         effects = forward(batch, ctx)
         effects.envelope.entities["component:x"] = KnownEntity(category="network")
@@ -253,7 +253,7 @@ def test_what_an_engine_knows_goes_on_to_the_next_and_to_other_processes():
         assert [each.engine for each in known.trail["id-x"]] == ["earlier", "a"]
 
 
-def test_poison_is_found_with_what_is_known_at_hand():
+def test_poison_isolation_preserves_the_envelope():
     def fails(batch: Batch, ctx: Context) -> Effects:
         if any(batch.envelope.entity(event.entity_id).category for event in batch.events):
             raise ZeroDivisionError

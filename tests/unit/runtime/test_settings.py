@@ -27,7 +27,7 @@ def engine(name: str, *following: str, **fields: Any) -> EngineSettings:
     return EngineSettings(name, next=following, **fields)
 
 
-def test_default_chain_is_two_hops():
+def test_default_chain_has_cleaner_sender_and_worker_processes():
     default = default_chain()
     default.check(REGISTRY)
     assert default.processes() == ("cleaner", "sender", "worker")
@@ -36,7 +36,7 @@ def test_default_chain_is_two_hops():
     assert default.entries("worker", REGISTRY) == ("event_filter",)
 
 
-def test_what_moves_events_has_queues_where_events_come_by_partition():
+def test_engine_that_moves_events_gets_queues_only_in_a_partitioned_process():
     kinds = registry_of(cleaner_events="raw", first="events", mover="events")
     registry = {**kinds, "mover": replace(kinds["mover"], moves=True)}
     cleaner = engine("cleaner_events", "first", process="cleaner")
@@ -46,7 +46,7 @@ def test_what_moves_events_has_queues_where_events_come_by_partition():
     assert together.entries("cleaner", registry) == ("cleaner_events",)
 
 
-def test_default_chain_has_a_queue_for_each_way_in():
+def test_default_chain_has_a_queue_for_each_entry_point():
     queues = {queue.name: queue for queue in default_chain(partitions=3).topology(REGISTRY).queues}
     assert set(queues) == {
         "Engine_cleaner_events",
@@ -70,12 +70,12 @@ def test_an_engine_in_a_process_of_its_own_gets_queues():
     assert "Engine_eventstore.00" not in names
 
 
-def test_order_follows_next_and_not_the_file():
+def test_engine_order_follows_next_rather_than_file_order():
     shuffled = chain(engine("perfdata"), engine("context", "alarm", "perfdata"), engine("alarm", "perfdata"))
     assert [one.name for one in shuffled.ordered()] == ["context", "alarm", "perfdata"]
 
 
-def test_circle_is_refused_with_its_way():
+def test_cycle_is_rejected_with_its_path():
     with pytest.raises(ConfigError, match="circle") as refused:
         chain(engine("alarm", "context"), engine("context", "alarm")).check(REGISTRY)
     assert "alarm" in str(refused.value)
@@ -97,12 +97,12 @@ def test_circle_is_refused_with_its_way():
         ),
     ],
 )
-def test_what_cannot_work_is_refused_by_name(broken, said):
+def test_invalid_chain_is_rejected_naming_the_engine(broken, said):
     with pytest.raises(ConfigError, match=said):
         broken.check(REGISTRY)
 
 
-def test_instances_are_those_of_the_process():
+def test_instance_count_is_per_process():
     made = chain(engine("alarm", instances=3), engine("context", process="other"))
     assert (made.instances("worker"), made.instances("other")) == (3, 1)
     assert made.engine("alarm").instances == 3
@@ -116,7 +116,7 @@ def test_fan_out_reaches_every_follower():
     assert made.entries("p", REGISTRY) == ("perfdata",)
 
 
-def test_process_settings_hide_passwords_and_travel_as_json():
+def test_process_settings_hide_passwords_and_round_trip_through_json():
     told = ProcessSettings("worker", default_chain(), AmqpSettings(password="hush"), StoreSettings(password="hush"), 2)
     assert "hush" not in repr(told)
     assert msgspec.json.decode(msgspec.json.encode(told), type=ProcessSettings) == told

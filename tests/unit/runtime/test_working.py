@@ -76,7 +76,7 @@ class TestSafeStore:
         assert safe_store().write(WRITES, nothing) == []
         assert servers.write.applied == [WRITES]
 
-    def test_a_lost_database_is_waited_for_with_the_same_writes(self, servers):
+    def test_writes_are_retried_until_the_database_is_back(self, servers):
         servers.fail(FakeWrite(StoreError("away"), StoreError("away again")))
         servers.absent = 2
         alive: list[int] = []
@@ -85,7 +85,7 @@ class TestSafeStore:
         assert (servers.write.tries, servers.pings) == (4, 4)
         assert len(alive) == 4, "the broker is looked after while waiting"
 
-    def test_what_a_slow_database_cannot_do_in_time_is_done_in_parts(self, servers):
+    def test_timed_out_write_is_split_into_smaller_writes(self, servers):
         class Slow(FakeWrite):
             def apply(self, db, writes, claim=None):
                 if sum(map(len, writes.values())) > 2:
@@ -104,13 +104,13 @@ class TestSafeStore:
         assert all("timed out" in state for state in told), "it says so until something is done"
         assert said.state == "running"
 
-    def test_a_stop_ends_the_wait(self, servers):
+    def test_stop_ends_the_wait_for_the_database(self, servers):
         servers.fail(FakeWrite(*[StoreError("away")] * 9))
         stop = threading.Event()
         stop.set()
         assert safe_store(stop).write(WRITES, nothing) is None
 
-    def test_a_lost_broker_ends_the_wait(self, servers):
+    def test_broker_failure_ends_the_wait_for_the_database(self, servers):
         servers.fail(FakeWrite(StoreError("away")))
 
         def lost():
@@ -119,13 +119,13 @@ class TestSafeStore:
         with pytest.raises(TransportError):
             safe_store().write(WRITES, lost)
 
-    def test_a_fence_comes_out_at_once(self, servers):
+    def test_fencing_error_is_raised_without_a_retry(self, servers):
         servers.fail(FakeWrite(Fenced("missed")))
         with pytest.raises(Fenced):
             safe_store().write({"alarms": [ALARM]}, nothing)
         assert servers.pings == 0
 
-    def test_guarded_writes_come_first_in_their_order_and_the_rest_at_once(self, servers):
+    def test_guarded_writes_run_first_in_order_and_the_rest_in_parallel(self, servers):
         together = threading.Barrier(3, timeout=60)
         first: list[Any] = []
 
@@ -142,14 +142,14 @@ class TestSafeStore:
         assert first[:2] == ["steps", "alarm"]
         assert sorted(first[2:]) == ["entitie", "event", "metric"]
 
-    def test_a_fence_keeps_the_rest_from_being_written(self, servers):
+    def test_fencing_error_prevents_the_remaining_writes(self, servers):
         servers.write.refuse = lambda op: Fenced("missed") if op.id == "alarm" else None
         with pytest.raises(Fenced):
             safe_store().write({"events": [Delete("e")], "alarms": [ALARM]}, nothing)
         assert servers.write.tries == 1
 
     @pytest.mark.parametrize("lost", ["events", "metrics", "entities"])
-    def test_one_lost_collection_is_written_again_with_all(self, servers, lost):
+    def test_failure_in_one_collection_retries_all_collections(self, servers, lost):
         failures = {lost: [StoreError("away")]}
         servers.write.refuse = lambda op: failures.get(op.id, []).pop() if failures.get(op.id) else None
         writes: Writes = {name: [Delete(name)] for name in ("entities", "metrics", "events")}
@@ -166,14 +166,14 @@ class TestSafeStore:
         assert [where for where, _ in bad] == ["events"]
         assert servers.write.applied == [{"alarms": [ALARM]}]
 
-    def test_guarded_writes_of_which_no_answer_came_are_read_again(self, servers):
+    def test_guarded_write_with_an_unknown_outcome_is_not_blindly_retried(self, servers):
         """Done again they could count twice: the batch comes again, and what is written of it is a repeat."""
         servers.fail(FakeWrite(StoreError("away")))
         with pytest.raises(Fenced, match="stored state: away"):
             safe_store().write({"alarms": [ALARM]}, nothing)
         assert servers.pings == 1, "once the database is back"
 
-    def test_a_guarded_document_that_the_database_cannot_hold_takes_no_other_with_it(self, servers):
+    def test_unstorable_guarded_document_does_not_block_other_writes(self, servers):
         servers.write.refuse = lambda op: ValueError("code 121") if op is ALARM else None
         claim = Claim("me", ("worker:00",))
         bad = safe_store().write({"steps": [STEPS], "alarms": [ALARM]}, nothing, claim)
@@ -182,13 +182,13 @@ class TestSafeStore:
         assert servers.write.applied == [{"steps": [STEPS]}]
         assert servers.write.claims == [claim] * 3
 
-    def test_the_wait_is_said_and_its_end(self, servers, caplog):
+    def test_database_outage_and_recovery_are_logged(self, servers, caplog):
         caplog.set_level(logging.INFO)
         servers.fail(FakeWrite(StoreError("no route")))
         safe_store().write(WRITES, nothing)
         assert [record.message for record in caplog.records] == ["waiting for the database: no route", "running"]
 
-    def test_one_document_that_bson_cannot_hold_is_taken_out(self, servers):
+    def test_unencodable_document_is_dead_lettered_and_others_are_written(self, servers):
         def refuse(operation: Any) -> Exception | None:
             return OverflowError("8-byte ints") if operation.document.get("n") else None
 
@@ -202,14 +202,14 @@ class TestSafeStore:
         assert b"1180591620717411303424" in dead.body
         assert [one["things"][0].document["_id"] for one in servers.write.applied] == [1, 3]
 
-    def test_one_document_that_the_server_refuses_is_taken_out(self, servers):
+    def test_document_rejected_by_the_server_is_dead_lettered(self, servers):
         servers.write.refuse = lambda op: ValueError("code 121") if getattr(op, "id", None) == "bad" else None
         writes: Writes = {"things": [Upsert("bad", {"$set": {"a": 1}}), Delete("gone")]}
         bad = safe_store().write(writes, nothing)
         assert bad is not None
         assert [(b'"_id":"bad"' in dead.body, "code 121" in dead.reason) for _, dead in bad] == [(True, True)]
 
-    def test_a_document_that_json_cannot_hold_is_still_told(self, servers):
+    def test_circular_document_still_produces_a_dead_letter(self, servers):
         servers.write.refuse = lambda _op: TypeError("no")
         loop: dict[str, Any] = {"_id": 1}
         loop["self"] = loop
@@ -217,7 +217,7 @@ class TestSafeStore:
         assert bad is not None
         assert bad[0][1].body
 
-    def test_a_dead_letter_that_is_refused_is_waited_for(self, servers):
+    def test_failed_dead_letter_write_is_retried(self, servers):
         refusals = [OSError("no space left")] * 6
         servers.write.refuse = lambda _op: refusals.pop() if refusals else None
         letter: Writes = {"dead_letters": [Insert({"_id": 1, "reason": "r"})]}
@@ -239,7 +239,7 @@ class TestSafeStore:
             assert dead.reason in least["reason"]
         assert servers.pings == 0
 
-    def test_losing_the_database_in_the_middle_begins_again(self, servers):
+    def test_isolating_a_bad_document_resumes_after_a_database_outage(self, servers):
         failures = iter([StoreError("away")])
 
         def refuse(operation: Any) -> Exception | None:
@@ -333,7 +333,7 @@ class TestBacklog:
         assert at("write host0") < at("write host1") < at("send host1")
 
     @pytest.mark.parametrize(("partitions", "partitioned"), [((0, 0), True), ((0, 1), False)])
-    def test_what_may_depend_on_a_write_is_not_processed_during_it(self, servers, partitions, partitioned):
+    def test_dependent_batch_is_not_processed_during_the_previous_write(self, servers, partitions, partitioned):
         backlog = Backlog(servers, partitioned=partitioned)
         backlog.during_write = lambda: backlog.has_processed["host1"].wait(0.1)
         backlog.work.handle_backlog(*partitions)
@@ -354,7 +354,7 @@ class TestBacklog:
             intake.pace.learn(1, 1, seconds)
         assert len(intake.split([delivery(f"Engine_context.0{at % 2}", b"[]") for at in range(10)])) == batches
 
-    def test_nothing_follows_a_fenced_batch(self, servers):
+    def test_nothing_is_written_or_sent_after_a_fenced_batch(self, servers):
         backlog = Backlog(servers)
         backlog.during_write = lambda: Fenced("missed")
         with pytest.raises(Fenced):
@@ -376,7 +376,7 @@ class TestBacklog:
 
 
 class TestRunner:
-    def test_written_before_published(self, servers):
+    def test_batch_is_written_before_it_is_published(self, servers):
         work = Work(FakeEngine("context", writing))
         order: list[str] = []
         servers.write.refuse = lambda _op: order.append("write")
@@ -395,7 +395,7 @@ class TestRunner:
             work.handle("a")
         assert work.publisher.sent == []
 
-    def test_a_stop_while_the_database_is_away_leaves_the_batch_to_others(self, servers):
+    def test_stop_during_a_database_outage_abandons_the_batch_unpublished(self, servers):
         servers.fail(FakeWrite(StoreError("away")))
         work = Work(FakeEngine("context", writing))
         work.stop.set()
@@ -403,7 +403,7 @@ class TestRunner:
             work.handle("a")
         assert work.publisher.sent == []
 
-    def test_an_engine_that_cannot_read_is_asked_again_with_a_clean_memory(self, servers):
+    def test_engine_is_retried_with_a_cleared_cache_after_a_failed_read(self, servers):
         failures = iter([StoreError("away"), StoreError("away")])
 
         def act(batch: Batch, ctx: Context) -> Effects:
@@ -426,7 +426,7 @@ class TestRunner:
         assert [operation.document["reason"] for operation in written["dead_letters"]] == ["bad"]
 
     @pytest.mark.usefixtures("servers")
-    def test_what_engines_count_by_source_is_counted_once_acknowledged(self):
+    def test_source_counts_are_added_only_after_acknowledgement(self):
         def act(batch: Batch, ctx: Context) -> Effects:
             effects = forward(batch, ctx)
             for event in batch.events:
@@ -439,14 +439,14 @@ class TestRunner:
         work.runner.done(batch)
         assert work.counters.sources.documents() == [{"source": "c/n", "late": 1}]
 
-    def test_a_document_that_cannot_be_written_throws_memory_away(self, servers):
+    def test_unwritable_document_clears_the_engine_cache(self, servers):
         servers.write.refuse = lambda op: ValueError("no") if op.document["_id"] == 2 else None
         work = Work(FakeEngine("context", writing))
         assert work.handle("a") is not None
         assert work.engine.forgotten == [None]
         assert "dead_letters" in servers.write.applied[-1]
 
-    def test_a_message_that_is_put_aside_is_kept(self, servers):
+    def test_poison_message_is_stored_as_a_dead_letter(self, servers):
         work = Work(FakeEngine("context"))
         assert work.runner.store_dead_letter(delivery("Engine_context.00", b"poison"), "processes die of it", nothing)
         (written,) = servers.write.applied
@@ -458,7 +458,7 @@ class TestRunner:
             "it comes again"
         )
 
-    def test_a_lost_broker_comes_out(self, servers):
+    def test_broker_error_propagates(self, servers):
         work = Work(FakeEngine("context"), FakePublisher(TransportError("lost")))
         with pytest.raises(TransportError):
             work.handle("a")
@@ -474,7 +474,7 @@ class TestRunner:
         assert len({claim.holder for claim in servers.taken}) == 1
 
     @pytest.mark.usefixtures("servers")
-    def test_the_time_of_a_batch_is_later_than_all_that_a_former_holder_of_its_fence_did(self, monkeypatch):
+    def test_batch_time_is_read_after_the_fence_is_acquired(self, monkeypatch):
         times: list[float] = []
 
         def act(batch: Batch, ctx: Context) -> Effects:
@@ -486,7 +486,7 @@ class TestRunner:
         assert len(times) == 2
         assert times == sorted(times)
 
-    def test_it_is_told_for_how_long_events_waited(self, monkeypatch):
+    def test_runner_reports_how_long_events_waited(self, monkeypatch):
         work = Work(FakeEngine("context"))
         assert work.runner.waited() == 0.0
         came = delivery("Engine_context.00", b"[" + encode(check("a")) + b"]")
@@ -496,7 +496,7 @@ class TestRunner:
         work.runner.reset_lag()
         assert work.runner.waited() == 0.0
 
-    def test_fenced_forgets_and_waits_longer_each_time(self):
+    def test_fencing_clears_the_cache_and_backs_off(self):
         work = Work(FakeEngine("context"))
         began = time.monotonic()
         for _ in range(2):
@@ -505,7 +505,7 @@ class TestRunner:
         assert time.monotonic() - began >= 0.3
 
     @pytest.mark.usefixtures("servers")
-    def test_counted_when_done(self):
+    def test_events_are_counted_only_when_the_batch_is_done(self):
         work = Work(FakeEngine("context"))
         came = [delivery("Engine_context.00", b"[" + encode(check("a")) + b"]")]
         [batch] = work.runner.handle(came, work.outbox, nothing)
@@ -513,7 +513,7 @@ class TestRunner:
         work.runner.done(batch)
         assert work.counters.documents()["context"]["in"] == 1
 
-    def test_partitions_change_hands_between_batches(self):
+    def test_partitions_are_reassigned_between_batches(self):
         work, consumer = Work(FakeEngine("context")), FakeConsumer()
         assert work.runner.hold(consumer, frozenset({0, 1})) is True
         assert work.runner.hold(consumer, frozenset({0, 1})) is False
@@ -522,13 +522,13 @@ class TestRunner:
         assert work.engine.forgotten == [frozenset({0, 1}), frozenset({0})]
         assert work.runner.partitions == frozenset({1})
 
-    def test_what_is_lost_is_forgotten_before_it_may_come_back(self):
+    def test_partition_cache_is_cleared_on_every_ownership_change(self):
         work, consumer = Work(FakeEngine("context")), FakeConsumer()
         for wanted in ({0}, set(), {0}):
             work.runner.hold(consumer, frozenset(wanted))
         assert work.engine.forgotten == [frozenset({0})] * 3
 
-    def test_without_a_broker_it_waits_until_the_stop(self, monkeypatch):
+    def test_runner_waits_for_the_broker_until_stopped(self, monkeypatch):
         work = Work(FakeEngine("context"))
         monkeypatch.setattr(runner, "connect_with_retry", lambda *_: work.stop.set())
         work.runner.run(Lease(DB, WHO, 2, dict))
@@ -549,22 +549,22 @@ class FakeConsumer:
 
 
 class TestContext:
-    def test_new_ids_are_new(self):
+    def test_context_provides_unique_ids_and_the_current_time(self):
         ctx = StoreContext(DB)
         assert ctx.new_id() != ctx.new_id()
         assert abs(ctx.now - time.time()) < 5
 
-    def test_a_function_of_the_store_is_asked_of_the_database(self):
+    def test_context_passes_the_database_to_store_functions(self):
         assert StoreContext(DB, NOW).ask(lambda db, *args, **more: (db, args, more), 1, two=2) == (DB, (1,), {"two": 2})
 
 
 class TestProcess:
-    def test_engines_are_made_of_their_options(self):
+    def test_engines_are_built_from_the_process_settings(self):
         settings = ProcessSettings("worker", CHAIN, AmqpSettings(), StoreSettings())
         engines = process.make_engines(settings, REGISTRY)
         assert {name: takes for name, (_, takes) in engines.items()} == {"context": "events"}
 
-    def test_the_collector_of_garbage_is_spared_and_still_collects(self):
+    def test_garbage_collector_is_tuned_but_stays_enabled(self):
         before = gc.get_threshold()
         try:
             process._tune_garbage_collector()
@@ -575,7 +575,7 @@ class TestProcess:
             gc.unfreeze()
             gc.set_threshold(*before)
 
-    def test_a_process_that_does_not_finish_is_ended(self):
+    def test_process_exits_after_the_shutdown_timeout(self):
         """What holds it up (a server that says nothing) is not waited for; nothing of it was acknowledged."""
         code = """
 import logging, signal, threading
@@ -595,7 +595,7 @@ threading.Event().wait()
         assert running.returncode == 0
         assert "not finished within 0.1 s: unacknowledged messages return to the queues" in said
 
-    def test_a_process_stopped_before_the_database_answers_ends(self, monkeypatch):
+    def test_process_can_stop_while_waiting_for_the_database(self, monkeypatch):
         stop = threading.Event()
 
         def away(_db: object) -> int:

@@ -86,7 +86,7 @@ def test_a_gauge_becomes_an_event_of_the_plugin_on_the_host():
         ("sensors-a-b/temperature-core/1", 1, "sensors-a-b", ["core/1"]),
     ],
 )
-def test_the_names_of_resources_and_metrics(identifier, count, resource, metrics):
+def test_resource_and_metric_names_come_from_the_identifier(identifier, count, resource, metrics):
     counters = Counters()
     only(f"PUTVAL srv1/{identifier} {AT}" + ":1" * count, counters)
     result = only(f"PUTVAL srv1/{identifier} {AT + 10}" + ":1" * count, counters)
@@ -104,12 +104,12 @@ def test_the_names_of_resources_and_metrics(identifier, count, resource, metrics
         ("users/users", None),
     ],
 )
-def test_the_unit_is_told_where_it_is_known(identifier, unit):
+def test_unit_is_set_for_known_types(identifier, unit):
     event = event_of(only(f"PUTVAL srv1/{identifier} {AT}:1"))
     assert [item.unit for item in event.perf_data_array] == [unit]
 
 
-def test_octets_are_bytes_a_second():
+def test_octet_counters_become_bytes_per_second():
     counters = Counters()
     only(f"PUTVAL h/interface-eth0/if_octets {AT}:1000:0", counters)
     event = event_of(only(f"PUTVAL h/interface-eth0/if_octets {AT + 10}:3000:0", counters))
@@ -122,7 +122,7 @@ def test_the_first_value_of_a_counter_gives_no_event_and_says_why():
     assert result.warnings == (f"user: {FIRST}",)
 
 
-def test_every_kind_of_value_of_a_type():
+def test_counter_kinds_become_rates_and_gauges_keep_their_value():
     lines = ["derive/derive", "counter/counter", "absolute/absolute", "gauge/gauge"]
     counters = Counters()
     mapped("\n".join(f"PUTVAL h/{line} {AT}:100" for line in lines), counters)
@@ -136,7 +136,7 @@ def test_a_counter_keeps_all_its_64_bits():
     assert values(only(f"PUTVAL h/x/counter {AT + 1}:{2**64 - 1}", counters)) == {"counter": 10}
 
 
-def test_a_value_that_is_missing_does_not_take_the_others_along():
+def test_missing_value_does_not_drop_the_other_values():
     result = only(f"PUTVAL h/load/load {AT}:0.1:U:0.3")
     assert values(result) == {"load-shortterm": 0.1, "load-longterm": 0.3}
     assert result.warnings == (f"load-midterm: {UNKNOWN}",)
@@ -148,7 +148,7 @@ def test_unknown_values_are_skipped(text):
     assert (result.event, result.warnings) == (None, (f"users: {UNKNOWN}",))
 
 
-def test_a_counter_that_went_back_is_said():
+def test_counter_reset_produces_a_warning():
     counters = Counters()
     only(f"PUTVAL h/cpu-0/cpu-user {AT}:100", counters)
     assert only(f"PUTVAL h/cpu-0/cpu-user {AT + 10}:5", counters).warnings == (f"user: {WENT_BACK}",)
@@ -163,11 +163,11 @@ def test_a_counter_that_went_back_is_said():
         '  PUTVAL   "srv 1/a b-c/users-x y"\tinterval=0.5 meta:k=v 1699999000:5  ',
     ],
 )
-def test_identifiers_may_be_quoted_and_options_may_be_there(line):
+def test_putval_accepts_quoted_identifiers_and_options(line):
     assert parse_putval(line, NOW) == [ValueList("srv 1", "a b-c", "users", "x y", AT, (5,))]
 
 
-def test_a_comma_of_a_foreign_locale_is_a_point():
+def test_decimal_comma_is_accepted():
     line = f"PUTVAL srv1/load/load interval=10,000 {AT},250:0,25:0,05:1e-3"
     event = event_of(only(line))
     assert event.timestamp == AT + 0.25
@@ -175,7 +175,7 @@ def test_a_comma_of_a_foreign_locale_is_a_point():
 
 
 @pytest.mark.parametrize("text", ["1,000,000", "1,000.5", ",", "0,2,5"])
-def test_commas_that_are_no_point_are_not_guessed(text):
+def test_ambiguous_commas_are_rejected(text):
     assert only(f"PUTVAL srv1/memory/memory-used {AT}:{text}").error is not None
 
 
@@ -197,7 +197,7 @@ def test_one_message_may_have_several_lines():
     assert [event_of(result).resource for result in mapped(body)] == ["users", "load"]
 
 
-def test_a_broken_line_does_not_take_the_others_along():
+def test_invalid_line_does_not_drop_the_other_lines():
     results = mapped(f"PUTVAL h/users/users {AT}:5\nPUTVAL broken\nPUTVAL h/users/users {AT + 1}:6")
     assert [result.error is None for result in results] == [True, False, True]
     assert results[1].source == "PUTVAL broken"
@@ -283,7 +283,7 @@ REFUSED: dict[str, tuple[bytes, str]] = {
 
 
 @pytest.mark.parametrize(("body", "field"), REFUSED.values(), ids=REFUSED.keys())
-def test_what_is_refused_names_what_is_wrong(body, field):
+def test_invalid_input_is_rejected_naming_the_field(body, field):
     counters = Counters()
     result = only(body, counters)
     assert isinstance(result.error, InvalidEvent)
@@ -299,18 +299,18 @@ def test_a_refused_list_leaves_no_trace_in_the_counters():
     assert counters.samples == {}
 
 
-def test_json_names_its_own_sources():
+def test_json_can_declare_its_own_data_sources():
     result = only(json_list(type="mine", dsnames=["a", "b"], dstypes=["gauge", "GAUGE"], values=[1, 2]))
     assert values(result) == {"used-a": 1, "used-b": 2}
 
 
-def test_json_of_rates_that_collectd_made_is_taken_as_it_is():
+def test_precomputed_json_rates_are_used_unchanged():
     result = only(json_list(plugin="cpu", plugin_instance="0", type="cpu", type_instance="user", values=[12.5]))
     assert event_of(result).resource == "cpu-0"
     assert values(result) == {"user": 12.5}
 
 
-def test_rates_that_collectd_made_of_counters_are_no_counters():
+def test_precomputed_rates_are_not_treated_as_counters():
     counters = Counters()
     changes: dict[str, Any] = {"plugin": "cpu", "type": "cpu", "type_instance": "user", "dstypes": ["derive"]}
     for number, rate in enumerate((7.25, 8, 3)):
@@ -328,7 +328,7 @@ def test_json_counters_become_rates_within_the_bounds_of_their_type():
     assert only(json_list(**changes, values=[5], time=AT + 20), counters).warnings == (f"user: {WENT_BACK}",)
 
 
-def test_json_without_sources_or_time_is_read_with_types_db_and_now():
+def test_json_defaults_to_types_db_sources_and_the_current_time():
     result = only(json_list(dsnames="absent", dstypes="absent", time="absent", type_instance=None))
     assert values(result) == {"memory": 1.5}
     assert event_of(result).timestamp == NOW
@@ -338,7 +338,7 @@ def test_json_null_is_an_unknown_value():
     assert only(json_list(values=[None])).warnings == (f"used: {UNKNOWN}",)
 
 
-def test_json_elements_stand_for_themselves():
+def test_invalid_json_element_does_not_affect_the_others():
     body = b"[" + json_list()[1:-1] + b",5," + json_list(host="srv2")[1:-1] + b"]"
     results = mapped(body)
     assert [result.error is None for result in results] == [True, False, True]
@@ -350,11 +350,11 @@ def test_json_may_be_one_object():
     assert values(only(json_list()[1:-1])) == {"used": 1.5}
 
 
-def test_an_empty_json_array_says_nothing():
+def test_empty_json_array_yields_no_events():
     assert mapped(b"[]") == []
 
 
-def test_an_event_goes_through_the_door_like_any_other():
+def test_mapped_event_is_already_normalised():
     event = event_of(only(f"PUTVAL h/load/load {AT}:1:2:3"))
     (raw,) = decode(msgspec.json.encode(event))
     assert normalise(raw, NOW) == event

@@ -24,7 +24,7 @@ def rates(source: DataSource, *samples: tuple[float, float]) -> list[float | str
 
 
 @pytest.mark.parametrize("source", [DERIVE, FREE_DERIVE, COUNTER, ABSOLUTE])
-def test_the_first_value_of_a_counter_gives_nothing_and_says_so(source):
+def test_first_counter_sample_yields_no_rate(source):
     assert rates(source, (100, 5)) == [FIRST]
     assert FIRST == "first value of a counter"
 
@@ -44,7 +44,7 @@ def test_the_first_value_of_a_counter_gives_nothing_and_says_so(source):
         (ABSOLUTE, [(100, 50), (110, 0)], 0.0),
     ],
 )
-def test_the_second_value_gives_a_rate_a_second(source, samples, rate):
+def test_second_sample_yields_a_per_second_rate(source, samples, rate):
     assert rates(source, *samples)[-1] == rate
 
 
@@ -62,7 +62,7 @@ def test_the_second_value_gives_a_rate_a_second(source, samples, rate):
         (FREE_DERIVE, [(100, 0), (100.0000001, 1e308)], OUT_OF_RANGE),
     ],
 )
-def test_where_there_is_no_rate_the_reason_is_said(source, samples, reason):
+def test_unusable_sample_returns_a_reason(source, samples, reason):
     assert rates(source, *samples)[-1] == reason
 
 
@@ -70,15 +70,15 @@ def test_after_a_reset_the_next_value_gives_a_rate_again():
     assert rates(DERIVE, (100, 500), (110, 0), (120, 30)) == [FIRST, WENT_BACK, 3.0]
 
 
-def test_the_same_value_again_gives_the_same_again():
+def test_repeated_sample_returns_the_same_result():
     assert rates(DERIVE, (100, 50), (100, 50), (110, 150), (110, 150), (120, 160)) == [FIRST, FIRST, 10.0, 10.0, 1.0]
 
 
-def test_a_late_value_does_not_spoil_the_next():
+def test_late_sample_does_not_affect_the_next_rate():
     assert rates(DERIVE, (100, 50), (95, 40), (110, 150)) == [FIRST, NOT_NEWER, 10.0]
 
 
-def test_counters_are_told_apart_by_identifier_and_source():
+def test_counters_are_keyed_by_identifier_and_source():
     counters = Counters()
     other = DataSource("tx", "DERIVE", 0, None)
     assert counters.rate("a", DERIVE, 0, 100) == FIRST
@@ -88,7 +88,7 @@ def test_counters_are_told_apart_by_identifier_and_source():
     assert counters.rate("a", other, 20, 110) == 2.0
 
 
-def test_counters_of_which_nothing_is_heard_can_be_forgotten():
+def test_idle_counters_expire():
     counters = Counters()
     counters.rate("old", DERIVE, 0, 100)
     counters.rate("new", DERIVE, 0, 200)
@@ -102,7 +102,7 @@ def test_counters_of_which_nothing_is_heard_can_be_forgotten():
     st.integers(1, 1000),
     st.sampled_from([2**32, 2**64]),
 )
-def test_a_counter_may_wrap_anywhere(start, moved, seconds, size):
+def test_counter_wraparound_gives_the_correct_rate(start, moved, seconds, size):
     start %= size
     assume(moved < size // 2)
     # A 64-bit counter that is below 32 bits cannot wrap at 64 in one step.
@@ -112,7 +112,7 @@ def test_a_counter_may_wrap_anywhere(start, moved, seconds, size):
 
 
 @given(st.lists(st.tuples(st.floats(0, 1e6), st.floats(0, 1e12)), min_size=2, max_size=20))
-def test_a_rate_is_never_negative_where_the_type_says_so(samples):
+def test_rate_is_never_negative_for_a_type_with_minimum_zero(samples):
     for result in rates(DERIVE, *samples):
         assert isinstance(result, str) or result >= 0
 

@@ -16,7 +16,7 @@ def test_a_type_has_data_sources_with_kind_and_bounds():
     }
 
 
-def test_comments_and_blank_lines_are_no_types():
+def test_comments_and_blank_lines_are_ignored():
     assert parse_types("\n# a comment\n  \ncpu value:derive:0:U # of a core\n") == {
         "cpu": (DataSource("value", "DERIVE", 0, None),)
     }
@@ -40,7 +40,7 @@ def test_a_later_line_replaces_an_earlier_one():
         ("a v:GAUGE:0:", 1),
     ],
 )
-def test_a_line_that_is_none_is_named(text, line):
+def test_invalid_line_is_reported_with_its_number(text, line):
     with pytest.raises(ConfigError, match=rf"types\.db line {line}:"):
         parse_types(text)
 
@@ -54,7 +54,7 @@ def test_any_text_is_parsed_or_refused(text):
     assert all(sources for sources in types.values())
 
 
-def test_the_table_that_comes_along_has_all_types():
+def test_bundled_types_are_loaded_and_cached():
     types = default_types()
     assert len(types) > 350
     assert types is default_types()
@@ -75,7 +75,7 @@ def test_the_table_that_comes_along_has_all_types():
         ("percent", [("value", "GAUGE")]),
     ],
 )
-def test_well_known_types_are_there(name, sources):
+def test_bundled_types_include_the_common_ones(name, sources):
     assert [(source.name, source.kind) for source in default_types()[name]] == sources
 
 

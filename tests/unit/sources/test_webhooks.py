@@ -52,7 +52,7 @@ def mapped(kind: str, payload: Any, labels: str = "") -> list[dict[str, Any]]:
 
 
 @pytest.mark.parametrize("path", GOLDEN, ids=lambda path: f"{path.parent.name}-{path.stem}")
-def test_a_payload_becomes_these_events(path):
+def test_sample_payload_maps_to_the_expected_events(path):
     golden = json.loads(path.read_text())
     assert mapped(path.parent.name, golden["payload"], golden["labels"]) == golden["events"]
 
@@ -66,7 +66,7 @@ def test_the_runbook_of_an_alert_becomes_an_info_of_its_entity(kind, url, is_kep
 
 
 @pytest.mark.parametrize("kind", sources().things)
-def test_what_burns_and_what_is_out_are_one_entity(kind):
+def test_firing_and_resolved_alerts_map_to_the_same_entity(kind):
     found = [json.loads((PAYLOADS / kind / f"{case}.json").read_text()) for case in ("firing", "resolved")]
     who = {"connector": kind, "connector_name": "one"}
     firing, out = (normalise(mapped(kind, each["payload"])[0] | who, NOW) for each in found)
@@ -97,7 +97,7 @@ BUTTON = {"host": "{HOST.HOST}", "trigger_id": "{TRIGGER.ID}", "event_value": "{
         (BUTTON | {"trigger_name": "{TRIGGER.NAME}", "event_nseverity": "{EVENT.NSEVERITY}"}, {"component": "zabbix"}),
     ],
 )
-def test_shipped_mappers_do_not_guess(payload, wanted):
+def test_shipped_mappers_handle_edge_case_payloads(payload, wanted):
     assert mapped("generic", payload)[0].items() >= wanted.items()
 
 
@@ -108,11 +108,11 @@ def test_a_text_with_commas_becomes_a_list():
     assert made.found["tags"] == ["env:prod", "shop"]
 
 
-def test_zabbix_is_asked_for_the_name_without_live_values():
+def test_zabbix_mapper_uses_the_unexpanded_trigger_name():
     assert "{TRIGGER.NAME.ORIG}" in (ROOT / "docs" / "mappers" / "zabbix.yml").read_text()
 
 
-def test_an_alert_that_burns_again_with_its_old_start_is_not_late():
+def test_refiring_alert_is_stamped_with_the_time_of_receipt():
     payload = json.loads((PAYLOADS / "alertmanager" / "firing.json").read_text())["payload"]
     who = {"connector": "alertmanager", "connector_name": "one"}
     assert normalise(mapped("alertmanager", payload)[0] | who, NOW).timestamp == NOW
@@ -136,7 +136,7 @@ def test_one_value_of_an_odd_type_makes_an_event_or_is_refused(kind, odd):
             assert normalise(mapped(kind, each)[0] | {"connector": kind, "connector_name": "one"}, NOW)
 
 
-def test_an_alert_that_says_of_nothing_what_it_is_about_is_refused_as_an_event():
+def test_alert_without_a_component_is_rejected():
     golden = json.loads((PAYLOADS / "alertmanager" / "nothing_that_names_it.json").read_text())
     (raw,) = mapped("alertmanager", golden["payload"])
     with pytest.raises(InvalidEvent, match="component"):
@@ -144,12 +144,12 @@ def test_an_alert_that_says_of_nothing_what_it_is_about_is_refused_as_an_event()
 
 
 @pytest.mark.parametrize(("given", "found"), [("2026-11-30T10:00:00Z", 1796032800.0), ("0001-01-01T00:00:00Z", None)])
-def test_times(given, found):
+def test_iso_timestamp_is_parsed_or_returns_none(given, found):
     assert parse_iso_timestamp(given) == found
     assert [parse_iso_timestamp(each) for each in ("soon", 5, None, "2026-11-30T10:00:00")] == [None] * 4
 
 
-def test_nothing_of_ours_is_broken():
+def test_all_builtin_sources_load():
     assert sources().broken == {}
     assert {"alertmanager", "generic", "grafana"} <= set(sources().things)
 
@@ -171,7 +171,7 @@ def package(tmp_path, monkeypatch):
 
 
 @pytest.mark.usefixtures("package")
-def test_a_source_of_an_installed_package_is_one_of_the_site_and_one_that_is_lost_is_named():
+def test_installed_source_is_registered_and_a_broken_one_is_reported():
     payload = {"monitor": {"hostname": "web1", "name": "shop"}, "heartbeat": {"status": 0}, "msg": "down"}
     (raw,) = mapped("uptimekuma", payload)
     event = normalise(raw | {"connector": "uptimekuma", "connector_name": "one"}, NOW)
@@ -180,7 +180,7 @@ def test_a_source_of_an_installed_package_is_one_of_the_site_and_one_that_is_los
 
 
 @pytest.mark.usefixtures("package")
-def test_the_web_server_says_which_source_it_does_not_serve():
+def test_web_server_logs_a_source_that_cannot_be_loaded():
     code = "import canopsis.api.events.sources_routes"
     environment = os.environ | {"PYTHONPATH": os.pathsep.join(map(str, (ROOT, *sys.path)))}
     done = subprocess.run([sys.executable, "-c", code], env=environment, text=True, capture_output=True, check=True)

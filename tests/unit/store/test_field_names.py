@@ -26,13 +26,13 @@ JSON = st.recursive(
         ("plain", "plain"),
     ],
 )
-def test_how_a_key_is_stored(key, stored):
+def test_dots_and_leading_dollar_signs_are_escaped(key, stored):
     assert escape(key) == stored
     assert unescape(stored) == key
 
 
 @given(KEYS)
-def test_every_key_comes_back(key):
+def test_escaped_key_round_trips(key):
     stored = escape(key)
     assert stored
     assert "." not in stored
@@ -41,5 +41,5 @@ def test_every_key_comes_back(key):
 
 
 @given(JSON)
-def test_everything_in_a_value_comes_back(value):
+def test_escaped_nested_value_round_trips(value):
     assert unescaped(escaped(value)) == value

@@ -38,7 +38,7 @@ def ids(live: LiveKinds, asking: Asking) -> list[str]:
     return [each.rule.id for each in live.current(KIND, asking).rules]
 
 
-def test_a_kind_is_read_once_for_all_who_ask_and_again_when_it_changed():
+def test_rules_are_cached_until_they_change():
     live, asking = LiveKinds(), Asking()
     assert [ids(live, asking) for _ in range(5)] == [["r"]] * 5
     assert asking.asked == 1
@@ -47,7 +47,7 @@ def test_a_kind_is_read_once_for_all_who_ask_and_again_when_it_changed():
     assert asking.asked == 2
 
 
-def test_while_one_thread_reads_the_others_go_on_with_what_was_in_force():
+def test_other_threads_use_cached_rules_during_a_reload():
     live, asking = LiveKinds(), Asking()
     assert ids(live, asking) == ["r"]
     reading, done = threading.Event(), threading.Event()
@@ -66,7 +66,7 @@ def test_while_one_thread_reads_the_others_go_on_with_what_was_in_force():
     assert ids(live, slow) == []
 
 
-def test_who_came_while_the_first_read_them_waits_and_does_not_read_again():
+def test_concurrent_callers_share_the_initial_load():
     live, late = LiveKinds(), Asking()
     found: list[list[str]] = []
     thread = threading.Thread(target=lambda: found.append(ids(live, late)))
@@ -76,7 +76,7 @@ def test_who_came_while_the_first_read_them_waits_and_does_not_read_again():
     assert (found, late.asked) == ([["r"]], 0)
 
 
-def test_a_database_that_does_not_answer_is_asked_again():
+def test_failed_load_is_retried():
     def fail():
         raise StoreError("away")
 

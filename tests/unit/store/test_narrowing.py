@@ -23,5 +23,5 @@ def stored(name):
         ({"team": {"$like": "a*"}} | HOST, {"$and": [{"team": {"$regex": "^a(?s:.*)$"}}, HOST]}),
     ],
 )
-def test_only_what_every_match_meets_is_asked(pattern, condition):
+def test_query_contains_only_conditions_that_every_match_satisfies(pattern, condition):
     assert narrowed(pattern, stored) == condition

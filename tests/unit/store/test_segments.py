@@ -15,7 +15,7 @@ def made_at(milliseconds: int, tail: int = 0) -> str:
     return f"{milliseconds:012x}7{tail:03x}8{tail:015x}"
 
 
-def test_ids_that_tell_their_time_have_keys_in_that_order():
+def test_keys_of_time_based_ids_sort_chronologically():
     begin = HOUR * 3_600_000
     moments = [begin, begin + 1, begin + 1_800_000, begin + 3_599_999, begin + 3_600_000]
     keys = [segments.id_key(moment // 3_600_000, made_at(moment)) for moment in moments]
@@ -23,12 +23,12 @@ def test_ids_that_tell_their_time_have_keys_in_that_order():
     assert [segments.hour_in(key) for key in keys] == [HOUR] * 4 + [HOUR + 1]
 
 
-def test_ids_of_one_millisecond_have_keys_of_their_own():
+def test_ids_in_the_same_millisecond_have_distinct_keys():
     assert len({segments.id_key(HOUR, made_at(HOUR * 3_600_000, tail)) for tail in range(100)}) == 100
 
 
 @pytest.mark.parametrize("event_id", ["", "e1", "é" * 64, "f" * 12 + "7" + "f" * 3 + "8" + "f" * 15])
-def test_a_key_is_of_its_hour_whatever_the_id_is(event_id):
+def test_key_encodes_its_hour_for_any_id(event_id):
     assert segments.hour_in(segments.id_key(HOUR, event_id)) == HOUR
 
 
@@ -41,7 +41,7 @@ def stored_keys(minute: int) -> list[int]:
 
 
 @pytest.mark.parametrize("minute", [0, 4, 5, 59])
-def test_an_entity_is_found_by_its_keys_of_the_hour_once_merged_too(minute):
+def test_entity_keys_match_both_merged_and_unmerged_segments(minute):
     keys = set(segments.entity_keys(HOUR, "component:host7"))
     assert {segments.hour_in(key) for key in keys} == {HOUR}
     fresh = {"entities": stored_keys(minute), "z": segments.compress(b"[]"), "v": b""}
@@ -50,7 +50,7 @@ def test_an_entity_is_found_by_its_keys_of_the_hour_once_merged_too(minute):
         assert (len(set(found)), len(keys.intersection(found))) == (50, 1)
 
 
-def test_what_comes_five_minutes_later_has_larger_keys_whatever_the_entity_is():
+def test_entity_keys_increase_with_each_five_minute_slot():
     assert max(stored_keys(4)) < min(stored_keys(5))
     assert max(stored_keys(54)) < min(stored_keys(55))
 

@@ -95,7 +95,7 @@ def beating():
     made.close()
 
 
-def test_serving_nothing_takes_no_time(held):
+def test_serve_returns_false_when_no_frames_are_pending(held):
     assert held.connection.serve() is False
 
 
@@ -110,7 +110,7 @@ def test_serving_waits_for_the_first_frame_only(held):
     assert held.wire.frames == [b"a", b"b"]
 
 
-def test_frames_read_before_are_not_waited_for(held):
+def test_buffered_frames_are_handled_without_waiting(held):
     held.send(b"a")
     held.wire.transport.fill(1.0)
     begin = time.monotonic()
@@ -119,7 +119,7 @@ def test_frames_read_before_are_not_waited_for(held):
     assert held.wire.frames == [b"a"]
 
 
-def test_half_a_frame_is_kept(held):
+def test_partial_frame_is_buffered_until_complete(held):
     held.wire.far.sendall(b"\x03\x00\x01\x00\x00\x00\x02a")
     assert held.connection.serve(1.0) is False
     held.wire.far.sendall(b"b\xce")
@@ -181,7 +181,7 @@ def test_a_broker_that_does_not_answer_costs_one_timeout(tries):
     assert tries("mute", "a").count("mute") == 1
 
 
-def test_a_broker_that_failed_long_ago_gets_its_share_again(tries, monkeypatch):
+def test_failed_broker_is_retried_after_the_failure_expires(tries, monkeypatch):
     monkeypatch.setattr(failover, "FAILURE_TTL", 0.0)
     assert tries("mute", "a").count("mute") > 1
 
@@ -194,7 +194,7 @@ def test_a_closed_connection_stays_closed(held, call):
         getattr(held.connection, call)(*arguments)
 
 
-def test_a_channel(held):
+def test_connection_opens_a_channel(held):
     assert held.connection.channel() == "channel"
 
 
@@ -205,14 +205,14 @@ def test_a_failed_write_closes_the_connection(held):
     assert not held.connection.is_open
 
 
-def test_a_broker_that_does_not_read_holds_nobody_up_for_ever(held):
+def test_write_times_out_when_the_broker_stops_reading(held):
     held.wire.transport.sock.settimeout(0.2)
     with pytest.raises(TransportError, match="cannot write"):
         held.connection.write(bytes(64 << 20))
     assert not held.connection.is_open
 
 
-def test_silence_is_noticed(beating):
+def test_missed_heartbeats_close_the_connection(beating):
     begin, heard = time.monotonic(), beating.wire.transport.received_at
     with pytest.raises(TransportError, match="silent"):
         while time.monotonic() - begin < 60:
@@ -221,7 +221,7 @@ def test_silence_is_noticed(beating):
     assert not beating.connection.is_open
 
 
-def test_silence_is_not_counted_while_nobody_listened(beating):
+def test_unread_heartbeats_prevent_a_false_timeout(beating):
     """What the broker sent meanwhile lies in the socket: it is read before the broker is called silent."""
     threading.Event().wait(1.0)
     beating.wire.far.sendall(HEARTBEAT)
@@ -234,7 +234,7 @@ def test_without_heartbeats_silence_is_allowed(held):
     assert held.connection.serve() is False
 
 
-def test_heartbeats_go_out_by_themselves(beating):
+def test_heartbeats_are_sent_in_the_background(beating):
     beating.wire.far.settimeout(5.0)
     got = b""
     while len(got) < 3 * len(HEARTBEAT):
@@ -259,14 +259,14 @@ def test_heartbeats_end_with_the_connection(beating):
     assert not thread.is_alive()
 
 
-def test_a_heartbeat_into_a_lost_socket_ends_quietly(beating):
+def test_heartbeat_thread_exits_when_the_socket_is_closed(beating):
     thread = beating.connection._heartbeat_thread
     beating.wire.transport.sock.close()
     thread.join(30)
     assert not thread.is_alive()
 
 
-def test_blocked_and_free_again(held):
+def test_connection_tracks_blocked_and_unblocked_notifications(held):
     assert held.connection.blocked == ""
     held.wire.on_blocked("low on disk")
     assert held.connection.blocked == "low on disk"
@@ -276,20 +276,20 @@ def test_blocked_and_free_again(held):
     assert held.connection.blocked
 
 
-def test_close_says_good_bye_once(held):
+def test_close_method_is_sent_only_once(held):
     held.connection.close()
     held.connection.close()
     assert held.wire.methods == [(10, 50)]
     assert not held.connection.is_open
 
 
-def test_close_does_not_write_to_a_broker_that_does_not_read(held):
+def test_close_sends_nothing_to_a_blocked_broker(held):
     held.wire.on_blocked("low on memory")
     held.connection.close()
     assert held.wire.methods == []
 
 
-def test_close_over_a_failing_socket(held, monkeypatch):
+def test_close_tolerates_a_socket_error(held, monkeypatch):
     def fail(*_facts: object):
         raise BrokenPipeError("gone")
 
@@ -298,5 +298,5 @@ def test_close_over_a_failing_socket(held, monkeypatch):
     assert not held.connection.is_open
 
 
-def test_the_version_is_numbers(held):
+def test_broker_version_is_a_tuple_of_integers(held):
     assert held.connection.version == (3, 10, 8)

@@ -110,20 +110,20 @@ def tags(batch: list[Delivery]) -> list[tuple[str, int]]:
     return [(delivery.queue, delivery.tag) for delivery in batch]
 
 
-def test_a_channel_a_queue(broker):
+def test_each_queue_gets_one_channel(broker):
     consumer = consumer_of(broker, "a", "b", "a")
     assert consumer.queues == {"a", "b"}
     assert len(broker.channels) == 2
 
 
-def test_prefetch_of_all_and_of_one(broker):
+def test_prefetch_can_be_overridden_per_queue(broker):
     consumer = consumer_of(broker, "a", prefetch=50)
     consumer.add("b", prefetch=7)
     consumer.give_back()
     assert [broker.consuming[queue].prefetch for queue in ("a", "b")] == [50, 7]
 
 
-def test_a_batch_stops_when_no_more_has_come(broker):
+def test_gather_returns_once_no_more_messages_are_ready(broker):
     consumer = consumer_of(broker, "a", "b")
     broker.incoming = [[("a", 1), ("b", 1)], [("a", 2)]]
     assert tags(consumer.gather(10, 5.0)) == [("a", 1), ("b", 1), ("a", 2)]
@@ -131,7 +131,7 @@ def test_a_batch_stops_when_no_more_has_come(broker):
     assert broker.waits[1:] == [0.0, 0.0], "once there is something nobody waits"
 
 
-def test_a_full_batch_leaves_the_rest(broker):
+def test_messages_beyond_the_batch_size_wait_for_the_next_batch(broker):
     consumer = consumer_of(broker, "a")
     broker.incoming = [[("a", tag) for tag in range(1, 8)]]
     assert [tag for _, tag in tags(consumer.gather(3, 1.0))] == [1, 2, 3]
@@ -159,7 +159,7 @@ def test_everything_is_gathered_once_in_the_order_of_its_queue(data):
         assert [tag for name, tag in got if name == queue] == list(range(1, count + 1))
 
 
-def test_one_acknowledge_a_queue(broker):
+def test_one_cumulative_ack_is_sent_per_queue(broker):
     consumer = consumer_of(broker, "a", "b", "c")
     broker.incoming = [[("a", 1), ("b", 1), ("a", 2), ("b", 2), ("a", 3)]]
     batch = consumer.gather(10, 0.0)
@@ -167,13 +167,13 @@ def test_one_acknowledge_a_queue(broker):
     assert [broker.consuming[queue].acked for queue in "abc"] == [[(3, True)], [(2, True)], []]
 
 
-def test_acknowledging_nothing(broker):
+def test_acknowledging_an_empty_batch_sends_nothing(broker):
     consumer = consumer_of(broker, "a")
     consumer.ack([])
     assert broker.channels[0].acked == []
 
 
-def test_an_old_delivery_does_not_acknowledge_a_new_one(broker):
+def test_delivery_from_a_closed_channel_is_not_acknowledged(broker):
     consumer = consumer_of(broker, "a")
     broker.incoming = [[("a", 1), ("a", 2)]]
     old = consumer.gather(10, 0.0)
@@ -185,7 +185,7 @@ def test_an_old_delivery_does_not_acknowledge_a_new_one(broker):
     consumer.ack(old)
 
 
-def test_what_was_read_ahead_goes_with_its_queue(broker):
+def test_removing_a_queue_discards_its_prefetched_messages(broker):
     consumer = consumer_of(broker, "a", "b")
     broker.incoming = [[("a", 1), ("b", 1), ("a", 2)]]
     assert tags(consumer.gather(1, 0.0)) == [("a", 1)]
@@ -194,19 +194,19 @@ def test_what_was_read_ahead_goes_with_its_queue(broker):
     assert list(broker.wire.deliver_sinks) == [2]
 
 
-def test_what_comes_while_a_channel_closes_is_let_go(broker):
+def test_delivery_during_channel_close_is_discarded(broker):
     consumer = consumer_of(broker, "a")
     broker.late = [delivery(7)]
     consumer.remove("a")
     assert consumer.gather(10, 0.0) == []
 
 
-def test_removing_what_is_not_there(broker):
+def test_removing_an_unknown_queue_does_nothing(broker):
     consumer_of(broker).remove("a")
     assert broker.channels == []
 
 
-def test_a_queue_that_is_missing_leaves_nothing_behind(broker):
+def test_subscribing_to_a_missing_queue_raises_and_cleans_up(broker):
     broker.missing = {"a"}
     consumer = consumer_of(broker)
     with pytest.raises(TransportError, match="cannot subscribe to a"):

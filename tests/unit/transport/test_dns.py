@@ -11,7 +11,7 @@ import pytest
 from canopsis.transport import dns
 
 
-def test_a_lookup_that_hangs_is_given_up(monkeypatch):
+def test_hanging_lookup_times_out(monkeypatch):
     over = threading.Event()
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_asked: over.wait(30) and [])
     with pytest.raises(TimeoutError, match=r"the name broker1 was not resolved within 0\.05 s"):
@@ -19,7 +19,7 @@ def test_a_lookup_that_hangs_is_given_up(monkeypatch):
     over.set()
 
 
-def test_nobody_waits_for_an_answer_about_ipv6(monkeypatch):
+def test_ipv6_is_not_queried_when_ipv4_resolves(monkeypatch):
     asked: list[int] = []
 
     def resolves(_host: str, _port: None, family: int, *_more: int) -> list[Any]:
@@ -31,7 +31,7 @@ def test_nobody_waits_for_an_answer_about_ipv6(monkeypatch):
     assert asked == [socket.AF_INET]
 
 
-def test_a_broker_of_ipv6_alone_is_found(monkeypatch):
+def test_ipv6_only_host_is_resolved(monkeypatch):
     def resolves(_host: str, _port: None, family: int, *_more: int) -> list[Any]:
         if family == socket.AF_INET:
             raise socket.gaierror(-5, "No address associated with hostname")
@@ -41,7 +41,7 @@ def test_a_broker_of_ipv6_alone_is_found(monkeypatch):
     assert dns.addresses("broker1", 5.0) == ["fd00::1"]
 
 
-def test_a_name_that_nobody_knows_says_so(monkeypatch):
+def test_unknown_host_raises_the_resolver_error(monkeypatch):
     def fails(*_asked: object) -> list[Any]:
         raise socket.gaierror(-2, "Name or service not known")
 

@@ -40,7 +40,7 @@ def header(content: bytes) -> bytes:
 
 
 @given(st.binary(max_size=200))
-def test_any_bytes_are_read(data):
+def test_arbitrary_bytes_decode_to_storable_headers(data):
     for content in (data, packed(data), packed(named(b"a", data)), packed(named(b"a", b"A" + packed(data)))):
         found, end = read_table(content, 0)
         assert end <= len(content)
@@ -82,19 +82,19 @@ def test_nesting_is_bounded(depth, kind):
         (b"V", None),
     ],
 )
-def test_what_fits_no_type_of_python_is_a_number_or_a_text(value, expected):
+def test_special_amqp_values_decode_to_storable_types(value, expected):
     found, _ = read_table(packed(named(b"h", value)), 0)
     assert found == {"h": expected}
 
 
-def test_a_name_that_is_no_utf8_is_told():
+def test_non_utf8_header_name_is_escaped():
     assert read_table(packed(named(b"\xff\xfe", b"t\x00")), 0)[0] == {"\\xff\\xfe": False}
 
 
 @pytest.mark.parametrize(
     "content", [b"\xff", named(b"a", b"?x"), named(b"a", b"S\xff\xff\xff\xff"), named(b"a", b"l\x00"), named(b"a", b"")]
 )
-def test_what_cannot_be_read_is_told_after_what_can(content):
+def test_corrupt_table_keeps_the_readable_headers_and_notes_the_error(content):
     found, _ = read_table(packed(named(b"good", b"t\x01") + content), 0)
     assert found["good"] is True
     assert "not an AMQP value" in str(found[UNREADABLE])
@@ -109,7 +109,7 @@ def test_what_cannot_be_read_is_told_after_what_can(content):
         max_size=5,
     )
 )
-def test_what_py_amqp_writes_is_read_back(headers):
+def test_table_written_by_py_amqp_is_decoded(headers):
     assert read_table(dumps("F", (headers,)), 0)[0] == headers
 
 
@@ -119,7 +119,7 @@ def stamped(stamp: object, trusted: bool = True) -> Delivery:
     return got
 
 
-def test_a_stamp_that_the_broker_did_not_write_is_not_believed():
+def test_untrusted_timestamp_header_is_ignored():
     now = int(time.time() * 1000)
     assert stamped(now).received == now / 1000
     assert stamped(now, trusted=False).received is None
@@ -127,14 +127,14 @@ def test_a_stamp_that_the_broker_did_not_write_is_not_believed():
 
 
 @pytest.mark.parametrize("off", [MAX_CLOCK_SKEW + 60, 10 * 365 * 86400.0, -MAX_MESSAGE_AGE - 60, -1e12, -(2.0**52)])
-def test_a_stamp_that_cannot_be_right_is_no_time_of_receipt(off):
+def test_implausible_timestamp_is_not_used_as_the_receipt_time(off):
     stamp = int((time.time() + off) * 1000)
     assert stamped(stamp).received is None
     assert stamped(stamp).stamp == stamp, "it still tells this message from others"
 
 
 @pytest.mark.parametrize("stamp", ["soon", None, "1", {"a": 1}])
-def test_a_stamp_that_is_no_number_is_none(stamp):
+def test_non_numeric_timestamp_header_is_ignored(stamp):
     assert stamped(stamp).received is None
 
 
@@ -148,7 +148,7 @@ def test_a_stamp_that_is_no_number_is_none(stamp):
         (True, {"x-delivery-count": "often"}, None),
     ],
 )
-def test_only_the_broker_says_how_often_it_delivered(redelivered, headers, expected):
+def test_delivery_count_is_trusted_only_on_redelivered_messages(redelivered, headers, expected):
     (got,) = handled(deliver(4, b"x", {"application_headers": headers}, redelivered=redelivered))
     assert got.deliveries == expected
 

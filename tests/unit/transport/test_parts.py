@@ -54,7 +54,7 @@ def test_pack_sends_a_big_part_alone():
     assert list(pack([b"1", big, b"2"], 50)) == [b"[1]", b"[" + big + b"]", b"[2]"]
 
 
-def test_pack_of_nothing():
+def test_pack_of_an_empty_list_yields_no_messages():
     assert list(pack([])) == []
 
 
@@ -71,7 +71,7 @@ def test_tls_verifies_name_and_chain():
     assert options == {"cert_reqs": ssl.CERT_REQUIRED, "server_hostname": None, "ca_certs": "/ca.pem"}
 
 
-def test_tls_with_a_certificate_of_our_own():
+def test_tls_uses_the_configured_client_certificate():
     options = AmqpSettings(tls=True, certificate_file="/c.pem", key_file="/k.pem").ssl_options()
     assert isinstance(options, dict)
     assert (options["certfile"], options["keyfile"]) == ("/c.pem", "/k.pem")
@@ -80,14 +80,14 @@ def test_tls_with_a_certificate_of_our_own():
 @pytest.mark.parametrize(
     ("partition", "name"), [(None, "Engine_alarm"), (0, "Engine_alarm.00"), (17, "Engine_alarm.17")]
 )
-def test_queue_names(partition, name):
+def test_queue_name_includes_engine_and_partition(partition, name):
     assert queue_name("alarm", partition) == name
 
 
 RAW = {"cleaner_events": (EVENTS, "#"), "collectdgw": (COLLECTD, "collectd"), "dead_letters": (DEAD, "#")}
 
 
-def test_topology_of_a_site():
+def test_site_topology_has_the_expected_queues_and_bindings():
     found = site_topology(RAW, ["event_filter"], 2)
     assert [queue.name for queue in found.queues] == [
         "Engine_cleaner_events",
@@ -118,14 +118,14 @@ def test_queues_are_quorum_where_the_broker_has_them(version):
         assert queue_arguments(queue, version)["x-queue-type"] == "quorum"
 
 
-def test_old_broker_gets_nothing_it_does_not_know():
+def test_old_broker_gets_only_supported_queue_arguments():
     assert queue_arguments(PARTITION, (3, 7, 28)) == {
         "x-single-active-consumer": True,
         "x-dead-letter-exchange": DEAD,
     }
 
 
-def test_queues_whose_order_counts_have_one_active_consumer():
+def test_ordered_queues_have_a_single_active_consumer():
     site = site_topology(RAW, ["event_filter"], 1)
     for version in ((3, 7, 28), (3, 10, 8), (4, 0, 5)):
         one = [queue.name for queue in site.queues if queue_arguments(queue, version).get("x-single-active-consumer")]
@@ -146,19 +146,19 @@ def test_dead_letters_are_confirmed_since_3_10():
 
 
 @pytest.mark.parametrize("door", [Queue("q", binding=("canopsis.events", "#")), Queue("q", binding=("amq.topic", "x"))])
-def test_no_forged_death_reaches_a_broker_that_dies_of_it(door):
+def test_input_queues_avoid_dead_letter_settings_that_crash_old_brokers(door):
     for version in ((3, 8, 0), (3, 10, 8), (3, 13, 7)):
         assert queue_arguments(door, version) == {"x-queue-type": "quorum", "x-single-active-consumer": True}
     assert queue_arguments(door, (4, 0, 5))["x-dead-letter-strategy"] == "at-least-once"
     assert queue_arguments(door, (4, 0, 5))["x-delivery-limit"] == topology.DELIVERY_LIMIT
 
 
-def test_nothing_drops_from_the_last_stop():
+def test_dead_letter_queue_has_no_delivery_limit():
     assert queue_arguments(LAST, (3, 10, 8)) == {"x-queue-type": "quorum"}
     assert queue_arguments(LAST, (4, 0, 5))["x-delivery-limit"] == -1
 
 
-def test_classic_queues_have_what_those_know():
+def test_classic_queues_get_only_classic_arguments():
     assert queue_arguments(PARTITION, (3, 10, 8), "classic") == {
         "x-queue-type": "classic",
         "x-single-active-consumer": True,
@@ -170,17 +170,17 @@ def test_classic_queues_have_what_those_know():
 @pytest.mark.parametrize(
     ("text", "version"), [("3.10.8", (3, 10, 8)), ("4.0.5-rc.1", (4, 0, 5)), ("", ()), ("4.2.0+19.g1", (4, 2))]
 )
-def test_version(text, version):
+def test_broker_version_string_is_parsed(text, version):
     assert connection._version(text) == version
 
 
 @pytest.mark.parametrize("error", [OSError("gone"), ConnectionResetError(), TimeoutError("slow")])
-def test_broker_errors_have_one_name(error):
+def test_socket_errors_become_transport_errors(error):
     with pytest.raises(TransportError, match="publishing"), broker_errors("publishing"):
         raise error
 
 
-def test_a_connection_that_went_away_under_a_call_is_a_broker_error():
+def test_connection_dropped_during_a_call_raises_a_transport_error():
     """py-amqp gives up a channel of a connection that it has given up before."""
     channel: Any = Channel.__new__(Channel)
     channel.channel_id, channel.connection = 1, SimpleNamespace(channels=None)
@@ -223,7 +223,7 @@ class Clock(threading.Event):
         return self.is_set()
 
 
-def test_connecting_goes_on_with_longer_waits(monkeypatch):
+def test_connect_retries_with_exponential_backoff_and_jitter(monkeypatch):
     monkeypatch.setattr(connection, "connect", Tries(12))
     clock, told = Clock(), []
     got: Any = connect_with_retry(
@@ -238,20 +238,20 @@ def test_connecting_goes_on_with_longer_waits(monkeypatch):
     assert len(set(clock.waits)) == 12, "waits are spread at random"
 
 
-def test_connecting_ends_when_told_to_stop(monkeypatch):
+def test_stop_ends_the_connect_retries(monkeypatch):
     stop = threading.Event()
     monkeypatch.setattr(connection, "connect", Tries(10**9))
     assert connect_with_retry(AmqpSettings(), stop, on_failure=lambda *_: stop.set()) is None
 
 
-def test_a_set_stop_does_not_even_try(monkeypatch):
+def test_connect_is_not_attempted_after_stop(monkeypatch):
     stop = threading.Event()
     stop.set()
     monkeypatch.setattr(connection, "connect", lambda *_: pytest.fail("tried"))
     assert connect_with_retry(AmqpSettings(), stop) is None
 
 
-def test_every_host_is_named_when_none_answers():
+def test_connect_error_lists_every_unreachable_host():
     settings = AmqpSettings(hosts=(("127.0.0.1", 1), ("127.0.0.1", 2)), connect_timeout=1.0)
     with pytest.raises(TransportError) as caught:
         connection.connect(settings)
@@ -259,7 +259,7 @@ def test_every_host_is_named_when_none_answers():
     assert "127.0.0.1:2: " in str(caught.value)
 
 
-def test_the_web_server_may_write_to_the_doors_alone():
+def test_web_server_may_publish_only_to_the_input_exchanges():
     file = ROOT / "roles" / "rabbitmq" / "tasks" / "users.yml"
     (task,) = yaml.safe_load(file.read_text())
     (rights,) = [user for user in task["vars"]["rabbitmq_services"] if user["name"] == "webserver"]

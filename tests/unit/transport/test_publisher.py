@@ -128,12 +128,12 @@ def test_a_repeated_confirm_counts_once(broker):
     assert publisher.pending == 2
 
 
-def test_confirms_are_asked_for_first(broker):
+def test_publisher_enables_confirms_on_creation(broker):
     publisher_of(broker)
     assert broker.made.confirming
 
 
-def test_nothing_is_written_before_there_is_enough(broker):
+def test_small_messages_are_buffered_before_writing(broker):
     publisher = publisher_of(broker)
     publisher.send("", "q", b"x")
     assert broker.written == []
@@ -145,7 +145,7 @@ def test_nothing_is_written_before_there_is_enough(broker):
     assert b"".join(broker.written).count(b"\x00\x3c\x00\x28") == 201
 
 
-def test_the_method_of_a_queue_is_made_once(broker, monkeypatch):
+def test_publish_method_frame_is_cached_per_routing_key(broker, monkeypatch):
     made: list[str] = []
     monkeypatch.setattr(module, "publish_method", lambda *facts: made.append(facts[2]) or b"m")
     publisher = publisher_of(broker)
@@ -154,14 +154,14 @@ def test_the_method_of_a_queue_is_made_once(broker, monkeypatch):
     assert made == ["a", "b"]
 
 
-def test_mandatory_and_optional_are_told_apart(broker):
+def test_method_frame_cache_distinguishes_the_mandatory_flag(broker):
     publisher = publisher_of(broker)
     publisher.send("e", "k", b"x", mandatory=True)
     publisher.send("e", "k", b"x", mandatory=False)
     assert len(publisher._methods) == 2
 
 
-def test_a_full_window_waits_for_half(broker):
+def test_full_confirm_window_blocks_until_half_is_confirmed(broker):
     publisher = publisher_of(broker, window=10)
     broker.answers += [lambda: broker.ack(2, True), lambda: broker.ack(5, True)]
     for _ in range(10):
@@ -170,7 +170,7 @@ def test_a_full_window_waits_for_half(broker):
     assert broker.answers == []
 
 
-def test_a_full_window_that_nobody_empties(broker):
+def test_full_confirm_window_times_out_without_confirms(broker):
     publisher = publisher_of(broker, window=10)
     with pytest.raises(TransportError, match=r"10 messages are not confirmed after 0\.2 s"):
         for _ in range(10):
@@ -190,7 +190,7 @@ def test_nack_names_the_message(broker):
     assert broker.is_open
 
 
-def test_nack_of_many(broker):
+def test_multiple_nack_fails_all_pending_messages(broker):
     publisher = publisher_of(broker)
     for _ in range(3):
         publisher.send("", "q", b"x")
@@ -200,7 +200,7 @@ def test_nack_of_many(broker):
     assert publisher.pending == 0
 
 
-def test_a_return_is_told_although_the_confirm_is_good(broker):
+def test_returned_message_raises_even_when_confirmed(broker):
     publisher = publisher_of(broker)
     publisher.send("", "nowhere", b"x")
     broker.answers += [lambda: broker.give_back("nowhere"), lambda: broker.ack(1)]
@@ -208,7 +208,7 @@ def test_a_return_is_told_although_the_confirm_is_good(broker):
         publisher.flush(1.0)
 
 
-def test_only_the_first_refusals_are_named(broker):
+def test_error_lists_only_the_first_five_nacks(broker):
     publisher = publisher_of(broker)
     for _ in range(9):
         publisher.send("", "q", b"x")
@@ -244,7 +244,7 @@ def test_a_lost_connection_closes_the_publisher(broker):
     assert not publisher.is_open
 
 
-def test_a_closed_channel_leaves_the_connection(broker):
+def test_channel_error_leaves_the_connection_open(broker):
     publisher = publisher_of(broker)
     publisher.send("nothing", "q", b"x")
 
@@ -259,7 +259,7 @@ def test_a_closed_channel_leaves_the_connection(broker):
     assert broker.wire.ack_sinks == {}
 
 
-def test_writing_to_a_closed_connection(broker):
+def test_flush_on_a_closed_connection_raises(broker):
     publisher = publisher_of(broker)
     publisher.send("", "q", b"x")
     broker.drop()
@@ -268,7 +268,7 @@ def test_writing_to_a_closed_connection(broker):
     assert not publisher.is_open
 
 
-def test_closing_twice_and_over_a_dead_connection(broker, monkeypatch):
+def test_close_is_idempotent_and_tolerates_a_dead_connection(broker, monkeypatch):
     publisher = publisher_of(broker)
 
     def fail():
@@ -289,7 +289,7 @@ def test_closing_twice_and_over_a_dead_connection(broker, monkeypatch):
         ({"exchange": "e", "routing_key": "k", "body": bytes(module.MAX_BODY + 1)}, "body"),
     ],
 )
-def test_what_no_broker_takes_is_refused_before_it_is_sent(broker, message, field):
+def test_invalid_message_is_rejected_before_sending(broker, message, field):
     publisher = publisher_of(broker)
     with pytest.raises(InputError) as caught:
         publisher.send(**message)

@@ -24,13 +24,13 @@ class Link:
         ((3, 11, 9), {STAMP: 1_700_000_000_000}, False),
     ],
 )
-def test_the_broker_is_asked(monkeypatch, version, headers, expected):
+def test_timestamp_support_is_detected_by_probing_the_broker(monkeypatch, version, headers, expected):
     monkeypatch.setattr(timestamps, "connect", lambda *_: Link())
     monkeypatch.setattr(timestamps, "echo", lambda _link: headers)
     assert timestamps.broker_adds_timestamps(version, AmqpSettings()) is expected
 
 
-def test_a_broker_that_does_not_answer_is_not_believed(monkeypatch):
+def test_unreachable_broker_is_assumed_not_to_add_timestamps(monkeypatch):
     def away(*_: object):
         raise TransportError("away")
 

@@ -68,7 +68,7 @@ def written(
 @given(
     exchange=short, key=short, body=st.binary(max_size=300), message_id=short, table=headers, mandatory=st.booleans()
 )
-def test_publish_is_what_py_amqp_writes(*, exchange, key, body, message_id, table, mandatory):
+def test_publish_frames_match_those_of_py_amqp(*, exchange, key, body, message_id, table, mandatory):
     message = amqp.Message(body, content_type="application/json", delivery_mode=2)
     if message_id:
         message.properties["message_id"] = message_id
@@ -100,7 +100,7 @@ def deliver(channel: int, body: bytes, properties: dict[str, Any], frame_max: in
     return written(channel, spec.Basic.Deliver, args, amqp.Message(body, **properties), frame_max)
 
 
-def test_only_a_message_of_ours_tells_when_it_was_sent():
+def test_sent_time_is_read_only_from_canopsis_messages():
     now = int(time.time())
     for properties, sent in (
         ({"timestamp": now, "app_id": "canopsis"}, now),
@@ -127,7 +127,7 @@ def handled(data: bytes, channel: int = 4) -> list[Delivery]:
 @given(
     body=st.binary(min_size=1, max_size=300), message_id=short, table=headers, tag=st.integers(1, 2**63 - 1), key=short
 )
-def test_delivery_is_read_back(body, message_id, table, tag, key):
+def test_delivery_is_decoded_with_its_body_and_properties(body, message_id, table, tag, key):
     properties: dict[str, Any] = {"content_type": "text/collectd", "delivery_mode": 2, "application_headers": table}
     if message_id:
         properties["message_id"] = message_id
@@ -137,7 +137,7 @@ def test_delivery_is_read_back(body, message_id, table, tag, key):
     assert (got.exchange, got.redelivered) == ("canopsis.events", True)
 
 
-def test_every_property_before_the_message_id_is_stepped_over():
+def test_message_id_is_decoded_when_all_earlier_properties_are_set():
     properties = {
         "content_type": "application/json",
         "content_encoding": "utf-8",
@@ -160,18 +160,18 @@ def test_every_property_before_the_message_id_is_stepped_over():
     assert got.stamp == 1_700_000_000_123
 
 
-def test_message_without_properties():
+def test_message_without_properties_gets_defaults():
     (got,) = handled(deliver(4, b"x", {}))
     assert (got.content_type, got.message_id, got.headers, got.received) == ("", "", {}, None)
 
 
 @pytest.mark.parametrize("stamp", ["1700000000", None, 1.5])
-def test_a_stamp_that_is_no_number_is_none(stamp):
+def test_non_integer_timestamp_header_is_ignored(stamp):
     (got,) = handled(deliver(4, b"x", {"application_headers": {"timestamp_in_ms": stamp}}))
     assert got.received is None
 
 
-def test_body_of_many_frames_and_empty_body():
+def test_multi_frame_and_empty_bodies_are_decoded():
     long = b"0123456789" * 2000
     assert [got.body for got in handled(deliver(4, long, {}, frame_max=4096))] == [long]
     empty = b"".join(
@@ -190,7 +190,7 @@ def test_undecodable_key_and_body_are_passed_on():
     assert got.routing_key == "a\N{REPLACEMENT CHARACTER}c"
 
 
-def test_confirms_go_to_the_channel_that_asked():
+def test_confirms_are_dispatched_to_their_channel():
     connection, got = Wire(), []
     connection.ack_sinks[2] = lambda tag, multiple: got.append((tag, multiple))
     others: list[tuple[int, object]] = []
@@ -232,7 +232,7 @@ def pair():
     made.transport.close()
 
 
-def test_frames_are_cut_from_what_came(pair):
+def test_received_bytes_are_split_into_frames(pair):
     one = wire._FRAME.pack(1, 1, 3) + b"abc\xce"
     two = wire._FRAME.pack(3, 2, 0) + b"\xce"
     pair.far.sendall(one + two + one[:5])
@@ -246,7 +246,7 @@ def test_frames_are_cut_from_what_came(pair):
 
 
 @given(st.data())
-def test_any_cut_of_the_stream_gives_the_same_frames(data):
+def test_frames_are_independent_of_chunk_boundaries(data):
     payloads = data.draw(st.lists(st.binary(max_size=50), max_size=6))
     stream = b"".join(wire._FRAME.pack(3, 1, len(payload)) + payload + b"\xce" for payload in payloads)
     pair, got = Pair(), []
@@ -262,19 +262,19 @@ def test_any_cut_of_the_stream_gives_the_same_frames(data):
     assert got == payloads
 
 
-def test_nothing_came_in_time(pair):
+def test_fill_returns_false_on_timeout(pair):
     assert not pair.transport.fill(0.0)
     assert not pair.transport.fill(0.01)
 
 
-def test_closed_by_the_broker(pair):
+def test_broker_disconnect_raises_connection_reset(pair):
     pair.far.close()
     with pytest.raises(ConnectionResetError, match="closed the connection"):
         pair.transport.fill(1.0)
     assert not pair.transport.connected
 
 
-def test_broken_frame_end(pair):
+def test_invalid_frame_end_byte_closes_the_transport(pair):
     pair.far.sendall(wire._FRAME.pack(1, 1, 1) + b"a\x00")
     pair.transport.fill(1.0)
     with pytest.raises(ConnectionResetError, match="0x00"):
@@ -308,7 +308,7 @@ def test_no_heartbeat_into_a_full_or_closed_socket(pair):
     pair.transport.beat()
 
 
-def test_tls_reads_what_openssl_holds_back():
+def test_bytes_buffered_by_openssl_count_as_pending():
     class Held(ssl.SSLSocket):
         def __init__(self):
             """Stand for a socket whose next bytes are decrypted already."""

@@ -57,7 +57,7 @@ def test_every_text_is_translated(catalogue):
 
 @pytest.mark.parametrize("catalogue", CATALOGUES, ids=lambda path: path.stem)
 @pytest.mark.parametrize("kind", [AlarmQuery, EventQuery, EntityQuery])
-def test_what_a_search_suggests_is_translated(catalogue, kind):
+def test_search_suggestions_are_translated(catalogue, kind):
     suggested = [each for each in parameters_of(kind).values() if each.name not in UNNAMED]
     assert {each.description for each in suggested} - json.loads(catalogue.read_text()).keys() == set()
 
@@ -69,7 +69,7 @@ def test_the_console_has_words_for_every_stage_and_reason_of_a_notification():
     assert [name for name, _ in labels[-len(STAGES) :]] == [*STAGES]
 
 
-def test_the_libraries_are_those_that_the_documentation_names():
+def test_vendored_libraries_match_their_documented_checksums():
     documented = (WEB.parents[1] / "docs" / "extending.md").read_text()
     files = [path for path in sorted((WEB / "vendor").iterdir()) if path.suffix in (".js", ".css")]
     assert files
@@ -77,6 +77,6 @@ def test_the_libraries_are_those_that_the_documentation_names():
         assert f"`{hashlib.sha256(path.read_bytes()).hexdigest()}`" in documented, path.name
 
 
-def test_every_call_goes_through_the_one_that_has_a_time_limit():
+def test_only_the_api_module_calls_fetch():
     calls = [path.name for path in WEB.rglob("*.js") for _ in re.findall(r"\bfetch\(", path.read_text())]
     assert calls == ["api.js"]

@@ -42,7 +42,7 @@ def simulated_site(seed):
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_parents_are_suggested_and_cron_jobs_at_the_same_minute_are_not(seed):
+def test_parents_are_suggested_but_coinciding_cron_jobs_are_ignored(seed):
     found = suggested(list(simulated_site(seed)))
     assert {(x.kind, x.evidence.subject, *x.evidence.followers) for x in found if x.kind != "window"} == {
         ("parent", "router", "sw1", "sw2"),
@@ -56,7 +56,7 @@ def sequence(cause, follower, times, out_of):
     return [*(alarm(cause, each) for each in starts), *(alarm(follower, each + 12) for each in starts[:times])]
 
 
-def test_a_host_without_parents_gets_one_and_another_gets_a_rule():
+def test_suggestion_is_a_parent_link_or_a_grouping_rule_if_the_host_has_parents():
     alarms = sequence("sw1", "web1", 41, 44)
     [as_parent], [by_rule] = suggested(alarms), suggested(alarms, web1=["sw2"])
     assert suggested(alarms, web1=["sw2"], sw2=["sw1"]) == []
@@ -90,7 +90,7 @@ def test_services_of_one_host_give_a_rule_for_every_host():
         pytest.param([alarm("a/b", at(day, 2)) for day in range(20)], id="it has stopped"),
     ],
 )
-def test_nothing_is_suggested(alarms):
+def test_weak_evidence_gives_no_suggestion(alarms):
     assert suggested(alarms) == []
 
 
@@ -109,7 +109,7 @@ def test_the_shortest_delay_that_silences_most_alarms_is_suggested():
         ([n for n in range(DAYS) if n % 7 < 5], 4, "03-02T03:55", "03-02T04:30", "FREQ=WEEKLY;BYDAY=MO,TU,WE,TH,FR"),
     ],
 )
-def test_a_failure_on_schedule_gives_a_window_that_excuses_nothing(days, hour, start, stop, rrule):
+def test_recurring_failure_suggests_a_window_that_does_not_excuse_downtime(days, hour, start, stop, rrule):
     regular = [alarm("db1/load", at(day, hour) + day % 3 * MINUTE, 20 * MINUTE) for day in days]
     [found] = suggested([*regular, alarm("db1/load", at(10, 15))])
     window = found.requests[0].body

@@ -10,7 +10,7 @@ def outcome(kind, alarms, **fields):
     return sorted(x.name for x in found.silenced_examples), sorted(x.name for x in found.delayed_examples)
 
 
-def test_a_delay_silences_what_heals_in_time_and_says_what_people_had_acted_on():
+def test_delay_replay_counts_silenced_delayed_and_handled_alarms():
     alarms = [
         alarm("short", at(0), 100),
         alarm("acked", at(0), 100, acked=True, pages=3),

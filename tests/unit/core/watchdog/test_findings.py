@@ -48,11 +48,11 @@ def test_a_site_that_looks_healthy_is_down_if_no_probe_gets_through():
     assert "no worker processes them" in inspect(*[status(engine())] * 4).failures[SITE][0]
 
 
-def test_another_probe_does_not_end_the_stall():
+def test_stall_remains_a_failure_across_further_probes():
     assert SITE in inspect(*[status(engine())] * 8).failures
 
 
-def test_a_lost_host_is_not_a_failure_of_the_site_and_is_restarted_only_by_itself():
+def test_lost_host_is_a_host_failure_and_only_local_engines_are_restarted():
     findings = inspect(status(engine("h1"), engine("h2", alive=False)))
     assert ([*findings.failures], findings.unresponsive) == (["host:h2"], set())
     assert inspect(status(engine("h1", alive=False, n=2), engine("h2"))).unresponsive == {"engine-worker-2"}

@@ -37,11 +37,11 @@ def play(checks, elapsed=10.0):
         pytest.param("h" * 13 + "k" * 13, ["host:h2", API_KEY], id="a rejected key does not end the loss of a host"),
     ],
 )
-def test_an_outage_has_one_beginning_and_one_end(checks, expected):
+def test_outage_start_and_end_are_each_reported_once(checks, expected):
     assert play(checks) == expected
 
 
-def test_a_host_that_was_suspended_does_not_wake_up_to_an_outage():
+def test_host_suspension_does_not_trigger_an_outage():
     assert play("XX", elapsed=3600) == []
 
 

@@ -31,7 +31,7 @@ def busy(clock):
     return batcher
 
 
-def test_lone_events_do_not_wait(clock):
+def test_events_are_sent_immediately_under_low_load(clock):
     batcher = Batcher(lambda: clock[0])
     for _ in range(100):
         batcher.see(1, [event(state=0)])
@@ -40,7 +40,7 @@ def test_lone_events_do_not_wait(clock):
         clock[0] += 0.05
 
 
-def test_under_load_repeats_and_measures_wait_a_while(busy, clock):
+def test_unchanged_checks_and_perf_events_are_delayed_under_load(busy, clock):
     busy.see(3, [event(state=2), event("b", state=0), event(event_type="perf", perf_data="x=1")])
     assert (busy.is_all_due(), busy.take_urgent(), busy.seconds_left()) == (False, set(), MAX_DELAY)
     clock[0] += MAX_DELAY
@@ -48,12 +48,12 @@ def test_under_load_repeats_and_measures_wait_a_while(busy, clock):
 
 
 @pytest.mark.parametrize("urgent", [event(state=0), event("b", state=1), event(event_type="ack", author="ann")])
-def test_what_may_move_an_alarm_does_not_wait(busy, urgent):
+def test_event_that_may_change_an_alarm_is_sent_immediately(busy, urgent):
     busy.see(1, [urgent])
     assert (busy.seconds_left(), busy.take_urgent()) == (0, {urgent.entity_id})
 
 
-def test_a_storm_goes_in_batches_too(busy, clock):
+def test_burst_of_urgent_events_is_batched(busy, clock):
     busy.see(1, [event("b", state=2)])
     assert busy.take_urgent()
     busy.see(2, [event("c", state=2), event("d", state=2)])
@@ -62,7 +62,7 @@ def test_a_storm_goes_in_batches_too(busy, clock):
     assert (len(busy.take_urgent()), busy.is_all_due()) == (2, False)
 
 
-def test_an_urgent_event_takes_along_what_came_before_it_in_its_partition():
+def test_urgent_event_flushes_earlier_events_of_its_partition():
     publisher = FakePublisher()
     outbox = Outbox(publisher, registry(), 8, holds=True)
     first, other, urgent = event(state=0), event("b", state=1), event(state=2)

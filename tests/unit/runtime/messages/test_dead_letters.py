@@ -29,7 +29,7 @@ raw_messages = st.builds(
 
 class TestTotalLetters:
     @given(raw=raw_messages, reason=st.text(st.characters(codec=None)), at=st.text(max_size=9), now=st.floats())
-    def test_whatever_came_a_letter_can_be_made_of_it(self, raw, reason, at, now):
+    def test_any_message_can_be_stored_as_a_dead_letter(self, raw, reason, at, now):
         (operation,) = dead_letters.dead_letter_writes([("cleaner_events", RejectedMessage.of(raw, reason, at))], now)[
             "dead_letters"
         ]
@@ -42,7 +42,7 @@ class TestTotalLetters:
             assert bson.decode(bson.encode(least.document))["body"] == raw.body
 
     @given(raw=raw_messages, reason=st.text(), now=st.floats(NOW, NOW + 9))
-    def test_the_same_letter_again_is_counted(self, raw, reason, now):
+    def test_repeated_dead_letter_increments_its_count(self, raw, reason, now):
         dead = RejectedMessage.of(raw, reason, "state")
         (one,) = dead_letters.dead_letter_writes([("a", dead)], NOW)["dead_letters"]
         (two,) = dead_letters.dead_letter_writes([("a", dead), ("a", dead)], now)["dead_letters"]
@@ -61,7 +61,7 @@ class TestTotalLetters:
             (b'{"half": 1', b'{"half": 2', True),
         ],
     )
-    def test_numbers_do_not_make_another_source(self, one, other, equal):
+    def test_dead_letters_that_differ_only_in_numbers_are_merged(self, one, other, equal):
         ids = {
             as_stored(
                 dead_letters.dead_letter_writes(
@@ -72,7 +72,7 @@ class TestTotalLetters:
         }
         assert (len(ids) == 1) is equal
 
-    def test_another_reason_engine_or_field_is_another_letter(self):
+    def test_different_reason_engine_or_field_gives_a_separate_dead_letter(self):
         made = [
             ("a", RejectedMessage(b"x", "r", "f")),
             ("b", RejectedMessage(b"x", "r", "f")),
@@ -81,6 +81,6 @@ class TestTotalLetters:
         ]
         assert len(dead_letters.dead_letter_writes(made, NOW)["dead_letters"]) == 4
 
-    def test_what_we_failed_on_is_kept_each_by_itself(self):
+    def test_internal_failures_are_stored_as_separate_dead_letters(self):
         made = [("alarm", RejectedMessage(b'{"component": "a"}', "a bug", key=key)) for key in ("1", "2")]
         assert len(dead_letters.dead_letter_writes(made, NOW)["dead_letters"]) == 2

@@ -15,7 +15,7 @@ from canopsis.runtime.messages import pacing
     [(0.0, pacing.MIN_INTERVAL), (0.002, pacing.MIN_INTERVAL), (0.004, 0.014), (1.0, pacing.MAX_INTERVAL)],
     ids=["free host", "shared host", "crowded host", "no more than the longest"],
 )
-def test_who_waits_for_a_cpu_rests_longer(waited, seconds):
+def test_batch_interval_grows_with_cpu_wait_time(waited, seconds):
     assert pacing.batch_interval(waited) == pytest.approx(seconds)
 
 
@@ -33,7 +33,7 @@ def crowded_cpu():
 
 
 @pytest.mark.usefixtures("crowded_cpu")
-def test_the_wait_for_a_cpu_is_that_of_the_kernel():
+def test_measured_cpu_wait_time_increases():
     before, deadline = pacing.waited_for_cpu(), time.monotonic() + 30
     while pacing.waited_for_cpu() <= before:
         assert time.monotonic() < deadline

@@ -80,13 +80,13 @@ def leases(monkeypatch):
 
 
 class TestLease:
-    def test_alone_it_wants_every_partition(self, leases):
+    def test_single_instance_claims_every_partition(self, leases):
         lease = Lease(DB, WHO, 8, lambda: {"pid": 1})
         lease.announce()
         assert lease.wanted == frozenset(range(8))
         assert leases.said == [{"pid": 1}]
 
-    def test_together_they_share(self, leases):
+    def test_two_instances_split_the_partitions_evenly(self, leases):
         both = [Lease(DB, Instance("worker", "host1", number), 8, dict) for number in (1, 2)]
         for _ in range(2):
             for lease in both:
@@ -95,13 +95,13 @@ class TestLease:
         assert len(both[0].wanted) == len(both[1].wanted) == 4
         assert len(leases.said) == 4
 
-    def test_a_process_without_partitions_wants_none(self, leases):
+    def test_unpartitioned_process_claims_no_partitions(self, leases):
         lease = Lease(DB, WHO, 0, dict)
         lease.announce()
         assert lease.wanted == frozenset()
         assert leases.living == [WHO.id]
 
-    def test_the_thread_announces_and_the_end_withdraws(self, leases, monkeypatch):
+    def test_lease_is_announced_on_start_and_withdrawn_on_shutdown(self, leases, monkeypatch):
         monkeypatch.setattr(assignment, "ANNOUNCE_SECONDS", 3600.0)
         announced = threading.Event()
 
@@ -119,7 +119,7 @@ class TestLease:
         assert leases.said[-1] == ("withdraw", "worker", "host1", 1)
         assert leases.said.count(leases.said[-1]) == 1
 
-    def test_an_announcement_later_than_the_end_is_withdrawn(self, leases, monkeypatch):
+    def test_announcement_that_completes_after_shutdown_is_withdrawn(self, leases, monkeypatch):
         monkeypatch.setattr(assignment, "ANNOUNCE_SECONDS", 0.05)
         begun, answer = threading.Event(), threading.Event()
 
@@ -137,7 +137,7 @@ class TestLease:
         gone = ("withdraw", "worker", "host1", 1)
         assert leases.said == [gone, {"late": True}, gone]
 
-    def test_without_a_database_what_is_held_stays_held(self, leases):
+    def test_partitions_are_kept_while_the_database_is_unavailable(self, leases):
         lease = Lease(DB, WHO, 2, dict)
         lease.announce()
         leases.away = True
@@ -160,7 +160,7 @@ def _refuse(_messages: object):
 
 @pytest.mark.usefixtures("servers", "leases")
 class TestBeats:
-    def test_each_engine_tells_its_metrics_and_is_beaten(self, servers, leases):
+    def test_scheduler_publishes_metrics_and_runs_the_beat_of_each_engine(self, servers, leases):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
         publishing.depths = {"q1": 3, "q2": 4}
         beats(publishing, engine).turn(time.monotonic() + 100)
@@ -173,7 +173,7 @@ class TestBeats:
         assert set(leases.said) == {("alarm", WHO.id, 120.0)}
         assert servers.write.tries == 0, "a beat with nothing to do writes nothing"
 
-    def test_what_was_counted_of_a_source_is_told_once_and_again_when_it_changes(self):
+    def test_source_counts_are_published_only_when_they_change(self):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
         made, now = beats(publishing, engine), time.monotonic() + 100
         made._counters.sources.add({("nagios/n1", "late"): 2, ("nagios/n1", "repeated"): 1})
@@ -196,7 +196,7 @@ class TestBeats:
         made.turn(now + 120)
         assert told() == [("source nagios/n1", {"cps_late": 3.0, "cps_repeated": 1.0})]
 
-    def test_what_rules_did_is_written_and_kept_while_it_cannot_be(self, monkeypatch):
+    def test_rule_counts_are_retained_until_they_can_be_written(self, monkeypatch):
         made, now, written = beats(FakePublishing(), FakeEngine("alarm")), time.monotonic(), []
 
         def count(_db: object, counts: Any):
@@ -213,7 +213,7 @@ class TestBeats:
             made.turn(now + later)
         assert written == ["refused", {("event-filter", "a"): 5}, {}]
 
-    def test_counts_of_a_source_are_told_again_when_the_broker_did_not_take_them(self):
+    def test_source_counts_are_resent_after_a_failed_publish(self):
         made, now = beats(FakePublishing(), FakeEngine("alarm")), time.monotonic() + 100
         made._counters.sources.add({("nagios/n1", "late"): 2})
         away = FakePublishing()
@@ -225,7 +225,7 @@ class TestBeats:
         made.turn(now + 60)
         assert [decode(message.body)[0]["resource"] for message in publishing.published][-1:] == ["source nagios/n1"]
 
-    def test_nothing_before_it_is_due(self):
+    def test_beat_does_not_run_before_it_is_due(self):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
         made = beats(publishing, engine)
         now = time.monotonic() + 100
@@ -235,7 +235,7 @@ class TestBeats:
         made.turn(now + 60)
         assert engine.beaten == 2
 
-    def test_one_instance_at_a_time_is_beaten_but_each_tells_its_metrics(self, servers, leases):
+    def test_instance_without_the_lease_publishes_metrics_but_skips_the_beat(self, servers, leases):
         leases.free = False
         publishing, engine = FakePublishing(), FakeEngine("alarm")
         beats(publishing, engine).turn(time.monotonic() + 100)
@@ -271,12 +271,12 @@ class TestBeats:
         assert publishing.published == [sent]
         assert servers.write.applied.count(WRITES) == 1
 
-    def test_a_beat_with_more_to_do_is_asked_again_at_once(self):
+    def test_beat_with_remaining_work_runs_again_immediately(self):
         engine = FakeEngine("alarm", beats=[Effects(more=True), Effects(more=True), Effects()])
         beats(FakePublishing(), engine).turn(time.monotonic() + 100)
         assert engine.beaten == 3
 
-    def test_a_bug_in_a_beat_does_not_end_the_others(self, caplog):
+    def test_exception_in_a_beat_does_not_stop_the_scheduler(self, caplog):
         second = threading.Event()
 
         class Broken(FakeEngine):
@@ -292,7 +292,7 @@ class TestBeats:
         made.end()
         assert "the beat of alarm failed" in caplog.text
 
-    def test_a_beat_that_fails_stops_no_other_and_is_told_until_it_works(self, caplog):
+    def test_failing_beat_is_reported_until_it_recovers_without_blocking_others(self, caplog):
         class Broken(FakeEngine):
             def beat(self, now: float, ctx: Context) -> Effects:
                 super().beat(now, ctx)
@@ -311,7 +311,7 @@ class TestBeats:
         told = [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
         assert told == ["the beat of alarm fails: the document is too large", "the beat of alarm works again"]
 
-    def test_what_the_broker_did_not_take_is_sent_again_before_the_next_beat(self):
+    def test_failed_publish_is_retried_before_the_next_beat(self):
         sent = Publication("canopsis.events", "k", b"{}")
         engine = FakeEngine("alarm", beats=[Effects(write=dict(WRITES), publish=[sent])])
         made, now = beats(FakePublishing(), engine), time.monotonic() + 100
@@ -339,14 +339,14 @@ class TestBeats:
         written = sum(1 for each in servers.write.applied if each)
         assert (written, publishing.published.count(sent)) == done
 
-    def test_an_engine_without_a_beat_tells_its_metrics_and_takes_no_lease(self, leases):
+    def test_engine_without_a_beat_publishes_metrics_and_takes_no_lease(self, leases):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
         made = beats(publishing, engine)
         made._beatings[0].beats = False
         made.turn(time.monotonic() + 100)
         assert (len(publishing.published), engine.beaten, leases.said) == (1, 0, [])
 
-    def test_a_lease_taken_later_than_the_end_is_given_back(self, leases, monkeypatch):
+    def test_lease_acquired_after_shutdown_is_released(self, leases, monkeypatch):
         made = beats(FakePublishing(), FakeEngine("alarm"))
         begun, answer = threading.Event(), threading.Event()
 
@@ -366,7 +366,7 @@ class TestBeats:
         gone = ("release", "alarm", WHO.id)
         assert leases.said == [gone, "taken", gone]
 
-    def test_the_end_gives_leases_back_and_closes(self, leases):
+    def test_shutdown_releases_leases_and_closes_the_publisher(self, leases):
         publishing = FakePublishing()
         beats(publishing, FakeEngine("alarm")).end()
         assert leases.said == [("release", "alarm", WHO.id)]
@@ -376,7 +376,7 @@ class TestBeats:
 
 
 @pytest.mark.usefixtures("servers", "leases")
-def test_a_beat_that_does_not_return_is_reported_as_stuck_with_those_behind_it(monkeypatch):
+def test_hung_beat_and_the_beats_queued_after_it_are_reported_as_stuck(monkeypatch):
     hanging, clock, seen = FakeEngine("hanging"), [0.0], []
     scheduler = beats(FakePublishing(), hanging, FakeEngine("next"), interval=1.0)
 

@@ -22,7 +22,7 @@ def test_an_encoded_subject_and_html_become_text():
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "cp1252"])
-def test_undeclared_bytes_are_read_as_people_meant_them(encoding):
+def test_undeclared_charset_is_detected(encoding):
     found = parse("Subject: Défaut\r\n\r\nPanne électrique".encode(encoding))
     assert (found["subject"], found["body"]) == ("Défaut", "Panne électrique")
 
@@ -76,7 +76,7 @@ def test_text_is_read_in_the_character_set_that_the_sender_used(label, encoding,
         ('<head><meta charset="koi8-r"></head>Диск', "Диск"),
     ],
 )
-def test_html_keeps_its_words_apart(html, text):
+def test_html_to_text_separates_adjacent_elements(html, text):
     assert parse(b"Content-Type: text/html\r\n\r\n" + html.encode("koi8-r"))["body"] == text
 
 

@@ -61,7 +61,7 @@ def test_key_of_an_engine_is_cached_only_after_an_authentic_trap():
 
 
 @pytest.mark.parametrize("agent", [(127, 0, 1, 1), (169, 254, 0, 1), (255, 255, 255, 255)])
-def test_agent_address_that_devices_share_leaves_the_host_to_the_sender(agent):
+def test_non_unique_agent_address_is_not_used_as_the_host(agent):
     assert decoded(v1_trap(2, bytes(agent)))["host"] == ""
 
 
@@ -76,7 +76,7 @@ def test_agent_address_that_devices_share_leaves_the_host_to_the_sender(agent):
         ([{"$ne": "1.3.9.0.7"}], "1.3.9.0.7", ""),
     ],
 )
-def test_mapper_for_an_oid_also_takes_its_other_form(patterns, oid, expected):
+def test_mapper_matches_the_alternate_form_of_a_trap_oid(patterns, oid, expected):
     documents = [{"id": f"m{n}", "pattern": {"oid": x}, "fields": {"state": 2}} for n, x in enumerate(patterns)]
     trap = with_names({"kind": "snmp", "id": "1", "received": NOW, "oid": oid}, NAMES)
     assert map_message(trap, build_rule_set(KIND, documents, {}), "gw1", NOW).mapper == expected

@@ -50,11 +50,11 @@ def parsed(line, received="2026-06-10T12:00+02:00"):
         (b"<999>caf\xe9", ("", "", "", "", "<999>café")),
     ],
 )
-def test_host_app_pid_time_and_text(line, expected):
+def test_header_is_parsed_into_host_app_pid_time_and_message(line, expected):
     assert tuple(parsed(line)[name] for name in ("host", "app", "pid", "time", "message")) == expected
 
 
-def test_a_line_without_a_priority_is_a_notice_of_a_user():
+def test_missing_priority_defaults_to_user_notice():
     assert [parsed("hello")[name] for name in ("facility", "severity", "level", "raw")] == [
         "user",
         "notice",
@@ -79,7 +79,7 @@ def test_line_that_was_cut_inside_a_character_keeps_its_other_accents():
     assert parsed("<11>Tâche échouée à".encode()[:-1])["message"].startswith("Tâche échouée ")
 
 
-def test_structured_data():
+def test_structured_data_is_parsed():
     found = parsed(r'<165>1 - h a - - [one@1 x="a \"b\" \]" y=""][two] [text]')
     assert (found["data"], found["message"]) == ({"one@1": {"x": 'a "b" ]', "y": ""}, "two": {}}, "[text]")
 
@@ -91,7 +91,7 @@ def test_structured_data():
         ("Jan  1 00:00:02", "2026-12-31T23:59:59+01:00", "2027"),
     ],
 )
-def test_the_year_around_new_year(written, received, year):
+def test_missing_year_is_inferred_across_new_year(written, received, year):
     assert parsed(f"<13>{written} h a: b", received)["time"][:4] == year
 
 

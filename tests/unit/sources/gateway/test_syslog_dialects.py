@@ -70,7 +70,7 @@ def test_cisco_message_id_is_the_app_after_every_header(header, host, time, tag)
         ("Jun  9 22:14:15 UTC web1 su: a", "web1", "su", "a"),
     ],
 )
-def test_host_and_app_of_other_devices(line, host, app, message):
+def test_host_and_app_are_parsed_from_other_vendor_formats(line, host, app, message):
     assert [parsed(f"<134>{line}")[name] for name in ("host", "app", "message")] == [host, app, message]
 
 
@@ -88,7 +88,7 @@ def test_host_and_app_of_other_devices(line, host, app, message):
         ("router", "last message repeated 3 times"),
     ],
 )
-def test_first_word_of_a_sentence_is_no_host(host, text):
+def test_first_word_of_a_sentence_is_not_mistaken_for_a_host(host, text):
     found = parsed(f"<11>Jun  9 22:14:15 {host} {text}")
     assert (found["host"], found["message"]) == (host, text)
 
