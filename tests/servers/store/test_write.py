@@ -79,7 +79,7 @@ def test_a_writer_that_lost_a_fence_writes_nothing(store, claim):
     assert list(store.alarms.find()) == [alarm(1)]
 
 
-def test_taking_a_fence_aborts_the_previous_holders_open_transaction(store, claim):
+def test_a_fence_taken_during_a_transaction_blocks_only_later_writes(store, claim):
     """It is frozen after its fence was found to be its own, and before it writes."""
     apply(store, inserts(alarm(1)))
     taking: list[threading.Thread] = []
