@@ -97,7 +97,7 @@ def test_the_unhandled_alarms_of_my_team_become_a_view_with_their_groups(admin, 
     expect(page.get_by_role("button", name=f"Delete {day}", include_hidden=True)).to_have_count(0)
 
 
-def test_an_info_is_a_column_an_order_a_count_and_a_search(admin, day):
+def test_an_info_field_can_be_shown_sorted_counted_and_searched(admin, day):
     page = admin.page
     admin.open(f"tag={day}&infos.site=*&columns=component")
     page.get_by_text("Display", exact=True).click()
@@ -116,7 +116,7 @@ def test_an_info_is_a_column_an_order_a_count_and_a_search(admin, day):
     expect(page.get_by_role("listbox").get_by_role("option")).to_have_text(["lyon"])
 
 
-def test_groups_count_close_and_leave_their_rows_in_place(admin, site, day):
+def test_groups_show_counts_and_collapse_without_reordering_rows(admin, site, day):
     page = admin.page
     admin.open(f"tag={day}&by=team&columns=state,component,output,marks,owner,infos.site")
     admin.await_live()
@@ -139,7 +139,7 @@ def test_groups_count_close_and_leave_their_rows_in_place(admin, site, day):
     expect(page.locator(".row")).to_have_count(0)
 
 
-def test_what_does_not_count_leaves_the_counters_the_handover_and_the_board(admin, day):
+def test_muted_alarms_are_left_out_of_the_counters_the_handover_and_the_wall_board(admin, day):
     page = admin.page
     admin.open(f"tag={day}")
     expect(page.locator(".summary b")).to_have_text(["5", "0", "0", "1"])
@@ -157,7 +157,7 @@ def test_what_does_not_count_leaves_the_counters_the_handover_and_the_board(admi
     expect(page.locator(".row b")).to_have_text([f"{day}-3"])
 
 
-def test_marks_say_why_and_lead_to_the_window(admin, day):
+def test_row_badges_explain_why_an_alarm_is_muted_and_link_to_its_window(admin, day):
     page = admin.page
     admin.open(f"tag={day}&sort=component")
     marks = ["✓ bob", "maintenance", "pending", "flapping", "no events"]
@@ -187,7 +187,7 @@ window.Notification = class { static permission = "granted"; static async reques
 
 
 @pytest.mark.parametrize("asked", ["&fold=false", "&unhandled=true"])
-def test_a_notice_comes_when_an_alarm_begins_to_count(browser, site, session, name, asked):
+def test_a_desktop_notification_appears_when_an_alarm_starts_to_need_attention(browser, site, session, name, asked):
     site.send(sent(name, 3))
     eventually(lambda: site.alarms(f"&window={name}") == 1)
     with visiting(browser, site, storage_state=session) as visitor:

@@ -22,7 +22,7 @@ def name(site):
     eventually(lambda: site.alarms(f"&search={found}&state=1,2,3") == 0)
 
 
-def test_i_take_an_alarm_find_it_among_mine_and_give_it_up(admin, name):
+def test_an_operator_assigns_an_alarm_to_themselves_finds_it_and_unassigns_it(admin, name):
     page = admin.page
     admin.open(f"tag={name}&by=assignee&columns=component,marks,assignee")
     admin.await_live()
@@ -74,7 +74,7 @@ def make_ticket(admin, host: str, desk: str, **result: str):
     admin.site.db[notifications.COLLECTION].insert_one(row | {"wake_at": None} | result)
 
 
-def test_i_make_a_ticket_and_get_its_link_or_the_reason_why_not(admin, site, name, desk):
+def test_creating_a_ticket_shows_its_link_or_the_reason_it_failed(admin, site, name, desk):
     admin.open(f"tag={name}")
     admin.await_live()
     make_ticket(admin, f"{name}-0", desk, state="failed", reason="401 Unauthorized")

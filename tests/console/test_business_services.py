@@ -59,7 +59,7 @@ def stored(site, service_id):
     return site.db.rules.find_one({"kind": "business-service", "id": service_id})["rule"]
 
 
-def test_a_new_user_makes_a_shop_of_two_of_three_web_servers_and_a_database(visitor, site):
+def test_a_new_user_defines_a_business_service_from_a_web_server_quorum_and_a_database(visitor, site):
     dialog = visitor.page.get_by_role("dialog")
     visitor.open("screen=business-services")
     press(visitor, "New")

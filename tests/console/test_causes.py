@@ -69,7 +69,7 @@ def button(visitor: Visitor, text: str):
     return visitor.page.get_by_role("button", name=text, exact=True)
 
 
-def test_rows_that_were_shown_fold_behind_a_late_cause_which_comes_first(admin, site, name):
+def test_visible_alarms_are_grouped_under_a_late_root_cause_that_sorts_first(admin, site, name):
     rows = admin.page.locator(".row")
     site.send(*followers(name))
     await_lines(site, name, 2, 2, 2, 2)
@@ -99,7 +99,7 @@ def test_rows_that_were_shown_fold_behind_a_late_cause_which_comes_first(admin, 
     expect(admin.row(f"behind {name}-sw")).to_have_count(BEHIND)
 
 
-def test_65_an_action_on_the_line_is_for_all_and_undo_takes_back_only_that(admin, site, storm):
+def test_an_action_on_a_cause_applies_to_its_group_and_undo_reverts_only_that_action(admin, site, storm):
     site.send(check(f"{storm}-h0", 2, event_type="ack", author="bob"))
     eventually(lambda: site.alarms(f"&search={storm}&acked=true") == 1)
     admin.open(f"search={storm}")
@@ -111,7 +111,7 @@ def test_65_an_action_on_the_line_is_for_all_and_undo_takes_back_only_that(admin
     assert [each["ack"]["author"] for each in alarms_of(site, f"search={storm}&acked=true")] == ["bob"]
 
 
-def test_followers_stand_under_the_heading_of_their_cause_and_a_view_keeps_the_switch(admin, site, storm):
+def test_expanded_alarms_appear_under_their_cause_and_a_saved_view_keeps_the_setting(admin, site, storm):
     admin.open(f"search={storm}&by=resource")
     expect(admin.page.locator(".heading")).to_have_count(1)
     admin.page.get_by_text("Display", exact=True).click()
@@ -127,7 +127,7 @@ def test_followers_stand_under_the_heading_of_their_cause_and_a_view_keeps_the_s
     assert view["query"] == {"search": storm, "fold": "false"}
 
 
-def test_followers_have_rows_once_their_cause_has_left_the_list(admin, site, storm):
+def test_grouped_alarms_get_their_own_rows_once_their_cause_leaves_the_list(admin, site, storm):
     admin.open(f"search={storm}&acked=false")
     admin.await_live()
     expect(admin.page.locator(".row")).to_have_count(1)
@@ -135,7 +135,7 @@ def test_followers_have_rows_once_their_cause_has_left_the_list(admin, site, sto
     expect(admin.page.locator(".row:not(.gone)")).to_have_count(BEHIND)
 
 
-def test_a_line_shows_the_worst_state_behind_it_in_french_on_a_phone(browser, site, session, name):
+def test_a_cause_row_shows_the_worst_state_of_its_group_in_french_on_a_phone(browser, site, session, name):
     site.send(host(f"{name}-sw", 3), check(f"{name}-sw", 2))
     await_lines(site, name, 1)
     with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:
@@ -147,7 +147,7 @@ def test_a_line_shows_the_worst_state_behind_it_in_french_on_a_phone(browser, si
         visitor.take_picture("cause-on-a-phone")
 
 
-def test_a_storm_rings_once(browser, site, session, name):
+def test_an_alarm_storm_triggers_one_desktop_notification(browser, site, session, name):
     with visiting(browser, site, storage_state=session) as visitor:
         page = visitor.page
         page.add_init_script(NOTICES)
@@ -192,7 +192,7 @@ def test_an_operator_groups_alarms_names_another_cause_and_takes_one_out(admin, 
     expect(button(admin, "2 causes, 3 alarms")).to_be_visible()
 
 
-def test_the_form_of_a_grouping_rule_asks_for_what_its_way_needs(admin, site, name):
+def test_the_grouping_rule_form_shows_the_fields_of_the_chosen_method(admin, site, name):
     admin.open("screen=grouping-rules")
     admin.page.get_by_role("button", name="New").click()
     dialog = admin.page.get_by_role("dialog")
@@ -232,7 +232,7 @@ def network(state: int, switches: int, hosts: int) -> list[dict[str, Any]]:
 
 
 @pytest.mark.long
-def test_a_dead_switch_is_the_first_line_of_a_whole_site(browser, tmp_path, server_pool):
+def test_a_dead_switch_is_the_first_row_in_the_alarm_list_of_a_full_site(browser, tmp_path, server_pool):
     with running(tmp_path, server_pool) as site, visiting(browser, site) as visitor:
         site.send(*network(0, 6, 300), check("mail1", 1))
         eventually(
@@ -261,7 +261,7 @@ def test_a_dead_switch_is_the_first_line_of_a_whole_site(browser, tmp_path, serv
         assert [each["component"] for each in alarms_of(site, "fold=true&unhandled=true&search=host")] == ["host0"]
 
 
-def test_a_follower_that_was_acknowledged_with_its_line_can_be_acknowledged_until_ok(admin, site, storm):
+def test_an_alarm_acknowledged_with_its_group_can_be_acknowledged_until_ok(admin, site, storm):
     [cause] = alarms_of(site, f"search={storm}-sw")
     follower = alarms_of(site, f"cause={cause['_id']}")[0]
     admin.open(f"search={storm}&item={cause['_id']}")
@@ -305,7 +305,7 @@ def late_followers(site, name):
     return name
 
 
-def test_followers_of_an_acknowledged_cause_are_one_unhandled_line(admin, site, late_followers):
+def test_new_alarms_under_an_acknowledged_cause_show_as_one_unhandled_row(admin, site, late_followers):
     rows, name = admin.page.locator(".row"), late_followers
     admin.open(f"search={name}")
     expect(rows).to_have_text([re.compile("12 alarms.*12 new")])
@@ -357,7 +357,7 @@ def test_details_show_the_output_first_and_a_snooze_says_how_many_alarms_it_cove
     expect(admin.page.get_by_role("dialog")).to_have_accessible_name("Snooze: 13 alarms")
 
 
-def test_an_acknowledged_storm_has_its_mark_on_a_phone(browser, site, session, late_followers):
+def test_an_acknowledged_group_shows_its_badge_on_a_phone(browser, site, session, late_followers):
     with visiting(browser, site, storage_state=session, **PHONE) as visitor:
         visitor.open(f"search={late_followers}")
         expect(visitor.page.locator(".row .tag", has_text="✓ bob")).to_be_in_viewport(ratio=0.9)

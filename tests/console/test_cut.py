@@ -17,7 +17,7 @@ def site(tmp_path_factory, server_pool):
 
 
 @pytest.mark.parametrize("away", ["stream", "database"])
-def test_the_badge_tells_the_truth_and_the_list_is_whole_again(browser, site, away):
+def test_the_badge_shows_a_lost_connection_and_the_list_catches_up_without_a_reload(browser, site, away):
     name = f"cut{uuid.uuid4().hex[:8]}"
     with visiting(browser, site, strict=False) as visitor:
         visitor.log_in(query="screen=alarms")

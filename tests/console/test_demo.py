@@ -136,7 +136,7 @@ def test_the_timeline_of_the_storm_is_the_same_in_the_console_and_from_the_comma
     assert saved == printed
 
 
-def test_a_rule_is_a_sentence_and_a_ladder(visitor):
+def test_a_notification_rule_is_shown_as_a_sentence_with_its_escalation_steps(visitor):
     page = visitor.page
     visitor.open("screen=notification-rules&item=demo-critical")
     expect(page.get_by_role("row", name="demo-warnings")).to_contain_text(

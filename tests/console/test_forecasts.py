@@ -40,7 +40,7 @@ def test_the_status_screen_says_what_runs_out_first(admin):
 
 
 @pytest.mark.usefixtures("filling")
-def test_in_french(browser, site, session):
+def test_forecasts_are_shown_in_french(browser, site, session):
     with visiting(browser, site, storage_state=session, locale="fr-FR") as visitor:
         visitor.open("screen=status")
         table = visitor.page.get_by_role("table", name="Prévisions")

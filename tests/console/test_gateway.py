@@ -112,7 +112,7 @@ ANY_MAIL = {
 
 
 @pytest.mark.parametrize(("kills", "outage"), [(4, 0), pytest.param(20, 300, marks=pytest.mark.long)])
-def test_nothing_that_was_confirmed_is_lost_or_doubled(site, tmp_path, kills, outage):
+def test_killing_the_gateway_loses_and_duplicates_no_confirmed_message(site, tmp_path, kills, outage):
     """The gateway is killed while mails and informs arrive: first without a site, then while it forwards."""
     site.web.post("/api/v1/mappers", ANY_MAIL, "admin")
     name, began = f"killed{kills}", time.monotonic()

@@ -8,7 +8,7 @@ from tests.console.console_site import check
 from tests.support.servers import eventually
 
 
-def test_a_dead_letter_is_mended_and_replayed(admin, site):
+def test_a_dead_letter_can_be_edited_and_replayed(admin, site):
     broken = {"connector": "script", "connector_name": "lab", "event_type": "check", "component": "mended1", "state": 2}
     site.send_raw(json.dumps(broken).replace("2}", "twice}").encode())
     eventually(lambda: site.web.get("/api/v1/dead-letters").json["total"])
@@ -23,7 +23,7 @@ def test_a_dead_letter_is_mended_and_replayed(admin, site):
     eventually(lambda: site.alarms("&component=mended1") == 1)
 
 
-def test_a_host_shows_what_there_is_about_it(admin, site):
+def test_a_host_page_links_to_its_related_data(admin, site):
     site.send(check("host-of-its-own", 2, output="it smokes"))
     eventually(lambda: site.alarms("&component=host-of-its-own") == 1)
     lists = ("events", "entities")
@@ -43,7 +43,7 @@ def test_the_status_shows_how_fast_engines_work(admin, site):
     expect(admin.page.locator("figure", has_text="host9/Engine_worker: cps_evt_per_sec")).to_contain_text("120 evt/s")
 
 
-def test_events_begin_without_those_of_the_engines(admin, site):
+def test_the_event_list_hides_engine_events_by_default(admin, site):
     eventually(lambda: site.web.get("/api/v1/events?connector=Engine").json["data"])
     admin.open("search=host01")
     admin.page.get_by_role("link", name="Events", exact=True).click()

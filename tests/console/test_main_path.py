@@ -62,7 +62,7 @@ def await_shop(site, state):
     return site.web.get(SHOP).json["data"][0]["since"]
 
 
-def test_a_dead_switch_is_one_line_one_page_and_one_outage(browser, site, mails):
+def test_a_dead_switch_gives_one_alarm_row_one_page_and_one_outage(browser, site, mails):
     # The period spans midnight, so the outage is within it at any time of day.
     today = datetime.now(UTC).date()
     period = f"{today - timedelta(days=1)}/{today + timedelta(days=1)}"

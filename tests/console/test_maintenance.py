@@ -128,7 +128,7 @@ def test_chosen_alarms_get_a_window_that_is_commented_and_ended(admin, site):
     assert stored(site) == []
 
 
-def test_a_calendar_file_is_tried_imported_and_exported(admin, site):
+def test_a_calendar_file_is_previewed_imported_and_exported(admin, site):
     event = "UID:carrier-7\nSUMMARY:Carrier works\nDTSTART:20410305T010000\nDTEND:20410305T030000"
     content = f"BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\n{event}\nEND:VEVENT\nEND:VCALENDAR\n"
     page, dialog = admin.page, admin.page.get_by_role("dialog")
@@ -190,7 +190,7 @@ def test_the_calendar_works_on_a_phone_in_french(browser, site, session):
         assert page.get_by_role("dialog").evaluate("box => box.scrollWidth <= box.clientWidth")
 
 
-def test_a_condition_may_name_an_info_as_its_column_does_and_the_preview_has_the_zone_of_the_window(admin, site):
+def test_a_window_condition_accepts_an_info_column_name_and_the_preview_uses_its_time_zone(admin, site):
     assert site.web.post("/api/v1/entities", {"component": "in-brest", "infos": {"port": "brest"}}).status == 201
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open(MARCH)

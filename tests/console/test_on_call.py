@@ -58,7 +58,7 @@ def test_a_contact_and_a_rota_are_made_and_changed(admin, site):
     expect(page.get_by_role("link", name="duty-ops")).to_have_count(0)
 
 
-def test_an_operator_fills_a_gap(browser, site):
+def test_an_operator_fills_a_gap_in_the_rota(browser, site):
     site.web.post(f"{API}/rotas", ROTA, "admin")
     with visiting(browser, site) as operator:
         page, dialog = operator.page, operator.page.get_by_role("dialog")
@@ -78,7 +78,7 @@ def test_an_operator_fills_a_gap(browser, site):
         expect(day(page, "2041-03-26")).to_have_text("all day Nobody")
 
 
-def test_a_calendar_is_tried_imported_and_exported_in_french(browser, site, session):
+def test_a_calendar_is_previewed_imported_and_exported_in_french(browser, site, session):
     site.web.post(f"{API}/rotas", {"id": "duty-ops"}, "admin")
     event = "UID:1\nSUMMARY:Bobo\nDTSTART:20200101T000000Z\nDTEND:21000101T000000Z"
     content = f"BEGIN:VCALENDAR\nBEGIN:VEVENT\n{event}\nEND:VEVENT\nEND:VCALENDAR\n"
@@ -101,7 +101,7 @@ def test_a_calendar_is_tried_imported_and_exported_in_french(browser, site, sess
         assert "SUMMARY:On call - Bo - duty-ops" in export.value.path().read_text()
 
 
-def test_a_user_joins_a_team_without_being_typed_again(admin, site):
+def test_an_existing_user_joins_a_team_without_reentering_contact_details(admin, site):
     user = {"id": "duty-cy", "full_name": "Cy Young", "mail": "cy@example.org"}
     assert site.web.post(f"{API}/users", user, "admin").status == 201
     page, dialog = admin.page, admin.page.get_by_role("dialog")

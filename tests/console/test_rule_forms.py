@@ -66,7 +66,7 @@ UNTOUCHED = """async ([path, id]) => {
 """What a form would send of a stored rule that nobody has changed."""
 
 
-def test_nothing_of_a_rule_is_lost_in_its_form(admin, site):
+def test_saving_a_rule_through_its_form_preserves_every_field(admin, site):
     admin.open("screen=event-filters")
     expect(admin.page.get_by_role("button", name="New")).to_be_visible()
     for rule in RULES:
@@ -83,7 +83,7 @@ def test_nothing_of_a_rule_is_lost_in_its_form(admin, site):
         site.web.call("DELETE", path)
 
 
-def test_wildcards_and_words_are_rows_of_the_form(admin, site):
+def test_wildcard_and_word_conditions_appear_as_form_rows(admin, site):
     assert site.web.call("PUT", f"{FILTERS}/wild", body={"type": "drop", "pattern": PATTERNS[0]}).status == 201
     admin.open("screen=event-filters")
     admin.page.get_by_role("button", name="wild").click()
@@ -209,7 +209,7 @@ def test_a_heartbeat_can_follow_a_cron_schedule_in_a_zone(admin, site):
 
 
 @pytest.mark.parametrize("language", [pytest.param("en", marks=pytest.mark.long), "fr"])
-def test_a_notification_rule_tells_what_is_wrong_with_it(browser, site, session, language):
+def test_the_notification_rule_form_shows_validation_errors(browser, site, session, language):
     words = {"en": ("New", "Save"), "fr": ("Nouveau", "Enregistrer")}[language]
     with visiting(browser, site, storage_state=session, locale=language, **PHONE) as visitor:
         page = visitor.page

@@ -22,7 +22,7 @@ def site(tmp_path_factory, server_pool):
         yield found
 
 
-def test_nobody_notified_is_green_only_after_a_check_that_lists_nothing(browser, site, canopsis):
+def test_the_nobody_notified_indicator_is_green_only_after_a_clean_safety_check(browser, site, canopsis):
     with visiting(browser, site) as visitor:
         page = visitor.page
         tile = page.locator(".tile", has_text="Nobody notified")

@@ -14,7 +14,7 @@ def visitor(browser, site, session):
 
 
 @pytest.mark.parametrize("name", SCREENS)
-def test_a_screen_can_be_used_by_everybody(visitor, name, request):
+def test_every_screen_passes_the_accessibility_check(visitor, name, request):
     """In the short run each screen is seen in the first theme and one other, in turn."""
     first, *others = THEMES
     themes = THEMES if request.config.option.all else (first, others[SCREENS.index(name) % len(others)])
@@ -24,7 +24,7 @@ def test_a_screen_can_be_used_by_everybody(visitor, name, request):
     assert visitor.barriers(themes) == []
 
 
-def test_the_details_of_an_alarm_can_be_used_by_everybody(visitor):
+def test_alarm_details_pass_the_accessibility_check(visitor):
     visitor.open("search=connections")
     visitor.row("connections").click()
     expect(visitor.page.locator(".steps li").first).to_be_visible()
@@ -34,7 +34,7 @@ def test_the_details_of_an_alarm_can_be_used_by_everybody(visitor):
     assert visitor.barriers() == []
 
 
-def test_the_login_can_be_used_by_everybody(browser, site):
+def test_the_login_page_passes_the_accessibility_check(browser, site):
     with visiting(browser, site) as found:
         found.open()
         expect(found.page.get_by_label("Password")).to_be_visible()

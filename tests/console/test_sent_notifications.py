@@ -59,7 +59,7 @@ def test_a_digest_and_its_messages_lead_to_each_other(browser, site, session, ro
         visitor.take_picture(f"digest-{language}")
 
 
-def test_a_scope_reaches_its_own_messages_and_no_digest(browser, site, room):
+def test_a_scoped_user_sees_their_own_messages_but_no_digest(browser, site, room):
     role = {"id": room, "rights": ["alarms:read", "notifications:read"], "perimeter": [f"{room}-a"]}
     assert site.web.post("/api/v1/roles", role, "admin").status == 201
     users.save(site.db, User(name=room, roles=[room], password=hash_password(PASSWORD)))

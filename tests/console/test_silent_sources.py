@@ -17,7 +17,7 @@ def dead_poller(site):
 
 
 @pytest.mark.usefixtures("dead_poller")
-def test_the_badge_warns_and_leads_to_the_status(admin):
+def test_the_badge_warns_of_a_silent_source_and_links_to_the_status_page(admin):
     admin.open()
     admin.await_live()
     warning = admin.page.get_by_role("link", name="silent source")

@@ -44,7 +44,7 @@ def test_a_browser_without_shared_workers_is_live_too(admin, site):
     expect(admin.row(name)).to_be_visible()
 
 
-def test_an_answer_that_stops_half_way_is_given_up(admin):
+def test_a_stalled_response_times_out(admin):
     class Stalling(BaseHTTPRequestHandler):
         def do_GET(self):
             self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 99\r\n\r\n{")

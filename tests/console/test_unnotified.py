@@ -26,7 +26,7 @@ def banner(visitor):
     return visitor.page.get_by_role("link", name="Nobody was notified of 1 alarm.")
 
 
-def test_the_mark_and_the_banner_come_and_go_live(admin, set_mark):
+def test_the_unnotified_badge_and_banner_update_live(admin, set_mark):
     admin.open("search=host0")
     admin.await_live()
     set_mark("gap")
@@ -59,7 +59,7 @@ def test_the_wall_board_shows_the_banner(admin, set_mark):
     expect(banner(admin)).to_be_visible()
 
 
-def test_the_mark_fits_on_a_phone_in_french(browser, site, session, set_mark):
+def test_the_unnotified_badge_fits_on_a_phone_in_french(browser, site, session, set_mark):
     set_mark("unknown")
     with visiting(browser, site, storage_state=session, locale="fr-FR", **PHONE) as visitor:
         visitor.open("search=host0&sort=component")

@@ -26,7 +26,7 @@ def add_newcomer(site: ConsoleSite) -> str:
     return name
 
 
-def test_a_first_visit_shows_how_to_send_an_event_and_lights_up(browser, site):
+def test_a_first_visit_shows_how_to_send_an_event_and_updates_when_it_arrives(browser, site):
     name = add_newcomer(site)
     site.send(check(f"{name}-tried", 2, connector="canopsis", connector_name="smoke"))
     eventually(lambda: site.alarms(f"&search={name}") == 1)
@@ -39,7 +39,7 @@ def test_a_first_visit_shows_how_to_send_an_event_and_lights_up(browser, site):
         expect(visitor.row(f"{name}-web1")).to_be_visible()
 
 
-def test_the_console_works_below_a_path_of_another_site(browser, site):
+def test_the_console_works_under_a_reverse_proxy_path_prefix(browser, site):
     with proxied(HOST, site.web.port, site.stream.port) as url, visiting(browser, site) as visitor:
         visitor.page.goto(url)
         visitor.page.get_by_label("Name").fill("some-admin")
@@ -73,7 +73,7 @@ def test_alarms_are_handled_on_a_phone(browser, site, session):
         assert width <= PHONE["viewport"]["width"]
 
 
-def test_a_french_reader_is_spoken_to_in_french(browser, site, session):
+def test_a_french_browser_gets_the_console_in_french(browser, site, session):
     with visiting(browser, site, storage_state=session, locale="fr-FR") as visitor:
         visitor.open("search=host01")
         expect(visitor.page.get_by_role("link", name="Alarmes").first).to_be_visible()
@@ -81,7 +81,7 @@ def test_a_french_reader_is_spoken_to_in_french(browser, site, session):
         expect(visitor.row("host01")).to_contain_text("il y a")
 
 
-def test_a_wall_board_shows_the_alarms_and_nothing_to_press(admin, site):
+def test_the_wall_board_shows_alarms_without_controls(admin, site):
     admin.page.goto(site.url.replace("/console", "/?board=1"))
     expect(admin.page.locator(".row").first).to_be_visible()
     expect(admin.page.get_by_role("navigation")).to_have_count(0)
@@ -92,7 +92,7 @@ def test_a_wall_board_shows_the_alarms_and_nothing_to_press(admin, site):
     site.send(check(name, 0))
 
 
-def test_a_view_is_saved_and_shown_again_and_travels_as_a_file(admin, tmp_path):
+def test_a_view_can_be_saved_reopened_exported_and_imported(admin, tmp_path):
     admin.open("state=2&columns=component,state:20&sort=component")
     expect(admin.row("host01")).to_be_visible()
     admin.page.locator(".tools summary").first.click()
@@ -140,7 +140,7 @@ def test_columns_are_made_wider_and_moved(admin):
     expect(admin.page.get_by_role("columnheader").nth(1)).to_have_text("State")
 
 
-def test_the_next_shift_is_told_what_is_open(admin):
+def test_the_handover_report_lists_open_alarms(admin):
     admin.open("search=host01")
     expect(admin.row("host01")).to_be_visible()
     admin.page.get_by_text("Display", exact=True).click()

@@ -84,7 +84,7 @@ def test_a_new_user_makes_and_tries_a_rule_that_escalates(admin, site, alarm):
     assert (rule["to"], rule["repeat"], rule["escalate"], "notifier" in rule) == (["rota:why-ops"], "1h", STEPS, False)
 
 
-def test_the_stored_rules_are_tried_at_another_time(admin, site, alarm):
+def test_stored_rules_can_be_dry_run_for_another_time(admin, site, alarm):
     tomorrow = time.time() + 86_400
     start = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(tomorrow))
     rule = {"pattern": {"component": alarm["component"]}, "to": ["why-chat"], "start": start}
@@ -122,7 +122,7 @@ def told(site, alarm):
     eventually(lambda: site.web.get(f"/api/v1/alarms/{name}/why").json["data"][0]["next"])
 
 
-def test_the_page_of_an_alarm_tells_who_was_told_and_who_is_next(admin, site, alarm):
+def test_the_alarm_page_shows_who_was_notified_and_who_is_next(admin, site, alarm):
     admin.open(f"item={alarm['_id']}")
     part = admin.page.get_by_role("region", name="Who was notified, and why")
     expect(part).to_contain_text("No notification rule matches this alarm. Nobody was told.")
@@ -164,7 +164,7 @@ def test_the_list_and_the_details_follow_the_state_of_a_problem(admin, site, ala
     assert admin.barriers() == []
 
 
-def test_the_page_of_an_alarm_tells_it_in_french(browser, site, session, alarm):
+def test_the_alarm_page_shows_its_notification_history_in_french(browser, site, session, alarm):
     told(site, alarm)
     with visiting(browser, site, storage_state=session, locale="fr", **PHONE) as visitor:
         visitor.open(f"item={alarm['_id']}")

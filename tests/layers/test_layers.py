@@ -3,5 +3,5 @@
 from tests.support.checkout import run
 
 
-def test_an_import_only_goes_down():
+def test_imports_respect_the_layer_contracts():
     run("lint-imports")

@@ -11,28 +11,28 @@ ROOT_PAGES = ("README.md", "CONTRIBUTING.md", "SECURITY.md")
 
 
 @pytest.mark.parametrize("arguments", [("check", "."), ("format", "--check", ".")], ids=["check", "format"])
-def test_ruff(arguments):
+def test_python_code_passes_ruff_lint_and_format_checks(arguments):
     run("ruff", *arguments)
 
 
-def test_biome():
+def test_console_code_passes_biome():
     run(str(locate("biome", "bin/biome")), "ci", "--error-on-warnings")
 
 
-def test_shellcheck():
+def test_shell_scripts_pass_shellcheck():
     run("shellcheck", "--external-sources", "--shell=bash", *shell_files())
 
 
-def test_yamllint():
+def test_yaml_files_pass_yamllint():
     run("yamllint", "--strict", *files("*.yml", "*.yaml"))
 
 
-def test_actionlint():
+def test_github_workflows_pass_actionlint():
     run(str(locate("actionlint", "bin/actionlint")), *files(".github/workflows/*.yml"))
 
 
 @pytest.mark.full
-def test_ansible_lint(request):
+def test_roles_and_playbooks_pass_ansible_lint(request):
     """It also checks the syntax of each playbook. `all` adds the scenarios of molecule/, which take as long again."""
     command = ("ansible-lint", "--offline", "--profile", "production", "--strict")
     if request.config.option.all:

@@ -18,7 +18,7 @@ HAS_IMAGE = os.geteuid() == 0 or "CANOPSIS_TEST_IMAGE" in os.environ
 @pytest.mark.timeout(4 * 3600)  # upgrade takes hours on two cores
 @pytest.mark.skipif(not HAS_IMAGE, reason="only root builds an image of a host, or CANOPSIS_TEST_IMAGE names one")
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_scenario(request, name):
+def test_the_molecule_scenario_passes(request, name):
     named = request.config.option.keyword or any("molecule" in each for each in request.config.args)
     if name not in SHORT and not named:
         pytest.skip("runs when the stage is named: ./run-tests.sh molecule")

@@ -48,7 +48,7 @@ def test_commands_of_root_run_as_the_user_of_the_site(site):
 
 
 @pytest.mark.parametrize("verb", [("fetch", "canopsis"), ("install", "canopsis"), ("bundle", "--output")])
-def test_packages_that_root_handles_stay_those_of_the_user(site, tmp_path, verb):
+def test_package_commands_run_by_root_keep_files_owned_by_the_site_user(site, tmp_path, verb):
     site.build(*verb, *([str(tmp_path / "bundle.tar"), "collectd-libs"] if verb[0] == "bundle" else []))
     paths = (path for path in site.prefix.path.rglob("*") if not path.is_symlink())
     assert [str(path) for path in paths if path.exists() and path.owner() != USER] == []

@@ -66,7 +66,7 @@ def test_an_upgrade_shows_its_plan_first_and_restarts_no_server(single_host, che
     assert event_retention_days(site) == 60
 
 
-def test_a_later_run_has_the_variables_of_the_upgrade(single_host):
+def test_a_later_run_reuses_the_variables_given_to_the_upgrade(single_host):
     assert ", 0 changed)" in single_host.install("changed")
     assert "events=60d" in single_host.prefix.etc("storage.conf").read_text()
 

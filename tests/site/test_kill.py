@@ -19,7 +19,7 @@ MARKS = ("libexec/mongod", "beam.smp", "libexec/collectd", "engine run", "gunico
 
 
 @pytest.mark.parametrize("program", ENGINES)
-def test_an_engine_is_killed(site, program):
+def test_a_killed_engine_is_restarted_under_load(site, program):
     with under_load(site) as load:
         for _ in range(2):
             old = site.kill(program)
@@ -28,13 +28,13 @@ def test_an_engine_is_killed(site, program):
     site.ready()
 
 
-def test_the_web_server_is_killed(site):
+def test_a_killed_web_server_is_restarted(site):
     old = site.kill("webserver")
     site.runs_again("webserver", old)
     site.ready()
 
 
-def test_collectd_is_killed(site):
+def test_a_killed_collectd_is_restarted(site):
     old = site.kill("collectd")
     site.runs_again("collectd", old)
 
@@ -53,7 +53,7 @@ def pid_of_supervisord(site: LocalSite) -> int:
         return 0
 
 
-def test_supervisord_is_killed(site):
+def test_the_site_recovers_from_a_killed_supervisord_under_load(site):
     before = servers(site)
     assert before.keys() == set(MARKS)
     with under_load(site) as load:

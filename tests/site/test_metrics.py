@@ -39,7 +39,7 @@ def series(site: LocalSite, search: str) -> list[tuple[str, str]]:
 
 
 @pytest.mark.parametrize(("word", "low", "high"), [("cpu", 0.0, 1e6), ("memory", 0.0, 1e15), ("shortterm", 0.0, 1e4)])
-def test_collectd_watches_this_host(steady, word, low, high):
+def test_collectd_reports_plausible_metrics_for_this_host(steady, word, low, high):
     found = eventually(lambda: series(steady, word), 120, f"collectd's {word} is listed")
     entity, metric = found[0]
     assert HOST in entity, f"{entity} is not of this host"
@@ -48,7 +48,7 @@ def test_collectd_watches_this_host(steady, word, low, high):
     assert low <= value <= high
 
 
-def test_memory_in_use_is_this_hosts(steady):
+def test_reported_memory_matches_the_memory_of_this_host(steady):
     found = eventually(lambda: series(steady, "memory"), 120, "collectd's memory is listed")
     total = sum(points(steady, entity, metric)[-1][1] for entity, metric in found if points(steady, entity, metric))
     real = 1024 * int(Path("/proc/meminfo").read_text().split()[1])
@@ -56,7 +56,7 @@ def test_memory_in_use_is_this_hosts(steady):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_engines_watch_themselves(steady, engine):
+def test_engines_report_their_own_metrics(steady, engine):
     entity = f"resource:{HOST}/Engine_{engine}"
 
     def names() -> set[str]:

@@ -37,18 +37,18 @@ def output(*command):
     return subprocess.check_output(command, cwd=ROOT, stdin=subprocess.DEVNULL, text=True)
 
 
-def test_prove_accepts_its_lines():
+def test_prove_accepts_the_command_lines_of_earlier_manuals():
     for words in parsed("canopsis prove"):
         prove._parse(words[2:])
 
 
-def test_the_build_accepts_its_lines():
+def test_the_build_script_accepts_the_command_lines_of_earlier_manuals():
     script = 'for part in packages/lib/*.sh; do . "$part"; done; parse "$@"; [[ ! $VERB ]] || type "verb_$VERB"'
     for words in parsed(r"\S*build-install|update|remove"):
         output("env", f"HERE={ROOT}", "bash", "-ec", script, "-", *words[words[0].endswith(".sh") :])
 
 
-def test_every_playbook_and_tag_is_there():
+def test_every_playbook_and_tag_of_earlier_manuals_still_exists():
     verbs = [name.removeprefix("playbooks/").removesuffix(".yml") for name in released(r"playbooks/[\w-]+\.yml")]
     output("ansible-playbook", "--syntax-check", *(playbooks(ROOT)[verb].path for verb in verbs))
     tags = set(re.findall(r"^\| `(\w+)`", pages()["docs/tags.md"], re.MULTILINE))

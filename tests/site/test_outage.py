@@ -21,7 +21,7 @@ SERVERS = ("rabbitmq-server", "mongodb")
 
 
 @pytest.mark.parametrize("server", SERVERS)
-def test_a_server_is_killed_and_away_for_a_while(site, server):
+def test_engines_survive_a_prolonged_server_outage_under_load(site, server):
     before = site.engines()
     with under_load(site) as load:
         site.kill(server)
@@ -52,7 +52,7 @@ def check_refusal(site: LocalSite, server: str):
 
 
 @pytest.mark.parametrize("server", SERVERS)
-def test_a_server_is_killed_and_comes_back_at_once(site, server):
+def test_the_site_recovers_from_a_server_crash_and_restart_under_load(site, server):
     with under_load(site) as load:
         old = site.kill(server)
         site.runs_again(server, old, timeout=120)

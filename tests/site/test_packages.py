@@ -73,7 +73,7 @@ def small(scratch, folder):
     shutil.rmtree(place)
 
 
-def test_every_package_runs_where_it_was_laid(full):
+def test_every_package_runs_from_its_install_path(full):
     """The servers and commands start by their stable paths, without root and without system packages."""
     assert "db version v8.0" in full.tool("opt/mongodb/current/bin/mongod", "--version")
     assert "collectd" in full.tool("opt/collectd/current/sbin/collectd", "-h")
@@ -86,7 +86,7 @@ def test_every_package_runs_where_it_was_laid(full):
 
 
 @pytest.mark.parametrize(("kernel", "kept"), [("6.12.57+deb13-amd64", 0), ("6.19.0", 1), ("7.0.0-30-generic", 1)])
-def test_mongod_is_told_what_its_kernel_needs(full, tmp_path, kernel, kept):
+def test_mongod_gets_the_rseq_setting_that_its_kernel_needs(full, tmp_path, kernel, kept):
     """Since Linux 6.19 it refuses to start unless glibc keeps restartable sequences; before, that makes it slow."""
     programs = {"bin/uname": f"echo {kernel}", "libexec/mongod": 'echo "$GLIBC_TUNABLES"'}
     for name, text in programs.items():
@@ -131,7 +131,7 @@ def test_list_says_what_is_installed(full):
     assert full.current("mongodb") in full.do("list")
 
 
-def test_the_record_names_every_file(full):
+def test_the_package_record_lists_every_installed_file(full):
     """``.files`` and what lies in opt/ and bin/ are the same set."""
     recorded: set[str] = set()
     for name in ALL:
@@ -189,7 +189,7 @@ def test_remove_leaves_no_trace(small):
     assert tree(small.prefix) - {"var"} == before
 
 
-def test_remove_keeps_what_others_need(small):
+def test_remove_refuses_a_package_that_another_one_depends_on(small):
     """A package that another installed one requires stays, with a word about why."""
     small.do("install", "collectd")
     before = tree(small.prefix)
@@ -198,7 +198,7 @@ def test_remove_keeps_what_others_need(small):
     assert tree(small.prefix) == before
 
 
-def test_an_update_is_taken_back_and_forward(small):
+def test_an_update_can_be_rolled_back_and_applied_again(small):
     """The version before stays; ``update --back`` uses it until the next ``update``."""
     small.do("install", *SMALL)
     first = small.current("collectd")
@@ -228,7 +228,7 @@ def test_a_recipe_that_builds_the_same_files_keeps_the_release_in_use(small):
     assert leftovers(small.prefix) == set()
 
 
-def test_only_the_version_before_is_kept(small):
+def test_only_the_current_and_previous_versions_are_kept(small):
     """Old versions do not pile up."""
     for _ in range(3):
         small.do("install", "collectd-libs")
@@ -238,14 +238,14 @@ def test_only_the_version_before_is_kept(small):
     assert len(folders) == 2
 
 
-def test_nothing_to_take_back_is_said(small):
+def test_a_rollback_without_a_previous_version_is_an_error(small):
     """A package without an earlier version, and one that is not installed, are refused."""
     assert "collectd is not installed" in small.fails("update", "--back", "collectd")
     small.do("install", "collectd-libs")
     assert "no version before" in small.fails("update", "--back", "collectd-libs")
 
 
-def test_build_prepares_without_using(small):
+def test_build_prepares_a_version_without_activating_it(small):
     """``build`` lays a version that only ``install`` switches to."""
     small.do("install", *SMALL)
     first = small.current("collectd")
@@ -318,7 +318,7 @@ def test_a_damaged_file_is_refused_and_named(small, tmp_path):
 
 
 @pytest.mark.parametrize("verb", ["install", "build", "update"])
-def test_a_damaged_file_keeps_out_the_packages_before_it(small, tmp_path, verb):
+def test_one_damaged_file_prevents_installing_any_package_of_the_run(small, tmp_path, verb):
     """The last package of a run is damaged, or lacks a file: none is laid, the first neither."""
     assert small.source is not None
     damaged, name = _spoil(small.source, tmp_path / "damaged", "kombu-*.whl")
@@ -340,7 +340,7 @@ def test_a_file_of_conda_forge_that_is_not_the_pinned_one_is_refused(small):
     assert small.current("mongodb") == ""
 
 
-def test_a_database_that_the_next_version_cannot_read_keeps_its_server(small):
+def test_mongodb_is_not_updated_if_the_new_version_cannot_read_its_data(small):
     small.do("install", "mongodb")
     before = small.current("mongodb")
     change(small.checkout, "mongodb")
@@ -397,7 +397,7 @@ def test_a_killed_run_is_repaired_by_the_next(small, number):
     assert hits >= 2
 
 
-def test_a_killed_update_leaves_the_version_before(small):
+def test_a_killed_update_keeps_the_previous_version_active(small):
     """While a new version is being laid the old one stays in use."""
     small.do("install", "erlang")
     first = small.current("erlang")
@@ -457,7 +457,7 @@ def test_fetched_files_are_used_again(small):
     assert deb.stat().st_size > 1000
 
 
-def test_sources_that_do_not_answer_are_told(small, tmp_path):
+def test_unavailable_package_sources_are_reported(small, tmp_path):
     """Without apt sources or a package index the error says so, and shows no address."""
     apt = Builder(small.checkout, small.prefix, None, (), {"APT_CONFIG": str(_no_sources(tmp_path))})
     assert "apt sources do not offer" in apt.fails("install", "collectd")
@@ -494,7 +494,7 @@ def served(tmp_path):
         server.shutdown()
 
 
-def test_a_package_comes_out_of_an_archive(small, served, tmp_path):
+def test_a_package_can_be_installed_from_an_archive(small, served, tmp_path):
     """By URL or by path, with a link to a program of the host; fetched once; gone without a trace."""
     url, digest = served
     online = Builder(small.checkout, small.prefix)
@@ -526,7 +526,7 @@ def test_a_program_the_host_lacks_is_named(small, served):
     assert not (small.prefix / "opt").exists() or list((small.prefix / "opt").iterdir()) == []
 
 
-def test_two_runs_at_once_do_not_meet(small):
+def test_concurrent_runs_build_each_package_once(small):
     """Whoever comes second waits, and finds the work done."""
     command = small.command("install", *SMALL, "erlang")
     runs = [subprocess.Popen(command, stdout=subprocess.PIPE, text=True) for _ in range(3)]
@@ -547,7 +547,7 @@ def test_two_runs_at_once_do_not_meet(small):
         (("update", "--back"), "name the package"),
     ],
 )
-def test_mistyped_commands_are_told(tmp_path, args, words):
+def test_invalid_usage_exits_with_code_2_and_an_explanation(tmp_path, args, words):
     """Wrong usage: exit code 2, what is wrong, and nothing is made."""
     command: list[str | Path] = [CHECKOUT / "build-install.sh", "--prefix", tmp_path / "none", *args]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -555,7 +555,7 @@ def test_mistyped_commands_are_told(tmp_path, args, words):
     assert words in done.stderr
 
 
-def test_what_a_host_lacks_is_told_at_once(scratch, checkout):
+def test_all_missing_host_prerequisites_are_reported_together(scratch, checkout):
     """A taken port with its process, a missing Python, no apt sources: in one answer, before anything is built."""
     place = scratch / "lacking"
     place.mkdir()

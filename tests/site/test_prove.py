@@ -12,7 +12,7 @@ ROUNDS = 7
 """One for each program that is killed, then one for each that is frozen but the last."""
 
 
-def test_a_site_is_proved_under_fire(site):
+def test_prove_passes_on_a_real_site_while_its_processes_are_killed(site):
     arguments = ("--rounds", str(ROUNDS), "--events", "80", "--freeze", "2", "--seed", "5", "--yes", "--json")
     done = site.command("canopsis", "prove", "--strikes", "engines,database,freeze", *arguments)
     assert done.code == 0, done.text
@@ -30,7 +30,7 @@ def test_a_site_is_proved_under_fire(site):
     site.good("canopsis", "status")
 
 
-def test_a_site_that_is_not_well_is_left_alone(site):
+def test_prove_refuses_to_run_on_an_unhealthy_site(site):
     site.good("service", "webserver", "stop")
     try:
         done = site.command("canopsis", "prove", "--yes")

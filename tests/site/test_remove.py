@@ -32,7 +32,7 @@ def fake(checkout, tmp_path):
     return Builder(checkout, prefix)
 
 
-def test_a_site_is_not_deleted_unasked(fake):
+def test_remove_requires_confirmation(fake):
     """Without a terminal to ask on, ``remove`` wants to be told."""
     before = tree(fake.prefix)
     assert "confirm with --yes, or use --keep-data" in fake.fails("remove")
@@ -41,7 +41,7 @@ def test_a_site_is_not_deleted_unasked(fake):
     assert not fake.prefix.exists()
 
 
-def test_data_are_kept_when_told(fake):
+def test_keep_data_preserves_the_databases_and_secrets(fake):
     """``--keep-data`` leaves the databases, what opens them, their ports, and packages of the site's own."""
     fake.do("remove", "--keep-data")
     files = {str(path.relative_to(fake.prefix)) for path in fake.prefix.rglob("*") if path.is_file()}
@@ -51,24 +51,24 @@ def test_data_are_kept_when_told(fake):
 class TestMounted:
     """A mount point cannot be deleted: told before anything is, not after half of it."""
 
-    def test_a_disk_inside_the_prefix(self, fake, tmp_path):
+    def test_remove_refuses_while_a_disk_is_mounted_inside_the_prefix(self, fake, tmp_path):
         disk, before = mounted(fake, tmp_path, "var/lib/mongodb"), tree(fake.prefix)
         told = disk.fails("remove", "--yes")
         assert f"a disk is mounted at {fake.prefix}/var/lib/mongodb: nothing removed" in told
         assert f"umount {fake.prefix}/var/lib/mongodb" in told
         assert tree(fake.prefix) == before
 
-    def test_the_disk_of_the_data_that_are_kept(self, fake, tmp_path):
+    def test_keep_data_allows_a_disk_mounted_on_the_data_folder(self, fake, tmp_path):
         mounted(fake, tmp_path, "var/lib/mongodb").do("remove", "--keep-data")
         assert not (fake.prefix / "opt").exists()
         assert (fake.prefix / "var/lib/mongodb/data").exists()
 
-    def test_a_disk_of_what_is_not_kept(self, fake, tmp_path):
+    def test_keep_data_refuses_a_disk_mounted_on_a_folder_to_delete(self, fake, tmp_path):
         before = tree(fake.prefix)
         assert "a disk is mounted at" in mounted(fake, tmp_path, "var/log").fails("remove", "--keep-data")
         assert tree(fake.prefix) == before
 
-    def test_a_disk_elsewhere(self, fake, tmp_path):
+    def test_a_disk_mounted_at_or_beside_the_prefix_does_not_block_removal(self, fake, tmp_path):
         """Of the prefix itself, and of a neighbour whose name begins like it."""
         mounted(fake, tmp_path, "", "../site-2/var").do("remove", "--yes")
         assert not fake.prefix.exists()
@@ -85,7 +85,7 @@ def mounted(fake: Builder, tmp_path: Path, *paths: str) -> Builder:
 
 
 @pytest.mark.parametrize("words", [("--yes",), ("--keep-data",)], ids=" ".join)
-def test_what_makes_the_prefix_a_home_stays(fake, words):
+def test_remove_keeps_the_dotfiles_of_the_site_user(fake, words):
     """The site's user may log in, with its key, and leave a history and Ansible's folder."""
     for path in (".ssh/authorized_keys", ".ansible/tmp/x", ".bash_history"):
         (fake.prefix / path).parent.mkdir(parents=True, exist_ok=True)
@@ -95,7 +95,7 @@ def test_what_makes_the_prefix_a_home_stays(fake, words):
     assert not (fake.prefix / "opt").exists()
 
 
-def test_a_folder_of_something_else_is_left_alone(fake, tmp_path):
+def test_an_unrelated_folder_is_neither_built_in_nor_removed(fake, tmp_path):
     """Neither built in nor removed: a home folder, a checkout, a folder that is no site."""
     (fake.prefix / "photos").mkdir()
     before = tree(fake.prefix)
@@ -108,7 +108,7 @@ def test_a_folder_of_something_else_is_left_alone(fake, tmp_path):
     assert "not a Canopsis site" in Builder(fake.checkout, tmp_path / "empty").fails("remove", "--yes")
 
 
-def test_the_ports_of_a_site_do_not_move(fake):
+def test_the_port_base_of_an_existing_site_cannot_change(fake):
     """The databases know their address: another base is refused before anything is done."""
     moved = Builder(fake.checkout, fake.prefix, env={"CANOPSIS_PORT_BASE": "21460"})
     assert f"this site's ports start at {PORT_BASE}" in moved.fails(code=2)

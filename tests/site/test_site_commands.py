@@ -37,7 +37,7 @@ def test_hypcontrol_status_names_every_program(site):
         assert not [name for names in PROGRAMS.values() for name in names if name not in said], said
 
 
-def test_hypcontrol_start_leaves_alone_what_runs(site):
+def test_hypcontrol_start_does_not_restart_running_programs(site):
     before = {name: program.pid for name, program in site.programs().items()}
     for _ in range(2):
         site.good("hypcontrol", "start")
@@ -45,7 +45,7 @@ def test_hypcontrol_start_leaves_alone_what_runs(site):
 
 
 @pytest.mark.long
-def test_hypcontrol_stop_and_start_twice(site):
+def test_hypcontrol_stop_and_start_are_idempotent(site):
     for _ in range(2):
         site.good("hypcontrol", "stop")
     assert status_of(site.port, "/api/v1/healthz") == 0
@@ -58,7 +58,7 @@ def test_hypcontrol_stop_and_start_twice(site):
 
 
 @pytest.mark.long
-def test_hypcontrol_restart_twice(site):
+def test_each_hypcontrol_restart_replaces_every_process(site):
     for _ in range(2):
         before = {service: pids(site, service) for service in SERVICES}
         site.good("hypcontrol", "restart")
@@ -71,7 +71,7 @@ def test_hypcontrol_restart_twice(site):
 
 @pytest.mark.long
 @pytest.mark.parametrize("service", SERVICES)
-def test_a_service_by_name_twice(site, service):
+def test_service_commands_can_be_repeated_for_each_service(site, service):
     for _ in range(2):
         site.good("service", service, "status")
     for _ in range(2):
@@ -87,18 +87,18 @@ def test_a_service_by_name_twice(site, service):
     site.ready()
 
 
-def test_service_status_all(site):
+def test_service_status_all_lists_every_program(site):
     said = site.good("service", "--status-all")
     assert not [name for names in PROGRAMS.values() for name in names if name not in said], said
 
 
-def test_an_unknown_service_is_a_usage_error_that_names_those_there_are(site):
+def test_an_unknown_service_is_a_usage_error_that_lists_the_valid_ones(site):
     done = site.command("service", "mongdb", "status")
     assert done.code == 2
     assert "mongodb" in done.err
 
 
-def test_the_status_of_the_site(site):
+def test_status_json_includes_the_engines_and_the_web_server(site):
     site.ready()
     found = site.good_json("canopsis", "status", "--json")
     assert json.dumps(found).count("engine") > 0
@@ -116,21 +116,21 @@ def test_the_configuration_is_without_a_problem_and_shows_no_secret(site):
     assert not [word for word in words if word in shown]
 
 
-def test_secrets_are_for_their_owner(site):
+def test_secret_files_have_restricted_permissions(site):
     for name in ("secrets.yml", "client.conf"):
         assert site.prefix.etc(name).stat().st_mode & 0o077 == 0, name
     for name in ("amqp.conf", "storage.conf", "webserver.conf"):
         assert site.prefix.etc(name).stat().st_mode & 0o007 == 0, name
 
 
-def test_logs_are_not_for_everybody(site):
+def test_logs_are_not_world_readable(site):
     files = [path for path in site.prefix.log.rglob("*") if path.is_file()]
     assert {"supervisord.log", "webserver.log", "webserver-access.log", "mongodb.log"} <= {path.name for path in files}
     assert [str(path) for path in files if path.stat().st_mode & 0o007] == []
     assert site.prefix.log.stat().st_mode & 0o007 == 0
 
 
-def test_the_users_of_the_site_may_change_how_long_events_are_kept(site):
+def test_the_database_users_of_the_site_can_change_event_retention(site):
     with site.database() as db:
         changes = migrations.ensure(db, Retention(events=86_400), shorten_retention=True)
         assert changes == ["index event_log.time_to_live keeps 86400 s"]

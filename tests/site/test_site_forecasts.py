@@ -15,7 +15,7 @@ def alarms(site):
     return [each for each in site.listed("alarms", search="forecast disk") if each["state"]]
 
 
-def test_a_disk_fills_up_and_then_no_longer(site):
+def test_a_filling_disk_opens_a_forecast_alarm_that_later_clears(site):
     disk = gauges.read(site.prefix, None)[0]
     past = [disk.room * (1 + hour / 24 / 9) for hour in range(6 * 24)]
     history.save(site.prefix, history.History(time.time(), [history.Series("disk", disk.name, past)]))

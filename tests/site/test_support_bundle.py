@@ -33,7 +33,7 @@ def secrets(site):
     log.unlink()
 
 
-def test_no_secret_of_the_site(site, secrets, tmp_path):
+def test_the_support_bundle_contains_no_secret(site, secrets, tmp_path):
     site.good("canopsis", "support-bundle", str(tmp_path / "b.tar.gz"))
     with tarfile.open(tmp_path / "b.tar.gz") as archive:
         found = {each.name.partition("/")[2]: archive.extractfile(each).read().decode() for each in archive}

@@ -258,7 +258,7 @@ def test_every_documented_call_and_command_line_answers_with_every_field(old):
         assert {line: had - now[line] for line, had in old.typed.items() if had - now[line]} == {}
 
 
-def test_what_only_this_release_had(old):
+def test_features_specific_to_the_old_release_survive_the_update(old):
     {FIRST: _of_the_first, SECOND: _of_the_second, THIRD: _of_the_third}[old.release](old)
 
 

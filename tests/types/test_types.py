@@ -3,9 +3,9 @@
 from tests.support.checkout import run
 
 
-def test_mypy():
+def test_python_code_passes_mypy():
     run("mypy", "--explicit-package-bases", "canopsis", "plugins", "mkdocs_hooks.py")
 
 
-def test_tsc():
+def test_console_code_passes_tsc():
     run("tsc", "--noEmit", "--project", "canopsis/web/tsconfig.json")

@@ -39,14 +39,14 @@ def login(host: Any, name: str, person: str, password: str) -> dict[str, Any]:
     return found
 
 
-def test_without_the_directory_the_others_log_in(hosts: dict[str, Any], password: str) -> None:
+def test_local_users_can_log_in_while_ldap_is_unavailable(hosts: dict[str, Any], password: str) -> None:
     for name in WEB:
         assert login(hosts["site1"], name, "ann", password) == {"status": 503}
         assert login(hosts["site1"], name, "admin", password)["data"][0]["roles"] == ["admin"]
     site.eventually(lambda: site.status(hosts["site1"])[1].get("login by ldap"), "degraded")
 
 
-def test_who_the_directory_knows_logs_in_over_each_host(hosts: dict[str, Any], password: str) -> None:
+def test_an_ldap_user_can_log_in_on_every_web_host(hosts: dict[str, Any], password: str) -> None:
     script = Path(__file__).with_name("directory.sh").read_text()
     done = hosts["directory"].run(f"sh -s {shlex.quote(password)} <<'END-OF-SCRIPT'\n{script}\nEND-OF-SCRIPT\n")
     assert done.rc == 0, done.stdout + done.stderr

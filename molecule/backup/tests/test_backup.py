@@ -54,7 +54,7 @@ def missing(host: Any) -> set[str]:
     return set(json.loads(CONFIRMED.read_text())) - set(held(host)["events"])
 
 
-def test_the_host_that_backs_up_is_lost_at_500_events_a_second_and_another_does_it(
+def test_another_host_can_back_up_after_the_backup_host_is_lost_under_load(
     hosts: dict[str, Any], secrets: dict[str, Any]
 ) -> None:
     posting = Posting(hosts["site3"], f"flow-{int(time.time())}", secrets["webserver_admin_authkey"], ALL, 0.1)
@@ -89,7 +89,7 @@ def test_an_interrupted_backup_is_run_again_and_leaves_nothing_behind(hosts: dic
         assert left(hosts) == []
 
 
-def test_a_refusal_stops_nothing(hosts: dict[str, Any], secret: str) -> None:
+def test_a_rejected_restore_stops_no_service(hosts: dict[str, Any], secret: str) -> None:
     def add_to_version(step: int) -> None:
         change = f"update_one({{'_id': 'schema'}}, {{'$inc': {{'version': {step}}}}})"
         assert site.database(primary(hosts, secret), secret, f"client.canopsis.meta.{change}.modified_count")
@@ -108,7 +108,7 @@ def test_a_refusal_stops_nothing(hosts: dict[str, Any], secret: str) -> None:
     assert left(hosts) == []
 
 
-def test_an_interrupted_restore_to_a_later_time_is_run_again_with_the_same_end(hosts: dict[str, Any]) -> None:
+def test_an_interrupted_point_in_time_restore_gives_the_same_data_when_rerun(hosts: dict[str, Any]) -> None:
     open_alarms(hosts["site2"], 10, "wanted")
     wanted, command = digests(hosts["site2"]), QUIET.restoring(f"restore_until={datetime.now(UTC).isoformat()}")
     open_alarms(hosts["site2"], 10, "mistake")
@@ -138,7 +138,7 @@ def test_a_restore_finishes_while_one_database_member_is_down(hosts: dict[str, A
     )
 
 
-def test_a_dropped_database_and_virtual_host_come_back(hosts: dict[str, Any], secret: str) -> None:
+def test_restore_recovers_a_dropped_database_and_virtual_host(hosts: dict[str, Any], secret: str) -> None:
     site.as_user(hosts["site1"], f"{CONTROL} set_permissions -p canopsis nagios '' canopsis.events ''")
     plays.succeed(*QUIET.backing_up())
     before = digests(hosts["site2"])
@@ -152,7 +152,9 @@ def test_a_dropped_database_and_virtual_host_come_back(hosts: dict[str, Any], se
     assert all(members == set(ALL) for members in site.queues(hosts["site1"]).values())
 
 
-def test_three_blank_hosts_get_all_that_was_confirmed_before_the_backup(hosts: dict[str, Any], tmp_path: Path) -> None:
+def test_restoring_to_three_blank_hosts_recovers_every_event_confirmed_before_the_backup(
+    hosts: dict[str, Any], tmp_path: Path
+) -> None:
     for host in hosts.values():
         site.wipe(host, f"{site.PREFIX}/*", "/etc/systemd/system/canopsis.service")
     FLOW.ask("unpack", "--to", tmp_path)
@@ -165,7 +167,7 @@ def test_three_blank_hosts_get_all_that_was_confirmed_before_the_backup(hosts: d
     open_alarms(hosts["site3"], 10, "blank")
 
 
-def test_one_host_takes_the_backup_of_three(hosts: dict[str, Any], tmp_path: Path) -> None:
+def test_a_backup_of_three_hosts_restores_onto_a_single_host(hosts: dict[str, Any], tmp_path: Path) -> None:
     for host in hosts.values():
         site.wipe(host, f"{site.PREFIX}/var/lib/mongodb", f"{site.PREFIX}/var/lib/rabbitmq")
     alone = plays.other_inventory(tmp_path, ["site2"])

@@ -59,7 +59,7 @@ def test_a_dry_run_on_a_blank_host_shows_all_and_touches_nothing(hosts: dict[str
     assert hosts["site1"].run("getent passwd canopsis").rc != 0
 
 
-def test_the_host_becomes_a_site(hosts: dict[str, Any]) -> None:
+def test_deploying_a_blank_host_starts_every_program(hosts: dict[str, Any]) -> None:
     plays.succeed("site.yml", *WITH_LETTERS)
     assert set(site.programs(hosts["site1"]).values()) == {"RUNNING"}
 
@@ -70,7 +70,7 @@ def test_an_option_of_one_engine_restarts_its_process_alone(hosts: dict[str, Any
     assert restarted(before, running(hosts["site1"])) == {"engine-letters"}
 
 
-def test_an_engine_taken_out_leaves_nothing(hosts: dict[str, Any]) -> None:
+def test_removing_an_engine_removes_its_program_and_restarts_no_other(hosts: dict[str, Any]) -> None:
     before = running(hosts["site1"])
     plays.succeed("site.yml", *chain(*CHAIN))
     assert restarted(before, running(hosts["site1"])) == {"engine-letters"}
@@ -79,7 +79,7 @@ def test_an_engine_taken_out_leaves_nothing(hosts: dict[str, Any]) -> None:
     assert not hosts["site1"].file(f"{site.PREFIX}/etc/engines/letters.conf").exists
 
 
-def test_a_new_engine_starts_alone(hosts: dict[str, Any]) -> None:
+def test_adding_an_engine_restarts_no_other_program(hosts: dict[str, Any]) -> None:
     before = running(hosts["site1"])
     plays.succeed("site.yml", *WITH_LETTERS)
     assert restarted(before, running(hosts["site1"])) == {"engine-letters"}
@@ -109,7 +109,7 @@ def test_a_password_that_drifted_is_the_one_change_of_a_dry_run(hosts: dict[str,
     assert restarted(before, running(hosts["site1"])) == set()
 
 
-def test_a_tag_does_its_part_and_no_more(hosts: dict[str, Any]) -> None:
+def test_a_tagged_run_changes_only_its_own_part(hosts: dict[str, Any]) -> None:
     host, file = hosts["site1"], f"{site.PREFIX}/etc/collectd.conf"
     policy = {"name": "short", "pattern": "^short$", "definition": {"max-length": 10}, "apply-to": "queues"}
     asked = ("-e", json.dumps({"rabbitmq_policies": [policy]}), *WITH_LETTERS)
@@ -127,7 +127,7 @@ def test_a_tag_does_its_part_and_no_more(hosts: dict[str, Any]) -> None:
     assert "short" not in policies(host)
 
 
-def test_a_new_password_reaches_the_user_and_who_uses_it(hosts: dict[str, Any]) -> None:
+def test_a_new_database_password_restarts_only_the_services_that_use_it(hosts: dict[str, Any]) -> None:
     new = ("-e", "mongodb_webserver_password=another-password-of-24-signs", *WITH_LETTERS)
     before = running(hosts["site1"])
     plays.succeed("site.yml", *new)
@@ -136,7 +136,7 @@ def test_a_new_password_reaches_the_user_and_who_uses_it(hosts: dict[str, Any]) 
     assert site.ask(hosts["site1"], "alarms?limit=1")["success"]
 
 
-def test_what_is_killed_comes_back(hosts: dict[str, Any]) -> None:
+def test_killed_programs_are_restarted(hosts: dict[str, Any]) -> None:
     host = hosts["site1"]
     # The newest process of gunicorn is a worker.
     for program in ("bin/gunicorn", "libexec/collectd"):
@@ -169,7 +169,7 @@ def test_collectd_goes_on_after_the_broker_died(hosts: dict[str, Any]) -> None:
     site.eventually(lambda: site.newest_load(host, "site1") > died, True, 120)
 
 
-def test_the_end_leaves_what_is_documented(hosts: dict[str, Any]) -> None:
+def test_uninstall_leaves_only_the_documented_files(hosts: dict[str, Any]) -> None:
     confirm = ("-e", f"canopsis_confirm_uninstall={site.PREFIX}")
     assert site.PREFIX in plays.refuse("playbooks/uninstall.yml")
     plays.succeed("playbooks/uninstall.yml", *confirm)
@@ -181,7 +181,7 @@ def test_the_end_leaves_what_is_documented(hosts: dict[str, Any]) -> None:
     assert site.fingerprint(hosts["site1"])["processes"] == {}
 
 
-def test_the_host_becomes_a_site_again_and_no_secret_is_shown(hosts: dict[str, Any], secrets: dict[str, Any]) -> None:
+def test_redeploying_after_uninstall_works_and_prints_no_secret(hosts: dict[str, Any], secrets: dict[str, Any]) -> None:
     output = plays.succeed("site.yml", "-vvv", "--diff")
     assert set(site.programs(hosts["site1"]).values()) == {"RUNNING"}
     assert "VALUE_SPECIFIED_IN_NO_LOG_PARAMETER" in output, "what modules were given is not in it"

@@ -39,13 +39,13 @@ def certificates(hosts: dict[str, Any], name: str) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("port", PORTS.values(), ids=PORTS)
-def test_who_knows_the_authority_can_check_every_server(hosts: dict[str, Any], port: int) -> None:
+def test_every_server_certificate_verifies_against_the_site_ca(hosts: dict[str, Any], port: int) -> None:
     assert [handshake(hosts["site1"], name, port) for name in ALL] == ["0 (ok)"] * 3
     assert handshake(hosts["site1"], "site2", port, "/etc/ssl/certs/ca-certificates.crt") != "0 (ok)"
 
 
 @pytest.mark.parametrize("server", CLEAR)
-def test_nothing_answers_in_the_clear(hosts: dict[str, Any], server: str) -> None:
+def test_no_server_accepts_plaintext_connections(hosts: dict[str, Any], server: str) -> None:
     done = hosts["site1"].run(f"timeout 20 {site.PYTHON} - <<'END'\n{CLEAR[server]}\nEND\n")
     # An alert of TLS (record type 21), an end, or an error: no answer.
     assert done.rc != 0 or done.stdout.startswith(("b''", "b'\\x15")), done.stdout
@@ -64,7 +64,7 @@ def test_an_event_goes_through_and_reaches_every_host(hosts: dict[str, Any]) -> 
         site.eventually(lambda name=name: site.alarms(hosts[name], "encrypted"), 50)
 
 
-def test_a_rebuilt_host_has_a_certificate_and_changes_nobody(hosts: dict[str, Any]) -> None:
+def test_a_rebuilt_host_gets_a_certificate_without_changing_other_hosts(hosts: dict[str, Any]) -> None:
     before = {name: site.fingerprint(hosts[name]) for name in ALL[1:]}
     authorities = certificates(hosts, "ca.pem")
     site.wipe(hosts["site1"], f"{site.PREFIX}/*")
@@ -74,7 +74,7 @@ def test_a_rebuilt_host_has_a_certificate_and_changes_nobody(hosts: dict[str, An
     assert handshake(hosts["site2"], "site1", PORTS["API"]) == "0 (ok)"
 
 
-def test_a_step_too_early_is_refused(hosts: dict[str, Any]) -> None:
+def test_a_ca_rotation_step_out_of_order_is_rejected(hosts: dict[str, Any]) -> None:
     assert "trust" in plays.refuse("site.yml", "-e", "tls_ca_step=sign")
     assert site.health(hosts["site1"], "site1") == "200"
 
@@ -89,7 +89,7 @@ def posted_meanwhile(hosts: dict[str, Any], key: str, run: str, work: Callable[[
 
 
 @pytest.mark.parametrize("step", ["trust", "sign", "retire"])
-def test_the_authority_is_replaced_in_steps(
+def test_the_ca_is_rotated_in_steps_while_the_site_stays_healthy(
     hosts: dict[str, Any], secrets: dict[str, Any], secret: str, step: str
 ) -> None:
     key = secrets["webserver_admin_authkey"]
@@ -106,7 +106,7 @@ def test_the_authority_is_replaced_in_steps(
 
 
 @pytest.mark.parametrize("port", PORTS.values(), ids=PORTS)
-def test_the_old_authority_is_trusted_no_longer(hosts: dict[str, Any], port: int) -> None:
+def test_certificates_no_longer_verify_against_the_old_ca(hosts: dict[str, Any], port: int) -> None:
     assert [handshake(hosts["site1"], name, port) for name in ALL] == ["0 (ok)"] * 3
     assert "0 (ok)" not in [handshake(hosts["site1"], name, port, OLD) for name in ALL]
 
@@ -117,7 +117,9 @@ def by_command(host: Any, path: str) -> int:
 
 
 @pytest.mark.parametrize(("wanted", "clear"), [("false", True), ("true", False)], ids=["off", "on again"])
-def test_the_whole_site_is_switched_over(hosts: dict[str, Any], wanted: str, clear: bool) -> None:
+def test_tls_can_be_switched_off_and_on_only_for_the_entire_site(
+    hosts: dict[str, Any], wanted: str, clear: bool
+) -> None:
     given = ("site.yml", "-e", f"canopsis_tls={wanted}")
     assert "site3 could no longer connect" in plays.refuse(*given, "--limit", "site1,site2")
     plays.succeed(*given)
@@ -133,6 +135,6 @@ def test_the_whole_site_is_switched_over(hosts: dict[str, Any], wanted: str, cle
         assert total("alarms?search=encrypted&limit=0") == 50
 
 
-def test_a_run_after_all_that_changes_nothing(hosts: dict[str, Any]) -> None:
+def test_a_run_after_the_tls_changes_is_idempotent(hosts: dict[str, Any]) -> None:
     assert set(plays.changes(plays.succeed("site.yml")).values()) == {0}
     assert site.alarms(hosts["site3"], "encrypted") == 50

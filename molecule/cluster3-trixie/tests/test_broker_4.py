@@ -9,13 +9,13 @@ import plays
 import site_hosts as site
 
 
-def test_no_policy_mirrors(host: Any) -> None:
+def test_rabbitmq_4_has_no_mirroring_policy(host: Any) -> None:
     found = site.fingerprint(host)["definitions"]
     assert found["queues"], "nothing was seen"
     assert "ha-" not in str(found["policies"])
 
 
-def test_mirrors_are_refused_on_all_hosts_before_any_change(hosts: dict[str, Any]) -> None:
+def test_mirrored_queues_are_rejected_before_any_host_changes(hosts: dict[str, Any]) -> None:
     before = {name: site.fingerprint(host) for name, host in hosts.items()}
     refusal = plays.refuse("site.yml", "-e", "rabbitmq_ha_mode=classic")
     assert "Nothing was changed." in refusal and "rabbitmq_ha_mode" in refusal, refusal

@@ -50,11 +50,11 @@ def lacking(line: str, *words: str) -> list[str]:
     return [word for word in words if f" {word} " not in f" {line} "]
 
 
-def test_the_floor_is_20_gb() -> None:
+def test_the_default_disk_minimum_is_20_gb() -> None:
     assert FLOOR == ("-e", "preflight_disk_gb=20")
 
 
-def test_each_host_gets_a_disk(hosts: dict[str, Any], inits: dict[str, int]) -> None:
+def test_each_test_host_gets_its_own_mounted_disk(hosts: dict[str, Any], inits: dict[str, int]) -> None:
     for name, host in hosts.items():
         outside.mount(inits[name], SIZE, site.PREFIX)
         assert outside.free(host, site.PREFIX) > 0.95 * SIZE
@@ -69,7 +69,7 @@ def test_19_gb_on_one_host_are_refused_before_any_host_changes(hosts: dict[str, 
     assert everything(hosts) == before
 
 
-def test_what_the_data_path_holds_counts(hosts: dict[str, Any]) -> None:
+def test_existing_data_counts_toward_the_disk_minimum(hosts: dict[str, Any]) -> None:
     outside.reserve(hosts["site2"], HELD, 13)
     outside.leave(hosts["site2"], site.PREFIX, 6)
     before = everything(hosts)
@@ -81,13 +81,13 @@ def test_what_the_data_path_holds_counts(hosts: dict[str, Any]) -> None:
     assert findings(plays.succeed("playbooks/preflight.yml", *FLOOR)) == set()
 
 
-def test_20_gb_are_enough(hosts: dict[str, Any]) -> None:
+def test_preflight_passes_with_20_gb_free(hosts: dict[str, Any]) -> None:
     hosts["site2"].check_output(f"rm -r {DATA}")
     outside.leave(hosts["site2"], site.PREFIX, 20.01)
     assert findings(plays.succeed("playbooks/preflight.yml", *FLOOR)) == set()
 
 
-def test_the_disk_that_counts_is_that_of_the_data(hosts: dict[str, Any], inits: dict[str, int]) -> None:
+def test_preflight_checks_the_disk_that_holds_the_data_path(hosts: dict[str, Any], inits: dict[str, int]) -> None:
     outside.mount(inits["site2"], 10, "/srv")
     before = everything(hosts)
     line = refusal("site.yml", *MOVED, data=OTHER)
@@ -118,7 +118,9 @@ def test_a_node_that_holds_15_gb_with_6_gb_free_passes(
     assert site.difference(before, site.fingerprint(host)) == []
 
 
-def test_a_node_with_less_than_a_quarter_of_the_floor_free_is_refused(hosts: dict[str, Any], alone: Path) -> None:
+def test_a_node_with_less_than_a_quarter_of_the_disk_minimum_free_is_rejected(
+    hosts: dict[str, Any], alone: Path
+) -> None:
     outside.leave(hosts["site3"], "/srv", 4)
     before = site.fingerprint(hosts["site3"])
     line = refusal("site.yml", *MOVED, data=OTHER, of=alone)
@@ -127,7 +129,9 @@ def test_a_node_with_less_than_a_quarter_of_the_floor_free_is_refused(hosts: dic
     assert site.difference(before, site.fingerprint(hosts["site3"])) == []
 
 
-def test_a_disk_mounted_where_the_data_will_be(hosts: dict[str, Any], inits: dict[str, int], tmp_path: Path) -> None:
+def test_deployment_works_with_a_disk_already_mounted_at_the_data_path(
+    hosts: dict[str, Any], inits: dict[str, int], tmp_path: Path
+) -> None:
     """The prefix is there before the user is, and is root's."""
     host, alone = hosts["site1"], plays.other_inventory(tmp_path, ["site1"])
     outside.mount(inits["site1"], SIZE, DATA)

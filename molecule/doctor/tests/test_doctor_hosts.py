@@ -86,7 +86,7 @@ def shown(secrets: Mapping[str, str], text: str) -> list[str]:
     return sorted({name for name, ways in forms if any(each in text for each in ways)})
 
 
-def test_a_new_site_is_well(doctor: Doctor) -> None:
+def test_doctor_finds_no_problem_on_a_new_site(doctor: Doctor) -> None:
     doctor.finds_nothing()
 
 
@@ -113,7 +113,7 @@ def test_a_bundle_has_status_logs_and_configuration_of_every_host_and_no_secret(
 
 
 @pytest.mark.parametrize("service", ["webserver", "mongodb"])
-def test_a_stopped_service_comes_first_and_its_command_mends_it(doctor: Doctor, service: str) -> None:
+def test_doctor_lists_a_stopped_service_first_and_its_advice_fixes_it(doctor: Doctor, service: str) -> None:
     command = f"service {service} start"
     site.service(doctor.hosts["site2"], service, "stop")
     faults = doctor.faults()
@@ -123,7 +123,7 @@ def test_a_stopped_service_comes_first_and_its_command_mends_it(doctor: Doctor, 
     doctor.finds_nothing()
 
 
-def test_a_broker_that_was_suspended_is_told_to_restart(doctor: Doctor) -> None:
+def test_doctor_advises_restarting_a_broker_after_a_cluster_partition(doctor: Doctor) -> None:
     suspended, other = doctor.hosts["site3"], doctor.hosts["site1"]
     count_peers = f"{site.PREFIX}/bin/rabbitmqctl eval 'length(nodes()).'"
     suspended.run_expect([0], "pkill -STOP beam.smp")
@@ -140,7 +140,7 @@ def test_a_broker_that_was_suspended_is_told_to_restart(doctor: Doctor) -> None:
     assert site.broker_hosts(other) == set(doctor.hosts)
 
 
-def test_a_lost_host_comes_before_a_stopped_service_and_the_others_give_their_bundles(
+def test_a_lost_host_is_reported_first_and_the_other_hosts_still_produce_bundles(
     doctor: Doctor, tmp_path: Path
 ) -> None:
     # The first of the inventory: nothing may depend on it.

@@ -89,22 +89,22 @@ def case(hosts: dict[str, Any], inits: dict[str, int], secrets: dict[str, Any]) 
     return Case(hosts, inits, secrets["webserver_admin_authkey"], secrets["mongodb_admin_password"])
 
 
-def test_the_broker_that_leads_is_killed(case: Case) -> None:
+def test_the_site_survives_killing_the_leading_broker(case: Case) -> None:
     victim = case.leader()
     case.stands("broker", victim, lambda: kill(case.hosts[victim], "beam.smp"))
 
 
-def test_the_primary_is_killed(case: Case) -> None:
+def test_the_site_survives_killing_the_mongodb_primary(case: Case) -> None:
     victim = case.primary()
     case.stands("database", victim, lambda: kill(case.hosts[victim], "mongod"))
 
 
-def test_a_whole_host_hangs(case: Case) -> None:
+def test_the_site_survives_a_frozen_host(case: Case) -> None:
     victim = case.leader()
     case.stands("frozen", victim, lambda: freeze(case.hosts[victim]))
 
 
-def test_a_whole_host_is_cut_off(case: Case) -> None:
+def test_the_site_survives_a_network_partition_of_one_host(case: Case) -> None:
     victim = case.leader()
     others = [site.address(host) for name, host in case.hosts.items() if name != victim]
 
@@ -115,7 +115,7 @@ def test_a_whole_host_is_cut_off(case: Case) -> None:
     case.stands("apart", victim, cut_off)
 
 
-def test_the_site_is_whole_again(hosts: dict[str, Any], secret: str) -> None:
+def test_both_clusters_are_complete_again_after_the_failures(hosts: dict[str, Any], secret: str) -> None:
     well = ["PRIMARY", "SECONDARY", "SECONDARY"]
     for host in hosts.values():
         site.eventually(lambda: sorted(site.members(host, secret).values()), well, 120)  # noqa: B023 - called at once
@@ -123,7 +123,7 @@ def test_the_site_is_whole_again(hosts: dict[str, Any], secret: str) -> None:
         site.eventually(lambda: set(site.programs(host).values()), {"RUNNING"}, 120)  # noqa: B023 - called at once
 
 
-def test_collectd_goes_on_through_another_broker(hosts: dict[str, Any]) -> None:
+def test_collectd_fails_over_to_another_broker(hosts: dict[str, Any]) -> None:
     host, other = hosts["site1"], hosts["site2"]
     site.service(host, "rabbitmq-server", "stop")
     stopped = float(host.check_output("date +%s"))

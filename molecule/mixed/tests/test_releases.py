@@ -18,11 +18,11 @@ def release(host: Any) -> str:
     return str(host.file("/etc/os-release").content_string.partition('VERSION_ID="')[2].partition('"')[0])
 
 
-def test_the_hosts_are_of_two_releases(host: Any, place: site.Place) -> None:
+def test_each_host_runs_its_assigned_debian_release(host: Any, place: site.Place) -> None:
     assert release(host) == {"trixie": "13"}.get(place.variables.get("test_release", ""), "12")
 
 
-def test_every_database_is_of_one_version(host: Any, place: site.Place) -> None:
+def test_all_database_hosts_run_the_pinned_mongodb_version(host: Any, place: site.Place) -> None:
     [pinned] = re.findall(r"^VERSION=(.+)", (site.ROOT / "packages/mongodb/control").read_text(), re.MULTILINE)
     said = host.run(f"{site.PREFIX}/opt/mongodb/current/bin/mongod --version").stdout
     assert (f"db version v{pinned}" in said) == place.has("mongodb")

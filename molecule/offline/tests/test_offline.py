@@ -38,7 +38,7 @@ def test_the_mirror_is_reachable_at_first(hosts: dict[str, Any]) -> None:
     assert can_resolve(hosts["site1"], MIRROR)
 
 
-def test_the_way_out_is_cut(isolated: dict[str, Any], inits: dict[str, int]) -> None:
+def test_the_test_hosts_are_isolated_from_outside_networks(isolated: dict[str, Any], inits: dict[str, int]) -> None:
     """Where there are no name servers either, hosts know each other by their own files."""
     addresses = {name: site.address(host) for name, host in isolated.items()}
     for name, host in isolated.items():
@@ -123,7 +123,7 @@ def test_a_bad_bundle_is_refused_and_nothing_is_installed(isolated: dict[str, An
 # --- a good one ---------------------------------------------------------------------------------
 
 
-def test_the_hosts_become_a_site(isolated: dict[str, Any]) -> None:
+def test_isolated_hosts_deploy_into_a_healthy_site(isolated: dict[str, Any]) -> None:
     plays.succeed("site.yml")
     for name, host in isolated.items():
         assert set(site.programs(host).values()) == {"RUNNING"}
@@ -138,11 +138,13 @@ def test_a_second_run_changes_nothing(isolated: dict[str, Any]) -> None:
     assert [line for name in isolated for line in site.difference(before[name], site.fingerprint(isolated[name]))] == []
 
 
-def test_nothing_was_tried_abroad(isolated: dict[str, Any], inits: dict[str, int]) -> None:
+def test_deployment_attempts_no_outside_connection(isolated: dict[str, Any], inits: dict[str, int]) -> None:
     assert {name: outside.tried(inits[name]) for name in isolated} == dict.fromkeys(isolated, 0)
 
 
-def test_what_is_tried_is_counted(hosts: dict[str, Any], isolated: dict[str, Any], inits: dict[str, int]) -> None:
+def test_the_firewall_counter_records_outside_connection_attempts(
+    hosts: dict[str, Any], isolated: dict[str, Any], inits: dict[str, int]
+) -> None:
     for name, host in isolated.items():
         assert not can_connect(host, hosts[MIRROR])
         assert outside.tried(inits[name]) == 1

@@ -25,7 +25,7 @@ REFUSED: dict[str, tuple[list[str], list[str]]] = {
 
 
 @pytest.mark.parametrize("case", REFUSED)
-def test_what_is_refused_changes_nothing(host: Any, case: str) -> None:
+def test_a_failed_preflight_changes_nothing_on_the_host(host: Any, case: str) -> None:
     values, words = REFUSED[case]
     before = site.fingerprint(host)
     done = plays.play("site.yml", *(word for value in values for word in ("-e", value)))
@@ -36,7 +36,7 @@ def test_what_is_refused_changes_nothing(host: Any, case: str) -> None:
     assert site.difference(before, site.fingerprint(host)) == []
 
 
-def test_even_members_are_refused(host: Any, place: site.Place) -> None:
+def test_an_even_number_of_cluster_members_is_rejected(host: Any, place: site.Place) -> None:
     before = site.fingerprint(host)
     names = ("ansible_port", "ansible_ssh_private_key_file", "ansible_user")
     known = [word for name in names for word in ("-e", f"{name}={place.variables[name]}")]
@@ -55,7 +55,7 @@ PASSED: dict[str, list[str]] = {
 
 
 @pytest.mark.parametrize("case", PASSED)
-def test_what_passes_changes_nothing_either(host: Any, case: str) -> None:
+def test_a_successful_preflight_changes_nothing_on_the_host(host: Any, case: str) -> None:
     before = site.fingerprint(host)
     plays.succeed("playbooks/preflight.yml", *(word for value in PASSED[case] for word in ("-e", value)))
     assert site.difference(before, site.fingerprint(host)) == []

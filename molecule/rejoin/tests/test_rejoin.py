@@ -34,7 +34,7 @@ def replicas(host: Any) -> set[frozenset[str]]:
     return {frozenset(hosts) for hosts in site.queues(host).values()}
 
 
-def test_the_first_host_blank_again_joins_what_is_there(hosts: dict[str, Any], secret: str) -> None:
+def test_a_wiped_first_host_rejoins_the_existing_clusters(hosts: dict[str, Any], secret: str) -> None:
     site.send(hosts["site1"], 200, "kept")
     site.eventually(lambda: site.alarms(hosts["site2"], "kept"), 200)
     shared = shared_secrets(hosts)
@@ -52,7 +52,7 @@ def test_the_first_host_blank_again_joins_what_is_there(hosts: dict[str, Any], s
     assert site.alarms(hosts["site1"], "kept") == 200
 
 
-def test_a_broker_that_lost_its_data_joins_without_a_ghost(hosts: dict[str, Any]) -> None:
+def test_a_broker_that_lost_its_data_rejoins_without_a_stale_member(hosts: dict[str, Any]) -> None:
     before = others(hosts, "site2")
     site.service(hosts["site2"], "rabbitmq-server", "stop")
     assert hosts["site2"].run(f"rm -rf {site.PREFIX}/var/lib/rabbitmq/mnesia").rc == 0
@@ -63,7 +63,7 @@ def test_a_broker_that_lost_its_data_joins_without_a_ghost(hosts: dict[str, Any]
     assert replicas(hosts["site2"]) == {frozenset(ALL)}
 
 
-def test_a_database_that_was_stopped_is_started_and_no_more(hosts: dict[str, Any], secret: str) -> None:
+def test_a_stopped_database_is_started_without_any_other_change(hosts: dict[str, Any], secret: str) -> None:
     before, version = others(hosts, "site2"), site.set_version(hosts["site1"], secret)
     site.service(hosts["site2"], "mongodb", "stop")
     site.eventually(lambda: "(not reachable/healthy)" in site.members(hosts["site1"], secret).values(), True)
@@ -81,7 +81,7 @@ def test_one_host_alone_is_deployed_with_an_empty_cache_of_facts(hosts: dict[str
     assert [site.difference(before[name], site.fingerprint(hosts[name])) for name in ALL] == [[], [], []]
 
 
-def test_all_brokers_killed_at_once_come_back_with_what_they_had(hosts: dict[str, Any]) -> None:
+def test_brokers_killed_together_restart_with_their_data(hosts: dict[str, Any]) -> None:
     for host in hosts.values():
         site.service(host, "engine-worker", "stop")
     site.send(hosts["site1"], 300, "queued")
@@ -109,7 +109,7 @@ def test_brokers_boot_without_the_one_that_stopped_last(hosts: dict[str, Any]) -
     site.eventually(lambda: site.alarms(second, "stranded"), 300)
 
 
-def test_databases_go_on_without_a_majority_that_is_lost(hosts: dict[str, Any], secret: str) -> None:
+def test_the_replica_set_is_recovered_after_losing_its_majority(hosts: dict[str, Any], secret: str) -> None:
     site.send(hosts["site1"], 50, "left")
     site.eventually(lambda: site.alarms(hosts["site1"], "left"), 50)
     for name in ("site2", "site3"):

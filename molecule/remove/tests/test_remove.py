@@ -18,17 +18,17 @@ def ports(names: set[str]) -> set[str]:
     return {f"{name}:27017" for name in names}
 
 
-def test_alarms_are_there(hosts: dict[str, Any]) -> None:
+def test_the_site_stores_alarms_before_a_host_is_removed(hosts: dict[str, Any]) -> None:
     site.send(hosts["site3"], 100, "before")
     site.eventually(lambda: site.alarms(hosts["site1"], "before"), 100)
 
 
-def test_without_a_host_it_says_which_there_are() -> None:
+def test_a_missing_or_unknown_target_lists_the_valid_hosts() -> None:
     assert "one of site1, site2, site3; '' is none of them" in plays.refuse(REMOVE)
     assert "'site9' is none of them" in plays.refuse(REMOVE, "-e", "canopsis_target=site9")
 
 
-def test_a_host_that_the_inventory_dropped_is_told_and_stays(
+def test_a_host_dropped_from_the_inventory_is_reported_but_stays_a_member(
     hosts: dict[str, Any], secret: str, tmp_path: Path
 ) -> None:
     output = plays.succeed("site.yml", *EVEN, of=plays.other_inventory(tmp_path, sorted(LEFT)))
@@ -38,7 +38,7 @@ def test_a_host_that_the_inventory_dropped_is_told_and_stays(
     assert site.broker_hosts(hosts["site1"]) == ALL
 
 
-def test_a_host_stays_while_its_majority_needs_it(hosts: dict[str, Any], secret: str) -> None:
+def test_removal_is_refused_if_the_cluster_would_lose_its_majority(hosts: dict[str, Any], secret: str) -> None:
     site.service(hosts["site2"], "rabbitmq-server", "stop")
     before = {name: site.fingerprint(hosts[name]) for name in ("site1", "site3")}
     assert "rabbit@site2 being down" in plays.refuse(REMOVE, "-e", "canopsis_target=site3")
@@ -52,7 +52,7 @@ def test_a_host_stays_while_its_majority_needs_it(hosts: dict[str, Any], secret:
     site.eventually(lambda: site.broker_hosts(hosts["site1"]), ALL)
 
 
-def test_it_leaves_both_clusters(hosts: dict[str, Any], secret: str) -> None:
+def test_a_removed_host_leaves_both_clusters(hosts: dict[str, Any], secret: str) -> None:
     kept = {name: site.server_pids(hosts[name]) for name in LEFT}
     plays.succeed(REMOVE, "-e", "canopsis_target=site3")
     assert set(site.members(hosts["site1"], secret)) == ports(LEFT)
@@ -63,18 +63,18 @@ def test_it_leaves_both_clusters(hosts: dict[str, Any], secret: str) -> None:
     assert site.fingerprint(hosts["site3"])["processes"] == {}
 
 
-def test_its_data_stays_and_its_packages_go(hosts: dict[str, Any]) -> None:
+def test_a_removed_host_keeps_its_data_and_loses_its_packages(hosts: dict[str, Any]) -> None:
     assert hosts["site3"].file(f"{site.PREFIX}/var/lib/mongodb/WiredTiger").exists
     assert not hosts["site3"].file(f"{site.PREFIX}/opt").exists
     assert not hosts["site3"].file("/etc/systemd/system/canopsis.service").exists
 
 
-def test_again_there_is_nothing_to_do() -> None:
+def test_removing_a_host_twice_changes_nothing() -> None:
     output = plays.succeed(REMOVE, "-e", "canopsis_target=site3")
     assert set(plays.changes(output).values()) == {0}, output
 
 
-def test_the_others_go_on_without_it(hosts: dict[str, Any], tmp_path: Path) -> None:
+def test_the_remaining_hosts_work_without_the_removed_one(hosts: dict[str, Any], tmp_path: Path) -> None:
     plays.succeed("site.yml", *EVEN, of=plays.other_inventory(tmp_path, sorted(LEFT)))
     assert "site3" not in hosts["site1"].file(f"{site.PREFIX}/etc/amqp.conf").content_string
     site.send(hosts["site2"], 100, "after")
@@ -82,14 +82,14 @@ def test_the_others_go_on_without_it(hosts: dict[str, Any], tmp_path: Path) -> N
     assert site.alarms(hosts["site1"], "before") == 100
 
 
-def test_the_last_host_of_a_tier_stays(tmp_path: Path) -> None:
+def test_the_last_host_of_a_tier_cannot_be_removed(tmp_path: Path) -> None:
     hosts = {tier: ["site1", "site2"] for tier in plays.TIERS} | {"webserver": ["site2"]}
     alone = plays.other_inventory(tmp_path, hosts)
     said = plays.refuse(REMOVE, "-e", "canopsis_target=site2", of=alone)
     assert "site2 is the last host of the tier webserver" in said
 
 
-def test_it_comes_back_with_its_old_data(hosts: dict[str, Any], secret: str) -> None:
+def test_a_removed_host_can_rejoin_with_its_old_data(hosts: dict[str, Any], secret: str) -> None:
     plays.succeed("site.yml")
     assert sorted(site.members(hosts["site3"], secret).values()) == ["PRIMARY", "SECONDARY", "SECONDARY"]
     assert site.broker_hosts(hosts["site3"]) == ALL

@@ -22,25 +22,25 @@ print(seen[0].content_type, bytes(seen[0].body).decode())
 """
 
 
-def test_both_programs_run(host: Any) -> None:
+def test_collectd_and_rabbitmq_are_running(host: Any) -> None:
     assert site.programs(host) == {"rabbitmq-server": "RUNNING", "collectd": "RUNNING"}
     assert host.process.get(comm="collectd").user == "canopsis"
 
 
-def test_a_measurement_arrives(host: Any, place: site.Place) -> None:
+def test_a_collectd_measurement_reaches_the_broker(host: Any, place: site.Place) -> None:
     secret = place.variables["rabbitmq_engines_password"]
     done = host.run(f"{site.PYTHON} - %s <<'END'\n{LISTEN}END\n", secret)
     assert done.rc == 0, done.stderr
     assert done.stdout.startswith(f"text/collectd PUTVAL {place.name}/"), done.stdout
 
 
-def test_only_its_user_reads_its_password(host: Any) -> None:
+def test_the_collectd_configuration_is_not_world_readable(host: Any) -> None:
     configuration = host.file(f"{site.PREFIX}/etc/collectd.conf")
     assert (configuration.user, configuration.mode) == ("canopsis", 0o640)
     assert host.file(f"{site.PREFIX}/etc/collectd.d").mode == 0o750
 
 
-def test_a_stray_drop_in_is_taken_away(host: Any) -> None:
+def test_an_unmanaged_drop_in_file_is_removed(host: Any) -> None:
     stray = f"{site.PREFIX}/etc/collectd.d/stray.conf"
     assert host.run(f"{site.AS_USER} touch {stray}").rc == 0
     plays.succeed("molecule/role-collectd/converge.yml")

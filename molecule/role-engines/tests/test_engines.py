@@ -18,7 +18,7 @@ def test_every_process_of_the_chain_runs(host: Any) -> None:
     assert set(states.values()) == {"RUNNING"}
 
 
-def test_every_queue_has_somebody_who_takes_from_it(host: Any) -> None:
+def test_every_engine_queue_has_a_consumer(host: Any) -> None:
     consumers = {queue["name"]: queue["consumers"] for queue in json.loads(host.check_output(QUEUES))}
     partitions = [f"Engine_event_filter.{number:02}" for number in range(8)]
     wanted = ["Engine_collectdgw", "Engine_cleaner_events", "Engine_dead_letters", *partitions]
@@ -26,7 +26,7 @@ def test_every_queue_has_somebody_who_takes_from_it(host: Any) -> None:
     assert [name for name in wanted if not consumers[name]] == []
 
 
-def test_the_database_has_the_shape_of_this_release(host: Any) -> None:
+def test_the_database_is_fully_migrated(host: Any) -> None:
     done = host.run(f"{site.AS_USER} {site.PREFIX}/bin/canopsis migrate --json")
     assert done.rc == 0, done.stderr
     assert json.loads(done.stdout)["changed"] is False
@@ -39,7 +39,7 @@ def test_a_killed_engine_comes_back(host: Any) -> None:
     assert site.programs(host)["engine-worker"] == "RUNNING"
 
 
-def test_the_chain_holds_no_secret_and_is_not_writable_by_others(host: Any) -> None:
+def test_the_engine_configuration_holds_no_secret_and_is_not_writable_by_others(host: Any) -> None:
     chain = host.file(f"{site.PREFIX}/etc/amqp2engines.conf")
     assert (chain.user, chain.mode) == ("canopsis", 0o644)
     assert "password" not in chain.content_string

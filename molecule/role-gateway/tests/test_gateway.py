@@ -15,7 +15,7 @@ with smtplib.SMTP('127.0.0.1', 1025) as server:
 """
 
 
-def test_it_runs_as_the_user_of_the_site_who_alone_reads_its_secrets(host: Any) -> None:
+def test_the_gateway_runs_with_a_configuration_private_to_the_site_user(host: Any) -> None:
     assert site.programs(host) == {"gateway": "RUNNING"}
     configuration = host.file(f"{site.PREFIX}/etc/gateway.conf")
     assert (configuration.user, configuration.mode) == ("canopsis", 0o640)

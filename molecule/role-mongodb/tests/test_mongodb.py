@@ -30,7 +30,7 @@ def ask(host: Any, name: str, secret: str, code: str) -> Any:
     return json.loads(done.stdout)
 
 
-def test_it_is_primary_of_its_set(host: Any, place: site.Place) -> None:
+def test_the_single_member_is_the_replica_set_primary(host: Any, place: site.Place) -> None:
     assert site.members(host, place.variables["mongodb_admin_password"]) == {"site1:27017": "PRIMARY"}
     assert site.programs(host) == {"mongodb": "RUNNING"}
 
@@ -39,7 +39,7 @@ def test_it_is_primary_of_its_set(host: Any, place: site.Place) -> None:
     ("name", "secret", "refusal"),
     [("", "", UNAUTHORIZED), ("admin", "wrong", WRONG_PASSWORD), ("engines", "", WRONG_PASSWORD)],
 )
-def test_strangers_are_refused(host: Any, name: str, secret: str, refusal: str) -> None:
+def test_missing_or_wrong_credentials_are_rejected(host: Any, name: str, secret: str, refusal: str) -> None:
     if name and not secret:
         secret = "guessed"  # noqa: S105 - what a stranger tries
     assert ask(host, name, secret, "client.admin.command('listDatabases')") == refusal
@@ -54,11 +54,11 @@ def test_a_service_writes_its_database_and_no_other(host: Any, place: site.Place
     assert ask(host, user, secret, "client.admin.command('usersInfo')") == UNAUTHORIZED
 
 
-def test_it_runs_as_the_user_of_the_site(host: Any) -> None:
+def test_mongod_runs_as_the_site_user(host: Any) -> None:
     assert host.process.get(comm="mongod").user == "canopsis"
 
 
 @pytest.mark.parametrize(("path", "mode"), [("etc/mongodb.key", 0o400), ("var/lib/mongodb", 0o750)])
-def test_its_key_and_its_data_are_its_own(host: Any, path: str, mode: int) -> None:
+def test_the_keyfile_and_data_are_private_to_the_site_user(host: Any, path: str, mode: int) -> None:
     file = host.file(f"{site.PREFIX}/{path}")
     assert (file.user, file.mode) == ("canopsis", mode)

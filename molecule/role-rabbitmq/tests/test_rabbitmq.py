@@ -18,12 +18,12 @@ def control(host: Any, command: str) -> Any:
     return json.loads(done.stdout)
 
 
-def test_the_users_are_ours(host: Any) -> None:
+def test_the_broker_has_only_the_managed_users(host: Any) -> None:
     users = {user["user"]: user["tags"] for user in control(host, "list_users")}
     assert users == {"admin": ["administrator"], "engines": [], "webserver": [], "collectd": []}
 
 
-def test_each_service_may_do_what_it_needs(host: Any) -> None:
+def test_each_service_user_has_only_the_permissions_it_needs(host: Any) -> None:
     rights = {each["user"]: each for each in control(host, "list_permissions -p canopsis")}
     assert rights["collectd"] == {"user": "collectd", "configure": "^$", "write": "^amq\\.topic$", "read": "^$"}
     assert rights["webserver"]["configure"] == rights["webserver"]["read"] == "^$"
@@ -37,18 +37,18 @@ def test_passwords_are_those_of_the_inventory(host: Any, place: site.Place, name
     assert host.run(f"{CONTROL} authenticate_user {name} %s", f"{secret}x").rc != 0
 
 
-def test_its_management_listens_on_loopback_alone(host: Any) -> None:
+def test_the_management_port_listens_only_on_loopback(host: Any) -> None:
     assert host.socket("tcp://127.0.0.1:15672").is_listening
     assert not host.socket("tcp://0.0.0.0:15672").is_listening
     assert host.socket("tcp://0.0.0.0:5672").is_listening
 
 
-def test_the_cookie_is_its_own(host: Any) -> None:
+def test_the_erlang_cookie_is_readable_only_by_the_site_user(host: Any) -> None:
     cookie = host.file(f"{site.PREFIX}/var/lib/rabbitmq/.erlang.cookie")
     assert (cookie.user, cookie.mode) == ("canopsis", 0o400)
 
 
-def test_it_is_well(host: Any) -> None:
+def test_the_broker_runs_without_resource_alarms(host: Any) -> None:
     assert site.programs(host) == {"rabbitmq-server": "RUNNING"}
     assert site.brokers(host) == {"rabbit@site1"}
     done = host.run(

@@ -19,18 +19,18 @@ def alarms(host: Any) -> list[dict[str, Any]]:
     return found
 
 
-def test_its_alarm_was_opened_and_closed(host: Any) -> None:
+def test_the_smoke_test_opens_and_closes_an_alarm(host: Any) -> None:
     found = alarms(host)
     assert found and {alarm["state"] for alarm in found} == {0}
 
 
-def test_a_site_without_engines_fails_with_the_place_to_look(host: Any) -> None:
+def test_the_smoke_test_fails_with_a_hint_when_engines_are_stopped(host: Any) -> None:
     assert host.run(f"{SERVICE} stop").rc == 0
     said = plays.refuse(SMOKE, "-e", "smoke_timeout=3")
     assert host.run(f"{SERVICE} start").rc == 0
     assert "sent through http://site1:8082 is not seen" in said and "bin/canopsis status" in said, said
 
 
-def test_with_engines_it_passes_again_and_changes_nothing(host: Any) -> None:
+def test_the_smoke_test_passes_without_changes_once_engines_run(host: Any) -> None:
     assert plays.changes(plays.succeed(SMOKE)) == {"site1": 0}
     assert {alarm["state"] for alarm in alarms(host)} == {0}

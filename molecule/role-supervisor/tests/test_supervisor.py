@@ -16,7 +16,7 @@ def test_supervisord_is_not_root(host: Any) -> None:
     assert host.run(f"ps -o user= -p {pid}").stdout.strip() == "canopsis"
 
 
-def test_only_its_user_may_command_it(host: Any) -> None:
+def test_only_the_site_user_can_access_the_supervisor_socket(host: Any) -> None:
     socket = host.file(f"{site.PREFIX}/var/run/supervisor.sock")
     assert (socket.user, socket.mode) == ("canopsis", 0o700)
 

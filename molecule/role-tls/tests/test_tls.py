@@ -24,12 +24,12 @@ except ConnectionFailure:
 @pytest.mark.parametrize(
     ("name", "mode"), [("ca.pem", 0o644), ("host.pem", 0o644), ("host.key", 0o600), ("host-and-key.pem", 0o600)]
 )
-def test_only_its_user_reads_the_key(host: Any, name: str, mode: int) -> None:
+def test_only_the_site_user_can_read_the_private_key(host: Any, name: str, mode: int) -> None:
     file = host.file(f"{CERTIFICATES}/{name}")
     assert (file.user, file.mode) == ("canopsis", mode)
 
 
-def test_the_certificate_is_the_hosts_and_the_authoritys(host: Any) -> None:
+def test_the_host_certificate_verifies_against_the_site_ca(host: Any) -> None:
     done = host.run(f"openssl verify -CAfile {CERTIFICATES}/ca.pem -verify_hostname site1 {CERTIFICATES}/host.pem")
     assert done.rc == 0, done.stdout + done.stderr
 
@@ -46,6 +46,6 @@ def test_the_key_of_the_authority_is_not_on_the_host(host: Any) -> None:
 
 
 @pytest.mark.parametrize(("authorities", "answer"), [(f"{CERTIFICATES}/ca.pem", "ok"), ("", "refused")])
-def test_the_server_answers_encrypted_alone(host: Any, authorities: str, answer: str) -> None:
+def test_the_server_accepts_only_tls_connections(host: Any, authorities: str, answer: str) -> None:
     done = host.run(f"{site.PYTHON} - %s <<'END'\n{HELLO}END\n", authorities)
     assert done.stdout.strip() == answer, done.stdout + done.stderr

@@ -26,22 +26,22 @@ def status(host: Any, path: str, key: str = "", body: str = "") -> int:
     return int(done.stdout)
 
 
-def test_it_runs(host: Any) -> None:
+def test_the_web_server_and_its_dependencies_are_running(host: Any) -> None:
     states = site.programs(host)
     assert states == dict.fromkeys(("mongodb", "rabbitmq-server", "webserver", "webstream"), "RUNNING")
 
 
-def test_it_is_alive_and_takes_no_event_before_engines_were_there(host: Any) -> None:
+def test_the_web_server_is_live_but_not_ready_before_engines_are_deployed(host: Any) -> None:
     assert (status(host, "healthz"), status(host, "readyz")) == (200, 503)
 
 
 @pytest.mark.parametrize("path", ["alarms", "entities", "status", "me", "dead-letters"])
-def test_only_who_has_the_key_sees_anything(host: Any, place: site.Place, path: str) -> None:
+def test_api_endpoints_require_a_valid_key(host: Any, place: site.Place, path: str) -> None:
     key = place.variables["webserver_admin_authkey"]
     assert [status(host, path), status(host, path, f"{key}x"), status(host, path, key)] == [401, 401, 200]
 
 
-def test_the_administrator_logs_in_with_his_password_alone(host: Any, place: site.Place) -> None:
+def test_the_administrator_can_log_in_only_with_the_right_password(host: Any, place: site.Place) -> None:
     secret = place.variables["webserver_admin_login_password"]
     login = '{{"username": "admin", "password": "{}"}}'
     assert status(host, "login", body=login.format(secret)) == 200
@@ -49,11 +49,11 @@ def test_the_administrator_logs_in_with_his_password_alone(host: Any, place: sit
 
 
 @pytest.mark.parametrize(("path", "mode"), [("webserver.conf", 0o640), ("client.conf", 0o600)])
-def test_what_holds_secrets_only_its_user_reads(host: Any, path: str, mode: int) -> None:
+def test_configuration_files_with_secrets_are_not_world_readable(host: Any, path: str, mode: int) -> None:
     file = host.file(f"{site.PREFIX}/etc/{path}")
     assert (file.user, file.mode) == ("canopsis", mode)
 
 
-def test_the_command_line_knows_the_api(host: Any) -> None:
+def test_the_cli_is_configured_to_call_the_api_as_admin(host: Any) -> None:
     done = host.run(f"{site.AS_USER} {site.PREFIX}/bin/canopsis api GET /api/v1/me")
     assert done.rc == 0 and "admin" in done.stdout, done.stdout + done.stderr

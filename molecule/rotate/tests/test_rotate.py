@@ -118,7 +118,7 @@ def under_load(hosts: dict[str, Any], run: str, every: float, work: Callable[[],
     assert said["slowest"] <= 10, said
 
 
-def test_a_part_that_there_is_not_is_refused_before_a_value_is_made() -> None:
+def test_an_unknown_secret_group_is_rejected_before_any_secret_is_generated() -> None:
     before = stored()
     run = mishaps.watch(command("-e", "which=database,cooky"), 0, mishaps.kill)
     assert run.code != 0
@@ -126,7 +126,7 @@ def test_a_part_that_there_is_not_is_refused_before_a_value_is_made() -> None:
     assert stored() == before
 
 
-def test_a_run_that_is_killed_five_times_comes_to_the_same_end(hosts: dict[str, Any]) -> None:
+def test_a_rotation_killed_five_times_still_completes(hosts: dict[str, Any]) -> None:
     seed = int(os.environ.get("CANOPSIS_TEST_SEED") or time.time())
     chance, old, made = random.Random(seed), stored(), {}  # noqa: S311  no secret
 
@@ -146,7 +146,7 @@ def test_a_run_that_is_killed_five_times_comes_to_the_same_end(hosts: dict[str, 
     all_moved(hosts, old, made)
 
 
-def test_a_host_is_lost_in_the_middle_at_500_events_a_second(hosts: dict[str, Any]) -> None:
+def test_a_rotation_can_be_resumed_after_losing_a_host_under_load(hosts: dict[str, Any]) -> None:
     old, made, outputs = stored(), {}, []
 
     def work() -> None:
@@ -168,7 +168,7 @@ def test_a_host_is_lost_in_the_middle_at_500_events_a_second(hosts: dict[str, An
     assert [value for value in (*made.values(), *lines) if any(value in output for output in outputs)] == []
 
 
-def test_values_of_another_vault_are_rotated_once(hosts: dict[str, Any]) -> None:
+def test_secrets_from_an_external_vault_are_rotated_once(hosts: dict[str, Any]) -> None:
     old, secrets = stored(), site.canopsis_secrets
     kinds = {"mongodb_keyfile": "keyfile", "rabbitmq_collectd_password": "password"}
     new = secrets.complete({}, kinds, os.urandom)

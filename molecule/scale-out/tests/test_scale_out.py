@@ -18,7 +18,9 @@ def servers(hosts: dict[str, Any], names: list[str]) -> dict[str, dict[str, str]
     return {name: site.server_pids(hosts[name]) for name in names}
 
 
-def test_two_members_at_once_get_their_votes_one_by_one(hosts: dict[str, Any], secret: str, tmp_path: Path) -> None:
+def test_two_new_replica_set_members_get_their_votes_one_at_a_time(
+    hosts: dict[str, Any], secret: str, tmp_path: Path
+) -> None:
     site.send(hosts["site1"], 100, "alone")
     site.eventually(lambda: site.alarms(hosts["site1"], "alone"), 100)
     plays.succeed("site.yml", of=plays.other_inventory(tmp_path, THREE))
@@ -30,7 +32,7 @@ def test_two_members_at_once_get_their_votes_one_by_one(hosts: dict[str, Any], s
     assert site.alarms(hosts["site3"], "alone") == 100
 
 
-def test_a_host_with_engines_alone_touches_no_cluster(hosts: dict[str, Any], tmp_path: Path) -> None:
+def test_adding_an_engine_only_host_changes_no_cluster(hosts: dict[str, Any], tmp_path: Path) -> None:
     tiers = dict.fromkeys(plays.TIERS, THREE) | {"engines": FOUR, "collectd": FOUR}
     before = servers(hosts, THREE)
     changed = plays.changes(plays.succeed("site.yml", of=plays.other_inventory(tmp_path, tiers)))
@@ -40,7 +42,7 @@ def test_a_host_with_engines_alone_touches_no_cluster(hosts: dict[str, Any], tmp
     assert set(states.values()) == {"RUNNING"} and not {"mongodb", "rabbitmq-server"} & set(states), states
 
 
-def test_the_partitions_are_shared_with_it(hosts: dict[str, Any]) -> None:
+def test_the_new_engine_host_gets_a_share_of_the_partitions(hosts: dict[str, Any]) -> None:
     def holders() -> bool:
         owners = {row["holder"] for row in site.ask(hosts["site1"], "status")["data"][0]["partitions"]}
         return any("site4" in owner for owner in owners)
@@ -48,7 +50,7 @@ def test_the_partitions_are_shared_with_it(hosts: dict[str, Any]) -> None:
     site.eventually(holders, True)
 
 
-def test_the_commands_work_on_it_without_a_web_server_there(hosts: dict[str, Any]) -> None:
+def test_commands_work_on_a_host_without_a_web_server(hosts: dict[str, Any]) -> None:
     host = hosts["site4"]
     site.eventually(lambda: site.status(host), (0, {}))
     site.send(host, 5, "from-engines")
@@ -56,7 +58,7 @@ def test_the_commands_work_on_it_without_a_web_server_there(hosts: dict[str, Any
     assert "from-engines-4" in site.as_user(host, f"{site.PREFIX}/bin/canopsis alarms --component hosts")
 
 
-def test_a_host_that_is_down_is_named_by_every_other(hosts: dict[str, Any]) -> None:
+def test_every_other_host_reports_a_host_that_is_down(hosts: dict[str, Any]) -> None:
     # Twice: the keeper may just be starting what the first one killed.
     hosts["site1"].run("pkill -9 -u canopsis; pkill -9 -u canopsis")
     wanted = {

@@ -22,7 +22,7 @@ def test_every_program_runs(host: Any) -> None:
     site.eventually(lambda: set(site.programs(host).values()), {"RUNNING"})
 
 
-def test_the_api_is_well(host: Any, place: site.Place) -> None:
+def test_the_api_is_healthy_on_every_web_host(host: Any, place: site.Place) -> None:
     site.eventually(lambda: site.health(host, place.name), "200" if place.has("webserver") else "")
 
 
@@ -46,7 +46,7 @@ def test_the_database_does_not_listen_on_all_addresses(host: Any, place: site.Pl
         assert not host.socket("tcp://0.0.0.0:27017").is_listening
 
 
-def test_what_holds_a_secret_is_for_its_user_alone(host: Any, place: site.Place) -> None:
+def test_files_with_secrets_have_restricted_permissions(host: Any, place: site.Place) -> None:
     found = {name: host.file(f"{site.PREFIX}/{name}") for name in MODES}
     modes = {name: file.mode for name, file in found.items() if file.exists}
     assert modes == {name: MODES[name] for name in modes}

@@ -128,12 +128,12 @@ def trixie() -> tuple[str, ...]:
     return releases.bundle("trixie")
 
 
-def test_the_first_release_runs(story: Story) -> None:
+def test_the_first_release_deploys_with_mongodb_6(story: Story) -> None:
     releases.deploy(releases.FIRST)
     assert {release[:4] for release in story.in_use("mongodb")} == {"6.0."}
 
 
-def test_it_has_alarms_and_a_subscriber_that_is_behind(story: Story) -> None:
+def test_the_old_site_has_alarms_and_a_subscriber_backlog_before_the_upgrade(story: Story) -> None:
     host = story.hosts["site1"]
     site.send(host, 20, "before")
     site.eventually(lambda: site.alarms(host, "before"), 20)
@@ -161,13 +161,15 @@ def test_the_plan_comes_first_and_nothing_stops_without_consent(story: Story, bo
     assert (story.servers(), story.in_use("canopsis")) == before
 
 
-def test_mongodb_skips_no_series(story: Story, bookworm: tuple[str, ...]) -> None:
+def test_a_mongodb_upgrade_cannot_skip_a_major_version(story: Story, bookworm: tuple[str, ...]) -> None:
     before = story.servers()
     assert "6.0 or 7.0 on all" in story.refuses_mongod(bookworm, "8.0.1")
     assert story.servers() == before
 
 
-def test_a_member_that_is_down_or_in_alarm_is_refused(story: Story, bookworm: tuple[str, ...]) -> None:
+def test_the_upgrade_is_refused_while_a_member_is_down_or_has_a_resource_alarm(
+    story: Story, bookworm: tuple[str, ...]
+) -> None:
     watermark = f"{site.PREFIX}/bin/rabbitmqctl set_vm_memory_high_watermark"
     site.service(story.hosts["site3"], "mongodb", "stop")
     site.as_user(story.hosts["site2"], f"{watermark} 0")
@@ -180,18 +182,18 @@ def test_a_member_that_is_down_or_in_alarm_is_refused(story: Story, bookworm: tu
     site.service(story.hosts["site3"], "mongodb", "start")
 
 
-def test_the_upgrade_is_killed(story: Story, bookworm: tuple[str, ...]) -> None:
+def test_the_upgrade_playbook_can_be_killed_and_rerun(story: Story, bookworm: tuple[str, ...]) -> None:
     story.killed(UPGRADE, bookworm, range(1, 70))
 
 
-def test_canopsis_comes_first(story: Story, bookworm: tuple[str, ...]) -> None:
+def test_canopsis_is_upgraded_before_mongodb(story: Story, bookworm: tuple[str, ...]) -> None:
     # At 500 events a second the first release alone fills two cores.
     story.under_load("canopsis", lambda: story.killed_in(UPGRADE, bookworm, "smoke :"), QUIET)
     assert {release[:4] for release in story.in_use("mongodb")} == {"6.0."}
     assert site.ask(story.hosts["site1"], "dead-letters?limit=0")["total"] == 0
 
 
-def test_mongodb(story: Story, bookworm: tuple[str, ...]) -> None:
+def test_mongodb_is_upgraded_under_load_despite_losing_a_host(story: Story, bookworm: tuple[str, ...]) -> None:
     def work() -> None:
         story.loses(UPGRADE, bookworm, "site2", "Activate the packages", after="Set up the administrator of the API")
         assert site.database(story.hosts["site1"], story.password, COMPATIBILITY) == {"version": "6.0"}
@@ -203,12 +205,14 @@ def test_mongodb(story: Story, bookworm: tuple[str, ...]) -> None:
         assert site.database(story.hosts[name], story.password, COMPATIBILITY) == {"version": "8.0"}
 
 
-def test_the_system_upgrade_is_killed(story: Story, bookworm: tuple[str, ...], trixie: tuple[str, ...]) -> None:
+def test_the_system_upgrade_can_be_killed_and_rerun(
+    story: Story, bookworm: tuple[str, ...], trixie: tuple[str, ...]
+) -> None:
     assert "a bundle for debian 12" in plays.refuse(SYSTEM, *bookworm, *CONFIRMED)
     story.killed(SYSTEM, trixie, range(1, 16))
 
 
-def test_debian(story: Story, trixie: tuple[str, ...]) -> None:
+def test_debian_is_upgraded_under_load_despite_losing_a_host(story: Story, trixie: tuple[str, ...]) -> None:
     def work() -> None:
         story.loses(SYSTEM, trixie, "site1", "Install Debian 13:", after=PLAN)
         story.finishes(SYSTEM, trixie)
@@ -218,7 +222,9 @@ def test_debian(story: Story, trixie: tuple[str, ...]) -> None:
     assert {release[:5] for release in story.in_use("rabbitmq-server")} == {"3.10."}
 
 
-def test_a_host_is_lost_while_the_brokers_move(story: Story, trixie: tuple[str, ...]) -> None:
+def test_losing_a_host_during_the_broker_migration_blocks_ordinary_deployments(
+    story: Story, trixie: tuple[str, ...]
+) -> None:
     last = "Note that the old cluster is empty"
     story.under_load("move", lambda: story.loses(UPGRADE, trixie, "site3", last, after=PLAN))
     # Its broker cannot come up before the others.
@@ -226,12 +232,12 @@ def test_a_host_is_lost_while_the_brokers_move(story: Story, trixie: tuple[str, 
     assert "an unfinished move" in plays.refuse("site.yml", *trixie)
 
 
-def test_the_move_is_killed(story: Story, trixie: tuple[str, ...]) -> None:
+def test_the_broker_migration_can_be_killed_and_rerun(story: Story, trixie: tuple[str, ...]) -> None:
     # What is done is not shown again: a later run has fewer tasks.
     story.killed(UPGRADE, trixie, range(1, 13), after="Stop if a host has dropped out of the run")
 
 
-def test_rabbitmq(story: Story, trixie: tuple[str, ...]) -> None:
+def test_rabbitmq_is_upgraded_to_4_under_load_and_keeps_queued_messages(story: Story, trixie: tuple[str, ...]) -> None:
     story.under_load("broker", lambda: story.finishes(UPGRADE, trixie))
     host = story.hosts["site1"]
     assert {release[:2] for release in story.in_use("rabbitmq-server")} == {"4."}
@@ -243,7 +249,7 @@ def test_rabbitmq(story: Story, trixie: tuple[str, ...]) -> None:
     assert site.alarms(host, "before") == 20
 
 
-def test_no_server_goes_back_a_series(story: Story, trixie: tuple[str, ...]) -> None:
+def test_a_major_version_downgrade_is_rejected(story: Story, trixie: tuple[str, ...]) -> None:
     before = story.servers()
     assert "8.0 or 9.0 on all" in story.refuses_mongod(trixie, "7.0.1")
     assert "cannot use what 4." in plays.refuse(UPGRADE, *trixie, "-e", "upgrade_back=rabbitmq-server")
@@ -270,7 +276,7 @@ def test_the_site_is_healthy(story: Story) -> None:
     plays.succeed("playbooks/health.yml")
 
 
-def test_the_host_of_the_primary_is_lost(story: Story) -> None:
+def test_the_upgraded_site_survives_losing_the_host_of_the_primary(story: Story) -> None:
     states = site.members(story.hosts["site1"], story.password)
     name = next(name for name in ALL if states[f"{name}:27017"] == "PRIMARY")
 
@@ -292,7 +298,9 @@ def most_away(story: Story, over: threading.Event, found: dict[str, int]) -> Non
             found[tier] = max(found.get(tier, 0), len(away))
 
 
-def test_an_update_of_everything_and_its_way_back(story: Story, trixie: tuple[str, ...], tmp_path: Path) -> None:
+def test_all_packages_can_be_updated_and_rolled_back_under_load(
+    story: Story, trixie: tuple[str, ...], tmp_path: Path
+) -> None:
     newer = tmp_path / "newer"
     shutil.copytree(site.ROOT, newer, symlinks=True, ignore=shutil.ignore_patterns(".*", "log", "molecule", "tests"))
     packages = ("mongodb", "erlang", "rabbitmq-server", "collectd", "canopsis")

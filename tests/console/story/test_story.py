@@ -74,7 +74,7 @@ def test_the_console_the_notifications_and_the_api_agree_all_weekend(peace):
 
 @pytest.mark.long
 @pytest.mark.timeout(3600)
-def test_the_end_is_the_same_though_every_engine_is_killed_fifty_times(browser, server_pool, tmp_path, peace):
+def test_the_final_state_is_the_same_when_every_engine_is_killed_fifty_times(browser, server_pool, tmp_path, peace):
     end, points = peace
     sys.stdout.write(f"CANOPSIS_TEST_SEED={SEED}\n")
     chance = random.Random(SEED)

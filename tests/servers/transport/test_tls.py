@@ -60,7 +60,7 @@ def broker(tmp_path_factory):
         yield server
 
 
-def test_messages_of_every_size_both_ways(broker):
+def test_messages_of_every_size_round_trip_over_tls(broker):
     connection = connect(broker.tls_settings())
     declare(connection, site_topology({"dead_letters": (DEAD, "#")}, ["tls"], 1))
     publisher, consumer = ConfirmingPublisher(connection), Consumer(connect(broker.tls_settings()))
@@ -84,7 +84,7 @@ def test_messages_of_every_size_both_ways(broker):
     connection.close()
 
 
-def test_heartbeats_beside_traffic(broker):
+def test_heartbeats_and_traffic_can_share_one_tls_connection(broker):
     """Two threads on one TLS connection: reads and writes never meet in OpenSSL."""
     connection = connect(broker.tls_settings())
     declare(connection, site_topology({"dead_letters": (DEAD, "#")}, ["tls"], 1))
@@ -98,20 +98,20 @@ def test_heartbeats_beside_traffic(broker):
     connection.close()
 
 
-def test_an_unknown_authority_is_refused(broker, tmp_path):
+def test_a_certificate_from_an_unknown_ca_is_rejected(broker, tmp_path):
     make_certificates(tmp_path)
     settings = replace(broker.tls_settings(), ca_file=str(tmp_path / "ca.pem"))
     with pytest.raises(TransportError, match="CERTIFICATE_VERIFY_FAILED"):
         connect(settings)
 
 
-def test_another_name_is_refused(broker):
+def test_a_certificate_for_another_host_name_is_rejected(broker):
     settings = replace(broker.tls_settings(), hosts=((OTHER_NAME, broker.tls_port),))
     with pytest.raises(TransportError, match=r"CERTIFICATE_VERIFY_FAILED.*127\.0\.0\.2"):
         connect(settings)
 
 
-def test_plain_text_to_a_tls_port_is_an_error_in_time(broker):
+def test_a_plaintext_connection_to_a_tls_port_fails_without_hanging(broker):
     settings = replace(broker.settings(), hosts=((HOST, broker.tls_port),), connect_timeout=2.0)
     with pytest.raises(TransportError, match=str(broker.tls_port)):
         connect(settings)

@@ -49,7 +49,7 @@ def test_declaring_twice_changes_nothing(rabbitmq, link):
     assert '"Engine_topology.01"' in before
 
 
-def test_sources_reach_their_engines(link):
+def test_each_source_exchange_routes_to_its_engine_queue(link):
     connection = link()
     declare(connection, SITE)
     for queue in SITE.queues[:3]:
@@ -74,7 +74,7 @@ def test_sources_reach_their_engines(link):
 
 
 @pytest.mark.parametrize("number", [0, 1], ids=["cleaner_events", "collectdgw"])
-def test_one_reader_at_a_time_takes_what_comes_from_outside(link, number):
+def test_an_intake_queue_has_a_single_active_consumer(link, number):
     connection = link()
     declare(connection, SITE)
     queue = SITE.queues[number]
@@ -124,7 +124,7 @@ def test_two_readers_share_the_dead_letters(link):
 
 
 @pytest.mark.own_server("rabbitmq")
-def test_an_older_queue_is_renewed_without_a_loss(rabbitmq, link):
+def test_an_outdated_queue_can_be_recreated_without_losing_messages(rabbitmq, link):
     """As docs/upgrade.md says, under a source that goes on sending."""
     older, (queue,) = link(), [each for each in SITE.queues if each.name == "Engine_collectdgw"]
     channel = older.channel()
@@ -158,7 +158,7 @@ def test_an_older_queue_is_renewed_without_a_loss(rabbitmq, link):
     assert "x-single-active-consumer" in ours
 
 
-def test_a_queue_made_otherwise_stays(link, caplog):
+def test_an_existing_queue_with_other_arguments_is_kept_with_a_warning(link, caplog):
     connection = link()
     channel = connection.channel()
     channel.queue_declare("Engine_older.00", durable=True, auto_delete=False)
@@ -170,7 +170,7 @@ def test_a_queue_made_otherwise_stays(link, caplog):
     assert depth(connection, "Engine_older.00") == 0
 
 
-def test_depth(link):
+def test_depth_returns_the_message_count_or_none_for_a_missing_queue(link):
     connection = link()
     declare(connection, SITE)
     assert depth(connection, "Engine_topology.00") == 0
@@ -217,19 +217,19 @@ def test_a_message_that_kills_its_reader_ends_in_the_dead_letters(link, engine):
     letters.ack(got)
 
 
-def test_wrong_password_is_named(rabbitmq):
+def test_a_wrong_password_error_names_the_broker(rabbitmq):
     settings = AmqpSettings(hosts=(("127.0.0.1", rabbitmq.port),), password="wrong")
     with pytest.raises(TransportError, match=f"127.0.0.1:{rabbitmq.port}"):
         connect(settings)
 
 
-def test_wrong_vhost_is_named(rabbitmq):
+def test_an_unknown_vhost_error_names_the_vhost(rabbitmq):
     settings = AmqpSettings(hosts=(("127.0.0.1", rabbitmq.port),), password="guest", vhost="nowhere")
     with pytest.raises(TransportError, match="nowhere"):
         connect(settings)
 
 
-def test_the_next_broker_is_tried(rabbitmq):
+def test_the_next_broker_is_tried_when_the_first_is_unreachable(rabbitmq):
     settings = replace(rabbitmq.settings(), hosts=(("127.0.0.1", 1), ("127.0.0.1", rabbitmq.port)))
     for _ in range(5):
         connection = connect(settings)
@@ -238,7 +238,7 @@ def test_the_next_broker_is_tried(rabbitmq):
         connection.close()
 
 
-def test_the_broker_shows_who_is_connected(rabbitmq):
+def test_the_connection_name_is_visible_on_the_broker(rabbitmq):
     connection = connect(rabbitmq.settings(), "engine-worker-1")
     eventually(lambda: "engine-worker-1" in rabbitmq.ctl("list_connections", "client_properties"))
     connection.close()

@@ -23,7 +23,7 @@ def taken(settings, queue):
     return found
 
 
-def test_messages_pass_the_disk_whole_and_in_order(rabbitmq, engine, tmp_path):
+def test_messages_spooled_to_disk_are_republished_intact_and_in_order(rabbitmq, engine, tmp_path):
     settings, old, new = rabbitmq.settings(), queue_name(engine, 0), queue_name(engine, 1)
     bodies = [b"", b"\xff" * 300_000, *(b"%d" % number for number in range(2 * BATCH))]
     verbatim.put(settings, old, [RawMessage(f"key.é.{number}", ODD, body) for number, body in enumerate(bodies)])
@@ -38,7 +38,7 @@ def test_messages_pass_the_disk_whole_and_in_order(rabbitmq, engine, tmp_path):
     assert (taken(settings, old), list(tmp_path.iterdir())) == ([], [])
 
 
-def test_what_could_not_be_kept_stays_in_its_queue(rabbitmq, engine):
+def test_messages_that_cannot_be_spooled_stay_in_their_queue(rabbitmq, engine):
     settings, queue = rabbitmq.settings(), queue_name(engine, 0)
     verbatim.put(settings, queue, [RawMessage("key", ODD, b"one")])
 

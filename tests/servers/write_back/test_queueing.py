@@ -58,7 +58,7 @@ def test_a_snoozed_alarm_in_maintenance_still_sends_its_acknowledgement(site):
     assert queued(site) == ["ack"]
 
 
-def test_the_alarms_of_other_tools_are_left_out(site):
+def test_actions_on_alarms_from_other_tools_are_not_written_back(site):
     site.check(2, connector="nagios")
     site.act("ack", connector="nagios")
     assert queued(site) == []

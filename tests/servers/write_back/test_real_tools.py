@@ -100,7 +100,7 @@ def test_a_semicolon_in_a_name_cannot_select_another_service(site, tool):
     assert (caught.value.again, bool(tool.acknowledgement())) == (False, False)
 
 
-def test_the_acknowledgement_of_somebody_else_stays(site, tool):
+def test_an_acknowledgement_made_by_someone_else_is_not_replaced_or_removed(site, tool):
     tool.acknowledge()
     eventually(tool.acknowledgement)
     site.act("ack", SERVICE)
@@ -169,7 +169,7 @@ def test_icinga_gets_no_filter_expression_and_unknown_names_are_left_out(site, t
     assert [body for body in bodies if "filter" in body] == []
 
 
-def test_a_wrong_time_zone_of_nagios_is_named(site, tmp_path):
+def test_a_wrong_nagios_time_zone_gives_an_error_that_names_the_settings(site, tmp_path):
     with real_nagios(tmp_path) as nagios:
         site.write_back_to("nagios", **NagiosTool(nagios).settings)
         site.save("maintenance-window", "work", hosts=["db1"], type="pause", start=datetime.now(UTC).isoformat())
@@ -177,7 +177,7 @@ def test_a_wrong_time_zone_of_nagios_is_named(site, tmp_path):
             site.deliver(timezone="UTC")
 
 
-def test_the_gateway_reads_zabbix_without_an_echo(site, mongodb, tmp_path):
+def test_the_gateway_reads_zabbix_without_echoing_written_back_actions(site, mongodb, tmp_path):
     def publish(messages):
         for message in messages:
             site.send(*decode(message.body))

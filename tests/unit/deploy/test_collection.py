@@ -40,7 +40,7 @@ def ansible(tmp_path_factory):
     return run
 
 
-def test_hosts_build_from_the_same_bytes_as_from_a_checkout(ansible):
+def test_the_collection_and_the_checkout_have_the_same_source_digest(ansible):
     digests = {canopsis_source.digest(canopsis_source.pack(source)) for source in (ansible.installed, ROOT)}
     assert len(digests) == 1
 
@@ -55,7 +55,7 @@ def test_ansible_doc_shows_every_module(ansible):
     assert [name for name in names if name not in shown[name]["examples"] or not shown[name]["doc"]["options"]] == []
 
 
-def test_no_filter_keeps_its_short_name(ansible):
+def test_filters_are_referenced_by_fully_qualified_name(ansible):
     filters = re.findall(r'"(canopsis_\w+)": ', "".join(path.read_text() for path in ROOT.glob("plugins/filter/*.py")))
     short_name = re.compile(rf"""(?:\|\s*|map\(\s*["'])(?:{"|".join(filters)})\b""")
     assert short_name.search((ROOT / "roles/environment/defaults/main.yml").read_text())
@@ -80,7 +80,7 @@ def test_no_play_depends_on_ansible_cfg_to_skip_gathering_facts():
     assert [play["name"] for play in plays if "hosts" in play and play.get("gather_facts") is not False] == []
 
 
-def test_secrets_and_keys_of_a_site_in_the_checkout_stay_out(tmp_path):
+def test_the_collection_excludes_site_secrets_and_keys(tmp_path):
     home = tmp_path / "home"
     shutil.copytree(ROOT / "inventories", home / "inventories")
     variables = home / "inventories/small/group_vars/canopsis"

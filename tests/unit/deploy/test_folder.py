@@ -20,12 +20,12 @@ def read(path: Path) -> configparser.SectionProxy:
     return parser["defaults"]
 
 
-def test_the_samples_are_there():
+def test_the_large_local_and_small_samples_are_offered():
     assert folders.samples(ROOT) == ["large", "local", "small"]
 
 
 @pytest.mark.parametrize("sample", ["small", "large", "local"])
-def test_a_sample_is_laid_whole(tmp_path, sample):
+def test_init_copies_every_file_of_the_sample(tmp_path, sample):
     laid = folders.init(ROOT, tmp_path / "a" / "site", sample)
     assert {"hosts.yml", "group_vars/canopsis/main.yml", "ansible.cfg"} <= set(laid.wrote)
     assert laid.kept == []
@@ -34,7 +34,7 @@ def test_a_sample_is_laid_whole(tmp_path, sample):
 
 
 @pytest.mark.parametrize("sample", ["small", "large"])
-def test_a_sample_says_who_logs_in(tmp_path, sample, capsys):
+def test_init_sets_and_prints_the_ssh_user(tmp_path, sample, capsys):
     assert deploy.main(["init", str(tmp_path / "a"), "--inventory", sample]) == 0
     assert "SSH:  as root" in capsys.readouterr().out
     assert "\nansible_user: root\n" in (tmp_path / "a" / folders.VARIABLES).read_text()
@@ -43,7 +43,7 @@ def test_a_sample_says_who_logs_in(tmp_path, sample, capsys):
     assert folders.ssh_user_of(tmp_path / "b") == "debian"
 
 
-def test_a_user_that_cannot_be_put_in_is_refused(tmp_path):
+def test_init_rejects_an_ssh_user_that_it_cannot_set(tmp_path):
     with pytest.raises(InputError, match="a user name"):
         folders.init(ROOT, tmp_path / "a", "small", "a user")
     with pytest.raises(InputError, match="without SSH"):
@@ -60,7 +60,7 @@ def test_only_the_local_sample_brings_its_file_of_secrets(tmp_path):
     assert str(folders.SECRETS) not in folders.init(ROOT, tmp_path / "small", "small").wrote
 
 
-def test_secrets_made_in_a_checkout_stay_there(tmp_path):
+def test_init_does_not_copy_secrets_generated_in_the_checkout(tmp_path):
     home = tmp_path / "home"
     sample = home / "inventories" / "small"
     (sample / "group_vars" / "canopsis").mkdir(parents=True)
@@ -70,7 +70,7 @@ def test_secrets_made_in_a_checkout_stay_there(tmp_path):
     assert folders.init(home, tmp_path / "site", "small").wrote == ["hosts.yml", "ansible.cfg"]
 
 
-def test_the_configuration_finds_everything(folder):
+def test_the_generated_ansible_cfg_points_to_existing_paths(folder):
     found = read(folder)
     assert found["inventory"] == "hosts.yml"
     for key, path in folders.PATHS.items():
@@ -100,7 +100,7 @@ def test_an_unknown_sample_is_refused(tmp_path):
     assert not (tmp_path / "site").exists()
 
 
-def test_a_foreign_configuration_is_left_alone(tmp_path):
+def test_init_does_not_overwrite_an_unrelated_ansible_cfg(tmp_path):
     (tmp_path / "ansible.cfg").write_text("[defaults]\n")
     with pytest.raises(SiteError, match="choose an empty folder"):
         folders.init(ROOT, tmp_path, "small")
@@ -115,7 +115,7 @@ def test_a_colon_in_the_path_is_refused(tmp_path):
         folders.init(home, tmp_path / "site", "small")
 
 
-def test_the_home_is_the_checkout_or_inside_the_package(tmp_path):
+def test_deployment_files_are_found_in_the_checkout_or_the_installed_package(tmp_path):
     assert find_home() == ROOT == PACKAGE.parent
     share = tmp_path / "lib" / "canopsis" / "deploy" / "share"
     (share / "roles").mkdir(parents=True)
@@ -124,17 +124,17 @@ def test_the_home_is_the_checkout_or_inside_the_package(tmp_path):
     assert find_home(tmp_path / "lib" / "canopsis") == share
 
 
-def test_a_package_on_a_host_says_where_to_deploy_from(tmp_path):
+def test_a_package_without_deployment_files_says_to_deploy_from_the_controller(tmp_path):
     with pytest.raises(SiteError, match="from the controller"):
         find_home(tmp_path / "canopsis")
 
 
-def test_without_ansible_it_is_said_how_to_get_it():
+def test_missing_ansible_gives_installation_instructions():
     with pytest.raises(SiteError, match=r"pip install 'canopsis\[deploy\]'"):
         find_program("ansible-nonsense", {"PATH": "/nowhere"})
 
 
-def test_the_site_is_the_folder_or_what_the_variable_names(tmp_path):
+def test_the_site_is_found_in_the_current_folder_or_through_ansible_config(tmp_path):
     (tmp_path / "ansible.cfg").write_text("[defaults]\ninventory = hosts.yml\n")
     assert Site.find(tmp_path, {}).inventory() == tmp_path / "hosts.yml"
     assert Site.find(Path("/"), {"ANSIBLE_CONFIG": str(tmp_path)}).config == tmp_path / "ansible.cfg"
@@ -149,7 +149,7 @@ def test_the_site_is_the_folder_or_what_the_variable_names(tmp_path):
         ("[defaults]\ninventory = a\ninventory = b\n", "cannot be read"),
     ],
 )
-def test_a_broken_configuration_is_named(tmp_path, text, says):
+def test_an_invalid_ansible_cfg_is_rejected_with_its_path(tmp_path, text, says):
     (tmp_path / "ansible.cfg").write_text(text)
     with pytest.raises(ConfigError, match=says) as caught:
         Site.find(tmp_path, {}).inventory()
@@ -162,20 +162,20 @@ def test_without_a_configuration_init_is_advised(tmp_path):
 
 
 @pytest.mark.parametrize("roles", ["", "roles_path = /elsewhere/roles\n"])
-def test_roles_of_another_canopsis_are_refused(tmp_path, roles):
+def test_a_roles_path_of_another_installation_is_rejected(tmp_path, roles):
     (tmp_path / "ansible.cfg").write_text(f"[defaults]\n{roles}")
     with pytest.raises(ConfigError, match="canopsis-deploy init"):
         Site.find(tmp_path, {}).check(ROOT)
 
 
-def test_roles_may_stand_beside_others(tmp_path):
+def test_the_roles_path_may_include_additional_folders(tmp_path):
     (tmp_path / "ansible.cfg").write_text(f"[defaults]\nroles_path = mine:{ROOT}/roles\n")
     site = Site.find(tmp_path, {})
     site.check(ROOT)
     assert site.paths("roles_path") == [tmp_path / "mine", ROOT / "roles"]
 
 
-def test_init_tells_what_it_did_and_what_is_next(tmp_path, capsys):
+def test_init_prints_the_written_files_and_the_next_steps(tmp_path, capsys):
     assert deploy.main(["init", str(tmp_path / "x"), "--inventory", "large"]) == 0
     out = capsys.readouterr().out
     assert f"wrote  {tmp_path}/x/hosts.yml" in out

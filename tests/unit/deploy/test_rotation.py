@@ -55,7 +55,7 @@ def rotate(file: Path, plan: object, run: object, *options: str, say=print) -> i
     ).run()
 
 
-def test_a_run_that_failed_is_finished_with_the_same_values(file, capsys):
+def test_a_failed_rotation_resumes_with_the_same_secrets(file, capsys):
     assert rotate(file, BEGIN, None) == 4
     assert "run the same command again" in capsys.readouterr().out
     between = yaml.safe_load(file.read_text())
@@ -66,7 +66,7 @@ def test_a_run_that_failed_is_finished_with_the_same_values(file, capsys):
     assert file.stat().st_mode & 0o777 == 0o600
 
 
-def test_a_run_that_stops_as_asked_keeps_both_values(file, capsys):
+def test_a_deliberately_paused_rotation_keeps_the_old_and_new_secrets(file, capsys):
     assert rotate(file, BEGIN, GO_ON) == 0
     assert "rotate_previous" in file.read_text()
     assert "Steps left: trust" in capsys.readouterr().out
@@ -75,24 +75,24 @@ def test_a_run_that_stops_as_asked_keeps_both_values(file, capsys):
 
 
 @pytest.mark.parametrize(("plan", "code"), [(None, 4), (BEGIN | {"dry": True}, 0)], ids=["refused", "check"])
-def test_no_value_is_made_for_a_plan_alone(file, plan, code):
+def test_planning_alone_generates_no_secret(file, plan, code):
     assert rotate(file, plan, END) == code
     assert PLANNER.parse(file.read_text()) == BEFORE
 
 
-def test_a_secret_that_the_site_takes_from_elsewhere_is_refused(file):
+def test_a_secret_defined_outside_the_secrets_file_cannot_be_rotated(file):
     with pytest.raises(SiteError, match=f"takes {COOKIE} from elsewhere"):
         rotate(file, BEGIN | {"lacking": {COOKIE: PLANNER.digest(COOKIE, "another")}}, END)
     assert PLANNER.parse(file.read_text()) == BEFORE
 
 
-def test_a_file_of_the_operators_own_is_left_alone(file):
+def test_an_operator_managed_secrets_file_is_not_modified(file):
     file.write_text(own := "rotate_previous: {mongodb_keyfile: old}\n")
     assert rotate(file, GO_ON, END) == 0
     assert file.read_text() == own
 
 
-def test_a_second_command_is_refused_meanwhile(file):
+def test_a_concurrent_rotation_is_rejected(file):
     with pytest.raises(SiteError, match="another rotate-secrets runs"):
         rotate(file, BEGIN, END, say=lambda _: rotate(file, GO_ON, END))
 

@@ -82,18 +82,18 @@ def inventory(common: str = "", **hosts: dict[str, Any] | None) -> dict[str, Any
         (inventory("trixie", a={"test_release": "bookworm"}, b=None), {"a": "bookworm", "b": "trixie"}),
     ],
 )
-def test_a_host_has_its_own_release_else_that_of_all(given, releases):
+def test_a_host_uses_its_own_debian_release_or_the_inventory_default(given, releases):
     assert making().releases_of(given) == releases
 
 
-def test_what_any_group_says_of_a_host_counts_and_spare_hosts_are_hosts():
+def test_host_releases_are_read_from_every_group_including_spare_hosts():
     given = inventory(a=None) | {"spare": {"hosts": {"z": None}}}
     given["canopsis"]["children"]["engines"] = {"hosts": {"a": {"test_release": "trixie"}, "b": None}}
     assert making().releases_of(given) == {"a": "trixie", "b": "bookworm", "z": "bookworm"}
 
 
 @pytest.mark.parametrize("name", ["CANOPSIS_TEST_IMAGE", "CANOPSIS_TEST_BUNDLE"])
-def test_one_image_is_not_given_to_hosts_of_two_releases(monkeypatch, name):
+def test_a_single_image_override_is_rejected_for_mixed_debian_releases(monkeypatch, name):
     for each in ("CANOPSIS_TEST_IMAGE", "CANOPSIS_TEST_BUNDLE"):
         monkeypatch.delenv(each, raising=False)
     hosts = making()

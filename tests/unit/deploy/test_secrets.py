@@ -49,7 +49,7 @@ def values(folder: Path) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("sample", ["small", pytest.param("large", marks=pytest.mark.long)])
-def test_a_sample_with_made_secrets_is_complete(tmp_path, sample, monkeypatch, capsys):
+def test_a_sample_passes_the_check_after_secrets_init(tmp_path, sample, monkeypatch, capsys):
     assert deploy.main(["init", str(tmp_path), "--inventory", sample]) == 0
     monkeypatch.chdir(tmp_path)
     code, before = checked(capsys)
@@ -62,7 +62,7 @@ def test_a_sample_with_made_secrets_is_complete(tmp_path, sample, monkeypatch, c
 
 
 @pytest.mark.long
-def test_the_local_site_makes_its_own(tmp_path, monkeypatch, capsys):
+def test_secrets_init_leaves_the_local_site_to_generate_its_own(tmp_path, monkeypatch, capsys):
     assert deploy.main(["init", str(tmp_path), "--inventory", "local"]) == 0
     monkeypatch.chdir(tmp_path)
     before = (tmp_path / SECRETS).read_bytes()
@@ -74,7 +74,7 @@ def test_the_local_site_makes_its_own(tmp_path, monkeypatch, capsys):
     assert deploy.main(["secrets", "check"]) == 0
 
 
-def test_what_is_there_is_kept(folder, capsys):
+def test_secrets_init_keeps_existing_values(folder, capsys):
     assert deploy.main(["secrets", "init"]) == 0
     before = values(folder)
     text = (folder / SECRETS).read_text()
@@ -90,7 +90,7 @@ def test_what_is_there_is_kept(folder, capsys):
 
 
 @pytest.mark.long
-def test_all_that_is_wrong_is_listed_at_once(folder, capsys):
+def test_secrets_check_lists_all_problems_together(folder, capsys):
     (folder / SECRETS).write_text('mongodb_keyfil: "x"\nrabbitmq_cookie: "y"\nmongodb_keyfile: ""\n')
     code, report = checked(capsys)
     assert code == 1
@@ -104,7 +104,7 @@ def test_all_that_is_wrong_is_listed_at_once(folder, capsys):
         assert part in out
 
 
-def test_a_readable_file_is_closed_by_init_and_no_value_is_shown(folder, capsys):
+def test_init_restricts_a_readable_secrets_file_and_prints_no_value(folder, capsys):
     assert deploy.main(["secrets", "init"]) == 0
     (folder / SECRETS).chmod(0o644)
     assert deploy.main(["secrets", "check"]) == 1
@@ -115,7 +115,7 @@ def test_a_readable_file_is_closed_by_init_and_no_value_is_shown(folder, capsys)
 
 
 @pytest.mark.long
-def test_a_value_that_stands_elsewhere_counts(folder, capsys):
+def test_a_secret_defined_in_another_file_is_not_generated(folder, capsys):
     (folder / "group_vars" / "mongodb.yml").write_text("mongodb_admin_password: mine\n")
     assert deploy.main(["secrets", "init"]) == 0
     assert "mongodb_admin_password" not in values(folder)
@@ -133,7 +133,7 @@ def test_a_cluster_given_as_a_url_needs_no_passwords_of_its_own(folder, capsys):
 
 
 @pytest.mark.long
-def test_a_line_that_is_no_secret_is_named(folder, capsys):
+def test_a_malformed_line_is_reported_with_its_file_and_number(folder, capsys):
     (folder / SECRETS).write_text('---\na_password: "x"\nb_password: bare\n')
     assert deploy.main(["secrets", "init"]) == 1
     err = capsys.readouterr().err
@@ -211,18 +211,18 @@ def test_a_write_that_fails_leaves_the_old_file(tmp_path, monkeypatch):
     assert path.read_text() == "old\n"
 
 
-def test_the_planner_makes_what_the_roles_declare(declared):
+def test_every_secret_that_a_role_declares_can_be_generated(declared):
     for role, names in declared.secrets.items():
         assert names <= set(PLANNER.needed([role], "", "")), role
     assert {"mongodb_keyfile", "canopsis_url"} - declared.options == {"canopsis_url"}
 
 
-def test_a_secret_with_a_default_is_given_by_another():
+def test_role_defaults_are_read_to_find_secrets_that_need_no_value():
     assert "smoke_authkey" in defaults_of(ROOT / "roles" / "smoke")
     assert defaults_of(ROOT / "roles" / "none") == frozenset()
 
 
-def test_a_secret_that_only_a_role_knows_is_missing_too():
+def test_a_secret_declared_only_in_a_role_spec_is_reported_as_missing():
     specs = Specs({"collectd": frozenset({"collectd_token"})}, frozenset())
     inventory = Inventory({"h": {"rabbitmq_collectd_password": "x"}}, {"h": frozenset({"collectd"})})
     assert missing(PLANNER, specs, inventory) == {"collectd_token": ["h"]}

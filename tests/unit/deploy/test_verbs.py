@@ -15,7 +15,7 @@ from tests.support.checkout import ROOT
 FOUND = playbooks(ROOT)
 
 
-def test_every_playbook_is_a_verb():
+def test_every_playbook_is_a_subcommand():
     assert set(FOUND) == {path.stem for path in (ROOT / "playbooks").glob("*.yml")}
     assert {"site", "preflight", "health", "mongodb", "rabbitmq", "engines", "webserver", "collectd"} <= set(FOUND)
     assert not {"init", "secrets"} & set(FOUND)
@@ -30,7 +30,7 @@ def test_every_playbook_says_what_it_does(verb, capsys):
     assert str(FOUND[verb].path) in out
 
 
-def test_the_help_lists_all(capsys):
+def test_the_help_lists_every_subcommand(capsys):
     assert deploy.main(["--help"]) == 0
     out = capsys.readouterr().out
     for verb in ("local", "init", "secrets", *FOUND):
@@ -47,7 +47,7 @@ def test_an_unknown_verb_is_refused(typed, says, capsys):
 
 
 @pytest.mark.parametrize("verb", ["local", "init", "secrets"])
-def test_own_verbs_have_help(verb, capsys):
+def test_built_in_subcommands_have_help_with_examples(verb, capsys):
     with pytest.raises(SystemExit) as ended:
         deploy.main([verb, "--help"])
     assert ended.value.code == 0
@@ -74,7 +74,7 @@ def test_local_finds_a_variables_file_relative_to_the_callers_folder(option, tmp
     assert called[0][-1] == option[-1].format(tmp_path / "vars.yml")
 
 
-def test_the_comment_of_a_file_is_its_beginning_only(tmp_path):
+def test_a_playbook_description_comes_only_from_its_leading_comment(tmp_path):
     path = tmp_path / "x.yml"
     path.write_text(
         "---\n# Purpose    One thing, and\n#            another. Two.\n# Usage      x\n- name: X\n# three\n"
@@ -87,7 +87,7 @@ def test_the_comment_of_a_file_is_its_beginning_only(tmp_path):
     )
 
 
-def test_a_call_can_be_typed_again():
+def test_the_printed_ansible_command_is_quoted_for_the_shell():
     made = call(Site(Path("/my site/ansible.cfg")), FOUND["site"], ["-e", "a=b c", "--limit", "n3"])
     words = shlex.split(str(made))
     assert words.pop(0) == "ANSIBLE_CONFIG=/my site/ansible.cfg"
@@ -97,7 +97,7 @@ def test_a_call_can_be_typed_again():
 
 @pytest.mark.parametrize("given", [{"LC_ALL": "xx_YY.UTF-8"}, {"LC_CTYPE": "en_US.ISO8859-1"}])
 @pytest.mark.full
-def test_ansible_begins_whatever_the_locale_is(folder, run, given, monkeypatch):
+def test_ansible_starts_under_any_locale(folder, run, given, monkeypatch):
     for name in ("LC_ALL", "LC_CTYPE", "LANG", "LANGUAGE"):
         monkeypatch.delenv(name, raising=False)
     for name, value in given.items():
@@ -109,7 +109,7 @@ def test_ansible_begins_whatever_the_locale_is(folder, run, given, monkeypatch):
     assert run("secrets", "init", cwd=folder).returncode == 0
 
 
-def test_only_a_locale_of_utf_8_stays():
+def test_a_locale_that_is_not_utf_8_is_replaced():
     for given in ({"LC_ALL": "C"}, {"LC_ALL": "POSIX"}, {"LC_ALL": "xx_YY.UTF-8"}):
         assert locale_for(given) == {"LC_ALL": "C.UTF-8"}
     assert locale_for({"LANG": "C.UTF-8"}) == {}
@@ -129,7 +129,7 @@ def test_the_shown_command_is_the_one_that_runs(folder, run, tmp_path):
 
 
 @pytest.mark.full
-def test_the_exit_code_is_ansibles(folder, run):
+def test_the_exit_code_of_ansible_is_passed_through(folder, run):
     (folder / "hosts.yml").write_text("canopsis: [\n")
     done = run("site", "--syntax-check", cwd=folder)
     assert done.returncode == 1, "an inventory that cannot be read"
@@ -142,7 +142,7 @@ def test_a_folder_that_is_no_site_is_refused(tmp_path, run):
     assert "canopsis-deploy init DIR" in done.stderr
 
 
-def test_a_checkout_is_a_site_too(run):
+def test_a_checkout_can_be_used_as_the_site_folder(run):
     done = run("preflight", "-i", "inventories/small", "--list-hosts", cwd=ROOT)
     assert done.returncode == 0, done.stderr
     assert "canopsis1" in done.stdout

@@ -53,13 +53,13 @@ def lay(root, files):
 
 
 @pytest.mark.parametrize("passphrase", [b"", KEY])
-def test_an_archive_gives_back_what_was_put_in(tmp_path, passphrase):
+def test_an_archive_round_trips_its_files_and_data(tmp_path, passphrase):
     path = write(Destination(tmp_path, 0, passphrase))
     assert read(path, passphrase) == ({"etc/secrets.yml": b"a secret"}, [PART])
     assert (b"a secret" in path.read_bytes()) == (not passphrase)
 
 
-def test_a_change_or_a_cut_in_any_member_is_found(tmp_path):
+def test_corruption_or_truncation_of_any_archive_member_is_detected(tmp_path):
     path = write(Destination(tmp_path))
     whole = path.read_bytes()
     with tarfile.open(path) as tar:
@@ -72,7 +72,7 @@ def test_a_change_or_a_cut_in_any_member_is_found(tmp_path):
                 read(path)
 
 
-def test_an_encrypted_archive_needs_its_passphrase_and_every_byte(tmp_path):
+def test_an_encrypted_archive_needs_its_passphrase_and_detects_corruption(tmp_path):
     path = write(Destination(tmp_path, 0, KEY))
     whole = path.read_bytes()
     with pytest.raises(SiteError, match="add --passphrase-file"):
@@ -101,7 +101,7 @@ def test_an_archive_of_a_later_format_is_refused(tmp_path, monkeypatch):
         read(path)
 
 
-def test_an_archive_that_fails_its_check_gets_no_name_and_costs_no_older_one(tmp_path):
+def test_an_archive_that_fails_verification_is_discarded_and_older_ones_are_kept(tmp_path):
     old = write(Destination(tmp_path))
     with pytest.raises(SiteError, match="does not belong in it"):
         write(Destination(tmp_path, 1), "../outside", moment=datetime.now(UTC))
@@ -142,7 +142,7 @@ def test_a_wrong_address_or_file_of_keys_is_refused_without_showing_a_key(tmp_pa
     assert said in str(refused.value) and "hunter2" not in str(refused.value)
 
 
-def test_only_one_runs_at_a_time(tmp_path):
+def test_only_one_backup_runs_at_a_time(tmp_path):
     with (
         folder.open_locked(tmp_path / "lock"),
         pytest.raises(SiteError, match="another backup"),
@@ -151,7 +151,7 @@ def test_only_one_runs_at_a_time(tmp_path):
         pass
 
 
-def test_a_copy_gains_and_loses_the_files_of_the_controller(tmp_path):
+def test_backup_copy_can_add_and_strip_the_controller_files(tmp_path):
     site = tmp_path / "site"
     lay(site, dict.fromkeys(("hosts.yml", ".git/x", ".vault", "env/pyvenv.cfg", "backups/old"), b"x"))
     with archive.opened(write(Destination(tmp_path)), b"") as found:
@@ -164,7 +164,7 @@ def test_a_copy_gains_and_loses_the_files_of_the_controller(tmp_path):
     assert (tmp_path / "files/controller/hosts.yml").read_bytes() == b"x"
 
 
-def test_a_local_site_gets_logins_variables_and_packages_back_but_keeps_its_servers(tmp_path):
+def test_restore_brings_back_logins_variables_and_packages_but_keeps_server_settings(tmp_path):
     def site(word):
         return {
             "etc/secrets.yml": f"mongodb_keyfile: {word}\nwebserver_session_secret: {word}\n".encode(),
@@ -190,7 +190,7 @@ def test_a_local_site_gets_logins_variables_and_packages_back_but_keeps_its_serv
     assert (aside / "etc/secrets.yml").read_bytes() == site("new")["etc/secrets.yml"]
 
 
-def test_the_broker_gets_only_what_it_lacks_and_nothing_of_the_chain():
+def test_restore_adds_only_missing_broker_definitions_and_no_engine_queues():
     wanted = {
         "users": [{"name": "engines", "password_hash": "old"}, {"name": "nagios"}],
         "queues": [{"name": "Engine_alarm.01"}, {"name": "tickets"}],
@@ -219,6 +219,6 @@ def test_the_broker_gets_only_what_it_lacks_and_nothing_of_the_chain():
         ),
     ],
 )
-def test_when_the_next_backup_is_due_and_what_the_status_says(last, due, said):
+def test_the_last_backup_determines_the_next_due_time_and_status_problems(last, due, said):
     assert last.due_in(3600, 100_000) == due
     assert [(each.what, each.is_fault) for each in last.problems(3600, 100_000)] == ([(said, False)] if said else [])

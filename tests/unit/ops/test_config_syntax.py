@@ -17,6 +17,6 @@ from canopsis.formats.config_as_code import documents_of
         ('{"id": "a", "enabled": false, "enabled": true}', "the key enabled twice"),
     ],
 )
-def test_the_message_names_the_cause(text, cause):
+def test_a_syntax_error_message_names_its_cause(text, cause):
     with pytest.raises(InputError, match=cause):
         documents_of("rules.yml", [text])

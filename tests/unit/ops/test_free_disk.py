@@ -6,7 +6,7 @@ from canopsis.ops import free_disk
 from canopsis.ops.prefix import Prefix
 
 
-def test_a_full_disk_is_named_once(tmp_path, monkeypatch):
+def test_a_full_disk_is_reported_once(tmp_path, monkeypatch):
     prefix = Prefix(tmp_path)
     assert list(free_disk.problems(prefix)) == [], "nothing is there yet"
     for name in ("var/lib/mongodb", "var/log"):

@@ -23,7 +23,7 @@ def of_programs(programs: list[ProgramState], wanted: list[str]) -> list[str]:
     return [problem.text() for problem in health.program_problems(programs, wanted)]
 
 
-def test_all_is_well():
+def test_running_programs_give_a_healthy_report():
     programs = [state("mongodb"), state("engine-worker")]
     assert of_programs(programs, ["mongodb", "amqp2engines"]) == []
     report = HealthReport(programs, {})
@@ -31,7 +31,7 @@ def test_all_is_well():
 
 
 @pytest.mark.parametrize("name", ["STOPPED", "BACKOFF", "FATAL", "ORPHAN"])
-def test_a_program_that_does_not_run_tells_what_to_do(name):
+def test_a_stopped_program_is_reported_with_its_start_command(name):
     assert of_programs([state("engine-worker", name)], ["amqp2engines"]) == [
         f"engine-worker: is {name} (why); do: service amqp2engines start"
     ]
@@ -45,14 +45,14 @@ def test_after_a_reboot_one_command_is_advised():
     ]
 
 
-def test_two_processes_of_one_service_are_started_by_it():
+def test_failed_engines_are_reported_with_the_start_command_of_their_service():
     programs = [ProgramState(name, "FATAL", "", False) for name in ("engine-cleaner", "engine-worker")]
     assert of_programs(programs, ["amqp2engines"]) == [
         f"{name}: is FATAL; do: service amqp2engines start" for name in ("engine-cleaner", "engine-worker")
     ]
 
 
-def test_several_programs_for_several_reasons():
+def test_several_failed_services_are_combined_into_one_problem():
     programs = [
         ProgramState("mongodb", "FATAL", "", False),
         state("webserver", "STOPPED"),
@@ -64,20 +64,20 @@ def test_several_programs_for_several_reasons():
     ]
 
 
-def test_a_program_that_is_starting_needs_nothing_but_time():
+def test_a_starting_program_is_reported_without_a_remedy():
     (problem,) = health.program_problems([ProgramState("mongodb", "STARTING", "", False)], ["mongodb"])
     assert (problem.severity, problem.text()) == ("starting", "mongodb: is STARTING")
 
 
-def test_a_program_that_this_host_need_not_run():
+def test_a_stopped_program_that_the_host_does_not_need_is_ignored():
     assert of_programs([state("mongodb", "STOPPED")], []) == []
 
 
-def test_a_service_without_a_program():
+def test_a_service_without_a_program_file_is_reported():
     assert of_programs([], ["collectd"]) == ["collectd: has no program file; site.yml writes it"]
 
 
-def test_what_the_api_says_is_said_here():
+def test_problems_reported_by_the_api_are_included():
     told = [Problem("down", "queue q", "does not exist", "do it"), Problem("starting", "worker:h:1", "starting")]
     assert health.site_problems({"problems": [asdict(problem) for problem in told]}) == told
     assert health.site_problems({"problems": [{"where": "a", "what": "b", "severity": "odd"}]}) == [
@@ -87,11 +87,11 @@ def test_what_the_api_says_is_said_here():
 
 
 @pytest.mark.parametrize(("severity", "code"), [("starting", 1), ("degraded", 1), ("down", 3)])
-def test_exit_codes(severity, code):
+def test_the_exit_code_reflects_the_severity(severity, code):
     assert HealthReport([], None, [Problem(severity, "a", "b")]).exit_code == code
 
 
-def test_messages_that_are_neither_ready_nor_unacknowledged():
+def test_messages_that_are_neither_ready_nor_unacknowledged_mark_a_queue_degraded():
     good = {"name": "fine", "messages": 7, "messages_ready": 4, "messages_unacknowledged": 3}
     stuck = {"name": "Engine_x", "messages": 46, "messages_ready": 0, "messages_unacknowledged": 0}
     busy = {"name": "busy", "messages": "", "messages_ready": 3}
@@ -100,7 +100,7 @@ def test_messages_that_are_neither_ready_nor_unacknowledged():
     assert problem.what == "46 messages are neither ready nor unacknowledged: its log only grows"
 
 
-def test_whose_log_says_more():
+def test_failing_programs_includes_stopped_programs_and_unhealthy_engines():
     programs = [state("mongodb", "FATAL"), state("engine-cleaner"), state("engine-worker"), state("engine-worker-2")]
     assert health.failing_programs(programs, None, "h") == ["mongodb"]
     working = {"process": "worker", "host": "h", "alive": True, "state": "running"}
@@ -116,7 +116,7 @@ def test_whose_log_says_more():
     ]
 
 
-def test_facts():
+def test_the_health_report_has_a_machine_readable_form():
     report = HealthReport([state("mongodb", "FATAL")], None, [Problem("down", "it", "is broken", "mend it")])
     assert not report.healthy
     assert report.facts() == {
@@ -138,10 +138,10 @@ class TestBrokerctl:
         path.write_text(f"#!/bin/sh\n{text}\n")
         path.chmod(0o755)
 
-    def test_a_host_without_a_broker_of_ours(self, prefix):
+    def test_list_queues_is_empty_without_a_local_broker(self, prefix):
         assert rabbitmqctl.list_queues(prefix) == []
 
-    def test_its_answer(self, prefix, tmp_path):
+    def test_list_queues_parses_the_output_and_skips_malformed_entries(self, prefix, tmp_path):
         answer = [{"name": "q", "messages": 1}, "odd"]
         (tmp_path / "answer").write_text(json.dumps(answer))
         self.control(prefix, f'[ "$2 $3 $4" = "list_queues -p canopsis" ] && cat {tmp_path / "answer"}')
@@ -149,7 +149,7 @@ class TestBrokerctl:
         (tmp_path / "answer").write_text('{"error": 1}')
         assert rabbitmqctl.list_queues(prefix) == []
 
-    def test_a_broker_that_does_not_answer(self, prefix, monkeypatch):
+    def test_list_queues_raises_if_the_broker_fails_or_times_out(self, prefix, monkeypatch):
         self.control(prefix, "echo nodedown >&2; exit 69")
         with pytest.raises(SiteError, match="cannot list the queues"):
             rabbitmqctl.list_queues(prefix)

@@ -15,7 +15,7 @@ from canopsis.ops.prefix import Prefix, become_owner, drop_to, user_name
 from canopsis.ops.wait import until
 
 
-def test_find(tmp_path):
+def test_the_prefix_is_read_from_the_environment(tmp_path):
     assert Prefix.find({"CANOPSIS_PREFIX": str(tmp_path)}) == Prefix(tmp_path)
 
 
@@ -25,17 +25,17 @@ def test_find_makes_the_path_absolute(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("environ", [{}, {"CANOPSIS_PREFIX": ""}])
-def test_without_the_variable(environ):
+def test_an_unset_prefix_variable_raises_an_error_with_a_hint(environ):
     with pytest.raises(SiteError, match=r"CANOPSIS_PREFIX is not set: run the command from the bin/ folder"):
         Prefix.find(environ)
 
 
-def test_a_folder_that_is_not_there():
+def test_a_missing_prefix_folder_raises_an_error_with_a_hint():
     with pytest.raises(SiteError, match=r"CANOPSIS_PREFIX=/nowhere: no such folder; build the site"):
         Prefix.find({"CANOPSIS_PREFIX": "/nowhere"})
 
 
-def test_places(tmp_path):
+def test_paths_inside_the_prefix_are_shown_as_relative(tmp_path):
     prefix = Prefix(tmp_path)
     places = (prefix.supervisord_conf, prefix.socket, prefix.pid_file, prefix.log, prefix.etc("amqp.conf"))
     assert [prefix.shown(path) for path in places] == [
@@ -49,7 +49,7 @@ def test_places(tmp_path):
     assert prefix.owner == os.geteuid()
 
 
-def test_the_owner_stays_the_owner(tmp_path, monkeypatch):
+def test_the_prefix_owner_does_not_switch_user(tmp_path, monkeypatch):
     monkeypatch.setattr(module, "drop_to", lambda _uid: pytest.fail("nothing is to be dropped"))
     become_owner(Prefix(tmp_path))
 
@@ -62,13 +62,13 @@ def as_user(monkeypatch: pytest.MonkeyPatch, uid: int, owner: int) -> list[int]:
     return dropped
 
 
-def test_root_becomes_the_owner(tmp_path, monkeypatch):
+def test_root_switches_to_the_prefix_owner(tmp_path, monkeypatch):
     dropped = as_user(monkeypatch, 0, 4242)
     become_owner(Prefix(tmp_path))
     assert dropped == [4242]
 
 
-def test_root_stays_root_only_for_a_site_of_root(tmp_path, monkeypatch):
+def test_root_stays_root_if_it_owns_the_prefix(tmp_path, monkeypatch):
     dropped = as_user(monkeypatch, 0, 0)
     become_owner(Prefix(tmp_path))
     assert dropped == []
@@ -77,13 +77,13 @@ def test_root_stays_root_only_for_a_site_of_root(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("owner", "who"), [(0, "belongs to root: run this as root, not as"), (987654, "run this as user id 987654 or root")]
 )
-def test_anybody_else_is_refused(tmp_path, monkeypatch, owner, who):
+def test_a_user_other_than_root_or_the_owner_is_rejected(tmp_path, monkeypatch, owner, who):
     as_user(monkeypatch, 4242, owner)
     with pytest.raises(SiteError, match=who):
         become_owner(Prefix(tmp_path))
 
 
-def test_dropping_takes_groups_user_and_home(monkeypatch):
+def test_dropping_privileges_sets_the_groups_user_and_home(monkeypatch):
     account = pwd.getpwnam("nobody")
     calls: list[tuple[object, ...]] = []
     for name in ("initgroups", "setgid", "setuid"):
@@ -95,7 +95,7 @@ def test_dropping_takes_groups_user_and_home(monkeypatch):
     assert environ == {"HOME": account.pw_dir, "USER": "nobody", "LOGNAME": "nobody", "PATH": "/bin"}
 
 
-def test_an_owner_without_an_account():
+def test_an_owner_without_an_account_raises_an_error_with_a_hint():
     with pytest.raises(SiteError, match=r"user id 987654 has no account on this host: .*chown"):
         drop_to(987654)
     assert user_name(987654) == "user id 987654"
@@ -103,27 +103,27 @@ def test_an_owner_without_an_account():
 
 
 class TestUntil:
-    def test_at_once(self):
+    def test_until_returns_an_immediate_result(self):
         assert until(lambda: "yes", 0) == "yes"
 
-    def test_after_some_tries(self):
+    def test_until_polls_until_the_result_is_truthy(self):
         answers = iter([0, 0, 0, 7])
         assert until(lambda: next(answers), 10) == 7
 
-    def test_the_last_answer_when_time_is_over(self):
+    def test_until_returns_the_last_result_on_timeout(self):
         assert until(lambda: 0, 0.05) == 0
 
-    def test_it_looks_once_more_at_the_end(self):
+    def test_until_polls_once_even_with_a_zero_timeout(self):
         looked: list[int] = []
         until(lambda: looked.append(1), 0)
         assert looked == [1]
 
-    def test_a_set_event_ends_it(self):
+    def test_until_returns_when_the_stop_event_is_set(self):
         stop = threading.Event()
         stop.set()
         assert until(lambda: False, 60, stop=stop) is False
 
-    def test_progress_is_told(self):
+    def test_until_reports_progress_through_the_tick_callback(self):
         ticks: list[float] = []
         until(lambda: len(ticks) > 3, 10, tick=ticks.append)
         assert len(ticks) == 4

@@ -364,11 +364,11 @@ def test_a_broken_inventory_is_refused_naming_what_is_wrong(said, case):
     assert any(all(word in line for word in words) and line.endswith(words[-1]) for line in said[case]), said[case]
 
 
-def test_each_has_a_message_that_no_other_has(said):
+def test_each_broken_inventory_has_a_distinct_message(said):
     counts = Counter(line for lines in said.values() for line in lines)
     assert [case for case, lines in said.items() if not any(counts[line] == 1 for line in lines)] == []
     assert len(said) >= MANY
 
 
-def test_every_sample_is_broken_in_some_way():
+def test_every_sample_inventory_has_a_broken_variant():
     assert {sample for sample, _, _ in BROKEN.values()} == set(SAMPLES)

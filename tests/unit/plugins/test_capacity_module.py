@@ -49,7 +49,7 @@ def capacity(module_of):
         ({"ID": "debian"}, "debian"),
     ],
 )
-def test_the_system(capacity, monkeypatch, release, expected):
+def test_the_system_name_is_read_from_os_release(capacity, monkeypatch, release, expected):
     monkeypatch.setattr(platform, "freedesktop_os_release", lambda: release)
     assert capacity.system() == expected
 
@@ -68,7 +68,7 @@ def test_names_are_resolved_and_unknown_ones_have_no_address(capacity):
     assert capacity.resolve("no-such-host.invalid") == []
 
 
-def test_an_installed_broker_counts_before_any_other(capacity, tmp_path):
+def test_the_installed_broker_version_takes_precedence_over_apt(capacity, tmp_path):
     current = tmp_path / "opt/rabbitmq-server/current"
     current.parent.mkdir(parents=True)
     current.symlink_to("3.10.8-1.1+deb12u1-abc")
@@ -77,17 +77,17 @@ def test_an_installed_broker_counts_before_any_other(capacity, tmp_path):
     assert host.asked == []
 
 
-def test_a_host_without_broker_is_asked_for_what_it_would_get(capacity, tmp_path):
+def test_without_an_installed_broker_the_apt_candidate_version_is_used(capacity, tmp_path):
     host = Host(tmp_path, "  Candidate: 4.0.5-1")
     assert capacity.broker(host) == "4.0"
     assert host.asked == [["/usr/bin/apt-cache", "policy", "rabbitmq-server"]]
 
 
-def test_a_host_outside_the_group_gets_no_broker(capacity, tmp_path):
+def test_a_host_outside_the_rabbitmq_group_reports_no_broker_version(capacity, tmp_path):
     assert capacity.broker(Host(tmp_path, "  Candidate: 4.0.5-1", roles=("engines",))) == ""
 
 
-def test_what_is_seen_goes_to_the_filter(capacity, filters, tmp_path):
+def test_gathered_host_facts_have_the_fields_that_the_filter_expects(capacity, filters, tmp_path):
     seen = capacity.seen(Host(tmp_path, None, roles=()))
     assert seen["asked_at"] == 7.0
     fields = filters["canopsis_seen"](seen, seen["clock"])
@@ -96,7 +96,7 @@ def test_what_is_seen_goes_to_the_filter(capacity, filters, tmp_path):
     assert fields["hostname"] == platform.node()
 
 
-def test_what_a_running_site_calls_its_hosts_is_seen(capacity, tmp_path):
+def test_node_and_host_names_are_read_from_an_existing_site(capacity, tmp_path):
     assert (capacity.nodes(tmp_path), capacity.known(tmp_path)) == ([], [])
     for name in ("rabbit@n1", "rabbit@n1-plugins-expand", "other"):
         (tmp_path / "var/lib/rabbitmq/mnesia" / name).mkdir(parents=True)

@@ -37,7 +37,7 @@ def test_a_good_host_has_no_finding():
     assert check(GOOD, WANTED) == []
 
 
-def test_who_is_not_root_needs_setfacl_to_become_the_site_s_user():
+def test_a_non_root_login_needs_setfacl_to_become_the_site_user():
     bare = replace(GOOD, acl=False)
     assert check(bare, WANTED) == []
     assert check(GOOD, replace(WANTED, login="debian")) == []
@@ -60,7 +60,7 @@ def test_who_is_not_root_needs_setfacl_to_become_the_site_s_user():
         (0, 0, 0, True),
     ],
 )
-def test_free_space_counts_with_what_the_data_path_holds(free_gb, held_gb, floor, passes):
+def test_existing_data_counts_toward_the_required_disk_space(free_gb, held_gb, floor, passes):
     found = replace(GOOD, free=int(free_gb * GB), held=int(held_gb * GB))
     findings = check(found, replace(WANTED, disk_gb=floor, read_share=0.0))
     assert [f.variable for f in findings] == ([] if passes else ["preflight_disk_gb"])
@@ -75,13 +75,13 @@ def test_free_space_counts_with_what_the_data_path_holds(free_gb, held_gb, floor
         (0, 100, ["preflight_disk_running_gb"]),
     ],
 )
-def test_a_database_that_is_there_has_a_lower_floor(free_gb, held_gb, variables):
+def test_an_existing_database_has_a_lower_free_space_minimum(free_gb, held_gb, variables):
     found = replace(GOOD, free=int(free_gb * GB), held=int(held_gb * GB), database=True)
     findings = check(found, replace(WANTED, running_gb=5, read_share=0.0))
     assert [f.variable for f in findings] == variables
 
 
-def test_the_disk_finding_says_mount_have_and_need():
+def test_the_disk_finding_shows_the_mount_and_the_available_and_required_space():
     (finding,) = check(replace(GOOD, free=19 * GB, mount="/srv"), WANTED)
     assert finding == Finding(
         "n1", "disk of /data", "19.0 GB free and 0.0 GB in use by it on /srv", "20 GB", "preflight_disk_gb"
@@ -97,7 +97,7 @@ def test_a_host_without_mongodb_needs_no_disk_and_any_processor():
     ("roles", "megabytes"),
     [((), 200), (("mongodb",), 584), (("rabbitmq", "collectd"), 530), (ALL, 1364), (("unknown",), 200)],
 )
-def test_roles_ask_for_memory(roles, megabytes):
+def test_required_memory_depends_on_the_roles_of_the_host(roles, megabytes):
     assert required_memory_mb(roles) == megabytes
 
 
@@ -105,7 +105,7 @@ def test_roles_ask_for_memory(roles, megabytes):
     ("memory_mb", "given_mb", "passes"),
     [(1364, 0, True), (1363, 0, False), (4000, 8000, False), (500, 400, True)],
 )
-def test_memory_is_computed_or_given(memory_mb, given_mb, passes):
+def test_the_memory_minimum_is_computed_unless_configured(memory_mb, given_mb, passes):
     findings = check(replace(GOOD, memory=memory_mb * MB), replace(WANTED, memory_mb=given_mb))
     assert [f.variable for f in findings] == ([] if passes else ["preflight_memory_mb"])
 
@@ -134,7 +134,7 @@ def test_a_working_set_larger_than_memory_warns_and_does_not_refuse():
         (Listener(9999, "other", False), False),
     ],
 )
-def test_a_port_is_free_or_ours(listener, refused):
+def test_a_port_held_by_an_unrelated_process_is_rejected(listener, refused):
     findings = check(replace(GOOD, listeners=(listener,)), WANTED)
     assert [(f.check, f.variable) for f in findings] == ([("port 8082", "canopsis_web_port")] if refused else [])
     assert all("nginx" in f.found for f in findings)
@@ -149,11 +149,11 @@ def test_a_port_is_free_or_ours(listener, refused):
         ({"open_files": 1024}, "open files"),
     ],
 )
-def test_the_system_is_looked_at(changes, what):
+def test_each_unmet_system_requirement_gives_a_finding(changes, what):
     assert [f.check for f in check(replace(GOOD, **changes), WANTED)] == [what]
 
 
-def test_everything_wrong_is_found_at_once():
+def test_all_problems_of_a_host_are_reported_together():
     bad = replace(
         GOOD,
         free=0,
@@ -177,7 +177,7 @@ def test_everything_wrong_is_found_at_once():
         (0.5, ALL, 1.0, 0.25),
     ],
 )
-def test_the_cache_is_half_of_what_the_others_leave(memory_gb, roles, most, expected):
+def test_the_mongodb_cache_gets_half_of_the_memory_left_by_other_services(memory_gb, roles, most, expected):
     assert cache_gb(int(memory_gb * GB), roles, most) == expected
 
 
@@ -196,7 +196,7 @@ def test_the_table_shows_errors_first_and_every_column():
     assert lines[0].index("VARIABLE") == lines[1].index("canopsis_web_port") == lines[2].index("preflight_read_share")
 
 
-def test_hosts_of_which_the_same_is_said_share_a_line():
+def test_hosts_with_the_same_finding_share_a_table_row():
     rows = as_rows(Finding(host, "secret", "no value", "a value", name) for host in "cab" for name in ("one", "two"))
     rows += as_rows([Finding("a", "secret", "no value", "a value", "one", "warning")])
     assert [line.split("secret")[0].strip() for line in table(rows).splitlines()[1:]] == ["a, b, c", "a, b, c", "a"]

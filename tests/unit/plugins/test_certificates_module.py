@@ -70,7 +70,7 @@ def handshake(authorities: Path, certificate: Path, name: str) -> str:
     return ""
 
 
-def test_one_authority_and_a_certificate_for_each_host(make, folder):
+def test_the_module_creates_one_ca_and_a_certificate_for_each_host(make, folder):
     made = make()
     assert made["changed"]
     assert sorted(texts(folder)) == ["authority.pem", "ca.pem", "n1.pem", "n2.pem"]
@@ -78,7 +78,7 @@ def test_one_authority_and_a_certificate_for_each_host(make, folder):
     assert [line for line in made["steps"] if "n1" in line] == ["make the certificate of n1: there is none"]
 
 
-def test_keys_are_the_deployers_alone(make, folder):
+def test_private_keys_are_readable_only_by_their_owner(make, folder):
     make()
     modes = {path.name: stat.S_IMODE(path.stat().st_mode) for path in folder.iterdir()}
     assert modes == {"authority.pem": 0o600, "n1.pem": 0o600, "n2.pem": 0o600, "ca.pem": 0o644}
@@ -86,7 +86,7 @@ def test_keys_are_the_deployers_alone(make, folder):
     assert "PRIVATE" not in (folder / "ca.pem").read_text()
 
 
-def test_nothing_that_is_returned_has_a_key(make):
+def test_the_module_result_contains_no_private_key(make):
     assert "PRIVATE" not in str(make())
 
 
@@ -97,12 +97,12 @@ def test_clients_accept_each_host_by_its_names(make, folder, host, name):
 
 
 @pytest.mark.parametrize("name", ["n2", "10.0.0.2", "localhost"])
-def test_clients_refuse_another_name(make, folder, name):
+def test_clients_reject_a_certificate_for_another_host_name(make, folder, name):
     make()
     assert "mismatch" in handshake(folder / "ca.pem", folder / "n1.pem", name)
 
 
-def test_clients_refuse_another_authority(make, folder, tmp_path):
+def test_clients_reject_a_certificate_from_another_ca(make, folder, tmp_path):
     make()
     make(folder=str(tmp_path / "other"))
     assert "issuer" in handshake(tmp_path / "other" / "ca.pem", folder / "n1.pem", "n1")
@@ -116,7 +116,7 @@ def test_a_second_run_changes_nothing(make, folder):
     assert second["certificates"] == first["certificates"]
 
 
-def test_check_mode_says_and_does_nothing(make, folder):
+def test_check_mode_reports_the_steps_and_writes_nothing(make, folder):
     told = make(check=True)
     assert told["changed"]
     assert len(told["steps"]) == 4
@@ -124,7 +124,7 @@ def test_check_mode_says_and_does_nothing(make, folder):
     assert not folder.exists()
 
 
-def test_a_new_host_changes_nobody_elses(make, folder):
+def test_adding_a_host_leaves_other_certificates_unchanged(make, folder):
     make(hosts={"n1": HOSTS["n1"]})
     before = texts(folder)
     make()
@@ -141,7 +141,7 @@ def test_a_lost_certificate_is_made_by_the_same_authority(make, folder):
     assert after == before
 
 
-def test_a_certificate_near_its_end_is_made_anew(make):
+def test_a_certificate_near_expiry_is_renewed(make):
     first = make()
     assert not make(later=LATER - timedelta(14))["changed"]
     renewed = make(later=LATER)
@@ -150,7 +150,7 @@ def test_a_certificate_near_its_end_is_made_anew(make):
     assert not set(renewed["certificates"].values()) & set(first["certificates"].values())
 
 
-def test_renewal_when_asked_for(make):
+def test_the_renew_option_reissues_the_certificates(make):
     first = make()
     assert make(renew=True)["certificates"] != first["certificates"]
 
@@ -163,7 +163,7 @@ def test_a_rotation_that_is_asked_twice_renews_once(make):
     assert not make(later=2 * hour, renew_before=since)["changed"]
 
 
-def test_a_rebuilt_host_gets_another(make, folder):
+def test_a_rebuilt_host_gets_a_new_certificate(make, folder):
     make()
     before = texts(folder)
     assert make(blank=["n2"])["steps"] == ["make the certificate of n2: its host is new"]
@@ -172,7 +172,7 @@ def test_a_rebuilt_host_gets_another(make, folder):
     assert after == before
 
 
-def test_another_name_of_one_host(make):
+def test_adding_a_name_to_a_host_reissues_only_its_certificate(make):
     make()
     made = make(hosts=HOSTS | {"n2": ["n2", "lb.example.com"]})
     assert made["steps"] == ["make the certificate of n2: it does not name lb.example.com"]
@@ -185,7 +185,7 @@ def test_a_certificate_lasts_no_longer_than_its_authority(make, folder):
     assert "change it with tls_ca_step=trust" in told["notes"][0]
 
 
-def test_a_mixed_up_key_is_made_anew(make, folder):
+def test_a_certificate_with_a_mismatched_key_is_reissued(make, folder):
     make()
     found = texts(folder)
     certificate = found["n1.pem"].partition("-----BEGIN PRIVATE")[0]
@@ -194,20 +194,20 @@ def test_a_mixed_up_key_is_made_anew(make, folder):
     assert make()["steps"] == ["make the certificate of n1: its key does not match"]
 
 
-def test_a_broken_file_is_named(make, module, folder):
+def test_a_corrupt_pem_file_is_rejected_with_its_name(make, module, folder):
     make()
     (folder / "n1.pem").write_text("half a file")
     with pytest.raises(module.RefusedError, match=r"n1\.pem: contains no PEM certificate"):
         make()
 
 
-def test_an_authority_that_ended_is_refused(make):
+def test_an_expired_ca_is_rejected(make):
     make(ca_days=40)
     with pytest.raises(ValueError, match="the authority expired on"):
         make(later=timedelta(41))
 
 
-def test_the_authority_changes_without_anybody_being_refused(make, folder, tmp_path):
+def test_handshakes_succeed_at_every_step_of_a_ca_rotation(make, folder, tmp_path):
     first = make()
     old = tmp_path / "old-ca.pem"
     old.write_text((folder / "ca.pem").read_text())
@@ -227,7 +227,7 @@ def test_the_authority_changes_without_anybody_being_refused(make, folder, tmp_p
     assert handshake(folder / "ca.pem", folder / "n1.pem", "n1") == ""
 
 
-def test_the_old_chain_is_refused_at_the_end(make, folder, tmp_path):
+def test_old_certificates_are_rejected_once_the_old_ca_is_retired(make, folder, tmp_path):
     make()
     leaf = tmp_path / "n1-before.pem"
     leaf.write_text((folder / "n1.pem").read_text())
@@ -239,7 +239,7 @@ def test_the_old_chain_is_refused_at_the_end(make, folder, tmp_path):
 
 
 @pytest.mark.parametrize("steps", [["trust"], ["trust", "sign"], ["trust", "sign", "retire"]])
-def test_a_step_again_changes_nothing(make, folder, steps):
+def test_repeating_a_ca_rotation_step_changes_nothing(make, folder, steps):
     make()
     for step in steps:
         make(ca_step=step)
@@ -249,7 +249,7 @@ def test_a_step_again_changes_nothing(make, folder, steps):
     assert texts(folder) == before
 
 
-def test_a_step_too_early_changes_nothing(make, folder):
+def test_a_ca_rotation_step_out_of_order_fails_and_changes_nothing(make, folder):
     make()
     before = texts(folder)
     with pytest.raises(ValueError, match="tls_ca_step=trust first"):
@@ -257,7 +257,7 @@ def test_a_step_too_early_changes_nothing(make, folder):
     assert texts(folder) == before
 
 
-def test_a_step_in_check_mode_changes_nothing(make, folder):
+def test_a_ca_rotation_step_in_check_mode_changes_nothing(make, folder):
     make()
     for step in ("trust", "sign", "retire"):
         before = texts(folder)
@@ -288,7 +288,7 @@ def give(module, make, folder):
     return run
 
 
-def test_good_ones_are_taken_and_nothing_is_made(give, folder):
+def test_valid_supplied_certificates_are_used_and_none_is_generated(give, folder):
     before = texts(folder)
     found = give()
     assert (found["changed"], found["notes"]) == (False, [])
@@ -296,23 +296,23 @@ def test_good_ones_are_taken_and_nothing_is_made(give, folder):
     assert texts(folder) == before
 
 
-def test_one_that_ends_soon_is_told(give):
+def test_a_supplied_certificate_near_expiry_gives_a_warning(give):
     notes = give(later=LATER)["notes"]
     assert len(notes) == 2
     assert "give another in tls_certificate and tls_key" in notes[0]
 
 
-def test_one_that_ended_is_refused(give, module):
+def test_an_expired_supplied_certificate_is_rejected(give, module):
     with pytest.raises(module.RefusedError, match="n1: tls_certificate expired on"):
         give(later=timedelta(398))
 
 
-def test_a_host_without_one_is_refused(give, module):
+def test_a_supplied_certificate_without_a_key_is_rejected(give, module):
     with pytest.raises(module.RefusedError, match="n2: tls_certificate and tls_key are not both given"):
         give(given={"n2": {"certificate": "/x.pem", "key": ""}})
 
 
-def test_another_hosts_key_and_name_are_refused_at_once(give, module, folder):
+def test_a_mismatched_key_and_host_name_are_reported_together(give, module, folder):
     mixed = {"certificate": str(folder / "n2.pem"), "key": str(folder / "n1.pem")}
     with pytest.raises(module.RefusedError) as refused:
         give(given={"n1": mixed})
@@ -320,13 +320,13 @@ def test_another_hosts_key_and_name_are_refused_at_once(give, module, folder):
     assert "n1: tls_certificate does not name n1, 10.0.0.1" in str(refused.value)
 
 
-def test_another_authority_is_refused(give, make, module, tmp_path):
+def test_a_supplied_certificate_from_another_ca_is_rejected(give, make, module, tmp_path):
     make(folder=str(tmp_path / "other"))
     with pytest.raises(module.RefusedError, match="does not end at a certificate in tls_ca_file"):
         give(ca_file=str(tmp_path / "other" / "ca.pem"))
 
 
-def test_a_chain_over_an_authority_between_is_taken(give, module, tmp_path):
+def test_a_chain_with_an_intermediate_ca_is_accepted(give, module, tmp_path):
     now = datetime.now(UTC)
     root, between = module.new_signer(100, now), module.new_signer(100, now)
     crossed = module.Signer(between.key, cross(root, between))
@@ -364,7 +364,7 @@ def test_a_key_with_a_password_is_refused(give, module, tmp_path, folder):
 
 
 @pytest.mark.parametrize(("content", "why"), [(None, "No such file"), ("x", "contains no PEM certificate")])
-def test_a_file_that_is_no_certificate_is_named(give, module, tmp_path, content, why):
+def test_a_file_that_is_not_a_certificate_is_rejected_with_its_name(give, module, tmp_path, content, why):
     path = tmp_path / "theirs.pem"
     if content is not None:
         path.write_text(content)

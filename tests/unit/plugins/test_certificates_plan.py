@@ -31,7 +31,7 @@ def whys(leaf: HostCertificate | None, asked: RenewalPolicy = ASKED) -> list[str
     return [step.why for step in plan(WANTED, {"n1": leaf}, "ours", asked)]
 
 
-def test_a_good_certificate_stays():
+def test_a_valid_certificate_is_not_reissued():
     assert whys(GOOD) == []
 
 
@@ -48,30 +48,30 @@ def test_a_good_certificate_stays():
         (replace(GOOD, ends=NOW + timedelta(30)), "it expires on 2026-03-31"),
     ],
 )
-def test_what_is_not_good_is_made_anew(leaf, why):
+def test_a_missing_or_invalid_certificate_is_reissued_with_a_reason(leaf, why):
     assert whys(leaf) == [why]
 
 
-def test_the_last_second_before_the_window_is_good():
+def test_a_certificate_just_outside_the_renewal_window_is_kept():
     assert whys(replace(GOOD, ends=NOW + timedelta(30, seconds=1))) == []
 
 
-def test_renewal_makes_all_anew_when_asked_for():
+def test_the_renew_option_reissues_valid_certificates():
     assert whys(GOOD, replace(ASKED, renew=True)) == ["renewal was requested"]
 
 
-def test_a_new_host_changes_nobody_elses():
+def test_adding_a_host_plans_only_its_own_certificate():
     wanted = {"n1": NAMES, "n2": ("n2",)}
     assert plan(wanted, {"n1": GOOD}, "ours", ASKED) == [Step("n2", "there is none")]
 
 
-def test_a_rebuilt_host_gets_another_and_nobody_else_does():
+def test_only_a_rebuilt_host_gets_a_new_certificate():
     asked = replace(ASKED, blank=frozenset({"n2"}))
     found = plan({"n1": NAMES, "n2": NAMES}, {"n1": GOOD, "n2": GOOD}, "ours", asked)
     assert found == [Step("n2", "its host is new")]
 
 
-def test_a_host_that_left_is_not_looked_at():
+def test_a_host_removed_from_the_inventory_is_ignored():
     assert plan(WANTED, {"n1": GOOD, "gone": None}, "ours", ASKED) == []
 
 
@@ -86,7 +86,7 @@ def test_a_host_that_left_is_not_looked_at():
         ({"n1"}, ["n2", "n1", "10.0.0.1"], ["n2", "10.0.0.1"]),
     ],
 )
-def test_missing_names(names, asked, missing):
+def test_name_matching_ignores_case_and_supports_wildcards(names, asked, missing):
     assert missing_names(replace(GOOD, names=frozenset(names)), asked) == missing
 
 
@@ -100,18 +100,18 @@ def test_missing_names(names, asked, missing):
         (replace(GOOD, issuer=""), "the chain in tls_certificate does not end at a certificate in tls_ca_file"),
     ],
 )
-def test_problems_of_given_certificates(leaf, problem):
+def test_each_defect_of_a_supplied_certificate_is_reported(leaf, problem):
     assert problems(WANTED, {"n1": leaf}, NOW) == [f"n1: {problem}"]
 
 
-def test_all_problems_are_told_at_once():
+def test_all_certificate_problems_are_reported_together():
     bad = replace(GOOD, matches=False, issuer="", ends=NOW)
     found = problems({"n1": NAMES, "n2": NAMES}, {"n1": bad, "n2": bad}, NOW)
     assert len(found) == 6
     assert {line.partition(":")[0] for line in found} == {"n1", "n2"}
 
 
-def test_a_given_certificate_that_is_good_has_none():
+def test_a_valid_supplied_certificate_has_no_problems():
     assert problems(WANTED, {"n1": GOOD}, NOW) == []
 
 
@@ -131,7 +131,7 @@ def test_a_given_certificate_that_is_good_has_none():
         ("retire", (True, False, False), ""),
     ],
 )
-def test_steps_of_a_change(step, authorities, action):
+def test_the_rotation_action_depends_on_the_step_and_the_existing_cas(step, authorities, action):
     assert rotation(step, *authorities) == action
 
 
@@ -144,21 +144,21 @@ def test_steps_of_a_change(step, authorities, action):
         ("retire", (True, True, False), "run tls_ca_step=sign first"),
     ],
 )
-def test_a_step_that_comes_too_early_is_refused(step, authorities, advice):
+def test_a_ca_rotation_step_out_of_order_is_rejected(step, authorities, advice):
     with pytest.raises(ValueError, match=advice):
         rotation(step, *authorities)
 
 
-def test_an_authority_that_lasts_needs_no_word():
+def test_a_ca_far_from_expiry_gives_no_warning():
     assert ca_expiry_warning(NOW + timedelta(1000), ASKED, timedelta(397)) == ""
 
 
-def test_an_authority_that_ends_before_its_certificates_would_is_told():
+def test_a_ca_that_expires_before_its_certificates_gives_a_warning():
     note = ca_expiry_warning(NOW + timedelta(396), ASKED, timedelta(397))
     assert note.startswith("the authority expires on 2027-04-01: change it with tls_ca_step=trust")
 
 
-def test_an_authority_that_ended_is_refused():
+def test_an_expired_ca_is_rejected():
     with pytest.raises(ValueError, match=r"expired on 2026-03-01: remove authority\.pem"):
         ca_expiry_warning(NOW, ASKED, timedelta(397))
 
@@ -169,13 +169,13 @@ def block(kind: str, text: str = "QQ==") -> str:
 
 
 @pytest.mark.parametrize("kind", ["PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY", "ENCRYPTED PRIVATE KEY"])
-def test_keys_and_certificates_of_a_file_are_told_apart(kind):
+def test_keys_and_certificates_are_extracted_separately_from_a_pem_file(kind):
     text = "subject=n1\n" + block("CERTIFICATE", "b25l") + block(kind) + block("CERTIFICATE", "dHdv")
     assert extract_pem_blocks(text, key=True) == block(kind)
     assert extract_pem_blocks(text, key=False) == block("CERTIFICATE", "b25l") + block("CERTIFICATE", "dHdv")
 
 
 @pytest.mark.parametrize("text", ["", "no PEM", block("CERTIFICATE REQUEST"), "-----BEGIN CERTIFICATE-----\nQQ=="])
-def test_nothing_else_of_a_file_is_taken(text):
+def test_other_and_incomplete_pem_blocks_are_ignored(text):
     assert extract_pem_blocks(text, key=False) == ""
     assert extract_pem_blocks(text, key=True) == ""

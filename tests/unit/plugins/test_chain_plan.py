@@ -14,13 +14,13 @@ CHAIN: list[dict[str, Any]] = [
 ]
 
 
-def test_instances_of_one_process_need_no_copy_of_the_chain():
+def test_an_instance_count_override_applies_to_every_engine_of_the_process():
     made = apply_overrides(CHAIN, {"worker": 3}, {})
     assert [engine.get("instances", 1) for engine in made] == [1, 3, 3]
     assert [{**engine, "instances": None} for engine in made[1:]] == [{**e, "instances": None} for e in CHAIN[1:]]
 
 
-def test_one_option_of_one_engine_leaves_its_others():
+def test_overriding_one_engine_option_keeps_its_other_options():
     made = apply_overrides(CHAIN, {}, {"alarm": {"beat_interval": "9s", "options": {"resolve_delay": "5m"}}})
     assert made[1]["options"] == {"resolve_delay": "5m", "cancel_resolve_delay": "1h"}
     assert (made[1]["beat_interval"], made[1]["next"]) == ("9s", ["eventstore"])
@@ -32,7 +32,7 @@ def test_an_engine_may_move_to_a_process_of_its_own():
     assert [engine.get("instances", 1) for engine in made] == [1, 1, 2]
 
 
-def test_nothing_changed_is_the_chain_itself():
+def test_empty_overrides_leave_the_chain_unchanged():
     assert apply_overrides(CHAIN, {}, {}) == CHAIN
 
 
@@ -47,7 +47,7 @@ def test_nothing_changed_is_the_chain_itself():
         ({"worker": "two"}, "instances of process worker: 'two'", "a whole number from 1"),
     ],
 )
-def test_wrong_instances_are_told(instances, found, needed):
+def test_invalid_instance_overrides_are_reported(instances, found, needed):
     assert validate_instances(instances, CHAIN) == [(found, needed)]
 
 
@@ -69,5 +69,5 @@ def test_wrong_instances_are_told(instances, found, needed):
         ),
     ],
 )
-def test_wrong_settings_are_told(settings, found, needed):
+def test_invalid_engine_settings_are_reported(settings, found, needed):
     assert validate_engine_settings(settings, CHAIN) == [(found, needed)]

@@ -16,11 +16,11 @@ def answer(*findings):
     return {"rc": 1, "stdout": json.dumps({"findings": told})}
 
 
-def test_all_is_well():
+def test_healthy_hosts_produce_no_findings():
     assert text(merged({"a": answer(), "b": answer()})) == "all is well"
 
 
-def test_each_thing_once_and_the_worst_first():
+def test_findings_are_deduplicated_and_ordered_by_priority():
     found = merged(
         {
             "a": answer(("degraded", "queue q", "1200 messages wait", ""), ("warning", "host a", "full soon", "")),
@@ -40,7 +40,7 @@ def test_each_thing_once_and_the_worst_first():
     ]
 
 
-def test_hosts_without_an_answer_lead():
+def test_unreachable_hosts_are_listed_first():
     found = merged(
         {
             "a": answer(("down", "the API", "is away", "")),
@@ -55,7 +55,7 @@ def test_hosts_without_an_answer_lead():
     ]
 
 
-def test_a_server_that_others_miss_follows_from_what_its_own_host_says():
+def test_an_unreachable_server_is_shown_as_an_effect_of_its_own_hosts_finding():
     web = ("degraded", "web server https://b.example:8082", "refused", "")
     missed = [("degraded", f"mongodb on {host}.example:27017", "does not answer", "") for host in "bc"]
     stopped = ("degraded", "webserver", "is STOPPED", "service webserver start")

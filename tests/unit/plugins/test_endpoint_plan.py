@@ -23,11 +23,11 @@ def parts(*hosts: str, user: str = "", password: str = "", name: str = "", tls: 
         ("mongodb://d1,d2,d3/canopsis", "mongodb", parts("d1:27017", "d2:27017", "d3:27017", name="canopsis")),
     ],
 )
-def test_a_url_says_where_and_who(url, kind, expected):
+def test_a_url_is_parsed_into_hosts_and_credentials(url, kind, expected):
     assert parse(url, kind) == expected
 
 
-def test_the_options_of_mongodb():
+def test_mongodb_url_options_are_parsed():
     found = parse("mongodb://d1/db?replicaSet=rs&authSource=people&tls=true", "mongodb")
     assert found["options"] == {"replicaSet": "rs", "authSource": "people", "tls": "true"}
     assert found["tls"] is True
@@ -50,7 +50,7 @@ def test_the_options_of_mongodb():
         ("mongodb://d1/?ssl=true", "mongodb", "allowed; allowed: authSource, replicaSet, tls"),
     ],
 )
-def test_other_urls_are_refused(url, kind, why):
+def test_invalid_urls_are_rejected_with_the_reason(url, kind, why):
     with pytest.raises(ValueError, match=r".") as refused:
         parse(url, kind)
     assert why in str(refused.value)
@@ -80,7 +80,7 @@ UNESCAPED = [
 
 @pytest.mark.parametrize("password", UNESCAPED)
 @pytest.mark.parametrize(("scheme", "kind"), [("amqp", "amqp"), ("amqps", "amqp"), ("mongodb", "mongodb")])
-def test_no_part_of_a_password_that_is_not_encoded_is_shown(scheme, kind, password):
+def test_an_unencoded_password_never_appears_in_the_error(scheme, kind, password):
     with pytest.raises(ValueError, match=r"%|line break") as refused:
         parse(f"{scheme}://user:{password}@b1:5672/canopsis", kind)
     assert not any(part in str(refused.value) for part in ("secret", "'se'", "'12'", "b1", "canopsis"))
@@ -98,7 +98,7 @@ def test_no_part_of_a_password_that_is_not_encoded_is_shown(scheme, kind, passwo
         "xsecret",
     ],
 )
-def test_nothing_of_a_url_is_quoted(url):
+def test_error_messages_quote_no_part_of_the_url(url):
     with pytest.raises(ValueError, match=r"allowed|%") as refused:
         parse(url, "amqp")
     assert not any(each in str(refused.value) for each in ("xsecret", "'se'", "hidden", "99999", "b1"))
@@ -107,6 +107,6 @@ def test_nothing_of_a_url_is_quoted(url):
 @pytest.mark.parametrize(
     "password", ['a"b', "p@ss", ":", "/", "#?", "a b", "%41", "$HOME;", "back\\slash", "é", "12#34"]
 )
-def test_whatever_is_percent_encoded_is_taken(password):
+def test_any_percent_encoded_password_is_accepted(password):
     found = parse(f"amqp://user:{quote(password, safe='')}@b1", "amqp")
     assert found["password"] == password

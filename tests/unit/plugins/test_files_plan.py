@@ -32,7 +32,7 @@ A = DesiredFile("etc/a.conf", "one\n", 0o644)
         (ExistingFile("", 0o644), ["etc/a.conf"], []),
     ],
 )
-def test_only_what_differs_is_touched(found, written, chmodded):
+def test_only_files_with_different_content_or_mode_are_changed(found, written, chmodded):
     steps = plan([A], {A.path: found}, [], [])
     assert [w.path for w in steps.write] == written
     assert [w.path for w in steps.chmod] == chmodded
@@ -48,7 +48,7 @@ def test_only_what_differs_is_touched(found, written, chmodded):
         (["etc/engines/*.conf"], ["etc/b.conf", "etc/engines/x.conf"], ("etc/engines/x.conf",)),
     ],
 )
-def test_pruning_takes_what_nobody_wants(prune, present, removed):
+def test_pruning_removes_matching_files_that_are_not_declared(prune, present, removed):
     assert plan([A], {A.path: ExistingFile("one\n", 0o644)}, prune, present).remove == removed
 
 
@@ -64,7 +64,7 @@ def test_modes_are_octal(mode, number):
 
 
 @pytest.mark.parametrize("mode", ["", "9", "u=rw", "0o644", "00644", "0689"])
-def test_other_modes_are_refused(mode):
+def test_invalid_file_modes_are_rejected(mode):
     with pytest.raises(ValueError, match="octal digits"):
         parse_file_mode(mode)
 
@@ -73,7 +73,7 @@ def test_other_modes_are_refused(mode):
     ("content", "secret"),
     [("a", "b"), (None, None)],
 )
-def test_a_file_has_one_content(content, secret):
+def test_a_file_needs_exactly_one_of_content_and_secret_content(content, secret):
     with pytest.raises(ValueError, match=r"etc/a: give either"):
         parse_files([{"path": "etc/a", "mode": "0600", "content": content, "secret_content": secret}])
 
@@ -128,7 +128,7 @@ def test_run_writes_once_and_then_changes_nothing(module_of, tmp_path):
     assert times == {path: path.stat().st_mtime_ns for path in tmp_path.rglob("*")}
 
 
-def test_check_mode_tells_and_writes_nothing(module_of, tmp_path):
+def test_check_mode_reports_changes_and_writes_nothing(module_of, tmp_path):
     result = module_of("canopsis_files").run(Module(tmp_path, check_mode=True, files=FILES))
     assert result["paths"] == ["etc/a.conf", "etc/key"]
     assert list(tmp_path.iterdir()) == []
@@ -145,7 +145,7 @@ def test_run_replaces_a_read_only_file_and_prunes(module_of, tmp_path):
     assert sorted(path.name for path in (tmp_path / "etc").iterdir()) == ["a.conf", "key"]
 
 
-def test_a_path_that_cannot_be_made_is_told_with_its_folder(module_of, tmp_path):
+def test_a_path_that_cannot_be_created_is_reported_with_its_folder(module_of, tmp_path):
     files = module_of("canopsis_files")
     (tmp_path / "var").write_text("a file where a folder should be")
     with pytest.raises(OSError, match="Not a directory") as caught:
@@ -155,6 +155,6 @@ def test_a_path_that_cannot_be_made_is_told_with_its_folder(module_of, tmp_path)
     )
 
 
-def test_a_full_disk_is_told_with_the_prefix(module_of):
+def test_a_full_disk_error_names_the_prefix(module_of):
     error = OSError(errno.ENOSPC, "No space left on device")
     assert module_of("canopsis_files").told(error, "/site") == "/site: No space left on device"

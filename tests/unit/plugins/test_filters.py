@@ -34,18 +34,18 @@ def test_engine_programs_follow_the_chain(filters):
     assert [e["name"] for e in programs[0]["engines"]] == ["cleaner_events", "dead_letters"]
 
 
-def test_instances_alone_make_programs(filters):
+def test_each_process_instance_gets_its_own_program(filters):
     programs = filters["canopsis_engine_programs"](filters["canopsis_chain"](CHAIN, {"cleaner": 2, "worker": 1}, {}))
     assert [p["program"] for p in programs] == ["engine-cleaner", "engine-cleaner-2", "engine-worker"]
 
 
-def test_a_host_known_by_its_address_names_its_broker_by_it(filters):
+def test_a_host_listed_by_ip_address_uses_it_in_its_broker_node_name(filters):
     hosts = ["192.0.2.11", "198.51.100.12", "203.0.113.13"]
     assert filters["canopsis_nodes"](hosts, {host: {} for host in hosts}) == [f"rabbit@{host}" for host in hosts]
     assert filters["canopsis_nodes"](["192.0.2.11"], {"192.0.2.11": {"canopsis_address": "b1"}}) == ["rabbit@b1"]
 
 
-def test_no_engines_no_programs(filters):
+def test_an_empty_chain_has_no_engine_programs(filters):
     assert filters["canopsis_engine_programs"]([]) == []
 
 
@@ -58,7 +58,7 @@ def test_no_engines_no_programs(filters):
         ({"canopsis_address": ""}, "n1:27017"),
     ],
 )
-def test_members_are_known_by_their_address(filters, known, address):
+def test_replica_set_members_are_named_by_host_address_and_port(filters, known, address):
     assert filters["canopsis_members"](["n1"], {"n1": known}, 27017) == [address]
 
 
@@ -86,17 +86,17 @@ def test_all_missing_secrets_are_found_at_once(filters, known, variables):
         (("amqp://u:p@b", "mongodb://u:p@d"), []),
     ],
 )
-def test_a_url_with_a_password_needs_no_other(filters, urls, names):
+def test_a_password_in_the_url_needs_no_separate_secret(filters, urls, names):
     assert filters["canopsis_secret_names"](["engines"], *urls) == names
 
 
-def test_names_are_addresses_and_hosts_of_node_names(filters):
+def test_the_names_to_resolve_include_host_addresses_and_node_hosts(filters):
     hostvars = {"a.example": {}, "b": {"canopsis_address": "10.0.0.2", "rabbitmq_nodename": "rabbit@bee"}}
     groups = {"canopsis": ["a.example", "b"], "rabbitmq": ["a.example", "b"]}
     assert filters["canopsis_names"](groups, hostvars) == ["10.0.0.2", "a", "a.example", "bee"]
 
 
-def test_what_a_host_saw_gets_the_offset_of_its_clock(filters):
+def test_host_facts_include_the_clock_offset(filters):
     seen = {"names": {"a": ["10.0.0.1"]}, "asked_at": 100.0, "clock": 90.0, "system": "debian 12", "broker": ""}
     seen |= {"hostname": "a", "nodes": ["rabbit@a"], "known": [], "moving": True}
     assert filters["canopsis_seen"](seen, 101.0) == {
@@ -105,7 +105,7 @@ def test_what_a_host_saw_gets_the_offset_of_its_clock(filters):
     }  # fmt: skip
 
 
-def test_hosts_are_held_against_each_other(filters):
+def test_the_cross_host_check_reports_a_finding_for_each_affected_host(filters):
     hostvars = {
         name: {"preflight_seen": {"names": {}, "offset": 0.0, "system": "debian 13", "broker": "4.0"}} for name in "ab"
     }
@@ -114,7 +114,7 @@ def test_hosts_are_held_against_each_other(filters):
     assert [(row["host"], row["variable"]) for row in rows] == [("a", "rabbitmq_ha_mode"), ("b", "rabbitmq_ha_mode")]
 
 
-def test_names_of_the_inventory_are_held_against_those_of_the_running_site(filters):
+def test_inventory_names_are_compared_with_those_of_the_running_site(filters):
     seen = {"names": {"Canopsis1": ["127.0.1.1"]}, "nodes": ("rabbit@canopsis1",), "known": ("canopsis1",)}
     hostvars = {"Canopsis1": {"preflight_seen": seen, "canopsis_listen": "192.0.2.11"}, "away": {"preflight_seen": {}}}
     limits = {"clock_seconds": 5, "systems": [], "ha_mode": "quorum", "brokers": ["Canopsis1", "away"]}
@@ -126,14 +126,14 @@ def test_names_of_the_inventory_are_held_against_those_of_the_running_site(filte
     ]
 
 
-def test_a_host_that_cannot_be_reached_is_a_finding_like_others(filters):
+def test_an_unreachable_host_is_reported_as_a_finding(filters):
     found = {"host": "b", "level": "error"}
     assert filters["canopsis_reach_findings"]({"findings": [found]}, "b", {}) == [found]
     (row,) = filters["canopsis_reach_findings"]({"unreachable": True, "msg": "timed out"}, "b", {})
     assert (row["host"], row["level"], row["variable"]) == ("b", "error", "ansible_host")
 
 
-def test_the_variables_that_a_run_makes_are_no_mistakes_of_the_inventory(filters):
+def test_variables_set_during_a_run_are_not_reported_as_inventory_mistakes(filters):
     hostvars = {"a": {"preflight_seen": {}, "preflight_disk_gp": 2, "unused": 1}}
     tiers = {key: ["a"] for key in ("canopsis", "mongodb", "rabbitmq", "engines")}
     rows = filters["canopsis_inventory_findings"](tiers, hostvars, False)
@@ -142,7 +142,7 @@ def test_the_variables_that_a_run_makes_are_no_mistakes_of_the_inventory(filters
     ]
 
 
-def test_a_bundle_that_is_not_on_the_controller_is_told_before_anything_changes(filters, tmp_path, monkeypatch):
+def test_a_bundle_missing_on_the_controller_fails_preflight(filters, tmp_path, monkeypatch):
     (tmp_path / "good.tar").touch()
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.chdir(tmp_path)
@@ -156,7 +156,7 @@ def test_a_bundle_that_is_not_on_the_controller_is_told_before_anything_changes(
     ]
 
 
-def test_a_folder_of_own_packages_that_is_not_on_the_controller_is_told(filters, tmp_path):
+def test_a_custom_package_folder_missing_on_the_controller_is_reported(filters, tmp_path):
     (tmp_path / "file").touch()
     folders = {"a": str(tmp_path), "b": "", "c": f"{tmp_path}/file", "d": "wheels"}
     hostvars = {host: {"environment_own_packages": path} for host, path in folders.items()}
@@ -165,12 +165,12 @@ def test_a_folder_of_own_packages_that_is_not_on_the_controller_is_told(filters,
     assert told == [("c", f"no folder {tmp_path}/file"), ("d", "no folder wheels")]
 
 
-def test_a_bad_url_is_told_by_its_variable(filters):
+def test_an_invalid_url_error_names_its_variable(filters):
     with pytest.raises(AnsibleFilterError, match="canopsis_amqp_url has the wrong scheme; allowed: amqp://"):
         filters["canopsis_endpoint"]("http://x", "amqp")
 
 
-def test_findings_of_all_hosts_come_together(filters):
+def test_findings_of_all_hosts_are_merged(filters):
     hostvars = {"a": {"preflight_findings": [{"host": "a"}]}, "b": {}, "c": {"preflight_findings": [{"host": "c"}]}}
     assert filters["canopsis_findings_of"](["a", "b", "c"], hostvars) == [{"host": "a"}, {"host": "c"}]
 
@@ -211,7 +211,7 @@ def test_a_local_site_never_runs_as_root(filters, monkeypatch, uid):
         ("n1", {"tls_names": ["lb", "n1"]}, ["n1", "localhost", "127.0.0.1", "lb"]),
     ],
 )
-def test_a_certificate_names_all_that_anybody_calls_its_host(filters, host, known, names):
+def test_a_certificate_covers_every_name_and_address_of_its_host(filters, host, known, names):
     assert filters["canopsis_certificate_names"]([host], {host: known}) == {host: names}
 
 
@@ -224,11 +224,11 @@ def test_a_certificate_names_all_that_anybody_calls_its_host(filters, host, know
         ({"tls_certificate": "/c.pem", "tls_key": "/k"}, {"n1": {"certificate": "/c.pem", "key": "/k"}}),
     ],
 )
-def test_given_certificates(filters, known, files):
+def test_supplied_certificate_paths_are_collected_from_host_variables(filters, known, files):
     assert filters["canopsis_certificate_files"](["n1"], {"n1": known}) == files
 
 
-def test_parts_of_a_pem_file(filters, tmp_path):
+def test_the_pem_filter_extracts_the_key_or_the_certificates(filters, tmp_path):
     key, certificate = (
         f"-----BEGIN {kind}-----\nQQ==\n-----END {kind}-----\n" for kind in ("PRIVATE KEY", "CERTIFICATE")
     )

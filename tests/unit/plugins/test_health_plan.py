@@ -87,11 +87,11 @@ def test_a_host_with_engines_alone_is_asked_for_its_services_only():
         (replace(GOOD, queues=[{**QUEUE, "type": "classic", "online": []}]), []),
     ],
 )
-def test_what_is_wrong_is_told(report, expected):
+def test_each_host_problem_produces_a_finding(report, expected):
     assert found(report) == expected
 
 
-def test_what_several_hosts_say_stands_once():
+def test_a_problem_reported_by_several_hosts_is_listed_once():
     broken = replace(GOOD, cluster={**CLUSTER, "running_nodes": NODES[:2]})
     (finding,) = check({"a": broken, "b": broken}, WANTED)
     assert finding.variable == "var/log/rabbitmq/ there"
@@ -133,7 +133,7 @@ def test_one_broker_needs_one_replica():
         ),
     ],
 )
-def test_answers_are_read_as_they_were_registered(filters, known, expected):
+def test_findings_are_built_from_registered_ansible_results(filters, known, expected):
     rows = filters["canopsis_health_findings"](["a"], {"a": known}, {"members": [], "nodes": ["rabbit@a"]})
     assert [row["found"] for row in rows] == expected
 

@@ -36,7 +36,7 @@ def test_good_hosts_have_no_finding():
         ({"n1": ("10.0.0.1",), "n2": ("10.9.9.9",)}, [("inventory", "name n2", "canopsis_address or /etc/hosts")]),
     ],
 )
-def test_names_are_the_same_everywhere(names, expected):
+def test_host_names_must_resolve_consistently_on_all_hosts(names, expected):
     assert found(site("3.10", "3.10", names=names)) == expected
 
 
@@ -44,12 +44,12 @@ def test_names_are_the_same_everywhere(names, expected):
     ("before", "clock", "after", "seconds"),
     [(100, 100.5, 101, 0), (100, 99, 101, 1), (100, 111, 101, 10), (100, 100, 100, 0)],
 )
-def test_a_clock_is_off_when_it_shows_a_time_that_was_not(before, clock, after, seconds):
+def test_clock_offset_is_the_distance_outside_the_request_interval(before, clock, after, seconds):
     assert offset(before, clock, after) == seconds
 
 
 @pytest.mark.parametrize(("seconds", "refused"), [(0.0, False), (5.0, False), (5.1, True), (3600.0, True)])
-def test_clocks_agree(seconds, refused):
+def test_a_clock_offset_over_five_seconds_is_rejected(seconds, refused):
     expected = [("n1", "clock", "preflight_clock_seconds")] if refused else []
     assert found(site("3.10", "3.10", offset=seconds)) == expected
 
@@ -57,12 +57,12 @@ def test_clocks_agree(seconds, refused):
 @pytest.mark.parametrize(
     ("system", "refused"), [("debian 13", False), ("debian 11", True), ("ubuntu 22.04", True), ("", True)]
 )
-def test_systems(system, refused):
+def test_an_unsupported_operating_system_is_rejected(system, refused):
     expected = [("n1", "system", "preflight_systems")] if refused else []
     assert found(site("3.10", system=system)) == expected
 
 
-def test_without_systems_any_does():
+def test_any_operating_system_passes_when_none_is_required():
     assert found(site("3.10", system="gentoo"), SiteRequirements()) == []
 
 
@@ -75,7 +75,7 @@ def test_without_systems_any_does():
         (("3.10", "3.12", "3.10"), True),
     ],
 )
-def test_brokers_of_one_cluster_are_of_one_release(brokers, refused):
+def test_brokers_in_one_cluster_must_run_the_same_release(brokers, refused):
     expected = [("inventory", "RabbitMQ", "group rabbitmq")] if refused else []
     assert found(site(*brokers)) == expected
 
@@ -90,14 +90,14 @@ def test_brokers_of_one_cluster_are_of_one_release(brokers, refused):
         (("3.10", "4.0", "4.1", ""), "3.10 on n1, 4.0 on n2, 4.1 on n3", "take n2 and n3 out", "RabbitMQ 3.10 there"),
     ],
 )
-def test_it_is_said_which_broker_to_take_out(brokers, have, out, kept):
+def test_a_version_mismatch_names_the_broker_to_remove(brokers, have, out, kept):
     (finding,) = check(site(*brokers), LIMITS)
     assert finding.found == have
     assert out in finding.needed and finding.needed.endswith(kept)
 
 
 @pytest.mark.parametrize(("broker", "refused"), [("3.10", False), ("3.13", False), ("4.0", True), ("", False)])
-def test_mirrored_queues_end_with_3_13(broker, refused):
+def test_mirrored_queues_are_rejected_after_rabbitmq_3_13(broker, refused):
     expected = [("n1", "RabbitMQ", "rabbitmq_ha_mode")] if refused else []
     assert found(site(broker), SiteRequirements(mirrored=True)) == expected
 
@@ -113,7 +113,7 @@ def test_mirrored_queues_end_with_3_13(broker, refused):
         ("", "", "ubuntu 22.04", ""),
     ],
 )
-def test_the_release_a_host_has_or_would_get(installed, policy, system, version):
+def test_the_broker_version_is_the_installed_one_or_the_apt_candidate(installed, policy, system, version):
     assert broker_version(installed, policy, system) == version
 
 
@@ -125,11 +125,11 @@ def test_the_release_a_host_has_or_would_get(installed, policy, system, version)
         ({"n1": ("10.0.0.1", "fd00::1"), "n2": ("10.0.0.2", "fd00::9")}, []),
     ],
 )
-def test_a_name_of_ipv6_alone_leads_to_no_server(names, expected):
+def test_a_name_that_resolves_only_to_ipv6_is_rejected(names, expected):
     assert found(site("3.10", "3.10", names=names)) == expected
 
 
-def test_an_address_that_two_hosts_share_by_ipv6_alone_is_none():
+def test_hosts_that_agree_only_on_an_ipv6_address_are_rejected():
     seen = {
         "n1": HostFacts({"n2": ("10.0.0.1", "fd00::2")}, system="debian 12"),
         "n2": HostFacts({"n2": ("10.0.0.9", "fd00::2")}, system="debian 12"),
@@ -137,7 +137,7 @@ def test_an_address_that_two_hosts_share_by_ipv6_alone_is_none():
     assert found(seen) == [("inventory", "name n2", "canopsis_address or /etc/hosts")]
 
 
-def test_hosts_of_one_hostname_are_refused():
+def test_duplicate_hostnames_are_rejected():
     seen = {
         name: HostFacts(system="debian 12", hostname=own)
         for name, own in zip("abc", ("debian", "c", "debian"), strict=True)
@@ -160,7 +160,7 @@ def test_hosts_of_one_hostname_are_refused():
         ((), ("192.0.2.11",), False),
     ],
 )
-def test_a_host_whose_name_leads_it_where_nobody_listens_is_refused(own, listens, refused):
+def test_a_host_name_that_resolves_outside_the_listen_addresses_is_rejected(own, listens, refused):
     limits = SiteRequirements(addresses={"n1": "n1"}, listens={"n1": listens})
     checks = [each.variable for each in check({"n1": HostFacts({"n1": own} if own else {})}, limits)]
     assert checks == (["canopsis_listen or /etc/hosts"] if refused else [])
@@ -175,7 +175,7 @@ def test_a_host_whose_name_leads_it_where_nobody_listens_is_refused(own, listens
         (("rabbit@canopsis1",), True),
     ],
 )
-def test_a_broker_that_would_begin_anew_is_refused(held, refused):
+def test_changing_the_node_name_of_an_existing_broker_is_rejected(held, refused):
     limits = SiteRequirements(nodes={"n1": "rabbit@Canopsis1", "unseen": "rabbit@unseen"})
     told = check({"n1": HostFacts(nodes=held)}, limits)
     assert [each.check for each in told] == (["node name"] if refused else [])
@@ -192,14 +192,14 @@ def test_a_broker_that_would_begin_anew_is_refused(held, refused):
         ("canopsis1", (), False),
     ],
 )
-def test_a_name_in_other_letters_than_the_running_site_has_is_refused(address, known, refused):
+def test_a_name_that_differs_only_in_case_from_the_running_site_is_rejected(address, known, refused):
     told = check(
         {"n1": HostFacts(known=known), "n2": HostFacts(known=known)}, SiteRequirements(addresses={"n1": address})
     )
     assert [(each.host, each.check) for each in told] == ([("inventory", "name")] if refused else [])
 
 
-def test_only_an_upgrade_goes_on_with_brokers_in_the_middle_of_their_move():
+def test_only_an_upgrade_may_run_during_an_unfinished_broker_migration():
     seen = {"a": HostFacts(broker="4.0", moving=True), "b": HostFacts(broker="3.10")}
     assert [(each.host, each.needed) for each in check(seen, SiteRequirements())] == [("a", "run the upgrade again")]
     assert check(seen, SiteRequirements(upgrading=True)) == []

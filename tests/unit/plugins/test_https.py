@@ -83,20 +83,20 @@ def probed(certificate: Path, port: int, tmp_path: Path) -> str:
     return probe()
 
 
-def test_the_probe_trusts_what_the_server_is_told_to_show(serve, certificates, tmp_path):
+def test_the_probe_trusts_the_configured_server_certificate(serve, certificates, tmp_path):
     # By an address that the certificate does not name: a host may listen on one that nobody else knows.
     assert probed(certificates / "n2.pem", serve("n2"), tmp_path) == ""
 
 
-def test_the_probe_finds_a_server_that_shows_another(serve, certificates, tmp_path):
+def test_the_probe_fails_if_the_server_presents_another_certificate(serve, certificates, tmp_path):
     assert "certificate verify failed" in probed(certificates / "n1.pem", serve("n2"), tmp_path)
 
 
-def test_the_probe_says_that_nobody_answers(certificates, tmp_path):
+def test_the_probe_reports_a_refused_connection(certificates, tmp_path):
     assert "refused" in probed(certificates / "n1.pem", 1, tmp_path)
 
 
-def test_the_probe_names_a_certificate_that_is_not_there(serve, tmp_path):
+def test_the_probe_reports_a_missing_certificate_file(serve, tmp_path):
     assert "No such file" in probed(tmp_path / "none.pem", serve("n1"), tmp_path)
 
 
@@ -113,6 +113,6 @@ def test_the_smoke_test_refuses_another_name_or_authority(serve, certificates, m
         site.call("GET", "/healthz")
 
 
-def test_the_smoke_test_names_an_authority_that_is_not_there(module_of, tmp_path):
+def test_the_smoke_test_reports_a_missing_ca_file(module_of, tmp_path):
     with pytest.raises(OSError, match="No such file"):
         module_of("canopsis_smoke").Site("https://n1:8082", "key", str(tmp_path / "none.pem"))

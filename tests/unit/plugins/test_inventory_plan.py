@@ -188,7 +188,7 @@ BROKEN = [
 
 
 @pytest.mark.parametrize(("broken", "found", "needed"), [case[1:] for case in BROKEN], ids=[case[0] for case in BROKEN])
-def test_each_broken_inventory_is_told_by_its_own_message(broken, found, needed):
+def test_each_broken_inventory_gets_its_expected_message(broken, found, needed):
     messages = [(each.found, each.needed) for each in check(broken) if each.level == "error"]
     assert messages
     assert any(found in said and needed in wanted for said, wanted in messages), messages
@@ -211,7 +211,7 @@ def test_four_members_only_warn():
     assert levels == {"warning"}
 
 
-def test_a_variable_far_from_all_of_ours_only_warns():
+def test_an_unknown_variable_with_no_close_match_only_warns():
     (finding,) = check(all_on(LOCAL, webserver_zzzzzzzzzzzz=1))
     assert finding.level == "warning"
     assert finding.variable == "webserver_zzzzzzzzzzzz"
@@ -224,7 +224,7 @@ def test_a_variable_far_from_all_of_ours_only_warns():
         *((text, False) for text in ("10.0.0.256", "10.1", "n1:27017", "http://n1", "fd00::1", "", "-n1", "a b")),
     ],
 )
-def test_what_an_address_is(text, does):
+def test_is_address_accepts_only_host_names_and_ip_addresses(text, does):
     assert is_address(text) is does
 
 
@@ -232,17 +232,17 @@ def test_what_an_address_is(text, does):
     ("name", "ours"),
     [("webserver_x", True), ("canopsis_x", True), ("webservr_workers", True), ("ansible_host", False), ("ntp", False)],
 )
-def test_which_variables_are_looked_at(name, ours):
+def test_canopsis_variables_are_recognised_even_with_a_misspelt_prefix(name, ours):
     assert is_canopsis_variable(name, OPTIONS) is ours
 
 
-def test_the_ports_are_those_of_the_role():
+def test_checked_ports_match_the_preflight_role_defaults():
     defaults = (ROOT / "roles/preflight/defaults/main.yml").read_text()
     said = {name: int(port) for name, port in re.findall(r"'(\w+_port)': \w+ \| default\((\d+)\)", defaults)}
     said["webserver_stream_port"] = said["canopsis_web_port"] + 1
     assert said == {name: port for ports in PORTS.values() for name, port in ports.items()}
 
 
-def test_options_come_from_the_specs():
+def test_variable_options_are_read_from_the_role_argument_specs():
     assert OPTIONS["rabbitmq_ha_mode"] == Option("str", ("quorum", "classic"))
     assert OPTIONS["mongodb_keyfile"].secret

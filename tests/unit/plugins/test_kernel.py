@@ -28,7 +28,7 @@ MAPS = "/proc/sys/vm/max_map_count"
     [("4.4.29", "never", False), ("6.0.5", "never", False), ("7.0.5", "never", False), ("8.0.1", "always", True),
      ("10.0", "always", True)],
 )  # fmt: skip
-def test_huge_pages_go_by_version(version, enabled, overcommit):
+def test_huge_page_settings_depend_on_the_mongodb_version(version, enabled, overcommit):
     settings = recommended_settings(version)
     assert settings[f"{HUGE}/enabled"] == enabled
     assert ("/proc/sys/vm/overcommit_memory" in settings) is overcommit
@@ -38,7 +38,7 @@ def test_huge_pages_go_by_version(version, enabled, overcommit):
     ("text", "value"),
     [("always madvise [never]\n", "never"), ("[always] madvise never", "always"), ("60\n", "60"), ("", "")],
 )
-def test_the_chosen_value_is_read(text, value):
+def test_the_active_value_is_read_from_a_bracketed_sysfs_list(text, value):
     assert active_value(text) == value
 
 
@@ -54,11 +54,11 @@ def test_the_chosen_value_is_read(text, value):
         ({f"{HUGE}/enabled": "always madvise [never]"}, {}),
     ],
 )
-def test_only_what_differs_is_written(present, expected):
+def test_only_kernel_settings_that_differ_are_changed(present, expected):
     assert settings_to_change("6.0.5", present) == expected
 
 
-def test_the_settings_are_there_after_a_boot():
+def test_kernel_settings_are_persisted_for_reboot():
     files = boot_files("8.0.1")
     assert "vm.swappiness = 1\n" in files[SYSCTL_FILE]
     assert f"w {HUGE}/khugepaged/max_ptes_none - - - - 0\n" in files[TMPFILES_FILE]
@@ -74,7 +74,7 @@ def test_the_settings_are_there_after_a_boot():
         (False, False, True, "a container"),
     ],
 )
-def test_a_kernel_is_left_alone_for_a_reason(managed, root, container, why):
+def test_skipping_kernel_tuning_gives_a_reason(managed, root, container, why):
     reason = reason_to_skip(managed=managed, root=root, container=container)
     assert reason.startswith(why)
     assert bool(reason) is bool(why)
@@ -110,7 +110,7 @@ def test_check_mode_shows_and_writes_nothing(module_of, host):
     assert not (host / SYSCTL_FILE[1:]).exists()
 
 
-def test_its_files_go_when_it_is_absent(module_of, host):
+def test_state_absent_removes_the_boot_files(module_of, host):
     module = module_of("canopsis_kernel")
     module.run(params(), check_mode=False, root=host)
     assert module.run(params(state="absent"), check_mode=False, root=host)["changed"]
@@ -119,7 +119,7 @@ def test_its_files_go_when_it_is_absent(module_of, host):
 
 
 @pytest.mark.parametrize("mark", ["run/systemd/container", ".dockerenv", "run/.containerenv"])
-def test_a_container_is_known(module_of, host, mark):
+def test_kernel_tuning_is_skipped_in_a_container(module_of, host, mark):
     (host / mark).parent.mkdir(parents=True, exist_ok=True)
     (host / mark).write_text("")
     result = module_of("canopsis_kernel").run(params(), check_mode=False, root=host)

@@ -32,18 +32,18 @@ def scan():
         ("a_password is missing", []),
     ],
 )
-def test_a_secret_is_found_wherever_it_stands(scan, log, expected):
+def test_a_secret_is_found_anywhere_in_the_log(scan, log, expected):
     assert scan.shown(log, SECRETS) == expected
 
 
 @pytest.mark.parametrize("secrets", [{}, {"short": "abc"}, {"number": 1}, {"reference": "{{ vault_password }}"}])
-def test_without_secrets_nothing_passes(scan, secrets):
+def test_a_scan_without_usable_secrets_raises_an_error(scan, secrets):
     with pytest.raises(ValueError, match="no secret to look for"):
         scan.shown("whatever", secrets)
 
 
 @pytest.mark.parametrize(("text", "said"), [("fine", "no secret is shown"), ("abcdefgh12345678", "line 1: a_password")])
-def test_as_a_command(tmp_path, text, said):
+def test_the_command_reports_leaked_secrets_and_sets_its_exit_code(tmp_path, text, said):
     (tmp_path / "log").write_text(text)
     (tmp_path / "secrets.yml").write_text('---\na_password: "abcdefgh12345678"\n')
     command = [sys.executable, str(PATH), str(tmp_path / "log"), str(tmp_path / "secrets.yml")]

@@ -62,7 +62,7 @@ def broker(module: ModuleType, accepts: str, listed: str = "admin\t[administrato
          ["list_users", "add_user", "set_user_tags"]),
     ],
 )  # fmt: skip
-def test_the_administrator_is_reached(module_of, accepts, listed, lines, verbs):
+def test_the_broker_admin_is_created_or_reset_only_if_login_fails(module_of, accepts, listed, lines, verbs):
     played = broker(module_of("canopsis_rabbitmq"), accepts, listed)
     assert played.ensure_admin(check_mode=False) == lines
     assert [arguments[0] for arguments, _ in played.commands] == verbs
@@ -89,7 +89,7 @@ def test_a_broker_that_does_not_answer_is_named(module_of):
         played.wait()
 
 
-def test_the_administrator_changes_last(module_of):
+def test_the_broker_admin_account_is_updated_last(module_of):
     """Once its password is another, nothing more can be asked with the one in use."""
     played = broker(module_of("canopsis_rabbitmq"), "seed")
     answers: dict[str, Any] = {
@@ -106,7 +106,7 @@ def test_the_administrator_changes_last(module_of):
     assert says[0] == "add virtual host canopsis"
 
 
-def test_a_broker_without_mirroring_refuses_it(module_of):
+def test_mirrored_queues_are_rejected_on_rabbitmq_4(module_of):
     module = module_of("canopsis_rabbitmq")
     played = broker(module, "seed")
     played.params = {**PARAMS, "ha_mode": "classic"}
@@ -163,7 +163,7 @@ def test_a_new_set_is_initiated_then_gets_its_administrator_then_grows(module_of
     assert lines == [played.done[0], "create user admin", *played.done[1:], "users"]
 
 
-def test_check_mode_does_nothing(module_of):
+def test_replica_set_check_mode_lists_steps_without_applying_them(module_of):
     module = module_of("canopsis_replica_set")
     played = Members(module, {"a:1": dict(LEADS), "b:1": {"ok": 1}})
     assert module._keep(played.site, check_mode=True)["steps"] == ["add b:1 (through a:1)", "vote b:1 (through a:1)"]
@@ -177,7 +177,7 @@ def test_check_mode_shows_the_users_of_a_set_without_administrator(module_of):
     assert played.done == []
 
 
-def test_another_host_acts(module_of):
+def test_a_host_that_is_not_the_acting_host_changes_nothing(module_of):
     module = module_of("canopsis_replica_set")
     played = Members(module, {"a:1": {"ok": 1}, "b:1": {"ok": 1}})
     played.site.params.update(address="b:1", actors=["a:1", "b:1"])
@@ -185,7 +185,7 @@ def test_another_host_acts(module_of):
     assert played.done == []
 
 
-def test_members_are_observed(module_of):
+def test_member_states_are_read_from_their_hello_responses(module_of):
     module = module_of("canopsis_replica_set")
     said: dict[str, dict[str, Any]] = {
         "a:1": {"setName": "canopsis", "hosts": ["a:1"], "passives": ["b:1"], "isWritablePrimary": True},
@@ -204,7 +204,7 @@ def test_members_are_observed(module_of):
     assert seen[0].config == ("a:1", "b:1")
 
 
-def test_a_member_of_no_group_is_observed_too(module_of):
+def test_a_member_missing_from_the_inventory_is_still_inspected(module_of):
     module = module_of("canopsis_replica_set")
     said: dict[str, dict[str, Any]] = {
         "a:1": {"setName": "canopsis", "hosts": ["a:1", "b:1"], "secondary": True, "primary": "b:1"},
@@ -216,14 +216,14 @@ def test_a_member_of_no_group_is_observed_too(module_of):
     assert site.primary() == "b:1"
 
 
-def test_a_set_without_primary_is_named(module_of):
+def test_a_replica_set_without_a_primary_raises_an_error(module_of):
     module = module_of("canopsis_replica_set")
     site = Members(module, {"a:1": {"setName": "canopsis", "hosts": ["a:1"], "secondary": True}}).site
     with pytest.raises(module.RefusedError, match="no primary"):
         site.primary()
 
 
-def test_a_newcomer_has_no_vote_until_it_has_the_data():
+def test_a_new_member_has_no_vote_until_it_has_synced():
     members = with_new_member([{"_id": 0, "host": "a:1"}, {"_id": 4, "host": "b:1"}], "c:1")
     assert members[2] == {"_id": 5, "host": "c:1", "priority": 0, "votes": 0}
     assert with_new_member(members, "c:1") == members
@@ -231,7 +231,7 @@ def test_a_newcomer_has_no_vote_until_it_has_the_data():
     assert with_vote(members[2], "other:1") == members[2]
 
 
-def test_a_refused_login_is_known_in_its_disguise():
+def test_an_authentication_failure_is_recognised_inside_another_error():
     assert login_refused(ValueError("127.0.0.1:1: Authentication failed., full error: {'code': 18}"))
     assert not login_refused(ValueError("127.0.0.1:1: [Errno 111] Connection refused"))
 
@@ -267,7 +267,7 @@ class Web:
         return [self.alarms[resource]] if resource in self.alarms else []
 
 
-def test_smoke_opens_and_closes_through_every_host(module_of):
+def test_the_smoke_test_opens_and_closes_an_alarm_seen_through_every_host(module_of):
     alarms: dict[str, int] = {}
     one, two = Web("http://a:1", alarms), Web("http://b:1", alarms)
     assert module_of("canopsis_smoke").attempt([one, two], one, 1.0) >= 0
@@ -282,14 +282,14 @@ def test_smoke_waits_for_a_site_that_is_starting(module_of):
 
 
 @pytest.mark.parametrize(("known", "why"), [({}, "it has no alarm"), ({"a:1": 1}, "its alarm has state 1")])
-def test_smoke_says_what_it_saw_instead(module_of, known, why):
+def test_a_failed_smoke_test_reports_the_alarm_state_it_found(module_of, known, why):
     module = module_of("canopsis_smoke")
     sender, blind = Web("http://a:1", {}), Web("http://b:1", known)
     with pytest.raises(module.FailedError, match=f"sent through http://a:1 is not seen through http://b:1.*{why}"):
         module.attempt([sender, blind], sender, 0.05)
 
 
-def test_smoke_says_that_the_site_refuses(module_of, monkeypatch):
+def test_the_smoke_test_reports_a_site_that_accepts_no_events(module_of, monkeypatch):
     module, web = module_of("canopsis_smoke"), Web("http://a:1", {})
 
     def refuse(_resource: str, _state: int):
@@ -303,7 +303,7 @@ def test_smoke_says_that_the_site_refuses(module_of, monkeypatch):
 # -- capacity --
 
 
-def test_held_space_is_what_is_on_disk(module_of, tmp_path):
+def test_used_space_counts_allocated_disk_blocks(module_of, tmp_path):
     module = module_of("canopsis_capacity")
     (tmp_path / "index-1.wt").write_bytes(b"x" * 8192)
     (tmp_path / "collection-1.wt").write_bytes(b"x" * 16384)
@@ -315,7 +315,7 @@ def test_held_space_is_what_is_on_disk(module_of, tmp_path):
     assert module.held(tmp_path / "absent") == 0
 
 
-def test_a_path_that_is_not_there_yet_counts_where_it_will_be(module_of, tmp_path):
+def test_a_missing_path_is_measured_at_its_nearest_existing_parent(module_of, tmp_path):
     module = module_of("canopsis_capacity")
     assert module.nearest(tmp_path / "a" / "b") == tmp_path
     assert Path(module.mount_of(tmp_path)).is_mount()
@@ -333,7 +333,7 @@ def test_a_path_that_is_not_there_yet_counts_where_it_will_be(module_of, tmp_pat
         ("nginx", "", False),
     ],
 )
-def test_what_belongs_to_this_prefix_is_ours(module_of, monkeypatch, command, environment, ours):
+def test_a_listener_running_from_the_prefix_belongs_to_the_site(module_of, monkeypatch, command, environment, ours):
     module = module_of("canopsis_capacity")
     texts = {"cmdline": command, "environ": environment}
     monkeypatch.setattr(module, "_text", lambda _pid, name: texts[name])
@@ -341,7 +341,7 @@ def test_what_belongs_to_this_prefix_is_ours(module_of, monkeypatch, command, en
 
 
 @pytest.mark.parametrize(("owner", "ours"), [("root", False), ("canopsis", True)])
-def test_a_process_we_may_not_look_at_is_known_by_its_user(module_of, owner, ours):
+def test_an_inaccessible_process_is_identified_by_its_owner(module_of, owner, ours):
     found = module_of("canopsis_capacity")._listener(80, owner, None, Path("/opt/canopsis"), "canopsis")
     assert (found.process, found.ours) == (f"a process of {owner}", ours)
 
@@ -387,7 +387,7 @@ class Supervisor:
         ({"programs": ["a"], "hold": True, "drifted": True}, {"a": "RUNNING"}, [], []),
     ],
 )  # fmt: skip
-def test_supervisord_is_asked_in_order(module_of, params, states, changed, done):
+def test_supervisord_calls_are_made_in_the_right_order(module_of, params, states, changed, done):
     module = module_of("canopsis_supervisor")
     site = module.Site(Path("/opt/canopsis"), lambda _text: None)
     site.supervisor = Supervisor(states, frozenset(changed))
@@ -432,7 +432,7 @@ def hello(**fields: Any) -> dict[str, Any]:
         ({}, "neither primary nor secondary"),
     ],
 )
-def test_what_a_member_says_is_its_state(module_of, said, state):
+def test_a_hello_response_maps_to_the_member_state(module_of, said, state):
     assert module_of("canopsis_members").state_of(said) == state
 
 
@@ -450,7 +450,7 @@ def test_a_member_that_does_not_answer_says_why(module_of, monkeypatch):
         (["not initiated"], 1, {"a:1": "not initiated"}),
     ],
 )
-def test_members_are_asked_until_they_are_well(module_of, monkeypatch, answers, asked, states):
+def test_members_are_polled_until_they_are_healthy(module_of, monkeypatch, answers, asked, states):
     module = module_of("canopsis_members")
     questions: list[str] = []
 
@@ -463,7 +463,7 @@ def test_members_are_asked_until_they_are_well(module_of, monkeypatch, answers, 
     assert len(questions) == asked
 
 
-def test_members_that_stay_away_are_returned_when_the_time_is_over(module_of, monkeypatch):
+def test_unreachable_members_are_returned_after_the_timeout(module_of, monkeypatch):
     module = module_of("canopsis_members")
     monkeypatch.setattr(module, "ask", lambda _member, _tls_ca: "no answer")
     assert module.await_well(["a:1", "b:1"], "", 0.0) == {"a:1": "no answer", "b:1": "no answer"}

@@ -50,7 +50,7 @@ def arguments(options: dict[str, Any], path: str = "") -> Iterator[tuple[str, di
         yield from arguments(option.get("options", {}), f"{path}{name}.")
 
 
-def test_the_modules_are_there():
+def test_exactly_the_expected_modules_exist():
     assert {f"canopsis_{name}" for name in EXPECTED} == set(MODULES)
 
 
@@ -73,7 +73,7 @@ def compare(documentation: dict[str, Any], specification: dict[str, Any]):
 
 
 @modules
-def test_documentation_has_what_people_read(module_of, name):
+def test_module_documentation_has_a_description_an_example_and_return_values(module_of, name):
     module = module_of(name)
     said = documented(module)
     assert said["module"] == name

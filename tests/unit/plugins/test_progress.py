@@ -58,7 +58,7 @@ def run():
     return Run()
 
 
-def test_a_long_task_tells_its_time_and_its_hosts(run):
+def test_a_long_task_shows_its_elapsed_time_and_pending_hosts(run):
     run.begin("n2", "n1")
     run.now += 30
     assert run.plugin.line() == "  environment : Install the packages: 30 s, still running on n1, n2"
@@ -76,19 +76,19 @@ def test_hosts_that_are_done_are_left_out(run):
     assert run.plugin.line() == ""
 
 
-def test_many_hosts_are_counted(run):
+def test_a_long_host_list_is_shortened_with_a_count(run):
     run.begin(*(f"n{number}" for number in range(1, 10)))
     run.now += 60
     assert run.plugin.line().endswith("on n1, n2, n3, n4, n5 and 4 more")
 
 
-def test_a_task_that_has_just_begun_is_no_news(run):
+def test_a_task_that_just_started_prints_no_progress(run):
     run.begin("n1")
     run.now += 2
     assert run.plugin.line() == ""
 
 
-def test_it_is_told_while_it_lasts(run, monkeypatch):
+def test_progress_is_printed_while_a_task_runs(run, monkeypatch):
     monkeypatch.setattr(progress, "EVERY", 0.01)
     before = set(threading.enumerate())
     run.plugin.v2_playbook_on_start(None)
@@ -102,7 +102,7 @@ def test_it_is_told_while_it_lasts(run, monkeypatch):
     assert not thread.is_alive()
 
 
-def test_ansible_is_told_to_use_it():
+def test_ansible_cfg_enables_the_progress_callback():
     text = (ROOT / "ansible.cfg").read_text()
     assert "\ncallbacks_enabled = canopsis_preload, canopsis_progress\n" in text
     assert "\ncallback_plugins = /srv/home/plugins/callback\n" in configuration(text, Path("/srv/home"))

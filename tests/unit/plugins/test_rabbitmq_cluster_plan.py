@@ -65,7 +65,7 @@ def lines(*observed: Node, reset: tuple[str, ...] = ()) -> list[str]:
         ([down("a"), member("b", up="bc"), member("c", up="bc")], []),
     ],
 )
-def test_steps(observed, steps):
+def test_the_plan_has_the_expected_steps_for_each_cluster_state(observed, steps):
     assert lines(*observed) == steps
 
 
@@ -119,18 +119,18 @@ GROWN = [member("a"), member("b"), member("c")]
         ),
     ],
 )
-def test_queues_are_spread(observed, queues, steps):
+def test_quorum_queue_replicas_are_spread_across_the_nodes(observed, queues, steps):
     assert texts(plan("canopsis", observed, (), queues)) == steps
 
 
-def test_growth_goes_to_who_holds_least():
+def test_new_replicas_go_to_the_nodes_with_the_fewest():
     queues = quorum(one="ab", two="ab", three="ab", four="ab")
     taken = plan_replica_growth(queues, [f"rabbit@{each}" for each in "abcd"])
     assert {node: len(names) for node, names in taken.items()} == {"rabbit@c": 2, "rabbit@d": 2}
     assert plan_replica_growth(QueueReplicas(), ["rabbit@a"]) == {}
 
 
-def test_users_of_its_own_keep_a_node_from_joining():
+def test_a_node_with_its_own_users_is_not_joined_automatically():
     guest = Node("rabbit@a", True, ("rabbit@a",), ("rabbit@a",), "canopsis", 2, V310, ("jane", "joe"))
     observed = [guest, member("b", "bc"), member("c", "bc")]
     assert "rabbit@a (2 queues and users jane, joe)" in plan("canopsis", observed).refusal
@@ -138,7 +138,7 @@ def test_users_of_its_own_keep_a_node_from_joining():
     assert lines(blank("0"), guest) == ["join rabbit@0 (through rabbit@a)"]
 
 
-def test_of_two_clusters_the_one_that_is_given_up_joins():
+def test_the_cluster_marked_for_reset_joins_the_other_one():
     observed = [member("a", "ab"), member("b", "ab"), member("c", "cd"), member("d", "cd")]
     assert lines(*observed, reset=("rabbit@a", "rabbit@b")) == [
         "join rabbit@a (through rabbit@c)",
@@ -146,7 +146,7 @@ def test_of_two_clusters_the_one_that_is_given_up_joins():
     ]
 
 
-def test_queues_go_only_when_named():
+def test_a_node_with_queues_is_reset_only_when_listed_in_reset_hosts():
     observed = [blank("a", 3), member("b", "bc"), member("c", "bc")]
     refusal = plan("canopsis", observed).refusal
     assert "rabbit@a (3 queues)" in refusal
@@ -154,7 +154,7 @@ def test_queues_go_only_when_named():
     assert lines(*observed, reset=("rabbit@a",)) == ["join rabbit@a (through rabbit@b)"]
 
 
-def test_two_with_queues_are_refused_and_the_named_one_gives_way():
+def test_two_standalone_nodes_with_queues_join_only_if_one_is_marked_for_reset():
     observed = [blank("a", 3), blank("b", 4)]
     assert "rabbit@b (4 queues)" in plan("canopsis", observed).refusal
     assert lines(*observed, reset=("rabbit@a",)) == ["join rabbit@a (through rabbit@b)"]
@@ -170,7 +170,7 @@ def test_two_with_queues_are_refused_and_the_named_one_gives_way():
         ([blank("a"), blank("b", version=V40)], ["rabbit@b", V40, V310]),
     ],
 )
-def test_refusals(observed, words):
+def test_an_unsafe_cluster_state_gives_a_reason_and_no_steps(observed, words):
     found = plan("canopsis", observed)
     assert found.steps == ()
     assert [word for word in words if word not in found.refusal] == []
@@ -180,7 +180,7 @@ def test_nodes_of_the_same_series_join():
     assert lines(blank("a", version="3.12.1"), blank("b", version="3.13.0")) == ["join rabbit@b (through rabbit@a)"]
 
 
-def test_what_is_left_is_noted():
+def test_the_plan_notes_members_that_are_down_or_not_in_the_inventory():
     assert plan("canopsis", [member("a"), member("b")]).notes == (
         "rabbit@c is still a member but in no inventory group; it stays until it is removed",
     )
@@ -199,14 +199,14 @@ def test_what_is_left_is_noted():
         ("abc", "rabbit@a", [], "cannot expel itself"),
     ],
 )
-def test_removal(up, target, steps, word):
+def test_a_node_is_expelled_only_when_removal_is_safe(up, target, steps, word):
     found = plan_removal(member("a", up=up), [target])
     assert texts(found) == steps
     assert word in found.refusal
     assert bool(found.refusal) is bool(word)
 
 
-def test_queues_grow_before_a_node_leaves():
+def test_queues_get_replacement_replicas_before_a_node_is_removed():
     found = plan_removal(member("a", "abcd"), ["rabbit@c"], quorum(one="abc", two="abd"))
     assert texts(found) == [
         "grow 1 quorum queues to rabbit@d (through rabbit@a)",
@@ -215,7 +215,7 @@ def test_queues_grow_before_a_node_leaves():
     ]
 
 
-def test_several_leave_one_after_the_other():
+def test_several_nodes_are_removed_one_at_a_time():
     found = plan_removal(member("a", "abcde"), ["rabbit@d", "rabbit@e"], quorum(one="cde"))
     assert texts(found) == [
         "grow 1 quorum queues to rabbit@a (through rabbit@a)",
@@ -230,7 +230,7 @@ def test_several_leave_one_after_the_other():
     assert everybody.steps == ()
 
 
-def test_a_classic_queue_without_a_copy_keeps_its_node():
+def test_a_node_with_an_unmirrored_classic_queue_cannot_be_removed():
     assert (
         "Engine_x would be lost with rabbit@c" in plan_removal(member("a"), ["rabbit@c"], classic(Engine_x="c")).refusal
     )
@@ -241,11 +241,11 @@ def test_a_classic_queue_without_a_copy_keeps_its_node():
     assert plan_removal(member("a", up="ab"), ["rabbit@c"], classic(Engine_x="c")).refusal == ""
 
 
-def test_the_last_broker_stays():
+def test_the_last_broker_cannot_be_removed():
     assert "last broker" in plan_removal(blank("a"), ["rabbit@a"]).refusal
 
 
-def test_who_is_no_member_is_gone_already():
+def test_removing_a_non_member_only_gives_a_note():
     assert plan_removal(member("a", "ab"), ["rabbit@c"]).notes == ("rabbit@c is no member",)
 
 
@@ -271,7 +271,7 @@ LOSS = [down("a"), member("b", up="b"), down("c")]
         ("b", quorum(one="abc"), [], "rabbit@b runs in the cluster"),
     ],
 )
-def test_what_is_lost_for_good_is_given_up(lost, queues, steps, word):
+def test_permanently_lost_nodes_are_removed_or_the_plan_explains_why_not(lost, queues, steps, word):
     found = plan_loss(LOSS, [f"rabbit@{each}" for each in lost], queues)
     assert texts(found) == steps
     assert word in found.refusal
@@ -301,7 +301,7 @@ def said(peers: list[str] | None, written: float = 0.0, *, running: bool = False
         ({}, ""),
     ],
 )
-def test_who_boots_without_the_others(seen, node):
+def test_force_boot_chooses_the_node_that_stopped_last(seen, node):
     assert choose_force_boot_node(seen) == node
 
 

@@ -48,7 +48,7 @@ def user(name: str, password: str, tags: Any = "") -> dict[str, Any]:
         ("AQID", SHA256, "right", False),
     ],
 )
-def test_a_password_is_proven_by_its_hash(hashed, algorithm, password, expected):
+def test_a_password_is_verified_against_its_stored_hash(hashed, algorithm, password, expected):
     assert password_matches(hashed, algorithm, password) is expected
 
 
@@ -68,7 +68,7 @@ WANTED = {"name": "engines", "password": "right", "tags": ""}
         ([user("engines", "right"), user("somebody", "x")], []),
     ],
 )
-def test_users(present, says):
+def test_users_are_changed_only_when_they_differ_from_the_configuration(present, says):
     assert [r.says for r in plan_users(present, [WANTED], ["guest"])] == says
 
 
@@ -76,7 +76,7 @@ def test_a_user_that_is_wanted_is_not_deleted():
     assert plan_users([user("engines", "right")], [WANTED], ["engines"]) == []
 
 
-def test_no_request_says_a_password():
+def test_passwords_never_appear_in_request_paths_or_descriptions():
     for request in plan_users([user("engines", "wrong")], [WANTED], []):
         assert "right" not in request.says + request.path
         assert request.body["password"] == "right"
@@ -113,7 +113,7 @@ RIGHTS = {"configure": "^$", "write": "^x$", "read": "^$"}
         ([{"user": "other", "vhost": "canopsis", **RIGHTS}], 1),
     ],
 )
-def test_permissions(present, count):
+def test_permissions_are_set_only_when_they_differ(present, count):
     requests = plan_permissions(present, "canopsis", [{"name": "webserver", "password": "x", **RIGHTS}])
     assert len(requests) == count
     assert all(dict(r.body) == RIGHTS and r.path == "/permissions/canopsis/webserver" for r in requests)
@@ -135,12 +135,12 @@ THERE = {**POLICY, "priority": 0, "vhost": "canopsis"}
         ([{**THERE, "vhost": "/"}], [], []),
     ],
 )
-def test_policies(present, wanted, says):
+def test_policies_are_changed_only_when_they_differ(present, wanted, says):
     assert [r.says for r in plan_policies(present, "canopsis", wanted)] == says
 
 
 @pytest.mark.parametrize(("nodes", "copies"), [(2, 2), (3, 2), (4, 3), (5, 3)])
-def test_classic_queues_are_mirrored_to_more_than_half(nodes, copies):
+def test_classic_queues_are_mirrored_to_a_majority_of_nodes(nodes, copies):
     (policy,) = ha_policies("classic", nodes)
     assert policy["definition"] == {
         "ha-mode": "exactly",
@@ -173,7 +173,7 @@ CLASSIC, QUORUM = {"name": "Engine_a.00", "type": "classic"}, {"name": "Engine_b
         ("quorum", "4.0.5", HA, [CLASSIC], False),
     ],
 )
-def test_queues_that_are_mirrored_stay_so(mode, version, policies, queues, refused):
+def test_mirroring_cannot_be_removed_while_classic_queues_rely_on_it(mode, version, policies, queues, refused):
     refusal = unmirror_refusal(mode, version, policies, queues)
     assert bool(refusal) is refused
     assert not refused or refusal.startswith("Engine_a.00 would have one copy")
@@ -188,7 +188,7 @@ def test_queues_that_are_mirrored_stay_so(mode, version, policies, queues, refus
         ({"definition": {"alternate-exchange": "x"}, "apply-to": "exchanges"}, {"alternate-exchange": "x"}),
     ],
 )
-def test_no_message_of_a_quorum_queue_is_dropped_for_its_deliveries(own, definition):
+def test_the_delivery_limit_policy_keeps_quorum_queues_from_dropping_messages(own, definition):
     kept, policy = site_policies("quorum", 3, [POLICY | own])
     assert (kept["pattern"], kept["definition"], kept["priority"]) == ("^Engine_", {"delivery-limit": 1_000_000}, -1)
     assert policy["definition"] == definition
@@ -210,6 +210,6 @@ def test_one_node_and_quorum_queues_need_no_policy():
         ("quorum", "3.10.8", False),
     ],
 )
-def test_mirroring_ends_with_release_3(mode, version, refused):
+def test_mirroring_is_rejected_from_rabbitmq_4_on(mode, version, refused):
     assert bool(ha_refusal(mode, version)) is refused
     assert not refused or version in ha_refusal(mode, version)

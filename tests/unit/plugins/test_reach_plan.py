@@ -29,7 +29,7 @@ def away(text: str) -> dict[str, Any]:
         ("ssh: connect to host 192.0.2.1 port 22: Connection refused", "is up and accepts SSH", "ansible_host"),
     ],
 )
-def test_why_ssh_does_not_get_there_has_its_cure(said, needed, variable):
+def test_each_ssh_failure_comes_with_a_remedy(said, needed, variable):
     (finding,) = explain_failed_inspection("n1", away(said), "jo")
     assert (finding.host, finding.check, finding.variable) == ("n1", "reach", variable)
     assert needed in finding.needed
@@ -56,22 +56,22 @@ def test_why_ssh_does_not_get_there_has_its_cure(said, needed, variable):
         ({}, "Ansible's modules run", "ansible_host"),
     ],
 )
-def test_a_host_where_nothing_runs_says_what_to_set(result, needed, variable):
+def test_a_host_that_cannot_run_modules_names_the_variable_to_set(result, needed, variable):
     (finding,) = explain_failed_inspection("n1", result, "jo")
     assert (finding.check, finding.variable) == ("look", variable)
     assert needed in finding.needed
 
 
-def test_nobody_named_is_told_as_that():
+def test_a_denied_login_mentions_that_ansible_user_is_unset():
     (finding,) = explain_failed_inspection("n1", away("Permission denied"), "")
     assert "no ansible_user is set" in finding.needed
 
 
-def test_a_host_that_was_looked_at_is_no_finding_here():
+def test_a_successfully_inspected_host_has_no_reachability_finding():
     assert explain_failed_inspection("n1", {"findings": []}, "jo") == []
 
 
-def test_of_much_noise_the_end_is_told():
+def test_a_long_error_message_keeps_only_its_end():
     (finding,) = explain_failed_inspection("n1", away("x" * 999 + " refused"), "")
     assert finding.found.endswith("x refused")
     assert len(finding.found) == MAX_MESSAGE_LENGTH + 2

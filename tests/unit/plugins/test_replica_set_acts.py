@@ -92,7 +92,7 @@ def answered(code: int) -> Exception:
 
 @pytest.mark.parametrize("code", NOT_PRIMARY)
 @pytest.mark.parametrize("verb", ["replSetGetConfig", "replSetReconfig"])
-def test_a_configuration_follows_the_primary(verb, code):
+def test_reconfiguration_is_retried_when_the_primary_changes(verb, code):
     answers = {"replSetGetConfig": [config("a:1", "b:1")], "replSetReconfig": [{}]}
     answers[verb] = [answered(code), *answers[verb]]
     site, server = played(LEADS, **answers)
@@ -102,7 +102,7 @@ def test_a_configuration_follows_the_primary(verb, code):
 
 @pytest.mark.parametrize("code", NOT_PRIMARY)
 @pytest.mark.parametrize("verb", ["usersInfo", "createUser"])
-def test_users_follow_the_primary(verb, code):
+def test_user_creation_is_retried_when_the_primary_changes(verb, code):
     answers: dict[str, list[Any]] = {"usersInfo": [{"users": []}], "createUser": [{}]}
     answers[verb] = [answered(code), *answers[verb]]
     site, server = played(LEADS, **answers)
@@ -112,7 +112,7 @@ def test_users_follow_the_primary(verb, code):
 
 
 @pytest.mark.parametrize("error", [answered(10107), AutoReconnect("closed"), OperationFailure("nobody caught up", 262)])
-def test_a_step_down_that_comes_at_a_bad_moment_goes_on(error):
+def test_a_step_down_tolerates_transient_errors(error):
     said = {"a:1": {"secondary": True}, "b:1": {"isWritablePrimary": True}}
     site, _server = played(said, replSetStepDown=[error, {}])
     site.apply(Step("step down", "a:1"))
@@ -134,7 +134,7 @@ def test_a_member_that_became_primary_meanwhile_steps_down_before_it_is_removed(
     assert verbs.index("replSetStepDown") < verbs.index("replSetReconfig")
 
 
-def test_an_administrator_whose_answer_was_lost_is_there():
+def test_admin_creation_succeeds_even_if_its_response_is_lost():
     site, _server = played(
         LEADS, replSetGetStatus=[{}], createUser=[AutoReconnect("closed"), OperationFailure("no", UNAUTHORIZED)]
     )
@@ -143,12 +143,12 @@ def test_an_administrator_whose_answer_was_lost_is_there():
     assert site.ensure_admin("a:1", check_mode=False) == ["create user admin"]
 
 
-def test_what_a_server_says_is_told_without_its_document():
+def test_a_server_error_message_omits_the_full_error_document():
     error = OperationFailure("not master, full error: {'ok': 0.0}", 10107)
     assert error_message(error) == "not master"
 
 
-def test_a_configuration_that_comes_at_a_bad_moment_is_sent_again():
+def test_reconfiguration_is_retried_while_the_set_is_busy():
     busy = OperationFailure("another is under way", 109)
     site, server = played(LEADS, replSetGetConfig=[config("a:1", "b:1")], replSetReconfig=[busy, {}])
     site.apply(Step("remove", "b:1"))
@@ -156,14 +156,14 @@ def test_a_configuration_that_comes_at_a_bad_moment_is_sent_again():
     assert len(sent(server)) == 2
 
 
-def test_a_configuration_that_is_wrong_is_not():
+def test_an_invalid_configuration_is_not_retried():
     site, server = played(LEADS, replSetGetConfig=[config("a:1")], replSetReconfig=[OperationFailure("no", 93)])
     with pytest.raises(OperationFailure):
         site.apply(Step("remove", "b:1"))
     assert len(sent(server)) == 1
 
 
-def test_a_set_that_is_always_busy_is_told_with_its_own_words():
+def test_a_permanently_busy_set_fails_with_the_servers_message():
     busy = OperationFailure("another is under way", 109)
     site, _server = played(LEADS, replSetGetConfig=[config("a:1")], replSetReconfig=[busy])
     with pytest.raises(RefusedError, match="rejects the new configuration: another is under way"):
@@ -176,7 +176,7 @@ def test_a_configuration_must_reach_a_majority():
         site.apply(Step("remove", "b:1"))
 
 
-def test_a_vote_waits_for_the_data():
+def test_a_member_gets_no_vote_until_it_has_synced():
     site, server = played(LEADS | {"b:1": {"ok": 1}}, replSetGetConfig=[config("a:1", "b:1", votes=0)])
     with pytest.raises(RefusedError, match=r"b:1 has not synced yet; run site\.yml again"):
         site.apply(Step("vote", "b:1"))
@@ -186,26 +186,26 @@ def test_a_vote_waits_for_the_data():
 @pytest.mark.parametrize(
     ("code", "why"), [(ALREADY_INITIALIZED, "run site.yml again"), (UNMAPPED, "set canopsis_address")]
 )
-def test_a_set_that_cannot_begin_says_what_to_do(code, why):
+def test_a_failed_initiation_gives_a_remedy(code, why):
     site, _server = played({}, replSetInitiate=[OperationFailure("no", code)])
     with pytest.raises(RefusedError, match=why):
         site.apply(Step("initiate", "a:1"))
 
 
-def test_a_primary_that_hangs_up_as_it_steps_down_has_done_so():
+def test_a_disconnect_during_step_down_counts_as_success():
     said = {"a:1": {"secondary": True}, "b:1": {"isWritablePrimary": True}}
     site, server = played(said, replSetStepDown=[AutoReconnect("closed")])
     site.apply(Step("step down", "a:1"))
     assert [verb for verb, _value in server.done] == ["replSetStepDown"]
 
 
-def test_nobody_takes_over():
+def test_a_step_down_fails_if_no_other_member_takes_over():
     site, _server = played({"a:1": {"secondary": True}, "b:1": {"secondary": True}})
     with pytest.raises(RefusedError, match="a:1 stepped down and no other member took over"):
         site.apply(Step("step down", "a:1"))
 
 
-def test_survivors_without_a_vote_get_one():
+def test_forced_recovery_gives_every_surviving_member_a_vote():
     site, server = played(LEADS, replSetGetConfig=[config("a:1", "b:1", "c:1", votes=0)])
     site.apply(Step("force", "a:1", members=("a:1", "b:1")))
     assert [(member["host"], member["votes"]) for member in sent(server)[0]["members"]] == [("a:1", 1), ("b:1", 1)]
@@ -218,7 +218,7 @@ def test_survivors_without_a_vote_get_one():
         ("a:1", OperationFailure("no", UNAUTHORIZED), "there are users already"),
     ],
 )
-def test_an_administrator_that_cannot_be_made(primary, status, why):
+def test_admin_creation_is_refused_with_a_reason_when_it_is_not_possible(primary, status, why):
     site, server = played(LEADS, replSetGetStatus=[status])
     site.logs_in = lambda *_who: False
     with pytest.raises(RefusedError, match=why):
@@ -227,7 +227,7 @@ def test_an_administrator_that_cannot_be_made(primary, status, why):
 
 
 @pytest.mark.parametrize(("check_mode", "made"), [(True, 0), (False, 1)])
-def test_the_first_administrator_is_made_here(check_mode, made):
+def test_the_first_admin_is_created_except_in_check_mode(check_mode, made):
     site, server = played(LEADS, replSetGetStatus=[{}])
     site.logs_in = lambda *_who: False
     assert site.ensure_admin("a:1", check_mode=check_mode) == ["create user admin"]
@@ -252,7 +252,7 @@ def test_a_server_too_busy_for_a_login_is_asked_again(monkeypatch):
         site.surely_logs_in("a:1", "admin", "a password")
 
 
-def test_a_primary_that_steps_down_while_it_is_looked_at(monkeypatch):
+def test_members_are_inspected_again_if_the_primary_steps_down_meanwhile(monkeypatch):
     site, _server = played(LEADS)
     between = [Member("a:1", set_name="canopsis", state="SECONDARY")]
     after = [Member("a:1", set_name="canopsis", state="PRIMARY", writable=True)]
@@ -263,7 +263,7 @@ def test_a_primary_that_steps_down_while_it_is_looked_at(monkeypatch):
 
 
 @pytest.mark.parametrize("settled", [True, False])
-def test_a_set_that_stays_without_a_primary_is_told_as_it_is(monkeypatch, settled):
+def test_a_set_that_stays_without_a_primary_is_returned_as_observed(monkeypatch, settled):
     site, _server = played(LEADS)
     found = [Member("a:1", set_name="canopsis", state="SECONDARY")]
     monkeypatch.setattr(site, "_settled", lambda: settled)
@@ -271,6 +271,6 @@ def test_a_set_that_stays_without_a_primary_is_told_as_it_is(monkeypatch, settle
     assert site.observed() == found
 
 
-def test_who_does_not_listen_is_known_at_once():
+def test_a_closed_port_gives_an_empty_hello_response():
     assert not listens("127.0.0.1:1")
     assert ReplicaSet(PARAMS).hello("127.0.0.1:1") == {}

@@ -106,7 +106,7 @@ STEPS = [
 
 
 @pytest.mark.parametrize(("observed", "expected"), [row[1:] for row in STEPS], ids=[row[0] for row in STEPS])
-def test_steps(observed, expected):
+def test_the_plan_has_the_expected_steps_for_each_replica_set_state(observed, expected):
     found = plan("canopsis", observed)
     assert (list(found.steps), found.refusal) == (expected, "")
 
@@ -138,31 +138,31 @@ REFUSALS = [
 
 
 @pytest.mark.parametrize(("observed", "why"), [row[1:] for row in REFUSALS], ids=[row[0] for row in REFUSALS])
-def test_refusals_say_why_and_do_nothing(observed, why):
+def test_a_refused_plan_has_a_reason_and_no_steps(observed, why):
     found = plan("canopsis", observed)
     assert why in found.refusal
     assert found.steps == ()
 
 
-def test_a_member_of_no_group_is_reported_and_stays():
+def test_a_member_missing_from_the_inventory_is_reported_but_not_removed():
     found = plan("canopsis", [member("a:1", state="PRIMARY"), member("b:1")])
     assert found.steps == ()
     assert len(found.notes) == 1
     assert found.notes[0].startswith("c:1 is still a member but in no inventory group")
 
 
-def test_counts_and_absences_are_noted():
+def test_the_plan_notes_an_even_member_count_and_unreachable_members():
     assert "an even number" in plan("canopsis", [member("a:1", ("a:1",), "PRIMARY"), blank("b:1")]).notes[0]
     notes = plan("canopsis", [member("a:1", state="PRIMARY"), member("b:1"), away("c:1"), away("d:1")]).notes
     assert notes == ("c:1 does not answer; it is left as it is", "d:1 does not answer; the next run adds it")
 
 
-def test_a_new_set_begins_here():
+def test_a_new_set_is_initiated_on_the_acting_host():
     steps = plan("canopsis", [blank("a:1"), blank("b:1")], "b:1").steps
     assert steps == (Step("initiate", "b:1"), *grown("b:1", "a:1"))
 
 
-def test_more_than_seven_have_no_vote():
+def test_members_beyond_the_seventh_get_no_vote():
     names = [f"{letter}:1" for letter in "abcdefghi"]
     steps = plan("canopsis", [blank(name) for name in names]).steps
     assert sum(step.action == "add" for step in steps) == 8
@@ -180,7 +180,7 @@ def test_more_than_seven_have_no_vote():
         ([blank("b:1"), blank("a:1")], ["b:1", "a:1"], "a:1"),
     ],
 )
-def test_one_host_acts(observed, actors, expected):
+def test_one_host_is_chosen_to_apply_changes_preferring_the_primary(observed, actors, expected):
     assert choose_acting_host(observed, actors) == expected
 
 
@@ -208,7 +208,7 @@ FIVE = ("a:1", "b:1", "c:1", "d:1", "e:1")
         ),
     ],
 )
-def test_members_are_expelled(expelled, observed, expected):
+def test_expulsion_removes_a_member_and_steps_a_primary_down_first(expelled, observed, expected):
     found = plan_expulsion(expelled, observed)
     assert (list(found.steps), found.refusal) == (expected, "")
 
@@ -227,13 +227,13 @@ def test_members_are_expelled(expelled, observed, expected):
         (["c:1"], [member("a:1"), away("b:1"), away("c:1")], "playbooks/recover.yml"),
     ],
 )
-def test_the_unsafe_is_not_expelled(expelled, observed, why):
+def test_an_unsafe_expulsion_is_refused(expelled, observed, why):
     found = plan_expulsion(expelled, observed)
     assert why in found.refusal
     assert found.steps == ()
 
 
-def test_the_newest_survivor_goes_on():
+def test_recovery_uses_the_survivor_with_the_newest_data():
     old = replace(member("a:1", FIVE), newest=(3, 100, 9))
     new = replace(member("b:1", FIVE), newest=(4, 90, 1))
     found = plan_recovery([old, new, away("c:1"), away("d:1"), away("e:1")])
@@ -251,7 +251,7 @@ def test_the_newest_survivor_goes_on():
         ([member("a:1", ("a:1",), set_id="x"), member("b:1", ("b:1",), set_id="y")], "two different sets"),
     ],
 )
-def test_what_is_no_lost_majority_is_not_recovered(observed, why):
+def test_recovery_is_refused_unless_the_majority_is_lost(observed, why):
     found = plan_recovery(observed)
     assert why in found.refusal
     assert found.steps == ()
@@ -263,7 +263,7 @@ def test_a_set_with_a_primary_needs_no_recovery():
     assert "nothing to recover" in found.notes[0]
 
 
-def test_steps_read_well():
+def test_step_text_names_the_action_and_its_members():
     assert Step("force", "a:1", members=("a:1", "b:1")).text() == "force a:1 with a:1, b:1"
     assert Step("initiate", "a:1").text() == "initiate a:1"
     assert Step("add", "b:1", "a:1").text() == "add b:1 (through a:1)"
@@ -286,5 +286,5 @@ WEB = Account("webserver", ("readWrite@canopsis", "read@local"))
         ([], ["engines"], [("create", "engines"), ("create", "webserver")]),
     ],
 )
-def test_accounts(present, refused, expected):
+def test_accounts_are_created_or_updated_only_when_needed(present, refused, expected):
     assert plan_accounts([ENGINES, WEB], present, refused) == expected

@@ -28,17 +28,17 @@ def states() -> list[State]:
 WAITING, TRUST, SIGN, RETIRE, DONE = states()
 
 
-def test_every_secret_of_a_site_is_in_one_part():
+def test_every_secret_belongs_to_exactly_one_rotation_group():
     assert sorted(rotation.NAMES) == sorted(names_for(SECRETS))
 
 
-def test_the_record_holds_no_value_and_keeps_its_beginning():
+def test_the_rotation_record_holds_no_secret_and_keeps_its_start_time():
     assert not [value for value in (*NEW.values(), *OLD.values()) if value in str(asdict(SIGN))]
     assert [state.record.since for state in (TRUST, SIGN, RETIRE)] == [1000] * 3
     assert State.of(asdict(SIGN)) == SIGN
 
 
-def test_the_newest_record_counts_wherever_it_is():
+def test_the_newest_rotation_record_wins_in_any_host_order():
     for records in itertools.permutations([TRUST.record, SIGN.record, Record()]):
         assert rotation.observe(records, NEW, OLD) == SIGN
 
@@ -47,7 +47,7 @@ def test_a_step_that_is_repeated_changes_no_record():
     assert rotation.advance(SIGN, PARTS, "sign", 9999.0) == SIGN
 
 
-def test_members_of_neighbouring_steps_have_a_key_in_common():
+def test_consecutive_rotation_steps_share_a_mongodb_key():
     uses = [rotation.use(KEY, "new", "old", state) for state in states()]
     keys = [{use.value, use.too} - {""} for use in uses]
     assert keys == [{"old"}, {"old", "new"}, {"old", "new"}, {"new"}, {"new"}]
@@ -64,7 +64,7 @@ def test_a_service_can_log_in_while_the_accounts_are_a_step_ahead():
     assert accounts == {"": "new"}
 
 
-def test_a_playbook_that_has_not_read_the_record_may_try_both():
+def test_without_a_rotation_record_both_the_new_and_old_secrets_are_offered():
     use = rotation.use("mongodb_admin_password", "new", "old", None)
     assert (use.value, use.other) == ("new", "old")
 
@@ -82,7 +82,7 @@ def test_only_the_steps_that_change_something_are_taken(which, steps):
     assert rotation.plan(State(), rotation.parse_parts(which, {})).steps == steps
 
 
-def test_all_is_what_the_site_has():
+def test_all_selects_only_the_secret_groups_that_the_site_uses():
     absent = rotation.absent_parts(["rabbitmq", "webserver"], tls=False, own_certificates=False)
     assert rotation.parse_parts(["all"], absent) == ["broker", "cookie", "api"]
 
@@ -96,23 +96,23 @@ def test_all_is_what_the_site_has():
         ("certificates", rotation.absent_parts(TIERS, True, True), "your own certificates"),
     ],
 )
-def test_what_the_site_has_not_is_refused(which, absent, says):
+def test_an_unknown_or_unused_secret_group_is_rejected(which, absent, says):
     with pytest.raises(ValueError, match=says):
         rotation.parse_parts([which], absent)
 
 
-def test_only_parts_without_any_previous_value_lack_one():
+def test_the_plan_asks_for_new_secrets_only_in_groups_without_previous_values():
     assert rotation.plan(WAITING, []) == rotation.Plan(PARTS, list(rotation.STEPS), [])
     assert rotation.plan(WAITING, [*PARTS, "cookie"]).lacking == ["rabbitmq_erlang_cookie"]
 
 
 @pytest.mark.parametrize("asked", [[], PARTS])
-def test_a_run_goes_on_at_the_recorded_step_and_ends_once(asked):
+def test_a_rotation_resumes_at_the_recorded_step_and_finishes_once(asked):
     assert rotation.plan(SIGN, asked) == rotation.Plan(PARTS, ["sign", "retire"], [])
     assert rotation.plan(rotation.observe([DONE.record], NEW, OLD), asked) == rotation.Plan()
 
 
-def test_a_previous_value_that_was_left_behind_does_not_come_back():
+def test_a_leftover_previous_secret_is_not_used_again():
     state = rotation.observe(
         [DONE.record], NEW | {"rabbitmq_erlang_cookie": "b"}, OLD | {"rabbitmq_erlang_cookie": "a"}
     )
@@ -145,7 +145,7 @@ def test_another_rotation_than_the_prepared_one_is_refused(state, asked, says):
         (DONE.record, NEW | {KEY: "third key"}, OLD, "retired already"),
     ],
 )
-def test_values_that_do_not_fit_are_refused_without_being_shown(record, new, old, says):
+def test_secrets_that_do_not_match_the_record_are_rejected_without_being_shown(record, new, old, says):
     with pytest.raises(ValueError, match=says) as refused:
         rotation.observe([record], new, old)
     assert not [value for value in (*new.values(), *OLD.values()) if value in str(refused.value)]

@@ -39,19 +39,19 @@ def written(folder: Path, hosts: int, **variables: Any) -> Path:
 
 
 @pytest.mark.parametrize("name", SAMPLES)
-def test_our_inventories_are_sound(filters, name):
+def test_the_sample_inventories_pass_preflight(filters, name):
     groups, hostvars = read(ROOT / "inventories" / name)
     assert groups["canopsis"]
     assert filters["canopsis_inventory_findings"](groups, hostvars, False) == []
 
 
-def test_what_the_local_inventory_looks_up_is_computed():
+def test_the_local_inventory_computes_its_ports():
     _, hostvars = read(ROOT / "inventories" / "local")
     known = hostvars["localhost"]
     assert known["rabbitmq_tools_port"] == known["canopsis_web_port"] + 10
 
 
-def test_there_are_samples():
+def test_the_local_small_and_large_samples_exist():
     assert {"local", "small", "large"} <= set(SAMPLES)
 
 
@@ -67,19 +67,19 @@ def test_there_are_samples():
         ({"canopsis_prefix": "'{{ 1 // 0 }}'"}, ["canopsis_prefix"]),
     ],
 )
-def test_values_are_looked_at_as_ansible_computes_them(filters, tmp_path, variables, found):
+def test_variables_are_validated_after_ansible_templating(filters, tmp_path, variables, found):
     groups, hostvars = read(written(tmp_path, 1, **variables))
     rows = filters["canopsis_inventory_findings"](groups, hostvars, False)
     assert [row["variable"] for row in rows] == found
 
 
-def test_a_secret_that_refers_to_nothing_is_missing(filters, tmp_path):
+def test_a_secret_that_references_an_undefined_variable_counts_as_missing(filters, tmp_path):
     _, hostvars = read(written(tmp_path, 1, mongodb_admin_password="'{{ vault_not_there }}'"))
     rows = filters["canopsis_secret_findings"]("n1", ["mongodb_admin_password", "mongodb_keyfile"], hostvars["n1"])
     assert [row["variable"] for row in rows] == ["mongodb_admin_password", "mongodb_keyfile"]
 
 
 @pytest.mark.parametrize(("hosts", "levels"), [(1, []), (2, ["error", "error"]), (3, []), (4, ["warning", "warning"])])
-def test_how_many_hosts_form_clusters(filters, tmp_path, hosts, levels):
+def test_two_hosts_are_an_error_and_four_a_warning(filters, tmp_path, hosts, levels):
     groups, hostvars = read(written(tmp_path, hosts, mongodb_source="system"))
     assert [row["level"] for row in filters["canopsis_inventory_findings"](groups, hostvars, False)] == levels

@@ -19,7 +19,7 @@ def zeros(count: int) -> bytes:
     return bytes(count)
 
 
-def test_only_missing_ones_are_made():
+def test_only_missing_secrets_are_generated():
     secrets = complete({"mongodb_keyfile": "old"}, NAMES, zeros)
     assert secrets["mongodb_keyfile"] == "old"
     assert set(secrets) == set(NAMES)
@@ -35,7 +35,7 @@ def test_an_unknown_kind_is_refused():
         complete({}, {"a": "token"}, zeros)
 
 
-def test_what_is_not_asked_for_is_kept():
+def test_unrelated_entries_are_kept():
     assert complete({"of_mine": "x"}, {}, zeros) == {"of_mine": "x"}
 
 
@@ -47,7 +47,7 @@ def test_what_is_not_asked_for_is_kept():
         ("cookie", string.ascii_uppercase + string.digits, 20, 255),
     ],
 )
-def test_kinds_fit_the_servers(kind, letters, least, most):
+def test_generated_secrets_have_the_length_and_characters_that_servers_accept(kind, letters, least, most):
     for fill in (0, 77, 255):
         value = KINDS[kind](lambda count, fill=fill: bytes([fill]) * count)
         assert set(value) <= set(letters)
@@ -66,7 +66,7 @@ def test_the_file_is_yaml_and_reads_back(value):
 
 
 @pytest.mark.parametrize("line", ["name: plain", "name", ' indented: "x"', 'Name: "x"', 'name: "x'])
-def test_a_line_that_is_no_secret_is_refused_without_its_value(line):
+def test_a_malformed_line_is_rejected_without_showing_its_value(line):
     with pytest.raises(ValueError, match=r"line 1 is refused"):
         parse(line)
 
@@ -95,7 +95,7 @@ def test_run_makes_a_private_file_once(module_of, tmp_path):
     assert path.read_text() == text
 
 
-def test_run_narrows_the_mode(module_of, tmp_path):
+def test_the_module_resets_the_file_mode_to_0600(module_of, tmp_path):
     run, path = module_of("canopsis_secrets").run, tmp_path / "secrets.yml"
     run(Module(path))
     path.chmod(0o644)

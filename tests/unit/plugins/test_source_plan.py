@@ -25,7 +25,7 @@ def checkout(root: Path) -> Path:
     return root
 
 
-def test_only_its_parts_are_packed(tmp_path):
+def test_only_the_source_files_needed_for_a_build_are_packed(tmp_path):
     source = checkout(tmp_path)
     assert list(files_of(source)) == ["build-install.sh", "canopsis/__init__.py", "packages/lib/a.sh"]
 
@@ -36,14 +36,14 @@ def test_a_folder_that_is_no_checkout_is_refused(tmp_path, folder):
         pack(checkout(tmp_path) / folder)
 
 
-def test_the_same_files_give_the_same_bytes(tmp_path):
+def test_the_source_archive_is_reproducible(tmp_path):
     one, two = checkout(tmp_path / "one"), checkout(tmp_path / "two")
     os.utime(two / "build-install.sh", (1, 1))
     (two / "packages" / "lib" / "a.sh").chmod(0o600)
     assert pack(one) == pack(two)
 
 
-def test_an_installed_wheel_gives_the_bytes_of_its_checkout(tmp_path):
+def test_a_wheel_and_its_checkout_give_the_same_archive(tmp_path):
     source, package = checkout(tmp_path / "one"), tmp_path / "lib" / "canopsis"
     share = package / "deploy" / "share"
     shutil.copytree(source, share)
@@ -53,7 +53,7 @@ def test_an_installed_wheel_gives_the_bytes_of_its_checkout(tmp_path):
 
 
 @pytest.mark.parametrize("change", ["content", "name", "mode"])
-def test_a_change_gives_other_bytes(tmp_path, change):
+def test_changing_a_files_content_name_or_mode_changes_the_digest(tmp_path, change):
     source = checkout(tmp_path)
     before = pack(source)
     if change == "content":
@@ -84,7 +84,7 @@ def test_unpacking_replaces_what_was_there(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["/etc/x", "../x", "a/../../x"])
-def test_an_archive_that_leaves_its_folder_is_refused(tmp_path, name):
+def test_an_archive_with_path_traversal_is_rejected(tmp_path, name):
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         archive.addfile(tarfile.TarInfo(name), io.BytesIO(b""))

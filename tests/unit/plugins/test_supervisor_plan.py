@@ -58,7 +58,7 @@ CASES = [
 @pytest.mark.parametrize(
     ("wanted", "found", "states", "drifted", "expected"), [case[1:] for case in CASES], ids=[case[0] for case in CASES]
 )
-def test_plan(wanted, found, states, drifted, expected):
+def test_the_plan_has_the_expected_steps_for_each_program_state(wanted, found, states, drifted, expected):
     assert plan(wanted, "engine-*", found, states, drifted) == expected
 
 
@@ -67,7 +67,7 @@ def test_a_program_without_file_is_refused():
         plan(["engine-x"], "", files(), {}, False)
 
 
-def test_without_family_nothing_is_taken_out():
+def test_no_program_is_removed_without_a_name_pattern():
     assert plan(["mongodb"], "", files(), {"mongodb": "RUNNING", "old": "RUNNING"}, False) == Plan()
 
 
@@ -78,7 +78,7 @@ def test_each_program_has_one_step(case):
     assert len(names) == len(set(names))
 
 
-def test_lines_say_what_is_done():
+def test_plan_lines_name_each_action_and_program():
     assert Plan(("a",), ("b",), ("c",), ("d",)).lines == ["remove a", "replace b", "restart c", "start d"]
 
 
@@ -100,14 +100,14 @@ HOLDING = [
 @pytest.mark.parametrize(
     ("steps", "states", "now", "held"), [case[1:] for case in HOLDING], ids=[case[0] for case in HOLDING]
 )
-def test_what_runs_can_be_held_for_a_restart_host_by_host(steps, states, now, held):
+def test_restarts_of_running_programs_can_be_deferred_for_a_rolling_restart(steps, states, now, held):
     assert steps.without_restarts(states) == (now, held)
 
 
 PATHS = ["etc/amqp2engines.conf", "etc/engines/worker.conf", "etc/engines/x.conf", "etc/supervisord.d/collectd.conf"]
 
 
-def test_files_to_come_are_taken_as_supervisord_would_find_them():
+def test_files_about_to_be_written_count_as_added_or_changed_programs():
     found = files().with_written(PATHS, UP)
     assert (found.added, found.changed) == ({"engine-x", "collectd"}, {"engine-worker"})
     assert plan([*BOTH, "engine-x"], "engine-*", found, UP, True) == Plan(

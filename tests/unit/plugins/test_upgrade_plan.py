@@ -41,7 +41,7 @@ def test_the_same_versions_need_no_step_and_no_backup():
     assert text(made) == "There is nothing to upgrade."
 
 
-def test_an_update_within_the_series_can_be_taken_back():
+def test_a_patch_update_can_be_rolled_back():
     made = plan(three(offered={"mongodb": "8.0.24-b", "rabbitmq-server": "3.10.8-1.2-b", "canopsis": "1.0-b"}))
     assert made.switch["a"] == ["canopsis", "mongodb", "rabbitmq-server"]
     assert text(made).splitlines() == [
@@ -111,7 +111,7 @@ def test_a_migration_cannot_be_undone_and_a_newer_database_is_refused():
         ("888", "7.0", [], ["data to 8.0"]),
     ],
 )
-def test_mongodb_goes_on_from_wherever_it_is_one_series_at_a_time(running, data, hops, steps):
+def test_mongodb_is_upgraded_one_major_version_at_a_time_from_any_state(running, data, hops, steps):
     hosts = [
         host(
             name,
@@ -140,12 +140,12 @@ def own_mongod(running, data, offered):
         (three({"mongodb": "6.0.5-a"}, database=database("6.0.5", "6.0")), "6.0 or 7.0"),
     ],
 )
-def test_mongodb_skips_no_series_and_never_goes_back(hosts, allowed):
+def test_mongodb_cannot_skip_a_major_version_or_be_downgraded(hosts, allowed):
     (finding,) = plan(hosts).findings
     assert finding.needed.startswith(allowed)
 
 
-def test_an_operators_own_mongod_takes_its_hop_without_a_package():
+def test_a_self_managed_mongod_is_upgraded_without_installing_a_package():
     made = plan([own_mongod("6.0.5", "6.0", "7.0.1")], backup=False)
     assert (made.hops, len(made.steps), made.findings) == ([], 2, [])
 
@@ -162,7 +162,7 @@ def test_an_operators_own_mongod_takes_its_hop_without_a_package():
         ),
     ],
 )
-def test_a_site_that_is_unwell_is_refused(state, found):
+def test_an_unhealthy_site_cannot_be_upgraded(state, found):
     made = plan([host("a", offered={"canopsis": "2-b"}, **state), host("b")])
     assert (refusals(made), made.steps) == ([found], [])
 
@@ -171,12 +171,12 @@ def test_a_site_that_is_unwell_is_refused(state, found):
     ("now", "offered", "allowed"),
     [("4.0.5", "3.13.7", "4.0 or 4.1 or 4.2"), ("4.1.0", "4.3.0", "4.1 or 4.2"), ("3.10.8", "3.12.1", "3.10 or 3.11")],
 )
-def test_rabbitmq_takes_only_the_hops_of_its_makers(now, offered, allowed):
+def test_rabbitmq_follows_only_supported_upgrade_paths(now, offered, allowed):
     (finding,) = plan(three({"rabbitmq-server": f"{now}-a"}, {"rabbitmq-server": f"{offered}-b"})).findings
     assert finding.needed == f"{allowed}: the supported upgrade paths"
 
 
-def test_an_allowed_hop_rolls_and_enables_the_flags_last():
+def test_a_supported_rabbitmq_upgrade_is_rolling_and_enables_feature_flags_last():
     made = plan(three({"rabbitmq-server": "3.13.7-a"}, FOUR), backup=False)
     assert (made.move, made.switch["c"]) == (False, ["erlang", "rabbitmq-server"])
     assert "feature flags" in made.steps[-1].text
@@ -190,7 +190,7 @@ def test_an_allowed_hop_rolls_and_enables_the_flags_last():
         (three(offered=FOUR), True, "needs rabbitmq_ha_mode: quorum"),
     ],
 )
-def test_rabbitmq_stays_with_its_erlang_until_all_can_follow(hosts, mirrored, note):
+def test_rabbitmq_and_erlang_are_held_back_until_every_host_can_upgrade(hosts, mirrored, note):
     made = plan(hosts, mirrored=mirrored)
     assert (made.move, made.switch["a"], made.findings) == (False, [], [])
     assert note in text(made)
@@ -209,7 +209,7 @@ def test_a_broker_without_a_classic_queue_begins_the_new_cluster():
     assert move([a]) == ("", "a", "a")
 
 
-def test_a_move_goes_on_from_wherever_it_is():
+def test_an_interrupted_broker_migration_resumes_from_any_state():
     a, b, c = three(offered=FOUR, moving=True, first="b", database=database(lag=173.0))
     away = broker(trouble="no answer", nodes=[])
     new = replace(b, installed=TODAY | FOUR)
@@ -223,11 +223,11 @@ def test_a_move_goes_on_from_wherever_it_is():
 @pytest.mark.parametrize(
     ("kind", "found"), [("stream", "the streams q"), ("classic", "classic queues: q on a; q on b; q on c")]
 )
-def test_a_move_refuses_what_it_would_lose(kind, found):
+def test_a_broker_migration_that_would_lose_queues_is_refused(kind, found):
     assert refusals(plan(three(offered=FOUR, broker=broker(("q", kind, 0)))))[0][2] == found
 
 
-def test_going_back_passes_over_hosts_that_are_back_and_minds_no_member_that_is_down():
+def test_a_rollback_skips_finished_hosts_and_tolerates_members_that_are_down():
     a, b, c = three(previous={"mongodb": "8.0.22-z"}, database={"trouble": "no answer"})
     made = plan_rollback([replace(a, held=["mongodb"]), b, c], ["mongodb"])
     assert (made.switch, made.findings) == ({"a": [], "b": ["mongodb"], "c": ["mongodb"]}, [])
@@ -242,13 +242,13 @@ def test_going_back_passes_over_hosts_that_are_back_and_minds_no_member_that_is_
         ("canopsis", "0.9-z", "canopsis"),
     ],
 )
-def test_going_back_is_refused_where_there_is_no_way(package, previous, found):
+def test_a_rollback_is_refused_without_a_compatible_previous_version(package, previous, found):
     assert [each.found for each in plan_rollback([host("a", previous={package: previous})], [package]).findings] == [
         found
     ]
 
 
-def test_debian_takes_the_unfinished_host_first_and_passes_over_those_that_are_done():
+def test_a_debian_upgrade_starts_with_the_unfinished_host_and_skips_finished_ones():
     hosts = [System("a", "debian 12"), System("b", "debian 13"), System("c", "debian 13", begun=True, deployed=False)]
     made = plan_system(hosts)
     assert (made.old, made.findings) == (["c", "a"], [])
@@ -263,5 +263,5 @@ def test_debian_takes_the_unfinished_host_first_and_passes_over_those_that_are_d
         ({"bundle": {"debian 12"}}, "a bundle for debian 12"),
     ],
 )
-def test_debian_is_refused_where_the_site_could_not_start_again(given, found):
+def test_a_debian_upgrade_is_refused_if_the_site_could_not_restart(given, found):
     assert [each.found for each in plan_system([replace(System("a", "debian 12"), **given)]).findings] == [found]

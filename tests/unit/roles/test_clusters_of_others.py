@@ -79,7 +79,7 @@ AWKWARD = [
 
 
 @pytest.mark.parametrize("password", AWKWARD)
-def test_awkward_passwords_are_read_back_as_they_are(tmp_path, password):
+def test_passwords_with_special_characters_survive_templating(tmp_path, password):
     assert one_line(password)
     secrets = {name: password for name in OWN if name.endswith("_password")}
     for file in (model.AMQP, model.STORAGE):
@@ -90,7 +90,7 @@ def test_awkward_passwords_are_read_back_as_they_are(tmp_path, password):
 
 
 @pytest.mark.parametrize("password", AWKWARD)
-def test_collectd_reads_awkward_passwords_back(password):
+def test_special_characters_in_the_collectd_password_are_escaped(password):
     text = written("collectd", "collectd.conf.j2", {**OWN, "rabbitmq_collectd_password": password})
     (value,) = re.findall(r"(?m)^ *Password (.*)$", text)
     # What its scanner takes for a text in quotes, and how it takes the quotes away.
@@ -108,27 +108,27 @@ def test_the_open_files_of_the_broker_are_bounded(tmp_path, limit, expected):
     assert done.stdout.strip() == expected
 
 
-def test_our_brokers_are_those_of_the_group():
+def test_managed_brokers_come_from_the_inventory_group():
     found = sections("environment", "amqp.conf.j2", OWN)
     assert found["master"] == {"hosts": "n1:5672,10.0.0.2:5672", "virtual_host": "canopsis"}
     assert found["engines"] == {"userid": "engines", "password": "rabbitmq-engines"}
     assert found["webserver"] == {"userid": "webserver", "password": "rabbitmq-webserver"}
 
 
-def test_their_brokers_are_those_of_the_url():
+def test_external_brokers_come_from_the_url():
     found = sections("environment", "amqp.conf.j2", THEIRS)
     assert found["master"] == {"hosts": "b1:5671,b2:5671", "virtual_host": "their/host", "tls": "true"}
     assert found["engines"] == found["webserver"] == {"userid": "site", "password": "am@qp"}
 
 
-def test_our_database_is_that_of_the_group():
+def test_managed_database_hosts_come_from_the_inventory_group():
     found = sections("environment", "storage.conf.j2", OWN)
     expected = {"hosts": "n1:27017,10.0.0.2:27017", "replica_set": "canopsis", "database": "canopsis"}
     assert found["master"] == expected
     assert found["engines"] == {"username": "engines", "password": "mongodb-engines"}
 
 
-def test_their_database_is_that_of_the_url():
+def test_external_database_hosts_come_from_the_url():
     found = sections("environment", "storage.conf.j2", THEIRS)
     assert found["master"] == {
         "hosts": "d1:27017,d2:27018",
@@ -147,7 +147,7 @@ def test_their_database_is_that_of_the_url():
         ("storage.conf.j2", {"username": "engines", "password": "mongodb-engines"}),
     ],
 )
-def test_a_url_without_password_leaves_each_service_its_own(template, service):
+def test_a_url_without_a_password_keeps_per_service_credentials(template, service):
     assert sections("environment", template, NO_PASSWORD)["engines"] == service
 
 
@@ -161,7 +161,7 @@ def test_a_url_without_password_leaves_each_service_its_own(template, service):
         (NO_PASSWORD, ['Host "b1"', 'Port "5672"', 'User "collectd"', 'Password "rabbitmq-collectd"']),
     ],
 )  # fmt: skip
-def test_collectd_has_every_broker(given, lines):
+def test_the_collectd_configuration_lists_every_broker(given, lines):
     text = written("collectd", "collectd.conf.j2", given)
     said = [line.strip() for line in text.splitlines()]
     assert [line for line in lines if line not in said] == []
@@ -189,7 +189,7 @@ def test_hypcontrol_names_what_runs_on_the_host(own, expected):
     assert {name: section["services"] for name, section in found.items()} == expected
 
 
-def test_every_host_finds_the_web_servers_its_own_first():
+def test_each_host_lists_all_web_servers_with_its_own_first():
     key = {"webserver_admin_authkey": "key"}
     hosts = {"w1": {}, "w2": {"canopsis_address": "10.0.0.2"}, "e1": {}}
     site = OWN | key | {"groups": {"webserver": ["w1", "w2"], "engines": ["e1"]}, "hostvars": hosts}
@@ -214,7 +214,7 @@ def test_every_host_finds_the_web_servers_its_own_first():
         (["collectd"], False),
     ],
 )
-def test_the_key_of_a_host_may_no_more_than_the_host(own, is_admin):
+def test_a_host_gets_the_admin_or_operator_api_key_according_to_its_groups(own, is_admin):
     site = {"canopsis": ["w1", "e1", "d1", "b1"], "webserver": ["w1"], "engines": ["e1"], "mongodb": ["d1"]}
     given = OWN | {"groups": site, "hostvars": {"w1": {}}, "group_names": own, "webserver_admin_authkey": "key"}
     found = sections("environment", "client.conf.j2", given)["api"]["authkey"]
@@ -229,7 +229,7 @@ def test_the_key_of_a_host_may_no_more_than_the_host(own, is_admin):
 OWN_TYPES = [{"name": name, "content": f"{name} value:GAUGE:0:U\n"} for name in ("ups", "switches")]
 
 
-def test_own_types_reach_collectd_and_its_gateway():
+def test_custom_types_are_configured_for_collectd_and_its_gateway():
     given = OWN | {"collectd_types_db": OWN_TYPES, "canopsis_prefix": "/srv/site"}
     paths = [f"/srv/site/etc/types.db.d/{name}.db" for name in ("ups", "switches")]
     lines = written("collectd", "collectd.conf.j2", given).splitlines()
@@ -243,7 +243,7 @@ def test_own_types_reach_collectd_and_its_gateway():
     assert "types_db" not in written("engines", "amqp2engines.conf.j2", OWN | chain)
 
 
-def test_only_the_program_of_the_gateway_restarts_for_own_types():
+def test_custom_collectd_types_restart_only_the_collectd_gateway():
     def fingerprint(name: str, types: list[dict[str, str]]) -> str:
         program = {"program": "engine-p", "process": "p", "instance": 1, "engines": [{"name": name}]}
         told = {"engines_program": program, "environment_fingerprints": {"engines": "f"}, "collectd_types_db": types}

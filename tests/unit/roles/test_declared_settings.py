@@ -52,7 +52,7 @@ def test_a_role_variable_agrees_with_its_setting(name):
         assert kind(*option["choices"]).allowed == key.kind.allowed
 
 
-def test_an_entry_of_the_chain_has_the_settings_of_an_engine():
+def test_the_role_documents_the_same_engine_settings_as_the_config_file():
     options = tables.options("engines")["engines_chain"]["options"]
     described = {name: each["description"] for name, each in options.items() if name not in ("name", "options")}
     assert described == {entry.key.name: entry.key.doc for entry in explain.find("engine:NAME")}

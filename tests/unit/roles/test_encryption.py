@@ -38,33 +38,33 @@ TEMPLATES = [
 
 @pytest.mark.parametrize(("role", "template"), TEMPLATES)
 @pytest.mark.parametrize("off", [SERVERS, {**SERVERS, "canopsis_tls": False}, {**SERVERS, "canopsis_tls": "no"}])
-def test_nothing_of_it_unless_it_is_switched_on(role, template, off):
+def test_templates_have_no_tls_settings_when_tls_is_off(role, template, off):
     found = written(role, template, off)
     assert "etc/ssl" not in found
     assert "https" not in found
 
 
 @pytest.mark.parametrize(("role", "template"), TEMPLATES)
-def test_all_of_it_when_it_is_switched_on(role, template):
+def test_templates_reference_the_certificates_when_tls_is_on(role, template):
     found = written(role, template, ENCRYPTED)
     assert "/opt/canopsis/etc/ssl/" in found
 
 
 @pytest.mark.parametrize("template", ["amqp.conf.j2", "storage.conf.j2"])
-def test_services_trust_the_authority(template):
+def test_services_are_configured_to_trust_the_site_ca(template):
     master = sections("environment", template, ENCRYPTED)["master"]
     assert (master["tls"], master["ca_file"]) == ("true", CA)
 
 
 @pytest.mark.parametrize("template", ["amqp.conf.j2", "storage.conf.j2"])
-def test_somebody_elses_cluster_says_itself_whether_it_encrypts(template):
+def test_tls_for_an_external_cluster_depends_only_on_its_url(template):
     own = {**THEIRS, "canopsis_tls": True}
     assert "ca_file" not in sections("environment", template, own)["master"]
     plain = {**own, "canopsis_amqp_url": "amqp://u:p@b1", "canopsis_mongodb_url": "mongodb://u:p@d1"}
     assert "tls" not in sections("environment", template, plain)["master"]
 
 
-def test_mongod_refuses_who_does_not_encrypt():
+def test_mongod_requires_tls():
     tls = yaml.safe_load(written("mongodb", "mongodb.conf.j2", ENCRYPTED))["net"]["tls"]
     assert tls["mode"] == "requireTLS"
     assert (tls["CAFile"], tls["certificateKeyFile"]) == (CA, "/opt/canopsis/etc/ssl/host-and-key.pem")
@@ -84,7 +84,7 @@ def test_the_broker_has_no_plain_listener():
     }
 
 
-def test_nodes_and_tools_encrypt_too():
+def test_rabbitmq_nodes_and_cli_tools_use_tls_distribution():
     lines = written("rabbitmq", "rabbitmq-env.conf.j2", ENCRYPTED).splitlines()
     (node,) = (line for line in lines if line.startswith("SERVER_ADDITIONAL_ERL_ARGS"))
     (tools,) = (line for line in lines if line.startswith("CTL_ERL_ARGS"))
@@ -93,7 +93,7 @@ def test_nodes_and_tools_encrypt_too():
     assert any("-proto_dist inet_tls" in line for line in lines)
 
 
-def test_nodes_show_each_other_certificates():
+def test_rabbitmq_nodes_use_mutual_tls():
     text = written("tls", "distribution.config.j2", {**ENCRYPTED, "inventory_dir": "/site"})
     terms = [line for line in text.splitlines() if not line.startswith("%")]
     assert "".join(terms).replace(" ", "") == (
@@ -109,5 +109,5 @@ def test_the_api_is_called_over_https():
     assert "url=http://n1:8082" in written("environment", "client.conf.j2", SERVERS).splitlines()
 
 
-def test_no_template_names_the_authoritys_key():
+def test_no_template_references_the_ca_private_key():
     assert not [path for path in tables.ROLES.rglob("*.j2") if "authority.pem" in path.read_text()]

@@ -8,7 +8,7 @@ from tests.unit.roles.test_clusters_of_others import OWN, written
 SECRET = "a #b;'c' = %(d)s"
 
 
-def test_sections_of_the_readers_reach_the_gateway(tmp_path):
+def test_icinga_imap_and_zabbix_variables_reach_the_gateway_settings(tmp_path):
     icinga = {"url": "https://icinga1:5665", "user": "canopsis", "password": SECRET}
     imap = {"host": "mail", "port": 1993, "user": "alerts", "password": SECRET}
     zabbix = {"url": "https://zabbix1/zabbix", "token": "0123abcd", "interval": 5}

@@ -21,7 +21,7 @@ GIVEN = {
 }
 
 
-def test_the_settings_are_read_as_they_were_given(tmp_path):
+def test_login_variables_reach_the_web_server_settings_unchanged(tmp_path):
     (tmp_path / "etc").mkdir()
     (tmp_path / "etc/webserver.conf").write_text(written("webserver", "webserver.conf.j2", {**OWN, **GIVEN}))
     web = settings.webserver(Prefix(tmp_path))

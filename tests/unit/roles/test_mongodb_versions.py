@@ -26,7 +26,7 @@ def test_old_builds_run_without_restartable_sequences(version, is_off):
 
 
 @pytest.mark.parametrize(("archive", "version"), [("", "8"), ("/srv/mongodb-linux-x86_64-7.0.14.tgz", "7.0.14")])
-def test_a_dry_run_judges_the_kernel_for_the_version_that_will_come(archive, version):
+def test_a_dry_run_checks_kernel_settings_for_the_version_to_be_installed(archive, version):
     task = yaml.safe_load((ROLE / "tasks" / "kernel.yml").read_text())[0]
     values = {name: rendered(text, mongodb_archive=archive) for name, text in task["vars"].items()}
     # In a task, Ansible takes backslashes as they stand.

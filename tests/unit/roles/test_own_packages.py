@@ -39,7 +39,7 @@ def changes(output: str) -> dict[str, int]:
     return {line.split()[0]: int(line.partition("changed=")[2].split()[0]) for line in recap if "changed=" in line}
 
 
-def test_the_folder_is_what_the_host_has(tmp_path):
+def test_the_custom_package_folder_is_mirrored_to_the_host(tmp_path):
     wheels, there = tmp_path / "wheels", tmp_path / "site/etc/packages"
     for folder, names in ((wheels, ("ours-2.0.whl", "theirs-1.0.whl")), (there, ("ours-1.0.whl", "theirs-1.0.whl"))):
         folder.mkdir(parents=True)
@@ -54,7 +54,7 @@ def test_the_folder_is_what_the_host_has(tmp_path):
     }
 
 
-def test_a_dry_run_before_there_is_a_prefix(tmp_path):
+def test_a_dry_run_works_before_the_prefix_exists(tmp_path):
     (tmp_path / "wheels").mkdir()
     (tmp_path / "wheels/ours-2.0.whl").write_text("")
     done = run(tmp_path, "wheels.yml", {"dry": True}, str(tmp_path / "wheels"))

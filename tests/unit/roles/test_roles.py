@@ -72,7 +72,7 @@ def tasks(path: Path) -> Iterator[dict[str, Any]]:
         yield from entry.get("tasks", [entry])
 
 
-def test_the_roles_are_there():
+def test_the_expected_roles_exist():
     assert set(tables.names()) >= EXPECTED
 
 
@@ -122,14 +122,14 @@ def test_secrets_are_required_and_masked(role):
 
 
 @roles
-def test_tasks_are_the_verbs(role):
+def test_task_files_use_only_the_standard_names(role):
     found = {path.stem for path in (tables.ROLES / role / "tasks").glob("*.yml")}
     assert "main" in found
     assert found <= VERBS
 
 
 @roles
-def test_orchestrating_files_do_nothing_themselves(role):
+def test_orchestrating_task_files_only_import_other_tasks(role):
     for path in (tables.ROLES / role / "tasks").glob("*.yml"):
         if path.stem in ORCHESTRATE:
             for task in tasks(path):
@@ -137,7 +137,7 @@ def test_orchestrating_files_do_nothing_themselves(role):
 
 
 @pytest.mark.parametrize("path", list(task_files()), ids=lambda path: str(path.relative_to(ROOT)))
-def test_nothing_is_swallowed_and_nobody_waits_blindly(path):
+def test_tasks_never_ignore_errors_sleep_or_use_the_shell(path):
     text = path.read_text()
     for word in ("ignore_errors", "failed_when: false", "ansible.builtin.pause", "sleep ", "ansible.builtin.shell"):
         assert word not in text
@@ -157,7 +157,7 @@ def templates() -> list[Path]:
 
 
 @pytest.mark.parametrize("path", templates(), ids=lambda path: str(path.relative_to(ROOT)))
-def test_templates_say_who_writes_them(path):
+def test_templates_start_with_a_written_by_header(path):
     assert "Written by site.yml" in path.read_text().splitlines()[0]
 
 
@@ -165,7 +165,7 @@ PROGRAMS = [path for path in templates() if path.name == "program.conf.j2"]
 
 
 @pytest.mark.parametrize("path", PROGRAMS, ids=lambda path: path.parts[-3])
-def test_programs_are_never_given_up_and_rotate_their_logs(path):
+def test_programs_always_restart_and_rotate_their_logs(path):
     keys = dict(line.split("=", 1) for line in path.read_text().splitlines() if "=" in line and line[0] not in ";{")
     assert keys["autostart"] == "%(ENV_CANOPSIS_AUTOSTART)s"
     assert keys["autorestart"] == "true"
@@ -174,7 +174,7 @@ def test_programs_are_never_given_up_and_rotate_their_logs(path):
     assert "CONFIGURATION" in keys["environment"]
 
 
-def test_five_services_have_programs():
+def test_each_service_role_has_a_supervisor_program_template():
     assert {path.parts[-3] for path in PROGRAMS} == {
         "mongodb",
         "rabbitmq",
@@ -185,7 +185,7 @@ def test_five_services_have_programs():
     }
 
 
-def test_there_is_no_group_of_programs():
+def test_no_template_defines_a_supervisor_group():
     assert not [path for path in templates() if "[group:" in path.read_text()]
 
 
@@ -199,7 +199,7 @@ def tags(node: Any) -> Iterator[str]:
             yield from tags(each)
 
 
-def test_the_documented_tags_are_those_that_are_there():
+def test_the_documented_tags_match_the_tags_in_use():
     files = [*sorted((ROOT / "playbooks").glob("*.yml")), *sorted((ROOT / "roles").glob("*/tasks/*.yml"))]
     used = {tag for path in files for tag in tags(yaml.safe_load(path.read_text()))}
     section = (ROOT / "docs/multiple-hosts.md").read_text().split("## Roles and tags")[1].split("\n## ")[0]
@@ -226,7 +226,7 @@ def test_a_playbook_says_what_it_is_for_and_what_it_never_touches(path):
 
 
 @playbooks
-def test_confirmations_and_targets_are_told_in_the_header(path):
+def test_playbook_headers_document_their_confirmation_and_target_variables(path):
     for name in sorted(set(re.findall(r"canopsis_(?:confirm_\w+|target\w*|purge_data)", path.read_text()))):
         assert name in header(path), name
 
@@ -240,7 +240,7 @@ def test_brokers_and_databases_restart_one_at_a_time(path):
             assert entry["any_errors_fatal"] is True
 
 
-def test_the_site_begins_restarts_and_settles_each_cluster_in_this_order():
+def test_the_site_playbook_runs_the_phases_of_each_cluster_in_order():
     plays = yaml.safe_load((ROOT / "playbooks" / "site.yml").read_text())
     used = [
         (role["name"], role.get("tasks_from", "main"))
@@ -253,6 +253,6 @@ def test_the_site_begins_restarts_and_settles_each_cluster_in_this_order():
     assert used[-1][0] == "smoke"
 
 
-def test_the_default_chain_is_that_of_the_manifests():
+def test_the_default_engine_chain_matches_the_engine_manifests():
     text = (tables.ROLES / "engines/defaults/main.yml").read_text()
     assert text == tables.with_chain(text), tables.HOW_TO_WRITE

@@ -18,11 +18,11 @@ def archive(source: str) -> Path:
     return Path(str(templar.template(defaults["environment_archive"])))
 
 
-def test_runs_of_two_checkouts_do_not_take_each_others_sources():
+def test_two_checkouts_use_different_source_archive_paths():
     assert archive("/first") != archive("/second")
 
 
-def test_it_is_outside_the_checkout():
+def test_the_source_archive_is_stored_outside_the_checkout():
     found = archive("/first")
     assert found.is_absolute()
     assert not found.is_relative_to("/first")

@@ -43,7 +43,7 @@ def run(folder: Path, configured: str, *options: str, wanted: bool) -> subproces
 
 
 @pytest.mark.long
-def test_a_whole_site_is_switched_over(tmp_path):
+def test_tls_can_be_switched_for_the_entire_site(tmp_path):
     done = run(tmp_path, PLAIN, "--skip-tags", "smoke", wanted=True)
     assert done.returncode == 0, done.stdout + done.stderr
 
@@ -56,7 +56,7 @@ def test_a_whole_site_is_switched_over(tmp_path):
     ],
     ids=["on", "off"],
 )
-def test_a_part_of_a_site_is_not(tmp_path, configured, wanted, options, left):
+def test_switching_tls_in_a_partial_run_is_rejected(tmp_path, configured, wanted, options, left):
     done = run(tmp_path, configured, *options, wanted=wanted)
     said = " ".join(done.stdout.split())
     assert done.returncode == 2, said
@@ -65,6 +65,6 @@ def test_a_part_of_a_site_is_not(tmp_path, configured, wanted, options, left):
 
 
 @pytest.mark.long
-def test_what_stays_as_it_is_may_be_run_in_parts(tmp_path):
+def test_a_partial_run_is_allowed_when_tls_is_unchanged(tmp_path):
     done = run(tmp_path, ENCRYPTED, "--limit", "n1", "--tags", "always", wanted=True)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -33,7 +33,7 @@ def test_a_page_of_large_documents_ends_early_and_the_next_one_follows(sizes, ca
     assert listing.calls == calls
 
 
-def test_a_list_that_is_read_by_key_goes_on_after_each_page():
+def test_cursor_pagination_reads_every_page():
     class Keyed:
         def call(self, _method: str, _path: str, *, query: Mapping[str, object]) -> ApiResponse:
             assert "start" not in query

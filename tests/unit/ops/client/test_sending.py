@@ -60,7 +60,7 @@ def sender(answer: Callable[[list[dict[str, Any]]], ApiResponse], patience: floa
     return Sender(api, patience), api  # type: ignore[arg-type] # what a Sender uses of an Api
 
 
-def test_all_accepted():
+def test_accepted_events_get_their_ids_in_one_request():
     send, api = sender(taken)
     results = send.send([{"component": "a"}, {"component": "b", "event_id": "mine"}])
     assert len(api.requests) == 1
@@ -69,13 +69,13 @@ def test_all_accepted():
     assert not any(result.error for result in results)
 
 
-def test_nothing_to_send():
+def test_an_empty_list_sends_no_request():
     send, api = sender(taken)
     assert send.send([]) == []
     assert api.requests == []
 
 
-def test_refused_ones_are_told_and_the_others_get_through():
+def test_rejected_events_are_reported_and_the_others_are_accepted():
     send, api = sender(refusing(lambda event: event["state"] == 7))
     results = send.send([{"state": 1}, {"state": 7}, {"state": 2}, {"state": 7}])
     assert [bool(result.error) for result in results] == [False, True, False, True]
@@ -84,13 +84,13 @@ def test_refused_ones_are_told_and_the_others_get_through():
     assert [[event["state"] for event in request] for request in api.requests] == [[1, 7, 2, 7]]
 
 
-def test_what_was_left_out_of_an_event_is_told():
+def test_warnings_about_dropped_fields_are_returned():
     data = [{"index": 0, "status": "accepted", "event_id": "made", "warnings": ["perf_data: 'x' is left out"]}]
     send, _ = sender(lambda _events: ApiResponse(202, "Accepted", json.dumps({"data": data}).encode()))
     assert send.send([{}]) == [SendResult("made", warnings=("perf_data: 'x' is left out",))]
 
 
-def test_a_byte_that_is_not_utf_8_is_sent_as_what_it_was_read_as():
+def test_an_invalid_utf_8_byte_is_sent_as_a_surrogate_escape():
     send, api = sender(taken)
     send.send([{"output": "caf\udce9"}])
     assert api.requests[0][0]["output"] == "caf\udce9"
@@ -115,7 +115,7 @@ def test_each_event_has_its_own_result(states):
         b'{"errors": 5}',
     ],
 )
-def test_a_refusal_that_names_no_event_counts_for_all(content):
+def test_a_request_level_rejection_fails_every_event(content):
     send, api = sender(lambda _events: ApiResponse(400, "Bad Request", content))
     results = send.send([{}, {}])
     assert all(result.error.startswith("400 Bad Request") for result in results)
@@ -157,7 +157,7 @@ class TestAway:
 
         return answer
 
-    def test_without_patience_it_is_told_at_once(self):
+    def test_without_retries_an_unavailable_broker_fails_immediately(self):
         send, api = sender(self.away(1))
         with pytest.raises(
             SiteError, match=r"event e1 may or may not be stored: 503 Unavailable: no broker; .*see: canopsis status"
@@ -165,7 +165,7 @@ class TestAway:
             send.send([{"event_id": "e1"}])
         assert len(api.requests) == 1
 
-    def test_with_patience_the_same_events_are_sent_again(self, monkeypatch):
+    def test_retries_resend_the_same_events_with_jitter(self, monkeypatch):
         waited: list[float] = []
         monkeypatch.setattr(threading.Event, "wait", lambda _self, timeout: waited.append(timeout))
         send, api = sender(self.away(3, retry_after=4.0), patience=60)
@@ -174,7 +174,7 @@ class TestAway:
         assert all(4.0 <= pause <= 6.0 for pause in waited)
         assert len({json.dumps(request) for request in api.requests}) == 1
 
-    def test_patience_ends(self, monkeypatch):
+    def test_retries_stop_at_the_time_limit(self, monkeypatch):
         clock = iter(range(0, 1000, 5))
         monkeypatch.setattr(sending.time, "monotonic", lambda: float(next(clock)))
         monkeypatch.setattr(threading.Event, "wait", lambda _self, _timeout: None)
@@ -185,7 +185,7 @@ class TestAway:
 
 
 @given(st.lists(st.integers()), st.integers(1, 7))
-def test_chunks(items, size):
+def test_chunks_splits_items_in_order_into_groups_of_the_given_size(items, size):
     found = list(chunks(items, size))
     assert [item for chunk in found for item in chunk] == items
     assert all(len(chunk) == size for chunk in found[:-1])

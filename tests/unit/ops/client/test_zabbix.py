@@ -31,7 +31,7 @@ def result(value):
 
 
 @pytest.mark.parametrize(("version", "sent"), [("6.0.40", ("secret", None)), ("7.4.1", (None, "Bearer secret"))])
-def test_the_token_is_in_the_body_before_6_4_and_in_a_header_since(zabbix, version, sent):
+def test_the_token_goes_in_the_body_before_zabbix_6_4_and_in_a_header_afterwards(zabbix, version, sent):
     zabbix.responses = [result(version), result([{"serviceid": "1"}]), result([])]
     assert json.loads(fetch_services(zabbix.url, "secret")) == {"services": [{"serviceid": "1"}], "slas": []}
     requests = zip(zabbix.bodies, zabbix.headers, strict=True)

@@ -17,11 +17,11 @@ def texts(prefix: Prefix) -> list[str]:
     return [str(problem) for problem in check.problems(prefix)]
 
 
-def test_a_good_host(prefix):
+def test_a_valid_configuration_has_no_problems(prefix):
     assert texts(prefix) == []
 
 
-def test_problems_of_several_files_are_told_together(prefix):
+def test_problems_in_several_files_are_reported_together(prefix):
     change(prefix, "amqp.conf", "127.0.0.1:8083,broker2:8083", "127.0.0.1")
     change(prefix, "webserver.conf", "metrics = 0", "metrics = maybe")
     change(prefix, "amqp2engines.conf", "next = eventstore", "next = cleaner_events")
@@ -39,12 +39,12 @@ def test_a_missing_file_is_a_problem_where_a_service_reads_it(prefix, name):
     assert texts(prefix) == [f"etc/{name}: missing; site.yml writes it"]
 
 
-def test_a_host_needs_no_proxy(prefix):
+def test_proxy_conf_is_optional(prefix):
     prefix.etc("proxy.conf").unlink()
     assert texts(prefix) == []
 
 
-def test_a_database_host_needs_none_of_the_others(prefix):
+def test_a_database_only_host_needs_only_hypcontrol_conf(prefix):
     for name in FILES:
         prefix.etc(name).unlink()
     write(prefix, "hypcontrol.conf", "[backend]\nservices = mongodb\n")
@@ -57,12 +57,12 @@ def test_a_file_that_nobody_needs_is_still_checked(prefix):
     assert [text.split(":")[0] for text in texts(prefix)] == ["etc/webserver.conf [server] debug"]
 
 
-def test_a_host_that_runs_nothing(prefix):
+def test_a_host_without_services_is_reported(prefix):
     write(prefix, "hypcontrol.conf", "[backend]\nservices =\n")
     assert texts(prefix) == ["etc/hypcontrol.conf: no section names a service: this host would run nothing"]
 
 
-def test_a_broken_hypcontrol_conf(prefix):
+def test_a_misspelt_hypcontrol_section_is_reported_with_a_suggestion(prefix):
     write(prefix, "hypcontrol.conf", "[backen]\nservices = mongodb\n")
     assert [text for text in texts(prefix) if text.startswith("etc/hypcontrol.conf")] == [
         "etc/hypcontrol.conf [backen]: unknown section; "
@@ -85,7 +85,7 @@ def test_a_broken_hypcontrol_conf(prefix):
         ("amqp2engines.conf", 0o640, True),
     ],
 )
-def test_files_with_secrets_are_not_for_everybody(prefix, name, mode, good):
+def test_secret_files_with_loose_permissions_are_reported(prefix, name, mode, good):
     prefix.etc(name).chmod(mode)
     found = texts(prefix)
     if good:
@@ -99,19 +99,19 @@ def test_files_with_secrets_are_not_for_everybody(prefix, name, mode, good):
         )
 
 
-def test_a_chain_in_a_file_that_is_no_ini_is_not_judged(prefix):
+def test_an_unparsable_engine_file_reports_only_its_syntax_error(prefix):
     write(prefix, "amqp2engines.conf", "nonsense\n")
     assert texts(prefix) == ["etc/amqp2engines.conf: line 1 comes before any [section]"]
 
 
-def test_an_unknown_engine(prefix):
+def test_an_unknown_engine_is_reported_with_a_suggestion(prefix):
     change(prefix, "amqp2engines.conf", "[engine:eventstore]", "[engine:eventstor]")
     found = texts(prefix)
     assert any("[engine:eventstor]: unknown engine eventstor; needed: eventstore" in text for text in found)
     assert any("[engine:alarm] next: alarm is followed by eventstore, which does not exist" in text for text in found)
 
 
-def test_own_types_of_collectd_are_looked_into(prefix):
+def test_custom_collectd_types_files_are_validated(prefix):
     path = write(prefix, "ups.db", "ups_power in:GAUGE:0:U\n")
     chain = "[engine:collectdgw]\nprocess = cleaner\nnext = cleaner_events\ntypes_db = "
     change(prefix, "amqp2engines.conf", "[engine:cleaner_events]", f"{chain}{path}\n[engine:cleaner_events]")
@@ -141,7 +141,7 @@ def package(prefix, monkeypatch):
 
 
 @pytest.mark.usefixtures("package")
-def test_what_cannot_be_loaded_of_own_packages_is_named_with_what_to_do(prefix):
+def test_an_extension_that_fails_to_load_is_reported_with_a_remedy(prefix):
     for kind, text in zip(("engine", "source", "notifier"), texts(prefix), strict=True):
         where, why = text.split(": it cannot be loaded: ")
         assert where == f"own packages [canopsis.{kind}s] {kind}"

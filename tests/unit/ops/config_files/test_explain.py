@@ -11,7 +11,7 @@ from tests.support.checkout import ROOT
 from tests.support.ops_scratch import SECRETS
 
 
-def test_the_reference_page_is_fresh():
+def test_the_configuration_reference_is_up_to_date():
     page = ROOT / "docs" / "configuration.md"
     hint = "run: PYTHONPATH=$PWD .venv/bin/python tests/unit/roles/tables.py"
     assert page.read_text() == explain.reference().rstrip() + "\n", hint
@@ -43,7 +43,7 @@ def test_the_sample_chain_has_the_beat_interval_of_each_engine():
 
 
 @pytest.mark.parametrize("file", FILES.values(), ids=list(FILES))
-def test_every_default_is_allowed(file):
+def test_every_default_value_passes_validation(file):
     assert isinstance(file, type(FILES["amqp.conf"]))
     keys: list[Key] = [key for section in file.sections for key in section.keys]
     keys += [key for options in engine_options().values() for key in options]
@@ -100,23 +100,23 @@ def test_effective_values_say_where_they_come_from(prefix):
         ("session", ["webserver.conf [session]"] * 2),
     ],
 )
-def test_find(wanted, places):
+def test_find_returns_the_file_and_section_of_a_key(wanted, places):
     assert [f"{entry.file.name} [{entry.section}]" for entry in explain.find(wanted)] == places
 
 
-def test_find_a_whole_file():
+def test_find_by_file_name_returns_all_its_keys():
     assert {entry.file.name for entry in explain.find("client.conf")} == {"client.conf"}
     assert len(explain.find("client.conf")) == 4
 
 
-def test_find_what_is_not_there():
+def test_find_suggests_a_close_match_for_an_unknown_key():
     with pytest.raises(
         ConfigError, match=r"partition: no such key, section or file; keys: .*; did you mean partitions\?"
     ):
         explain.find("partition")
 
 
-def test_explain():
+def test_explain_shows_the_location_description_and_default_of_a_key():
     (entry,) = explain.find("partitions")
     assert explain.explain(entry).splitlines() == [
         "partitions   etc/amqp2engines.conf [chain]",
@@ -130,7 +130,7 @@ def test_explain():
     assert explain.explain(secret).endswith("(a secret)")
 
 
-def test_facts_are_for_programs():
+def test_a_key_has_a_machine_readable_description():
     (entry,) = explain.find("authkey")
     facts = entry.facts()
     assert (facts["file"], facts["section"], facts["key"]) == ("client.conf", "api", "authkey")

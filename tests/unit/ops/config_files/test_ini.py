@@ -43,20 +43,20 @@ def problems(tmp_path: Path, text: str | bytes) -> list[str]:
     return [str(problem) for problem in read(tmp_path, text).problems]
 
 
-def test_values_and_defaults(tmp_path):
+def test_values_are_parsed_and_missing_keys_get_defaults(tmp_path):
     values = read(tmp_path, GOOD)
     assert values.problems == []
     assert values.sections == {"master": {"hosts": (("a", 1),), "size": 3, "password": "x"}, "extra": {"on": True}}
     assert values.given == {("master", "hosts")}
 
 
-def test_sections_of_a_pattern(tmp_path):
+def test_sections_that_match_a_name_pattern_are_each_parsed(tmp_path):
     values = read(tmp_path, GOOD + "[engine:one]\nnext = a,b\n[engine:two]\n")
     assert values.sections["engine:one"] == {"next": ("a", "b")}
     assert values.sections["engine:two"] == {"next": ()}
 
 
-def test_a_section_that_may_be_absent_has_no_values_when_it_must_give_some(tmp_path):
+def test_an_absent_optional_section_with_required_keys_has_no_values(tmp_path):
     values = read(tmp_path, GOOD)
     assert "user" not in values.sections
     with pytest.raises(ConfigError, match=r"etc/sample.conf: section \[user\] is missing; `canopsis config sample"):
@@ -64,12 +64,12 @@ def test_a_section_that_may_be_absent_has_no_values_when_it_must_give_some(tmp_p
     assert values.section("extra", "etc/sample.conf") == {"on": True}
 
 
-def test_comments_and_signs_in_values_are_kept_apart(tmp_path):
+def test_comment_lines_are_skipped_and_special_characters_in_values_are_kept(tmp_path):
     values = read(tmp_path, "# one\n; two\n[master]\nhosts = a:1\npassword = %(x)s;#=\n")
     assert values.sections["master"]["password"] == "%(x)s;#="
 
 
-def test_every_problem_is_told_at_once(tmp_path):
+def test_all_problems_in_a_file_are_reported_together(tmp_path):
     text = "[master]\nhosts = nowhere\nsize = 10\nsise = 2\n[extras]\non = 1\n[engine:x]\nnext = a,a\n"
     assert problems(tmp_path, text) == [
         "etc/sample.conf [master] sise: unknown key; allowed keys: hosts, password, size; did you mean size?",
@@ -83,7 +83,7 @@ def test_every_problem_is_told_at_once(tmp_path):
     ]
 
 
-def test_what_is_missing_is_named(tmp_path):
+def test_missing_keys_and_sections_are_reported(tmp_path):
     assert problems(tmp_path, "[master]\nsize = 2\n") == [
         "etc/sample.conf [master] hosts: missing; "
         "allowed: HOST:PORT, several separated by commas; an IPv6 address in [ ]"
@@ -100,13 +100,13 @@ def test_a_refused_secret_is_not_shown(tmp_path):
 
 
 @pytest.mark.parametrize("value", ["amqp://user:hunter2@b1:5672", "user:hunter2@b1", "hunter2@b1:5672"])
-def test_a_password_in_a_place_that_has_none_is_not_shown(tmp_path, value):
+def test_a_password_inside_an_invalid_value_is_not_shown(tmp_path, value):
     (problem,) = problems(tmp_path, f"[master]\nhosts = {value}\n")
     assert "the value is refused" in problem
     assert "hunter2" not in problem
 
 
-def test_the_url_of_the_api_has_no_password(tmp_path):
+def test_an_api_url_with_credentials_is_rejected_without_showing_them(tmp_path):
     path = tmp_path / "client.conf"
     path.write_text("[api]\nurl=https://user:hunter2@host:8082\nauthkey=abc\n")
     (problem,) = map(str, ini.read(path, CLIENT, "etc/client.conf").problems)
@@ -124,30 +124,30 @@ def test_the_url_of_the_api_has_no_password(tmp_path):
         (b"[master]\nhosts = \xff\n", "byte 17 is not UTF-8"),
     ],
 )
-def test_a_file_that_is_no_ini_names_the_line_and_shows_nothing_of_it(tmp_path, text, problem):
+def test_a_syntax_error_gives_the_line_number_but_not_its_content(tmp_path, text, problem):
     assert problems(tmp_path, text) == [f"etc/sample.conf: {problem}"]
 
 
 @pytest.mark.parametrize(
     "text", ["[", "[]\n", "[master", "= x\n", "\x00", "[master]\n = 1\n", "[engine:]\n", "\ufeff[master]\n"]
 )
-def test_strange_files_are_problems_not_crashes(tmp_path, text):
+def test_malformed_files_are_reported_without_crashing(tmp_path, text):
     assert problems(tmp_path, text)
 
 
-def test_a_file_that_is_not_there(tmp_path):
+def test_a_missing_file_is_reported_with_a_remedy(tmp_path):
     values = ini.read(tmp_path / "none.conf", MODEL, "etc/none.conf")
     assert list(map(str, values.problems)) == ["etc/none.conf: missing; site.yml writes it"]
     with pytest.raises(ConfigError, match=r"etc/none\.conf: missing"):
         ini.require_valid(values)
 
 
-def test_a_file_that_cannot_be_read(tmp_path):
+def test_an_unreadable_file_is_reported(tmp_path):
     values = ini.read(tmp_path, MODEL, "etc/sample.conf")
     assert str(values.problems[0]).startswith("etc/sample.conf: cannot be read: ")
 
 
-def test_demand_names_all_problems(tmp_path):
+def test_require_valid_raises_with_all_problems(tmp_path):
     with pytest.raises(ConfigError) as caught:
         ini.require_valid(read(tmp_path, "[master]\nhosts = x\nsize = y\n"))
     assert len(str(caught.value).splitlines()) == 2
@@ -155,7 +155,7 @@ def test_demand_names_all_problems(tmp_path):
     assert ini.require_valid(good) is good
 
 
-def test_names_keep_their_case(tmp_path):
+def test_key_names_are_case_sensitive(tmp_path):
     (problem, *_) = problems(tmp_path, "[master]\nHosts = a:1\n")
     assert "Hosts: unknown key" in problem
 
@@ -168,15 +168,15 @@ def test_names_keep_their_case(tmp_path):
         ("zzz", [], "keys: none"),
     ],
 )
-def test_nearest(name, allowed, text):
+def test_suggest_names_lists_allowed_names_and_the_closest_match(name, allowed, text):
     assert ini.suggest_names(name, allowed, what="keys") == text
 
 
-def test_nearest_without_a_word_before():
+def test_suggest_names_works_without_a_label():
     assert ini.suggest_names("mongo", ["mongodb", "web"]) == "mongodb, web; did you mean mongodb?"
 
 
-def test_root_reads_what_others_may_not(tmp_path):
+def test_a_file_without_read_permission_is_a_problem_except_for_root(tmp_path):
     path = tmp_path / "sample.conf"
     path.write_text(GOOD)
     path.chmod(0)

@@ -58,17 +58,17 @@ def test_every_file_has_its_template():
 
 
 @pytest.mark.parametrize("path", TEMPLATES, ids=lambda path: path.name)
-def test_templates_write_what_the_model_knows(path):
+def test_templates_write_only_known_sections_and_keys(path):
     assert unknown(FILES[path.name.removesuffix(".j2")], path) == []
 
 
 @pytest.mark.parametrize("path", PROGRAMS, ids=lambda path: path.parts[-3])
-def test_programs_start_by_themselves_only_when_they_shall(path):
+def test_program_autostart_follows_the_environment_variable(path):
     assert f"autostart=%(ENV_{daemon.AUTOSTART})s" in lines(path)
     assert "autorestart=true" in lines(path)
 
 
-def test_the_web_server_can_be_asked_whether_it_is_ready():
+def test_the_templated_web_server_command_has_a_readiness_probe():
     (command,) = [line for line in lines(ROLES / "webserver/templates/program.conf.j2") if line.startswith("command=")]
     command = command.replace("{{ webserver_listen }}", "127.0.0.1").replace("{{ webserver_program.port }}", "8082")
     assert probes.probe_of(Prefix(Path("/")), ProgramFile("webserver", ROLES, command)) is not None

@@ -123,13 +123,13 @@ BAD: list[tuple[ValueType, str]] = [
 
 
 @pytest.mark.parametrize(("kind", "text", "value"), GOOD)
-def test_good_values(kind, text, value):
+def test_valid_text_is_parsed_to_the_expected_value_and_type(kind, text, value):
     assert kind.read(text) == value
     assert type(kind.read(text)) is type(value)
 
 
 @pytest.mark.parametrize(("kind", "text"), BAD)
-def test_bad_values(kind, text):
+def test_invalid_text_raises_value_error(kind, text):
     with pytest.raises(ValueError):
         kind.read(text)
 
@@ -139,7 +139,7 @@ ALL = {kind.allowed: kind for kind in KINDS}
 
 
 @given(st.text())
-def test_no_text_raises_anything_else(text):
+def test_parsing_arbitrary_text_raises_only_value_error(text):
     for kind in ALL.values():
         try:
             kind.read(text)
@@ -148,13 +148,13 @@ def test_no_text_raises_anything_else(text):
 
 
 @pytest.mark.parametrize("kind", ALL.values(), ids=list(ALL))
-def test_every_kind_says_what_it_allows(kind):
+def test_every_value_type_has_a_name_and_describes_allowed_values(kind):
     assert kind.name
     assert kind.allowed
 
 
 @given(st.integers(min_value=0, max_value=10**8))
-def test_a_time_is_shown_as_it_is_read(value):
+def test_a_formatted_duration_parses_back_to_the_same_value(value):
     assert value_types.duration(0, 1e9).read(value_types.seconds(value)) == value
 
 
@@ -162,7 +162,7 @@ def test_a_time_is_shown_as_it_is_read(value):
     ("value", "text"),
     [(0, "0s"), (0.5, "0.5s"), (59, "59s"), (60, "1m"), (90, "90s"), (7200, "2h"), (86400 * 30, "30d")],
 )
-def test_seconds(value, text):
+def test_seconds_are_formatted_in_the_largest_exact_unit(value, text):
     assert value_types.seconds(value) == text
 
 
@@ -179,12 +179,12 @@ def test_seconds(value, text):
         ((("a", 1), ("::1", 2)), "a:1,[::1]:2"),
     ],
 )
-def test_show(value, text):
+def test_show_formats_values_in_config_file_syntax(value, text):
     assert value_types.show(value) == text
 
 
 @given(st.lists(st.tuples(st.sampled_from(["a", "10.0.0.1", "::1", "x-y.example"]), st.integers(1, 65535)), min_size=1))
-def test_hosts_are_shown_as_they_are_read(hosts):
+def test_a_formatted_host_list_parses_back_to_the_same_value(hosts):
     assert value_types.hosts().read(value_types.show(tuple(hosts))) == tuple(hosts)
 
 

@@ -88,37 +88,37 @@ def spoken(prefix, monkeypatch):
 
 
 class TestStart:
-    def test_one_that_is_down(self, prefix, spoken):
+    def test_start_launches_a_stopped_program(self, prefix, spoken):
         spoken.has("collectd", "STOPPED")
         (outcome,) = services.start(prefix, "collectd", print)
         assert outcome.changed
         assert spoken.calls == ["reread", "start collectd"]
 
-    def test_one_that_runs_is_left_alone(self, prefix, spoken):
+    def test_start_leaves_a_running_program_alone(self, prefix, spoken):
         spoken.has("collectd", "RUNNING")
         (outcome,) = services.start(prefix, "collectd", print)
         assert (outcome.text, outcome.changed) == ("collectd: already running (pid 7)", False)
         assert spoken.calls == ["reread"]
 
-    def test_one_that_a_fresh_supervisord_started_is_not_already_running(self, prefix, spoken):
+    def test_a_program_launched_by_a_new_supervisord_is_reported_as_started(self, prefix, spoken):
         spoken.has("collectd", "RUNNING")
         (outcome,) = services.start(prefix, "collectd", print, fresh=True)
         assert outcome.changed
         assert outcome.text.startswith("collectd: running (pid 7, ")
 
-    def test_one_that_waits_for_its_next_attempt_is_tried_at_once(self, prefix, spoken):
+    def test_start_retries_a_program_in_backoff_immediately(self, prefix, spoken):
         spoken.has("collectd", "BACKOFF")
         services.start(prefix, "collectd", print)
         assert spoken.calls == ["reread", "stop collectd", "start collectd"]
 
-    def test_one_that_is_stopping_is_waited_for(self, prefix, spoken):
+    def test_start_waits_for_a_stopping_program(self, prefix, spoken):
         spoken.has("collectd", "STOPPING")
         spoken.stuck = set()
         (outcome,) = services.start(prefix, "collectd", print)
         assert outcome.changed
         assert spoken.calls == ["reread", "start collectd"]
 
-    def test_only_those_of_a_service_that_are_down(self, prefix, spoken):
+    def test_start_launches_only_the_stopped_programs_of_a_service(self, prefix, spoken):
         spoken.has("engine-cleaner", "RUNNING")
         spoken.has("engine-worker", "EXITED")
         outcomes = services.start(prefix, "amqp2engines", print)
@@ -128,13 +128,13 @@ class TestStart:
         ]
         assert spoken.calls == ["reread", "start engine-worker"]
 
-    def test_one_that_does_not_come_up_in_time(self, prefix, spoken):
+    def test_start_fails_if_the_program_is_not_up_in_time(self, prefix, spoken):
         spoken.has("collectd", "STOPPED")
         spoken.stuck = {"collectd"}
         with pytest.raises(SiteError, match=r"after 0\.1 s: collectd failed to start: STARTING"):
             services.start(prefix, "collectd", print, timeout=0.1)
 
-    def test_waiting_is_told(self, prefix, spoken, monkeypatch):
+    def test_a_slow_start_prints_progress(self, prefix, spoken, monkeypatch):
         monkeypatch.setattr(services, "_REPORT_EVERY", 0.05)
         spoken.has("collectd", "STOPPED")
         spoken.stuck = {"collectd"}
@@ -149,13 +149,13 @@ class TestStart:
         assert len(said) >= 2
         assert said[0].startswith("still waiting for collectd (")
 
-    def test_one_that_vanishes(self, prefix, spoken):
+    def test_start_fails_if_the_program_disappears_from_supervisord(self, prefix, spoken):
         with pytest.raises(SiteError, match="collectd failed to start: UNKNOWN, no longer known to supervisord"):
             spoken.has("collectd", "STOPPED")
             spoken.start = lambda name: spoken.found.pop(name, None)
             services.start(prefix, "collectd", print)
 
-    def test_an_unknown_one(self, prefix, spoken):
+    def test_starting_an_unknown_service_suggests_a_close_match(self, prefix, spoken):
         with pytest.raises(InputError, match=r"did you mean collectd\?"):
             services.start(prefix, "colectd", print)
         assert spoken.calls == []
@@ -164,26 +164,26 @@ class TestStart:
 class TestFiles:
     """Program files that are not the ones in effect."""
 
-    def test_a_new_one_is_added(self, prefix, spoken):
+    def test_start_adds_a_new_program_to_supervisord(self, prefix, spoken):
         spoken.difference = ConfigChanges(added=frozenset({"collectd", "engine-worker"}))
         services.start(prefix, "collectd", print)
         assert spoken.calls == ["reread", "add collectd", "start collectd"]
 
     @pytest.mark.parametrize("state", ["STOPPED", "EXITED", "FATAL"])
-    def test_a_changed_one_that_is_down_is_replaced(self, prefix, spoken, state):
+    def test_start_reloads_a_stopped_program_whose_file_changed(self, prefix, spoken, state):
         spoken.has("collectd", state)
         spoken.difference = ConfigChanges(changed=frozenset({"collectd"}))
         services.start(prefix, "collectd", print)
         assert spoken.calls == ["reread", "remove collectd", "add collectd", "start collectd"]
 
-    def test_a_changed_one_that_runs_is_told(self, prefix, spoken):
+    def test_start_advises_a_restart_for_a_running_program_whose_file_changed(self, prefix, spoken):
         spoken.has("collectd", "RUNNING")
         spoken.difference = ConfigChanges(changed=frozenset({"collectd"}))
         (outcome,) = services.start(prefix, "collectd", print)
         assert outcome.text.endswith("its file has changed: restart it to apply the change")
         assert spoken.calls == ["reread"]
 
-    def test_others_are_not_touched(self, prefix, spoken):
+    def test_start_does_not_reload_other_changed_programs(self, prefix, spoken):
         spoken.has("collectd", "STOPPED")
         spoken.has("engine-worker", "STOPPED")
         spoken.difference = ConfigChanges(changed=frozenset({"engine-worker"}))
@@ -191,7 +191,7 @@ class TestFiles:
         assert spoken.calls == ["reread", "start collectd"]
 
     @pytest.mark.parametrize(("state", "removed"), [("STOPPED", True), ("FATAL", True), ("RUNNING", False)])
-    def test_a_removed_one_goes_once_it_is_down(self, prefix, spoken, state, removed):
+    def test_a_program_whose_file_was_deleted_is_removed_once_stopped(self, prefix, spoken, state, removed):
         spoken.has("collectd", "RUNNING")
         spoken.has("engine-old", state)
         spoken.difference = ConfigChanges(removed=frozenset({"engine-old"}))
@@ -200,7 +200,7 @@ class TestFiles:
 
 
 class TestStop:
-    def test_one_that_runs(self, prefix, spoken):
+    def test_stop_ends_a_running_program(self, prefix, spoken):
         spoken.has("collectd", "RUNNING")
         (outcome,) = services.stop(prefix, "collectd", print)
         assert outcome.changed
@@ -208,13 +208,13 @@ class TestStop:
         assert spoken.calls == ["stop collectd"]
 
     @pytest.mark.parametrize("state", ["STOPPED", "EXITED", "FATAL"])
-    def test_one_that_is_down(self, prefix, spoken, state):
+    def test_stop_does_nothing_for_a_stopped_program(self, prefix, spoken, state):
         spoken.has("collectd", state)
         (outcome,) = services.stop(prefix, "collectd", print)
         assert (outcome.text, outcome.changed) == ("collectd: already stopped", False)
         assert spoken.calls == []
 
-    def test_one_that_was_killed_just_now_is_stopped_when_it_is_back(self, prefix, spoken, monkeypatch):
+    def test_stop_ends_a_just_killed_program_once_it_has_restarted(self, prefix, spoken, monkeypatch):
         """supervisord refuses to stop what has EXITED, and starts it again a moment later."""
         spoken.has("collectd", "EXITED")
         gone = replace(spoken.found["collectd"], stop=spoken.found["collectd"].now)
@@ -224,25 +224,25 @@ class TestStop:
         assert services.stop(prefix, "collectd", print)[0].changed
         assert spoken.calls == ["stop collectd"]
 
-    def test_one_that_another_command_starts_again_has_been_stopped(self, prefix, spoken, monkeypatch):
+    def test_stop_succeeds_if_another_command_restarts_the_program_meanwhile(self, prefix, spoken, monkeypatch):
         spoken.has("collectd", "RUNNING", pid=7)
         monkeypatch.setattr(spoken, "stop", lambda name: spoken.has(name, "RUNNING", pid=9))
         assert services.stop(prefix, "collectd", print)[0].changed
 
     @pytest.mark.parametrize("state", ["STARTING", "BACKOFF"])
-    def test_one_that_is_on_its_way_up(self, prefix, spoken, state):
+    def test_stop_ends_a_program_that_is_still_starting(self, prefix, spoken, state):
         spoken.has("collectd", state)
         spoken.stuck = set()
         assert services.stop(prefix, "collectd", print)[0].changed
         assert spoken.calls == ["stop collectd"]
 
-    def test_all_are_asked_before_any_is_waited_for(self, prefix, spoken):
+    def test_stop_signals_all_programs_before_waiting_for_any(self, prefix, spoken):
         spoken.has("engine-cleaner", "RUNNING")
         spoken.has("engine-worker", "RUNNING")
         assert [outcome.changed for outcome in services.stop(prefix, "amqp2engines", print)] == [True, True]
         assert spoken.calls == ["stop engine-cleaner", "stop engine-worker"]
 
-    def test_one_without_a_file_any_more(self, prefix, spoken):
+    def test_stop_ends_a_program_whose_file_was_deleted(self, prefix, spoken):
         spoken.has("engine-old", "RUNNING")
         spoken.has("engine-worker", "STOPPED")
         outcomes = services.stop(prefix, "amqp2engines", print)
@@ -252,7 +252,7 @@ class TestStop:
             "engine-worker": False,
         }
 
-    def test_one_that_does_not_stop(self, prefix, spoken, monkeypatch):
+    def test_stop_fails_if_the_program_does_not_exit_in_time(self, prefix, spoken, monkeypatch):
         waited = []
         monkeypatch.setattr(services, "until", lambda probe, timeout: waited.append(timeout) or probe())
         spoken.has("collectd", "RUNNING")
@@ -261,7 +261,7 @@ class TestStop:
             services.stop(prefix, "collectd", print)
         assert waited[-1] == 3 + 30.0
 
-    def test_without_supervisord_what_it_left_is_ended(self, prefix, spoken, monkeypatch):
+    def test_stop_ends_orphaned_programs_when_supervisord_is_gone(self, prefix, spoken, monkeypatch):
         monkeypatch.setattr(daemon, "answers", lambda _prefix: False)
         monkeypatch.setattr(daemon, "settle", lambda _prefix, _say: None)
         monkeypatch.setattr(
@@ -276,7 +276,7 @@ class TestStop:
 
 
 class TestRestart:
-    def test_it_stops_then_puts_files_into_effect_then_starts(self, prefix, spoken):
+    def test_restart_stops_reloads_and_starts_the_program(self, prefix, spoken):
         spoken.has("collectd", "RUNNING")
         spoken.difference = ConfigChanges(changed=frozenset({"collectd"}))
         said: list[str] = []
@@ -285,13 +285,13 @@ class TestRestart:
         assert spoken.calls == ["stop collectd", "reread", "remove collectd", "add collectd", "start collectd"]
         assert said[0].startswith("collectd: stopped (")
 
-    def test_one_that_is_down_is_started(self, prefix, spoken):
+    def test_restart_starts_a_program_that_is_down(self, prefix, spoken):
         spoken.has("collectd", "FATAL")
         assert services.restart(prefix, "collectd", print)[0].changed
         assert spoken.calls == ["reread", "start collectd"]
 
 
-def test_status(prefix, spoken):
+def test_status_reports_running_failed_and_new_programs(prefix, spoken):
     spoken.has("collectd", "RUNNING")
     spoken.found["engine-worker"] = Program(
         "engine-worker", "engine-worker", "BACKOFF", "x", error="Exited too quickly"

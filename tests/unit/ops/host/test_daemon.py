@@ -38,11 +38,11 @@ class TestServes:
             ("supervisord", "-c", "{conf}"),
         ],
     )
-    def test_ours(self, prefix, conf, command):
+    def test_the_sites_supervisord_is_recognised_by_its_config_path(self, prefix, conf, command):
         own = process(os.getpid(), *(part.format(conf=conf) for part in command))
         assert daemon._is_supervisord_of(own, prefix)
 
-    def test_ours_by_a_relative_path(self, prefix, conf, monkeypatch):
+    def test_the_sites_supervisord_is_recognised_by_a_relative_config_path(self, prefix, conf, monkeypatch):
         monkeypatch.chdir(prefix.path)
         assert daemon._is_supervisord_of(process(os.getpid(), "supervisord", "-c", conf.name), prefix)
 
@@ -60,18 +60,18 @@ class TestServes:
             ("tail", "-f", "supervisord.log", "-c", "{conf}"),
         ],
     )
-    def test_others(self, prefix, conf, command):
+    def test_other_processes_are_not_mistaken_for_the_sites_supervisord(self, prefix, conf, command):
         other = process(os.getpid(), *(part.format(conf=conf) for part in command))
         assert not daemon._is_supervisord_of(other, prefix)
 
-    def test_the_running_one(self, prefix, conf, monkeypatch):
+    def test_running_returns_the_supervisord_process_or_none(self, prefix, conf, monkeypatch):
         ours = process(os.getpid(), "supervisord", "-c", str(conf))
         monkeypatch.setattr(processes, "all_processes", lambda: iter([process(1, "init"), ours]))
         assert daemon.running(prefix) == ours
         monkeypatch.setattr(processes, "all_processes", lambda: iter([process(1, "init")]))
         assert daemon.running(prefix) is None
 
-    def test_a_child_that_is_about_to_become_a_program(self, prefix, conf, monkeypatch):
+    def test_a_forked_child_is_not_counted_as_a_second_supervisord(self, prefix, conf, monkeypatch):
         # Process ids that began anew: the child's is the lower one. /proc/PID is looked at, so both are real.
         command = ("supervisord", "-c", str(conf))
         with subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE) as other:
@@ -80,7 +80,7 @@ class TestServes:
             assert daemon.all_running(prefix) == [parent]
             other.communicate(b"\n")
 
-    def test_a_child_that_its_parent_left(self, prefix, conf, monkeypatch):
+    def test_an_orphaned_fork_of_supervisord_is_waited_for(self, prefix, conf, monkeypatch):
         """It is no supervisord that hangs: it becomes a program in a moment, and is ended as one."""
         child = process(os.getpid(), "supervisord", "-c", str(conf))
         looks = iter([[child], [child]])
@@ -91,24 +91,24 @@ class TestServes:
 
 
 class TestRefused:
-    def test_no_configuration(self, prefix):
+    def test_start_fails_with_a_remedy_if_supervisord_conf_is_missing(self, prefix):
         with pytest.raises(SiteError, match=r"supervisord\.conf is missing: site\.yml writes it"):
             daemon.ensure(prefix, print, everything=True)
 
-    def test_a_prefix_that_is_too_deep(self, tmp_path):
+    def test_a_prefix_too_long_for_a_unix_socket_is_rejected(self, tmp_path):
         deep = Prefix(tmp_path / ("x" * 100))
         deep.path.mkdir()
         deep.supervisord_conf.write_text("[supervisord]\n")
         with pytest.raises(SiteError, match=r"is longer than a unix socket may be \(107 bytes\): move the prefix"):
             daemon.ensure(deep, print, everything=True)
 
-    def test_a_python_that_cannot_be_run(self, prefix, conf, monkeypatch):
+    def test_a_missing_python_executable_is_reported(self, prefix, conf, monkeypatch):
         assert conf.is_file()
         monkeypatch.setattr(daemon.sys, "executable", "/nowhere/python")
         with pytest.raises(SiteError, match=r"cannot run /nowhere/python in .*: No such file or directory"):
             daemon.ensure(prefix, print, everything=True)
 
-    def test_what_it_said_is_told_without_its_advice(self, prefix):
+    def test_a_startup_error_omits_the_help_hint_of_supervisord(self, prefix):
         output = io.StringIO("Error: bad value\nFor help, use supervisord -h\n")
         text = daemon._describe_start_failure(prefix, output)
         assert text.splitlines() == [
@@ -137,7 +137,7 @@ class TestEnsure:
         monkeypatch.setattr(daemon, "_launch", lambda _prefix, everything: found.append(everything))
         return found
 
-    def test_once(self, prefix, launched):
+    def test_ensure_starts_supervisord_and_its_keeper_only_once(self, prefix, launched):
         said: list[str] = []
         assert daemon.ensure(prefix, said.append, everything=True)
         assert not daemon.ensure(prefix, said.append, everything=False)
@@ -145,7 +145,7 @@ class TestEnsure:
         assert said == ["starting supervisord"]
         assert len(daemon.keepers(prefix)) == 1
 
-    def test_a_keeper_that_went_is_there_again(self, prefix, launched):
+    def test_ensure_restarts_a_missing_keeper(self, prefix, launched):
         launched.append(True)
         assert daemon.keepers(prefix) == []
         assert not daemon.ensure(prefix, print, everything=True)
@@ -161,12 +161,12 @@ class TestEnsure:
         daemon.ensure(prefix, print, everything=True)
         assert steps == ["end [7]", "spawn"]
 
-    def test_the_keeper_of_another_site_is_not_ours(self, prefix, tmp_path, monkeypatch):
+    def test_the_keeper_of_another_site_is_ignored(self, prefix, tmp_path, monkeypatch):
         other = process(2, "python", "-m", "canopsis.cli.keeper", str(tmp_path))
         monkeypatch.setattr(processes, "all_processes", lambda: iter([other]))
         assert daemon.keepers(prefix) == []
 
-    def test_stale_files_go(self, prefix, launched):
+    def test_ensure_removes_a_stale_pid_file_and_socket(self, prefix, launched):
         prefix.run.mkdir(parents=True)
         prefix.pid_file.write_text("1\n")
         prefix.socket.touch()
@@ -175,7 +175,7 @@ class TestEnsure:
         assert not prefix.pid_file.exists()
         assert not prefix.socket.exists()
 
-    def test_orphans_go_first(self, prefix, launched, monkeypatch):
+    def test_orphans_are_stopped_before_supervisord_starts(self, prefix, launched, monkeypatch):
         order: list[str] = []
         write(prefix, "supervisord.d/mongodb.conf", "[program:mongodb]\ncommand=x\n")
         monkeypatch.setattr(orphans, "end", lambda _prefix, files, _say: order.extend(files))
@@ -184,7 +184,7 @@ class TestEnsure:
         assert order == ["mongodb", "launch True"]
         assert launched == []
 
-    def test_a_lock_that_is_held_is_waited_for(self, prefix, launched):
+    def test_ensure_waits_for_the_lock_of_another_command(self, prefix, launched):
         prefix.run.mkdir(parents=True)
         holder = (prefix.run / "service.lock").open("a")
         fcntl.flock(holder, fcntl.LOCK_EX)
@@ -198,7 +198,7 @@ class TestEnsure:
         assert said[0] == "waiting for another command that starts or stops supervisord"
         assert launched == [True]
 
-    def test_a_lock_that_is_held_for_ever(self, prefix, launched, monkeypatch):
+    def test_ensure_times_out_if_the_lock_is_never_released(self, prefix, launched, monkeypatch):
         monkeypatch.setattr(daemon, "_MAX_STOP_SECONDS", 0.1)
         prefix.run.mkdir(parents=True)
         with (prefix.run / "service.lock").open("a") as holder:
@@ -210,7 +210,7 @@ class TestEnsure:
         assert launched == []
 
 
-def test_the_environment_of_supervisord(prefix, monkeypatch):
+def test_supervisord_gets_a_clean_environment_with_the_prefix(prefix, monkeypatch):
     monkeypatch.setenv("SUPERVISOR_PROCESS_NAME", "engine-worker")
     monkeypatch.setenv("COLOUR", "blue")
     monkeypatch.setenv("HOME", "/of/another")
@@ -222,14 +222,14 @@ def test_the_environment_of_supervisord(prefix, monkeypatch):
     assert daemon._environment(prefix, everything=True)["CANOPSIS_AUTOSTART"] == "true"
 
 
-def test_shutdown_of_what_does_not_run(prefix, monkeypatch):
+def test_shutdown_does_nothing_if_supervisord_is_not_running(prefix, monkeypatch):
     monkeypatch.setattr(processes, "all_processes", lambda: iter(()))
     said: list[str] = []
     assert not daemon.shutdown(prefix, said.append)
     assert said == []
 
 
-def test_shutdown_of_one_that_does_not_end(prefix, conf, monkeypatch):
+def test_shutdown_fails_if_supervisord_does_not_exit(prefix, conf, monkeypatch):
     with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as stuck:
         ours = Process(stuck.pid, 1, stuck.pid, stuck.pid, ("supervisord", "-c", str(conf)))
         monkeypatch.setattr(processes, "all_processes", lambda: iter([ours]))

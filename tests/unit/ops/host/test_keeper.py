@@ -46,23 +46,23 @@ def kept(prefix: Prefix) -> list[str]:
     return said
 
 
-def test_nothing_runs(prefix, starts):
+def test_the_keeper_exits_if_supervisord_is_not_running(prefix, starts):
     prefix.pid_file.unlink()
     assert (kept(prefix), starts) == ([], [])
 
 
-def test_it_ends_in_order(prefix, starts, monkeypatch):
+def test_the_keeper_does_not_restart_supervisord_after_a_clean_shutdown(prefix, starts, monkeypatch):
     monkeypatch.setattr(processes, "await_end", lambda _pid, _timeout: prefix.pid_file.unlink() or True)
     assert (kept(prefix), starts) == ([], [])
 
 
-def test_each_kill_is_a_start(prefix, starts):
+def test_the_keeper_restarts_supervisord_after_each_kill(prefix, starts):
     starts += ["up", "up", "stopped"]
     assert len(kept(prefix)) == 3
     assert starts == []
 
 
-def test_what_does_not_come_up_is_tried_again(prefix, starts):
+def test_the_keeper_retries_a_failed_start(prefix, starts):
     starts += ["no room on the disk", "no room on the disk", "stopped"]
     killed, *errors = kept(prefix)
     assert "was killed" in killed
@@ -73,7 +73,7 @@ def missing():
     raise SiteError("it does not answer just now")
 
 
-def test_one_that_lives_on_is_waited_for(prefix, starts, monkeypatch):
+def test_the_keeper_keeps_waiting_while_supervisord_is_alive(prefix, starts, monkeypatch):
     ends, hurried = iter([False, False, True]), []
     monkeypatch.setattr(processes, "await_end", lambda _pid, _timeout: next(ends))
     monkeypatch.setattr(keeper.Supervisor, "hurry", lambda _self, _waited: hurried.append(1) or missing())
@@ -83,7 +83,7 @@ def test_one_that_lives_on_is_waited_for(prefix, starts, monkeypatch):
     assert len(hurried) == 2
 
 
-def test_one_that_did_not_live_long_has_to_wait(prefix, starts):
+def test_the_keeper_delays_restarting_a_short_lived_supervisord(prefix, starts):
     said: list[str] = []
     starts += ["stopped"]
     before = keeper.time.monotonic()

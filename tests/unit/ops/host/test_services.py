@@ -29,55 +29,55 @@ def watch(prefix):
 
 
 class TestVerdict:
-    def test_running_without_a_probe_is_ready(self, watch):
+    def test_a_running_program_without_a_probe_is_ready(self, watch):
         assert watch.verdict(RUNNING, None)
 
-    def test_running_waits_for_its_probe(self, watch):
+    def test_a_running_program_is_ready_only_when_its_probe_passes(self, watch):
         assert not watch.verdict(RUNNING, lambda: "127.0.0.1:1: Connection refused")
         assert watch.missing == "127.0.0.1:1: Connection refused"
         assert watch.verdict(RUNNING, lambda: "")
 
     @pytest.mark.parametrize("state", ["STARTING", "STOPPED", "STOPPING"])
-    def test_on_its_way(self, watch, state):
+    def test_a_program_in_a_transitional_state_is_not_ready(self, watch, state):
         assert not watch.verdict(replace(RUNNING, state=state), None)
         assert watch.missing == f"it is {state}"
 
     @pytest.mark.parametrize("state", ["FATAL", "UNKNOWN"])
-    def test_given_up(self, watch, state):
+    def test_a_fatal_or_unknown_state_fails_the_start(self, watch, state):
         with pytest.raises(SiteError, match=f"web failed to start: {state}, why not"):
             watch.verdict(replace(RUNNING, state=state, error="why not"), None)
 
-    def test_three_attempts_are_enough(self, watch):
+    def test_a_start_fails_after_three_attempts(self, watch):
         for start in (100, 100, 101, 101):
             assert not watch.verdict(replace(RUNNING, state="BACKOFF", start=start), None)
         with pytest.raises(SiteError, match=r"BACKOFF \(3 attempts\)"):
             watch.verdict(replace(RUNNING, state="BACKOFF", start=103), None)
 
-    def test_a_program_that_runs_for_a_moment_again_and_again_has_failed(self, watch):
+    def test_a_crash_looping_program_fails_the_start(self, watch):
         for start in (100, 101, 102):
             assert not watch.verdict(replace(RUNNING, start=start), lambda: "port closed")
         with pytest.raises(SiteError, match=r"RUNNING \(4 attempts\), port closed"):
             watch.verdict(replace(RUNNING, start=103), lambda: "port closed")
 
-    def test_exited_for_a_moment_may_come_back(self, watch):
+    def test_a_program_that_just_exited_may_still_become_ready(self, watch):
         exited = replace(RUNNING, state="EXITED", stop=101, now=101)
         assert not watch.verdict(exited, None)
         assert watch.verdict(RUNNING, None)
 
-    def test_exited_for_good(self, watch):
+    def test_a_program_that_stays_exited_fails_the_start(self, watch):
         with pytest.raises(SiteError, match="EXITED"):
             watch.verdict(replace(RUNNING, state="EXITED", stop=100, now=102), None)
 
 
 class TestOutcome:
-    def test_started(self, watch):
+    def test_a_started_program_is_reported_with_its_pid_and_startup_time(self, watch):
         assert watch.outcome(RUNNING, 1.234) == ProgramOutcome("web", "web: running (pid 5, 1.2 s)", True, 1.234)
 
-    def test_already_running(self, watch):
+    def test_an_already_running_program_is_reported_as_unchanged(self, watch):
         watch.was_running = True
         assert watch.outcome(RUNNING, 0.1) == ProgramOutcome("web", "web: already running (pid 5)", False)
 
-    def test_a_changed_file_is_told(self, watch):
+    def test_a_changed_program_file_adds_a_restart_hint(self, watch):
         watch.was_running = watch.stale = True
         assert watch.outcome(RUNNING, 0).text == (
             "web: already running (pid 5); its file has changed: restart it to apply the change"
@@ -85,13 +85,13 @@ class TestOutcome:
 
 
 class TestFailure:
-    def test_without_a_log_the_command_is_named(self, watch):
+    def test_a_failure_without_a_log_points_to_the_program_file(self, watch):
         assert watch.failure(replace(RUNNING, state="FATAL", error="no such file")) == (
             "web failed to start: FATAL, no such file\n"
             "  it has written no log; its command is in etc/supervisord.d/web.conf"
         )
 
-    def test_with_the_end_of_the_log(self, watch):
+    def test_a_failure_message_includes_the_end_of_the_log(self, watch):
         log = watch.prefix.log / "web.log"
         log.write_text("".join(f"line {number}\n" for number in range(100)))
         lines = watch.failure(replace(RUNNING, state="FATAL", error="gone")).splitlines()
@@ -104,7 +104,7 @@ class TestFailure:
 
 
 class TestLogs:
-    def test_the_newest_of_all_logs(self, watch):
+    def test_newest_log_picks_the_most_recently_written_log(self, watch):
         out, err, own = (watch.prefix.log / name for name in ("out.log", "err.log", "web.log"))
         program = replace(RUNNING, logs=(str(out), str(err)))
         assert services.newest_log(watch.prefix, watch.file, program) is None
@@ -115,7 +115,7 @@ class TestLogs:
         os.utime(err, (2000, 2000))
         assert services.newest_log(watch.prefix, watch.file, program) == err
 
-    def test_the_log_of_errors_goes_before_a_newer_one_when_this_start_wrote_to_it(self, watch):
+    def test_the_error_log_is_preferred_if_this_start_wrote_to_it(self, watch):
         access, errors = watch.prefix.log / "web-access.log", watch.prefix.log / "web-errors.log"
         program = replace(RUNNING, start=1000, logs=(str(access), str(errors)), error_log=str(errors))
         for path, moment in ((access, 1050), (errors, 1001)):
@@ -125,31 +125,31 @@ class TestLogs:
         os.utime(errors, (900, 900))
         assert services.newest_log(watch.prefix, watch.file, program) == access
 
-    def test_an_empty_log_says_nothing(self, watch):
+    def test_an_empty_log_is_ignored(self, watch):
         (watch.prefix.log / "web.log").touch()
         assert services.newest_log(watch.prefix, watch.file, RUNNING) is None
 
-    def test_tail_of_a_large_binary_file(self, watch):
+    def test_tail_handles_binary_data_and_truncates_long_lines(self, watch):
         path = watch.prefix.log / "big.log"
         path.write_bytes(b"\xff" * 100_000 + b"\n" + "é".encode() * 400 + b"\nlast\n")
         lines = services.tail(path, 2)
         assert lines == ["é" * 299 + "…", "last"]
 
-    def test_tail_of_a_short_file(self, watch):
+    def test_tail_returns_all_lines_of_a_short_file(self, watch):
         path = watch.prefix.log / "short.log"
         path.write_text("one\ntwo")
         assert services.tail(path) == ["one", "two"]
 
 
 class TestPlan:
-    def test_sections_in_order_without_empty_ones(self):
+    def test_the_start_plan_keeps_section_order_and_skips_empty_sections(self):
         steps = hypcontrol.plan(SECTIONS, KNOWN)
         assert steps == [
             ServiceGroup("backend", ("mongodb", "rabbitmq-server")),
             ServiceGroup("frontend", ("webserver",)),
         ]
 
-    def test_backwards(self):
+    def test_the_stop_order_is_the_reverse_of_the_start_order(self):
         steps = hypcontrol.plan(SECTIONS, KNOWN)
         assert hypcontrol.backwards(steps) == [
             ServiceGroup("frontend", ("webserver",)),
@@ -157,11 +157,11 @@ class TestPlan:
         ]
         assert hypcontrol.backwards(hypcontrol.backwards(steps)) == steps
 
-    def test_nothing_to_run(self):
+    def test_a_plan_without_services_is_rejected(self):
         with pytest.raises(ConfigError, match=r"etc/hypcontrol.conf names no service: this host runs nothing"):
             hypcontrol.plan([("backend", ())], KNOWN)
 
-    def test_an_unknown_service(self):
+    def test_a_plan_with_an_unknown_service_suggests_a_close_match(self):
         with pytest.raises(
             ConfigError, match=r"\[backend\] services: mongod has no program file; .*did you mean mongodb\?"
         ):
@@ -180,7 +180,7 @@ class TestPlan:
 
 
 class TestStatus:
-    def test_without_supervisord_nothing_is_started(self, prefix):
+    def test_status_shows_programs_as_stopped_without_starting_supervisord(self, prefix):
         write(prefix, "supervisord.d/mongodb.conf", "[program:mongodb]\ncommand=x\n")
         write(prefix, "engines/worker.conf", "[program:engine-worker]\ncommand=x\n")
         states = services.status(prefix)
@@ -203,7 +203,7 @@ class TestProbes:
             ("bind_ip = 127.0.0.1\nport = 8087\n", "127.0.0.1:8087"),
         ],
     )
-    def test_mongodb(self, prefix, monkeypatch, text, where):
+    def test_the_mongodb_probe_connects_to_the_configured_port(self, prefix, monkeypatch, text, where):
         write(prefix, "mongodb.conf", text)
         asked: list[tuple[str, int]] = []
 
@@ -218,21 +218,21 @@ class TestProbes:
         assert probe() == f"{where}: Connection refused"
         assert asked == [("127.0.0.1", 8087)]
 
-    def test_mongodb_without_a_port(self, prefix):
+    def test_mongodb_has_no_probe_without_a_configured_port(self, prefix):
         assert probes.probe_of(prefix, ProgramFile("mongodb", prefix.path)) is None
 
-    def test_the_broker_of_this_host(self, prefix, monkeypatch):
+    def test_the_broker_probe_targets_the_broker_on_this_host(self, prefix, monkeypatch):
         monkeypatch.setattr(probes, "is_here", lambda host: host == "broker2")
         monkeypatch.setattr(probes, "_port", lambda host, port: lambda: f"{host} {port}")
         probe = probes.probe_of(prefix, ProgramFile("rabbitmq-server", prefix.path))
         assert probe is not None
         assert probe() == "broker2 8083"
 
-    def test_no_broker_of_the_site_is_this_host(self, prefix, monkeypatch):
+    def test_there_is_no_broker_probe_if_no_configured_broker_is_local(self, prefix, monkeypatch):
         monkeypatch.setattr(probes, "is_here", lambda _host: False)
         assert probes.probe_of(prefix, ProgramFile("rabbitmq-server", prefix.path)) is None
 
-    def test_a_broker_host_without_amqp_conf(self, prefix):
+    def test_there_is_no_broker_probe_without_amqp_conf(self, prefix):
         prefix.etc("amqp.conf").unlink()
         assert probes.probe_of(prefix, ProgramFile("rabbitmq-server", prefix.path)) is None
 
@@ -245,20 +245,20 @@ class TestProbes:
             ("gunicorn --certfile x -b 1.2.3.4:443 app", ("healthz", "1.2.3.4", 443, Path("x"))),
         ],
     )
-    def test_the_web_server(self, prefix, monkeypatch, command, asks):
+    def test_the_web_probe_calls_healthz_on_the_bind_address(self, prefix, monkeypatch, command, asks):
         monkeypatch.setattr(probes, "_healthz", lambda *where: ("healthz", *where))
         assert probes.probe_of(prefix, ProgramFile("webserver", prefix.path, command)) == asks
 
-    def test_a_web_server_on_a_socket_file(self, prefix):
+    def test_a_web_server_on_a_unix_socket_has_no_probe(self, prefix):
         assert probes.probe_of(prefix, ProgramFile("webserver", prefix.path, "gunicorn -b unix:x.sock app")) is None
 
-    def test_others_have_none(self, prefix):
+    def test_collectd_has_no_readiness_probe(self, prefix):
         assert probes.probe_of(prefix, ProgramFile("collectd", prefix.path)) is None
 
     @pytest.mark.parametrize(
         ("host", "here"), [("127.0.0.1", True), ("localhost", True), ("192.0.2.1", False), ("no.invalid", False)]
     )
-    def test_is_here(self, host, here):
+    def test_is_here_recognises_only_local_addresses(self, host, here):
         assert probes.is_here(host) is here
 
 

@@ -68,7 +68,7 @@ def speaking(**answers: Any) -> tuple[Supervisor, FakeProxy]:
     return found, proxy
 
 
-def test_programs():
+def test_process_info_is_converted_to_program_objects():
     spoken, _ = speaking(getAllProcessInfo=[INFO, INFO | {"name": "a", "group": "b", "stderr_logfile": "/log/err"}])
     first, second = spoken.programs()
     assert first == Program(
@@ -84,13 +84,13 @@ def test_a_program_that_is_gone_is_unknown():
     assert spoken.program("web").state == "UNKNOWN"
 
 
-def test_another_fault_is_not_swallowed():
+def test_an_unexpected_xmlrpc_fault_is_raised():
     spoken, _ = speaking(getProcessInfo=Fault(Faults.FAILED, "FAILED"))
     with pytest.raises(Fault):
         spoken.program("web")
 
 
-def test_answers():
+def test_a_running_supervisord_is_reported_as_available():
     spoken, _ = speaking(getState={"statecode": 1, "statename": "RUNNING"})
     assert spoken.answers()
     assert not spoken.is_shutting_down()
@@ -99,14 +99,14 @@ def test_answers():
 ENDING = Fault(Faults.SHUTDOWN_STATE, "SHUTDOWN_STATE")
 
 
-def test_one_that_ends_does_not_answer():
+def test_a_stopping_supervisord_is_reported_as_shutting_down():
     spoken, _ = speaking(getState=ENDING)
     assert not spoken.answers()
     assert spoken.is_shutting_down()
 
 
 @pytest.mark.parametrize("error", [Fault(Faults.FAILED, "FAILED"), ConnectionRefusedError(111, "Connection refused")])
-def test_another_refusal_is_not_an_end(error):
+def test_other_errors_are_not_mistaken_for_a_shutdown(error):
     spoken, _ = speaking(getState=error)
     assert not spoken.is_shutting_down()
 
@@ -122,20 +122,20 @@ def test_another_refusal_is_not_an_end(error):
         ("addProcessGroup", lambda spoken: spoken.add("web")),
     ],
 )
-def test_what_is_asked_of_one_that_ends(method, call):
+def test_calls_during_shutdown_raise_a_try_again_error(method, call):
     spoken, _ = speaking(**{method: ENDING})
     with pytest.raises(SiteError, match=r"supervisord on /site/var/run/supervisor.sock is shutting down: try again"):
         call(spoken)
 
 
 @pytest.mark.parametrize("answer", [True, ENDING])
-def test_the_end_is_asked_for(answer):
+def test_shutdown_succeeds_even_if_already_in_progress(answer):
     spoken, proxy = speaking(shutdown=answer)
     spoken.shutdown()
     assert proxy.calls == [("shutdown",)]
 
 
-def test_an_end_that_is_refused():
+def test_a_refused_shutdown_raises_a_site_error():
     spoken, _ = speaking(shutdown=Fault(Faults.FAILED, "FAILED"))
     with pytest.raises(SiteError, match=r"supervisor\.sock refuses to shut down: FAILED"):
         spoken.shutdown()
@@ -149,7 +149,7 @@ def test_an_end_that_is_refused():
         http.client.RemoteDisconnected("gone"),
     ],
 )
-def test_no_answer_names_the_socket_and_begins_anew(error):
+def test_a_connection_error_names_the_socket_and_resets_the_connection(error):
     spoken, proxy = speaking(getPID=error, getState=error)
     with pytest.raises(SiteError, match=r"supervisord does not answer on /site/var/run/supervisor.sock \(.*\)"):
         spoken.pid()
@@ -157,7 +157,7 @@ def test_no_answer_names_the_socket_and_begins_anew(error):
     assert not spoken.answers()
 
 
-def test_pid():
+def test_pid_returns_the_process_id_of_supervisord():
     spoken, _ = speaking(getPID=42)
     assert spoken.pid() == 42
 
@@ -170,32 +170,32 @@ def test_start_and_stop_do_not_wait():
 
 
 @pytest.mark.parametrize("fault", [Faults.ALREADY_STARTED, Faults.SPAWN_ERROR, Faults.ABNORMAL_TERMINATION])
-def test_a_start_that_is_told_by_the_state_later(fault):
+def test_start_ignores_faults_that_the_program_state_will_show(fault):
     spoken, proxy = speaking(startProcess=Fault(fault, "X"))
     spoken.start("web")
     assert len(proxy.calls) == 1
 
 
 @pytest.mark.parametrize("fault", [Faults.NO_FILE, Faults.NOT_EXECUTABLE, Faults.BAD_NAME])
-def test_a_start_that_cannot_be(fault):
+def test_starting_a_missing_or_non_executable_program_raises_a_site_error(fault):
     spoken, _ = speaking(startProcess=Fault(fault, "NO_FILE: /nowhere"))
     with pytest.raises(SiteError, match="web: supervisord refuses: NO_FILE: /nowhere"):
         spoken.start("web")
 
 
 @pytest.mark.parametrize("fault", [Faults.NOT_RUNNING, Faults.BAD_NAME])
-def test_a_stop_of_what_is_down(fault):
+def test_stopping_a_stopped_or_unknown_program_is_not_an_error(fault):
     spoken, proxy = speaking(stopProcess=Fault(fault, "X"))
     spoken.stop("web")
     assert len(proxy.calls) == 1
 
 
-def test_reread():
+def test_reread_returns_added_changed_and_removed_programs():
     spoken, _ = speaking(reloadConfig=[[["a"], ["b", "c"], []]])
     assert spoken.reread() == ConfigChanges(frozenset("a"), frozenset("bc"), frozenset())
 
 
-def test_reread_of_a_wrong_file():
+def test_reread_reports_an_invalid_configuration():
     spoken, _ = speaking(reloadConfig=Fault(Faults.CANT_REREAD, "CANT_REREAD: bad startsecs in web.conf"))
     with pytest.raises(SiteError, match="supervisord cannot read its configuration: CANT_REREAD: bad startsecs"):
         spoken.reread()
@@ -208,7 +208,7 @@ def test_reread_of_a_wrong_file():
         ("removeProcessGroup", Faults.BAD_NAME, lambda spoken: spoken.remove("web")),
     ],
 )
-def test_what_is_so_already_is_fine(method, fine, call):
+def test_adding_and_removing_a_program_are_idempotent(method, fine, call):
     spoken, proxy = speaking(**{method: True})
     call(spoken)
     assert proxy.calls[0][0] == method
@@ -217,14 +217,14 @@ def test_what_is_so_already_is_fine(method, fine, call):
         call(speaking(**{method: Fault(Faults.STILL_RUNNING, "STILL_RUNNING: web")})[0])
 
 
-def test_wait():
+def test_wait_returns_when_the_program_reaches_the_wanted_state():
     states = iter(["STOPPING", "STOPPING", "STOPPED", "STOPPED"])
     spoken, _ = speaking()
     spoken.program = lambda name: Program(name, name, next(states))
     assert spoken.wait("web", DOWN, 10).state == "STOPPED"
 
 
-def test_only_what_has_waited_long_for_its_next_start_is_started_now():
+def test_only_programs_in_a_long_backoff_are_restarted_early():
     states = {"db": ("BACKOFF", 52), "young": ("BACKOFF", 53), "off": ("STOPPED", 0), "up": ("RUNNING", 0)}
     found = [INFO | {"name": n, "group": n, "statename": state, "start": at} for n, (state, at) in states.items()]
     files = [{"name": name, "command": "/bin/sh -c false"} for name in states]
@@ -233,12 +233,12 @@ def test_only_what_has_waited_long_for_its_next_start_is_started_now():
     assert proxy.calls[2:] == [("stopProcess", "db", False), ("startProcess", "db", False)]
 
 
-def test_wait_gives_up():
+def test_wait_returns_the_current_state_on_timeout():
     spoken, _ = speaking(getProcessInfo=INFO)
     assert spoken.wait("web", DOWN, 0).state == "RUNNING"
 
 
-def test_a_state_is_up_or_down_or_on_its_way():
+def test_every_state_is_classified_as_up_down_or_stopping():
     known = {name for name, value in vars(module.Faults).items() if isinstance(value, int)}
     assert known
     assert not UP & DOWN

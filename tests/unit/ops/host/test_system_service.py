@@ -43,7 +43,7 @@ def system(tmp_path, prefix, monkeypatch):
 
 
 @pytest.mark.parametrize("argv", [["ssh", "status"], ["ssh", "force-reload", "now"]])
-def test_a_service_of_the_system_is_handed_on(system, tmp_path, monkeypatch, argv):
+def test_a_system_service_is_delegated_to_the_system_command(system, tmp_path, monkeypatch, argv):
     """With the rights of who types it: root must still be root there."""
     system("ssh")
     monkeypatch.setattr(service, "own_prefix", lambda: pytest.fail("rights were given up before"))
@@ -54,7 +54,7 @@ def test_a_service_of_the_system_is_handed_on(system, tmp_path, monkeypatch, arg
 
 
 @pytest.mark.usefixtures("system")
-def test_a_unit_of_systemd_is_one_too(tmp_path):
+def test_a_systemd_unit_is_delegated_to_the_system_command(tmp_path):
     (tmp_path / "units").mkdir()
     (tmp_path / "units" / "ssh.service").touch()
     with pytest.raises(Became):
@@ -62,19 +62,19 @@ def test_a_unit_of_systemd_is_one_too(tmp_path):
 
 
 @pytest.mark.parametrize("name", ["mongodb", "engine-worker", "amqp2engines"])
-def test_ours_comes_first(system, name):
+def test_a_canopsis_service_wins_over_a_system_service_of_the_same_name(system, name):
     system(name)
     system_service.delegate_to_system([name, "status"])
 
 
 @pytest.mark.parametrize("argv", [[], ["--status-all"], ["nobody", "status"], ["../ssh", "status"]])
-def test_what_nobody_knows_stays_ours(system, argv):
+def test_an_unknown_service_is_not_delegated(system, argv):
     """It is refused with the names that there are."""
     system("ssh")
     system_service.delegate_to_system(argv)
 
 
-def test_a_host_without_a_service_command(system, prefix, monkeypatch):
+def test_nothing_is_delegated_without_a_system_service_command(system, prefix, monkeypatch):
     system("ssh")
     monkeypatch.setenv("PATH", str(prefix.path / "bin"))
     monkeypatch.setattr(system_service, "_SYSTEM_FOLDERS", ())

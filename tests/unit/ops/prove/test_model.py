@@ -30,7 +30,7 @@ def resolve(t: float, value: int = 0) -> Step:
     return Step("resolve", value, "canopsis", "", t, "r")
 
 
-def test_a_problem_opens_changes_and_ends():
+def test_checks_record_steps_as_an_alarm_opens_worsens_and_recovers():
     found = after(check(1, 1, "warm"), check(2, 2, "hot"), check(3, 0, "fine"), check(4, 3, "lost"))
     assert told(found) == [
         (0, "stateinc", 1, "e1"),
@@ -51,7 +51,7 @@ def test_ok_opens_nothing_and_actions_need_an_alarm():
     assert found.alarms == ()
 
 
-def test_a_repeat_leaves_no_step_and_other_words_are_kept():
+def test_a_repeated_state_updates_the_output_without_adding_a_step():
     found = after(check(1, 2), check(2, 2), check(3, 2, "worse"))
     assert len(found.steps) == 2
     assert (found.alarms[0].output, found.alarms[0].updated) == ("worse", 1.0)
@@ -63,7 +63,7 @@ def test_a_late_check_changes_nothing():
     assert found.alarms[0].output == "o"
 
 
-def test_checks_are_counted_though_repeats_may_be_lost():
+def test_the_expected_check_count_is_a_range_because_repeats_may_be_lost():
     again = check(3, 2, "worse")
     found = after(check(1, 2), check(2, 2), again, again, check(0, 1, "late"))
     assert found.alarms[0].count == Count(2, 5)
@@ -72,12 +72,12 @@ def test_checks_are_counted_though_repeats_may_be_lost():
     ]
 
 
-def test_an_event_counts_once():
+def test_a_duplicate_event_is_applied_once():
     first, second = check(1, 2), event("comment", 2, output="hm", author="x")
     assert after(first, second, first, second, first).steps == after(first, second).steps
 
 
-def test_operators_act():
+def test_ack_and_ackremove_update_the_alarm_and_record_steps():
     words = {"author": "alice", "output": "looking"}
     events = (check(1, 2), event("ack", 2, **words), event("ack", 3, **words), event("ack", 4, author="bob"))
     found = after(*events, event("ackremove", 5, author="bob"), event("ackremove", 6, author="bob"))
@@ -102,7 +102,7 @@ def test_a_cancellation_outlasts_a_recovery_but_not_the_next_problem():
 
 
 @pytest.mark.parametrize(("until_ok", "ended"), [(False, ["ackremove", "uncancel"]), (True, ["uncancel"])])
-def test_a_worse_state_ends_the_marks_that_were_set_at_a_better_one(until_ok, ended):
+def test_a_worse_state_clears_operator_actions_taken_at_a_lower_severity(until_ok, ended):
     at_critical = check(1, 2), event("snooze", 2, duration=60)
     at_unknown = check(3, 3), event("ack", 4, until_ok=until_ok), event("cancel", 5)
     found = after(*at_critical, *at_unknown, check(6, 1), check(7, 2))
@@ -128,13 +128,13 @@ def test_an_operator_sets_the_state_until_a_check_is_ok():
     assert found.alarms[0].lock is None
 
 
-def test_a_state_that_was_set_to_ok_is_off_whatever_checks_say():
+def test_a_state_manually_set_to_ok_overrides_later_checks():
     found = after(check(1, 2), event("changestate", 2, state=0), check(3, 2), event("changestate", 4, state=1))
     assert told(found)[2:] == [(0, "changestate", 0, "e2"), (0, "statusdec", 0, "e2")]
     assert (found.alarms[0].state, found.alarms[0].status) == (0, 0)
 
 
-def test_a_snooze_ends_by_an_operator():
+def test_an_operator_can_snooze_and_unsnooze_an_alarm():
     snooze = event("snooze", 2, author="x", output="later", duration=600.5)
     found = after(check(1, 2), event("unsnooze", 1.5), snooze, event("snooze", 3, duration=9.0))
     assert told(found)[2:] == [(0, "snooze", 602, "e2")]
@@ -170,7 +170,7 @@ def test_an_action_on_another_alarm_does_nothing():
     assert (len(named.steps), named.applied) == (3, {"e2"})
 
 
-def test_nothing_is_done_before_what_was_done_already():
+def test_step_times_never_go_backwards():
     found = after(check(5, 2), event("comment", 9, output="from a clock ahead"), event("ack", 7), check(8, 3))
     assert [step.t for _, step in found.steps[2:]] == [9.0, 9.0, 9.0]
     assert found.alarms[0].ack == Mark("c.n", "", 9.0)
@@ -184,7 +184,7 @@ def test_nothing_is_done_before_what_was_done_already():
         ([check(1, 2), event("cancel", 2)], [9, 13, 14]),
     ],
 )
-def test_an_alarm_is_resolved_when_it_is_over_for_long_enough(events, may):
+def test_an_alarm_may_resolve_only_after_its_delay(events, may):
     (alarm,) = after(*events).alarms
     assert [t for t in (8, 9, 13, 14) if explain.may_resolve(alarm, t, Delays(ok=10.0, cancelled=7.0))] == may
 
@@ -216,14 +216,14 @@ PLACES = {
 
 
 @pytest.mark.parametrize(("script", "before"), [(name, place) for name in SCRIPTS for place in PLACES[name]])
-def test_wherever_the_site_resolved_it_is_found(script, before):
+def test_the_model_accepts_a_resolution_at_any_valid_point(script, before):
     events = SCRIPTS[script]
     seen = seen_of(events, before)
     assert explain.explain(events, seen, Delays()).alarms == tuple(seen)
     assert not differences(events, seen, Delays())
 
 
-def test_a_resolve_too_early_or_of_a_problem_is_wrong():
+def test_resolving_too_early_or_while_active_is_a_difference():
     events = SCRIPTS["opens anew"]
     assert differences(events, seen_of(events, 2), Delays(ok=60.0))
     assert differences(events, seen_of(events, 1), Delays())
@@ -240,7 +240,7 @@ def slept(ends: float, before: int, value: int = 2) -> list[Alarm]:
 
 
 @pytest.mark.parametrize("before", [2, 3])
-def test_wherever_the_site_ended_a_snooze_it_is_found(before):
+def test_the_model_accepts_a_snooze_expiry_at_any_valid_point(before):
     seen = slept(6.0, before)
     assert not differences(SNOOZED, seen, Delays())
     assert seen[0].snooze is None
@@ -260,7 +260,7 @@ def test_a_snooze_and_the_alarm_may_end_one_after_the_other():
     assert not differences(events, seen, Delays())
 
 
-def test_a_snooze_that_does_not_end_is_seen():
+def test_an_overdue_snooze_is_detected():
     seen = after(*SNOOZED).alarms
     assert not compare.check_snoozes(NAME, seen, Delays(wake=60.0), now=65.0)
     assert compare.check_snoozes(NAME, seen, Delays(wake=60.0), now=65.1).lost == 1
@@ -283,12 +283,12 @@ FAULTS: dict[str, tuple[Callable[[list[Step]], Sequence[Step]], str, str]] = {
 }
 
 
-def test_what_is_as_it_must_be_differs_in_nothing():
+def test_alarms_that_match_the_model_have_no_differences():
     assert not differences(EVENTS, after(*EVENTS).alarms, Delays())
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-def test_a_fault_of_steps_is_seen_and_named(fault):
+def test_incorrect_steps_are_detected_and_described(fault):
     change, count, text = FAULTS[fault]
     found = differences(EVENTS, with_steps(after(*EVENTS), change).alarms, Delays())
     assert {name: getattr(found, name) for name in compare.COUNTS if getattr(found, name)} == (
@@ -317,14 +317,14 @@ def test_a_fault_of_steps_is_seen_and_named(fault):
         {"count": Count(7, 7)},
     ],
 )
-def test_a_fault_of_the_alarm_itself_is_seen(fields):
+def test_an_incorrect_alarm_field_is_detected(fields):
     (alarm,) = after(*EVENTS).alarms
     found = differences(EVENTS, [replace(alarm, **fields)], Delays())
     assert found.wrong == 1
     assert next(iter(fields)) in found.texts[0]
 
 
-def test_an_alarm_too_many_is_seen():
+def test_an_extra_alarm_is_detected():
     alarms = after(*EVENTS).alarms
     assert differences(EVENTS, [*alarms, replace(alarms[0], steps=())], Delays()).wrong == 1
     assert differences(EVENTS, [*alarms, *alarms], Delays()).doubled == 7
@@ -344,7 +344,7 @@ def logged(*events: Event) -> list[Event]:
     return [{**each, "_id": each["event_id"]} for each in events]
 
 
-def test_each_event_is_logged_once():
+def test_a_log_with_each_event_once_has_no_differences():
     resolves = {**event("resolve", 9), "_id": "r", "author": "canopsis"}
     assert not compare.compare_log(NAME, [*EVENTS, EVENTS[0]], [*logged(*EVENTS), resolves])
 
@@ -358,13 +358,13 @@ def test_each_event_is_logged_once():
         ([{**EVENTS[0], "state": 1}, *EVENTS[1:]], "wrong", "state of event e1 is 1 in the log, was 2"),
     ],
 )
-def test_a_fault_of_the_log_is_seen(seen, count, text):
+def test_an_incorrect_event_log_is_detected_and_described(seen, count, text):
     found = compare.compare_log(NAME, EVENTS, logged(*seen))
     assert {name: getattr(found, name) for name in compare.COUNTS if getattr(found, name)} == {count: 1}
     assert text in found.texts[0]
 
 
-def test_an_outcome_that_does_not_say_what_became_of_an_action_is_seen():
+def test_an_incorrect_action_outcome_is_detected():
     events = [check(1, 2), event("ack", 2), event("ack", 3)]
     must = explain.explain(events, [], Delays())
     told = logged(events[0], {**events[1], "outcome": "applied"}, {**events[2], "outcome": "acknowledged already"})
@@ -378,7 +378,7 @@ def test_an_outcome_that_does_not_say_what_became_of_an_action_is_seen():
     )
 
 
-def test_differences_add_up_and_their_texts_end():
+def test_adding_differences_sums_the_counts_and_caps_the_messages():
     one = compare.Differences(1, 2, 3, 4, tuple("abcdefghijkl"))
     assert one + one == compare.Differences(2, 4, 6, 8, tuple("abcdefghijklabcdefgh"))
     assert not compare.Differences()

@@ -50,20 +50,20 @@ class Site:
         return ApiResponse(self.status, "", json.dumps(body).encode())
 
 
-def test_older_steps_are_read_too():
+def test_archived_alarm_steps_are_fetched():
     site = Site([STEPS[3] | {"type": "statecounter"}, STEPS[4]])
     (alarm,) = observe.alarms(site, "component:web")
     assert [step.e for step in alarm.steps] == ["e0", "e1", "e2", "e3", "e4"]
     assert site.calls == 3
 
 
-def test_an_alarm_that_shows_all_its_steps_is_not_asked_for_more():
+def test_an_alarm_without_archived_steps_needs_no_extra_request():
     site = Site(STEPS)
     (alarm,) = observe.alarms(site, "component:web")
     assert (len(alarm.steps), site.calls) == (5, 0)
 
 
-def test_an_alarm_is_seen_with_what_operators_did():
+def test_an_observed_alarm_includes_operator_actions():
     (alarm,) = observe.alarms(Site(STEPS), "component:web")
     said = ("a", "m", 2.0)
     assert (alarm.ack, alarm.cancel, alarm.snooze) == (None, Mark(*said), Snooze(*said, 5.0))

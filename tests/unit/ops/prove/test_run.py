@@ -38,13 +38,13 @@ BUSY = ApiResponse(503, "Service Unavailable", b"{}")
 # --- the plan
 
 
-def test_a_seed_makes_the_same_plan():
+def test_the_same_seed_gives_the_same_plan():
     assert plan.scripts(Random(1), "p", 60, 6) == plan.scripts(Random(1), "p", 60, 6)
     assert plan.scripts(Random(1), "p", 60, 6) != plan.scripts(Random(2), "p", 60, 6)
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_scripts_are_what_they_are_said_to_be(seed):
+def test_generated_scripts_have_the_requested_events_and_entities(seed):
     found = plan.scripts(Random(seed), "p", 203, 10)
     turns = [turn for script in found for turn in script.turns]
     assert 203 <= len(turns) <= 203 + len(found)
@@ -58,14 +58,14 @@ def test_scripts_are_what_they_are_said_to_be(seed):
         assert script.closing.event["event_id"] not in new
 
 
-def test_a_plan_has_everything_in_it():
+def test_a_large_plan_covers_every_event_type_and_late_and_repeated_events():
     turns = [turn for script in plan.scripts(Random(1), "p", 1000, 25) for turn in script.turns]
     assert {turn.how for turn in turns} == {"new", "late", "again"}
     assert {turn.event["event_type"] for turn in turns} == {"check", *ACTION_HANDLERS}
     assert {turn.event["connector"] for turn in turns} == {plan.CONNECTOR}
 
 
-def test_each_sender_has_entities_of_its_own_and_sends_their_turns_in_order():
+def test_each_sender_owns_its_entities_and_sends_their_events_in_order():
     found = plan.scripts(Random(1), "p", 100, 10)
     lanes = plan.lanes(Random(1), "p", found, 3)
     owners = [{place.script for request in lane for place in places(request)} for lane in lanes]
@@ -101,7 +101,7 @@ def sender(site: FakeSite, *turns: PlannedEvent, patience: float = 5.0) -> Sende
     return Sender([script], site.call, threading.Event(), patience=patience, now=lambda: NOW)
 
 
-def test_times_rise_but_for_late_checks_and_repeats():
+def test_timestamps_increase_except_for_late_and_repeated_checks():
     site = FakeSite()
     turns = [turn(1), turn(2), turn(3, "late"), turn(1, "again"), turn(4)]
     sending = sender(site, *turns)
@@ -115,7 +115,7 @@ def test_times_rise_but_for_late_checks_and_repeats():
 
 
 @pytest.mark.parametrize("lies", [False, True])
-def test_what_is_not_accepted_is_sent_again_as_it_was(lies):
+def test_unaccepted_events_are_resent_unchanged(lies):
     site = FakeSite([AWAY, BUSY, AWAY], lies=lies)
     sending = sender(site)
     sending.send([(0, turn(1))])
@@ -126,7 +126,7 @@ def test_what_is_not_accepted_is_sent_again_as_it_was(lies):
     assert len(site.entities["component:a"].steps) == 2
 
 
-def test_of_an_answer_for_each_only_what_is_left_is_sent_again():
+def test_after_a_partial_response_only_the_remaining_events_are_resent():
     told = [{"event_id": "e1", "status": "accepted"}, {"event_id": "e2", "status": "refused"}]
     site = FakeSite([ApiResponse(207, "Multi-Status", json.dumps({"data": told}).encode())])
     sending = sender(site)
@@ -135,7 +135,7 @@ def test_of_an_answer_for_each_only_what_is_left_is_sent_again():
     assert sending.tally.refused == ["event e2 was refused: 207 Multi-Status"]
 
 
-def test_a_refusal_is_kept_and_ends_the_retries():
+def test_a_rejected_event_is_recorded_and_not_retried():
     site = FakeSite([ApiResponse(400, "Bad Request", b'{"detail": "no"}')])
     sending = sender(site)
     sending.send([(0, turn(1))])
@@ -143,7 +143,7 @@ def test_a_refusal_is_kept_and_ends_the_retries():
     assert sending.tally.refused == ["event e1 was refused: 400 Bad Request: no"]
 
 
-def test_a_fault_of_the_api_is_told_and_the_event_is_sent_again():
+def test_a_server_error_is_recorded_and_the_event_is_resent():
     site = FakeSite([ApiResponse(500, "Internal Server Error", b"{}")])
     sending = sender(site)
     sending.send([(0, turn(1))])
@@ -151,12 +151,12 @@ def test_a_fault_of_the_api_is_told_and_the_event_is_sent_again():
     assert sending.tally.refused == ["the API answered 500 Internal Server Error"]
 
 
-def test_patience_ends():
+def test_sending_fails_when_the_retry_time_runs_out():
     with pytest.raises(SiteError, match="nothing was accepted for 0 s, event e1 first"):
         sender(FakeSite([AWAY] * 9), patience=0.0).send([(0, turn(1))])
 
 
-def test_a_stop_ends_the_waiting():
+def test_a_stop_request_interrupts_retries():
     site, stop = FakeSite([AWAY] * 9), threading.Event()
     stop.set()
     sending = Sender([], site.call, stop, patience=60.0)
@@ -164,7 +164,7 @@ def test_a_stop_ends_the_waiting():
         sending.send([(0, turn(1))])
 
 
-def test_what_was_begun_is_closed_once():
+def test_the_closing_event_is_sent_once_and_only_for_started_scripts():
     site = FakeSite()
     sending = sender(site, turn(1))
     sending.close(threading.Event())
@@ -198,7 +198,7 @@ def many(site: FakeSite) -> Sender:
     return sending
 
 
-def test_an_action_on_many_alarms_is_for_those_that_are_open():
+def test_a_bulk_action_targets_only_open_alarms():
     site = FakeSite()
     sending = many(site)
     sending.act(BULK)
@@ -212,7 +212,7 @@ def test_an_action_on_many_alarms_is_for_those_that_are_open():
     assert bulk.check_task(site.call, asked).wrong == 1
 
 
-def test_with_none_open_nothing_is_asked():
+def test_no_bulk_action_is_sent_without_open_alarms():
     site = FakeSite()
     sending = many(site)
     sending.act(BulkAction("t1", "ack", {}, (1,)))
@@ -227,7 +227,7 @@ def test_with_none_open_nothing_is_asked():
         (ApiResponse(422, "Unprocessable", b"{}"), ["task t1 was refused: 422 Unprocessable"]),
     ],
 )
-def test_an_action_on_many_alarms_is_asked_for_until_it_is_accepted(answer, told):
+def test_a_bulk_action_is_retried_until_accepted(answer, told):
     site = FakeSite()
     sending = many(site)
     site.task_answers = [answer]
@@ -237,7 +237,7 @@ def test_an_action_on_many_alarms_is_asked_for_until_it_is_accepted(answer, told
     assert sending.tally.retries == (not told)
 
 
-def test_an_event_of_the_api_has_the_time_that_the_log_has():
+def test_a_bulk_action_event_takes_its_timestamp_from_the_event_log():
     asked = BulkRequest(BulkAction("t1", "snooze", {"duration": 2.5}, (0, 1)), {0: "a", 1: "b"}, "me", {"b"})
     (first, second) = [event for _, event in asked.events()]
     assert (first["duration"], first["output"], first["author"]) == (2.5, "", "me")
@@ -304,7 +304,7 @@ def test_a_program_is_frozen_and_thawed_with_all_that_it_started(victim):
     strike.end()
 
 
-def test_what_is_frozen_is_thawed_when_we_are_killed(victim):
+def test_frozen_programs_are_resumed_if_prove_is_killed(victim):
     """Another process freezes it, with a guard of a second, and kills itself."""
     code = (
         "import os, signal; from canopsis.ops.prove import strikes; strikes._THAW_AFTER = 1.0\n"
@@ -319,13 +319,13 @@ def test_what_is_frozen_is_thawed_when_we_are_killed(victim):
 
 
 @pytest.mark.parametrize("kind", [Kill, Freeze])
-def test_what_does_not_run_cannot_be_struck(kind):
+def test_a_stopped_program_cannot_be_killed_or_frozen(kind):
     strike = kind("mongodb", FakeSupervisor(mongodb=0))
     assert not strike.begin()
     strike.end()
 
 
-def test_a_command_strikes_and_another_takes_it_back(tmp_path):
+def test_a_custom_fault_runs_one_command_to_inject_and_another_to_undo(tmp_path):
     struck = tmp_path / "struck"
     strike = Command("h2", f"touch {struck}", f"rm {struck}")
     strike.end()
@@ -342,7 +342,7 @@ def names(kinds: str, **pids: int) -> list[str]:
     return [each.name for each in outages.program_strikes(kinds.split(","), FakeSupervisor(**pids))]
 
 
-def test_strikes_are_those_of_the_programs_of_this_host():
+def test_faults_target_only_programs_on_this_host():
     here = {"engine_worker": 1, "engine_cleaner": 2, "mongodb": 3, "collectd": 4}
     assert names("engines", **here) == ["kill engine-cleaner", "kill engine-worker"]
     assert names("webserver,database,freeze", **here) == ["kill mongodb", "freeze mongodb"]
@@ -352,7 +352,7 @@ def test_strikes_are_those_of_the_programs_of_this_host():
         names("disks", **here)
 
 
-def test_each_strike_has_a_round_of_its_own_before_they_come_at_random():
+def test_each_fault_gets_its_own_round_before_random_combinations():
     found: list[Strike] = [Command(name, "true", "true") for name in "abc"]
     alone = [outages.plan_strike_groups(Random(1), found, number, 4.0) for number in range(3)]
     assert [[each.name for each in volley.strikes] for (volley,) in alone] == [["a"], ["b"], ["c"]]
@@ -392,7 +392,7 @@ def proof(site: FakeSite, strike: Recorded, options: Options = OPTIONS, problems
     return Proof(Site(lambda: apis, lambda: problems), [strike], options, lambda _line: None)
 
 
-def test_a_site_that_does_what_it_must_is_proved():
+def test_a_correct_site_passes_every_round():
     site, strike = FakeSite([BUSY, AWAY], lies=True), Recorded("cut")
     found = proof(site, strike)
     rounds = list(found.rounds())
@@ -418,14 +418,14 @@ def swapped(entity: Entity) -> Entity:
 
 
 @pytest.mark.parametrize(("spoil", "count"), [(lost, "lost"), (doubled, "doubled"), (swapped, "disordered")])
-def test_a_site_that_does_not_is_found_out(spoil, count):
+def test_a_faulty_site_produces_differences(spoil, count):
     found = proof(FakeSite(spoil=spoil), Recorded("cut"))
     first = next(found.rounds())
     assert getattr(first.differences, count) == 5
     assert first.differences
 
 
-def test_what_can_no_longer_become_right_is_not_waited_for(monkeypatch):
+def test_a_permanent_difference_ends_the_round_without_waiting(monkeypatch):
     monkeypatch.setattr(run, "_PERMANENT_AFTER_SECONDS", 0.05)
     site, begin = FakeSite(spoil=doubled), time.monotonic()
     found = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 600.0))
@@ -433,7 +433,7 @@ def test_what_can_no_longer_become_right_is_not_waited_for(monkeypatch):
     assert time.monotonic() - begin < 300
 
 
-def test_what_is_read_while_it_changes_is_read_again(monkeypatch):
+def test_a_transient_difference_is_resolved_by_reading_again(monkeypatch):
     monkeypatch.setattr(run, "_PERMANENT_AFTER_SECONDS", 600.0)
     shown = [doubled, lost, swapped]
 
@@ -446,7 +446,7 @@ def test_what_is_read_while_it_changes_is_read_again(monkeypatch):
     assert shown == []
 
 
-def test_a_site_that_forgets_later_is_found_out():
+def test_the_final_check_detects_data_lost_after_its_round():
     site = FakeSite()
     found = proof(
         site, Recorded("cut"), Options("p", rounds=1, events=20, entities=2, rate=10_000.0, freeze=0.02, patience=0.2)
@@ -457,14 +457,14 @@ def test_a_site_that_forgets_later_is_found_out():
     assert found.again().lost == logged
 
 
-def test_an_outage_without_end_is_wrong():
+def test_a_permanent_outage_fails_the_round():
     site = FakeSite([AWAY] * 10_000)
     (found,) = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 0.2)).rounds()
     assert found.differences.wrong >= 1
     assert any("nothing was accepted" in text for text in found.differences.texts)
 
 
-def test_a_strike_that_fails_is_taken_back_and_what_was_begun_is_closed():
+def test_a_failed_fault_injection_is_undone_and_open_alarms_are_closed():
     site, strike = FakeSite(), Recorded("cut", fails=True)
     found = proof(site, strike, Options("p", rounds=1, events=80, entities=4, rate=1.0, freeze=0.02, patience=5.0))
     with pytest.raises(SiteError, match="cannot strike"):
@@ -474,7 +474,7 @@ def test_a_strike_that_fails_is_taken_back_and_what_was_begun_is_closed():
     assert {entity.alarms[-1].state for entity in site.entities.values() if entity.alarms} == {0}
 
 
-def test_alarms_can_be_kept():
+def test_the_keep_option_leaves_alarms_open():
     site = FakeSite()
     found = proof(site, Recorded("cut"), Options("p", 1, 60, 5, 10_000.0, 0.02, 5.0, keep=True))
     assert not any(each.differences for each in found.rounds())
@@ -482,7 +482,7 @@ def test_alarms_can_be_kept():
     assert {entity.alarms[-1].state for entity in site.entities.values()} != {0}
 
 
-def test_a_site_that_does_not_recover_is_told(monkeypatch):
+def test_a_site_that_does_not_recover_is_reported(monkeypatch):
     monkeypatch.setattr(run, "_CRASH_REPORT_SECONDS", 0.0)
     found = proof(FakeSite(), Recorded("cut"), problems=("mongodb is FATAL",))
     assert found.end() == ["mongodb is FATAL"]
@@ -494,7 +494,7 @@ def test_a_site_that_does_not_recover_is_told(monkeypatch):
 ROUND = Round(3, "kill mongodb", 100, 7, 2.25, 5.5, Differences(lost=1, texts=("event x is lost",)))
 
 
-def test_the_table_and_the_data():
+def test_the_report_shows_each_round_and_the_totals():
     lines = [report.HEADER, report.row(ROUND), report.total([ROUND, ROUND], Differences(wrong=2))]
     line, below = lines[1].splitlines()
     assert below.strip() == "event x is lost"
