@@ -62,7 +62,7 @@ jobs:
           {
             echo test_image.py
             for file in molecule/*/molecule.yml; do
-              echo "test_molecule.py::test_scenario[$(basename "$(dirname "$file")")]"
+              echo "test_molecule.py::test_the_molecule_scenario_passes[$(basename "$(dirname "$file")")]"
             done
           } | jq --raw-input --null-input --raw-output '"tests=\([inputs])"' >>"$GITHUB_OUTPUT"
 

@@ -23,7 +23,7 @@ def test_a_dead_letter_can_be_edited_and_replayed(admin, site):
     eventually(lambda: site.alarms("&component=mended1") == 1)
 
 
-def test_a_host_page_links_to_its_related_data(admin, site):
+def test_a_host_page_shows_its_open_alarms_and_latest_events(admin, site):
     site.send(check("host-of-its-own", 2, output="it smokes"))
     eventually(lambda: site.alarms("&component=host-of-its-own") == 1)
     lists = ("events", "entities")
