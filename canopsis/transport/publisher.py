@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Mapping
+from functools import lru_cache
 from typing import Any
 
 from canopsis.errors import InputError, TransportError
@@ -31,7 +32,6 @@ class ConfirmingPublisher:
         self._channel: Any = connection.channel()
         self._number: int = self._channel.channel_id
         self._frame_max: int = connection.wire.frame_max
-        self._methods: dict[tuple[str, str, bool], bytes] = {}
         self._out: list[bytes] = []
         self._out_bytes = 0
         self._sent = 0
@@ -68,7 +68,7 @@ class ConfirmingPublisher:
         is sent then, and the publisher remains usable.
         """
         self._must_be_open()
-        method = self._methods.get((exchange, routing_key, mandatory)) or self._method(exchange, routing_key, mandatory)
+        method = _method_frame(self._number, exchange, routing_key, mandatory)
         if len(body) > MAX_BODY:
             raise InputError("body", f"{len(body)} bytes", f"at most {MAX_BODY} bytes")
         if len(message_id) > _SHORT_TEXT // 4:
@@ -153,15 +153,6 @@ class ConfirmingPublisher:
         blocked = self._connection.blocked
         return f" (the broker blocks publishers: {blocked})" if blocked else ""
 
-    def _method(self, exchange: str, routing_key: str, mandatory: bool) -> bytes:
-        _check_short("exchange", exchange)
-        _check_short("routing_key", routing_key)
-        if len(self._methods) >= _MAX_CACHED_METHODS:
-            self._methods.clear()
-        method = publish_method(self._number, exchange, routing_key, mandatory)
-        self._methods[exchange, routing_key, mandatory] = method
-        return method
-
     def _on_ack(self, tag: int, multiple: bool) -> None:
         if multiple:
             self._confirmed_up_to = max(self._confirmed_up_to, tag)
@@ -189,6 +180,13 @@ class ConfirmingPublisher:
         if self._connection.is_open:
             self.close()
         self.is_open = False
+
+
+@lru_cache(maxsize=_MAX_CACHED_METHODS)
+def _method_frame(channel: int, exchange: str, routing_key: str, mandatory: bool) -> bytes:
+    _check_short("exchange", exchange)
+    _check_short("routing_key", routing_key)
+    return publish_method(channel, exchange, routing_key, mandatory)
 
 
 def _check_short(field: str, value: str) -> None:

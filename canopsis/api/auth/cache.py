@@ -7,6 +7,8 @@ import time
 from collections.abc import Callable
 from typing import Generic, TypeVar
 
+from cachetools import LRUCache
+
 from canopsis.api.backend.background_call import BackgroundCall
 from canopsis.errors import StoreError
 
@@ -30,8 +32,8 @@ class LookupCache(Generic[T]):
         self._lookup = lookup
         self._clock = clock
         self._lock = threading.Lock()
-        self._known: dict[str, tuple[float, T | None]] = {}
-        self._refreshes: dict[str, tuple[float, BackgroundCall[T | None]]] = {}
+        self._known: LRUCache[str, tuple[float, T | None]] = LRUCache(_MAX_ENTRIES)
+        self._refreshes: LRUCache[str, tuple[float, BackgroundCall[T | None]]] = LRUCache(_MAX_ENTRIES)
 
     def get(self, key: str, fresh: float = CACHE_TTL) -> T | None:
         """Return the value for ``key``, looking it up again if the cached value is older than ``fresh`` seconds.
@@ -40,7 +42,8 @@ class LookupCache(Generic[T]):
         Raises StoreError if the database is unavailable and no value is cached.
         """
         now = self._clock()
-        loaded_at, cached = self._known.get(key, (float("-inf"), None))
+        with self._lock:
+            loaded_at, cached = self._known.get(key, (float("-inf"), None))
         if now - loaded_at < fresh:
             return cached
         fallback = cached if now - loaded_at < STALE_TTL else None
@@ -56,7 +59,8 @@ class LookupCache(Generic[T]):
 
         If so, ``get`` can fall back on that value instead of waiting for a slow database.
         """
-        loaded_at, cached = self._known.get(key, (float("-inf"), None))
+        with self._lock:
+            loaded_at, cached = self._known.get(key, (float("-inf"), None))
         return cached is not None and self._clock() - loaded_at < STALE_TTL
 
     def _refresh(self, key: str, now: float, fresh: float, cached: T) -> BackgroundCall[T | None]:
@@ -76,9 +80,6 @@ class LookupCache(Generic[T]):
                 raise
             return fallback
         with self._lock:
-            if len(self._known) >= _MAX_ENTRIES:
-                self._known.clear()
-                self._refreshes.clear()
             # A slow lookup can finish after a newer one, and must not overwrite it.
             if now >= self._known.get(key, (now,))[0]:
                 self._known[key] = (now, found)

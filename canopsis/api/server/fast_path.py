@@ -5,10 +5,13 @@ It only validates the events and publishes them in batches. Flask still authoris
 
 from __future__ import annotations
 
+import threading
 import time
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
+
+from cachetools import LRUCache
 
 from canopsis.api.auth.cache import FAST_PATH_TTL
 from canopsis.api.auth.proxies import is_one_of
@@ -62,7 +65,8 @@ class FastPath:
     def __init__(self, site: Site) -> None:
         self._broker = site.backend.broker
         self._proxies = site.settings.trusted_proxies
-        self._admissions: dict[Hashable, Admission] = {}
+        self._admissions: LRUCache[Hashable, Admission] = LRUCache(_MAX_CACHED)
+        self._lock = threading.Lock()
 
     def remember(
         self, post: Post, examine: BodyValidator, headers: Iterable[tuple[str, str]], checked_at: float
@@ -70,14 +74,14 @@ class FastPath:
         """Cache that Flask accepted ``post``, so that requests with the same headers can briefly take the fast path."""
         if sum(len(name) + len(value) for name, value in post.request.headers) > _MAX_HEADER_BYTES:
             return
-        if len(self._admissions) >= _MAX_CACHED:
-            self._admissions.clear()
         kept = _lines((name, value) for name, value in headers if name not in _BODY_HEADERS)
-        self._admissions[self._cache_key(post)] = Admission(examine, kept, checked_at + FAST_PATH_TTL)
+        with self._lock:
+            self._admissions[self._cache_key(post)] = Admission(examine, kept, checked_at + FAST_PATH_TTL)
 
     def admission(self, post: Post) -> Admission | None:
         """Return the cached authorisation for a POST, or None if it must go through Flask."""
-        found = None if post.needs_flask else self._admissions.get(self._cache_key(post))
+        with self._lock:
+            found = None if post.needs_flask else self._admissions.get(self._cache_key(post))
         now = time.monotonic()
         if found is None or now >= found.until:
             return None

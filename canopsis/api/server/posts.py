@@ -11,6 +11,7 @@ from copy import copy
 from dataclasses import dataclass, field
 from typing import Any
 
+from cachetools import LRUCache
 from gunicorn.http.body import Body
 from gunicorn.http.errors import ParseException
 from gunicorn.http.message import Request
@@ -53,7 +54,7 @@ class PostReader:
     def __init__(self, endpoints: Iterable[Endpoint]) -> None:
         paths = [re.sub("<[^>]+>", "[^/? ]+", re.escape(each.path)) for each in endpoints if each.takes_events]
         self._line = re.compile(f"POST (?:{'|'.join(paths) or '(?!)'})/?[? ]".encode())
-        self._heads: dict[tuple[str, bytes], tuple[Any, int | None]] = {}
+        self._heads: LRUCache[tuple[str, bytes], tuple[Any, int | None]] = LRUCache(_MAX_CACHED_HEADS)
 
     def read_if_buffered(self, connection: Connection) -> Post | None:
         """Read a small POST if all of it is already in the socket buffer. Otherwise consume nothing and return None."""
@@ -84,8 +85,6 @@ class PostReader:
             return found
         request = Request(connection.cfg, IterUnreader((head,)), connection.client)
         found = request, _length(request)
-        if len(self._heads) >= _MAX_CACHED_HEADS:
-            self._heads.clear()
         if len(head) <= _MAX_CACHED_HEAD_BYTES:
             self._heads[key] = found
         return found

@@ -11,7 +11,7 @@ import pytest
 from canopsis.errors import InputError, TransportError
 from canopsis.transport.connection import Connection, connect, connect_with_retry
 from canopsis.transport.consumer import Consumer, Delivery
-from canopsis.transport.publisher import MAX_BODY, ConfirmingPublisher
+from canopsis.transport.publisher import MAX_BODY, ConfirmingPublisher, _method_frame
 from canopsis.transport.topology import depth, queue_name
 from tests.support.servers import eventually
 
@@ -138,7 +138,7 @@ def test_many_keys(link, engine):  # noqa: ARG001 - declares the exchanges
     for number in range(5000):
         publisher.send("canopsis.dead", f"key.{number}", b"x")
     publisher.flush()
-    assert len(publisher._methods) <= 4096
+    assert _method_frame.cache_info().currsize <= 4096
 
 
 def test_the_window_bounds_what_is_under_way(link, engine):

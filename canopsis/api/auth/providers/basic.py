@@ -6,9 +6,9 @@ import hashlib
 import hmac
 import secrets
 import threading
-import time
 from typing import ClassVar
 
+from cachetools import TTLCache
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth import Identity, LoginContext, Schemes, unauthorized
@@ -37,8 +37,8 @@ class BasicUsers:
         self._trusted = trusted
         self._secret = secrets.token_bytes(32)
         self._lock = threading.Lock()
-        self._verified: dict[bytes, tuple[float, str, str]] = {}
-        """Recent successful checks, by a digest of the credentials: the time, the user name and ``User.binding``."""
+        self._verified: TTLCache[bytes, tuple[str, str]] = TTLCache(_MAX_CACHED, PASSWORD_CACHE_TTL)
+        """Recent successful checks, by a digest of the credentials: the user name and ``User.binding``."""
 
     def identify(self, request: Request) -> Identity | None:
         """Return the identity for the request's Basic credentials. Raises the errors of ``PasswordLogin.check``."""
@@ -52,21 +52,17 @@ class BasicUsers:
         user = self._remembered(key)
         if user is None:
             user = self._logins.check(name, password, client_address(request, self._trusted), self.challenge)
-            self._remember(key, user)
+            with self._lock:
+                self._verified[key] = user.name, user.binding
         return Identity(user.name, tuple(user.roles), "basic")
 
     def _remembered(self, key: bytes) -> User | None:
         """Return the user if these credentials were verified recently and the account has not changed since."""
-        since, name, binding = self._verified.get(key, (float("-inf"), "", ""))
-        # LDAP users can type their name in several forms, so the cache holds the account name.
-        user = self._users.get(name) if time.monotonic() - since < PASSWORD_CACHE_TTL else None
-        return user if user and user.enabled and hmac.compare_digest(binding, user.binding) else None
-
-    def _remember(self, key: bytes, user: User) -> None:
         with self._lock:
-            if len(self._verified) >= _MAX_CACHED:
-                self._verified.clear()
-            self._verified[key] = (time.monotonic(), user.name, user.binding)
+            name, binding = self._verified.get(key, ("", ""))
+        # LDAP users can type their name in several forms, so the cache holds the account name.
+        user = self._users.get(name) if name else None
+        return user if user and user.enabled and hmac.compare_digest(binding, user.binding) else None
 
 
 def provider(parts: LoginContext, passwords: PasswordLogin) -> BasicUsers:
