@@ -6,6 +6,7 @@ import argparse
 import os
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cache
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -27,7 +28,7 @@ from canopsis.cli.common import (
     write_export,
 )
 from canopsis.cli.maintenance import times
-from canopsis.core.business_services.business_service import KIND, MAX_DEPTH
+from canopsis.core.business_services.business_service import KIND
 from canopsis.core.business_services.health import NO_DATA_TEXTS
 from canopsis.core.config_as_code.items import item_of
 from canopsis.core.config_as_code.yaml_text import yaml_of
@@ -85,6 +86,13 @@ def main(argv: Sequence[str] | None = None) -> int:
     return rules.run_verb(parse.parse_args(argv))
 
 
+_MAX_TREE_DEPTH = 320
+"""Python's JSON encoder reaches the recursion limit a few levels further down."""
+
+_MAX_REPEATED_SIZE = 500_000
+"""How many members ``tree --json`` repeats. Each counts once for every level that indents it."""
+
+
 def _state(health: Found) -> str:
     marks = [name.replace("_", " ") for name in ("maintenance", "handled", "redundancy_lost") if health[name]]
     return ", ".join(["no data" if health["no_data"] else STATES[health["state"]], *marks])
@@ -108,22 +116,36 @@ def _status(api: Api, args: argparse.Namespace) -> int:
 def _tree(api: Api, args: argparse.Namespace) -> int:
     at = args.at and str(times.past_moment(args.at, "--at", times.zone_named(args.zone), time.time()))
 
-    expanded = {args.id}
-
-    def level(service_id: str, depth: int) -> Found:
+    @cache
+    def fetch_level(service_id: str) -> Found:
         [found] = api.data("GET", f"{_PATH}/{quote(service_id, safe='')}/tree", query={"at": at})
-        for member in found["members"]:
-            child = member["business_service"]
-            has_problem = child and member["state"] and member["no_data"] != "missing"
-            # Shared members are expanded once. Otherwise each level could double the output.
-            if has_problem and child in expanded:
-                member["shown_above"] = True
-            elif has_problem and depth < MAX_DEPTH:
-                expanded.add(child)
-                member["tree"] = level(child, depth + 1)
         return dict(found)
 
-    root = level(args.id, 1)
+    expanded = set()
+    # Programs expect the tree of a shared member at each of its places, but that can double the output at each level.
+    repeat_budget = _MAX_REPEATED_SIZE if args.json else 0
+
+    def expand(service_id: str, ancestors: tuple[str, ...]) -> Found:
+        nonlocal repeat_budget
+        level, path = fetch_level(service_id), (*ancestors, service_id)
+        members = [dict(each) for each in level["members"]]
+        if service_id in expanded:
+            repeat_budget -= len(members) * len(path)
+        expanded.add(service_id)
+
+        for member in members:
+            child = member["business_service"]
+            has_problem = child and member["state"] and member["no_data"] != "missing"
+            # Two concurrent edits can store a cycle.
+            if not has_problem or child in path:
+                continue
+            if child in expanded and repeat_budget <= 0:
+                member["shown_above"] = True
+            elif len(path) < _MAX_TREE_DEPTH:
+                member["tree"] = expand(child, path)
+        return {**level, "members": members}
+
+    root = expand(args.id, ())
     if args.json:
         show_json(root)
     else:
