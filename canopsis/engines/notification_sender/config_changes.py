@@ -39,7 +39,7 @@ class ConfigWatcher:
         if known is not None and rules is known[0] and declared is known[1]:
             return None
 
-        # Disabling or deleting a user also reloads the contacts, so ``declared`` is then a new object.
+        # The early return cannot miss a disabled or deleted user, because that invalidates the cache of contacts too.
         inactive = ctx.ask(inactive_contacts.find_ids)
         directory_hash = _hash((declared, inactive) if inactive else declared)
         current = AppliedConfig(directory_hash, tuple((each.rule.id, _hash(each.document)) for each in rules.rules))

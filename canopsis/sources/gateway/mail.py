@@ -33,7 +33,10 @@ _SPACES = re.compile(" {2,}")
 _META_CHARSET = re.compile(rb"<meta\b[^<>]{0,200}charset=[\"']?([\w-]{1,40})", re.IGNORECASE)
 _TAG = re.compile(r"</?[A-Za-z!][^<>]*>")
 _NAME_OR_COMMENT = re.compile(r'("(?:[^"\\]|\\.)*+"@)|"(?:[^"\\]|\\.)*+"|\([^()]*\)')
-"""Matches a quoted name or a comment. The group is a quoted part of an address, which is neither."""
+"""Matches what to remove from an address header: a "quoted display name" or a (comment).
+
+Group 1 captures a quoted local part, as in ``"ups 1"@example.org``, so that the caller can keep it.
+"""
 
 _ADDRESS = re.compile(r'(?<![^\s<>,;:\'])(?:"[^"]*"|[^\s<>,;:\'"@][^\s<>,;:"@]*+)@(?:\[[^\]\s]*\]|[^\s<>,;\'"@]+)')
 _IN_BRACKETS = re.compile(r"<([^<>]*)>")
