@@ -33,6 +33,7 @@ def add_verbs(add: Callable[..., argparse.ArgumentParser]) -> None:
     plan.add_argument("--exit-code", action="store_true", help=f"exit with {DRIFT} if anything would change")
     apply = add("apply", help="make the site match files; one invalid item cancels all changes")
     apply.add_argument("--expect", default="", metavar="FINGERPRINT", help="apply only the plan with this fingerprint")
+    apply.add_argument("--skip-rejected", action="store_true", help="name the invalid items, and apply the others")
     for verb in (plan, apply):
         verb.add_argument(
             "files",
@@ -110,7 +111,7 @@ def _plan_or_apply(args: argparse.Namespace) -> int:
     found = [each for each in items_in(args.files) if not args.kind or each.item.kind in args.kind]
     if not found and not (args.kind and args.prune):
         raise InputError("FILE", " ".join(args.files), f"files with at least one item ({', '.join(SUFFIXES)})")
-    options = {name: getattr(args, name, "") for name in ("prune", "prune_windows", "ended", "expect")}
+    options = {name: getattr(args, name, "") for name in ("prune", "prune_windows", "ended", "expect", "skip_rejected")}
     plan = config.send(config.connect(Prefix.find()), args.verb, with_secrets(found), options | {"kinds": args.kind})
     if args.json:
         show_json(msgspec.to_builtins(plan))
@@ -120,6 +121,8 @@ def _plan_or_apply(args: argparse.Namespace) -> int:
     for line in config.refusals(plan, found):
         print_error(line)
     if plan.refused:
-        print_progress("nothing was written")
+        if not plan.applied:
+            print_progress("to load only the valid items, use: canopsis config apply --skip-rejected")
+            print_progress("nothing was written")
         return NOT_DONE
     return DRIFT if plan.changes and getattr(args, "exit_code", False) else DONE

@@ -1,7 +1,7 @@
 """Stores saved views: the filters and layout of a list in the web console.
 
 ``{_id, title, screen, query, layout, shared, start, owner, rev, created, updated}``. A view that is not shared is
-visible only to its owner.
+visible only to its owner. ``quota_exempt`` marks a view that does not count towards its owner's limit.
 """
 
 from __future__ import annotations
@@ -76,16 +76,20 @@ def shared(db: Store) -> dict[str, Document]:
         return {each["_id"]: _to_api(each) for each in db[COLLECTION].find({"shared": True})}
 
 
-def creation_errors(db: Store, view_ids: Sequence[str], author: str) -> dict[str, InputError]:
+def creation_errors(
+    db: Store, view_ids: Sequence[str], author: str, quota_exempt: bool = False
+) -> dict[str, InputError]:
     """Return the errors that saving these new shared views in order would raise, by view id. Raises StoreError."""
     with store_errors("reading views"):
         owners = {each["_id"]: each["owner"] for each in db[COLLECTION].find({"_id": {"$in": view_ids}}, ["owner"])}
-        room = max(0, MAX_VIEWS - db[COLLECTION].count_documents({"owner": author}))
+        room = max(0, MAX_VIEWS - db[COLLECTION].count_documents(_in_quota_of(author)))
     taken = {key: _id_taken_error(key) for key, owner in owners.items() if owner != author}
+    if quota_exempt:
+        return taken
     return taken | {key: _quota_error() for key in [key for key in view_ids if key not in owners][room:]}
 
 
-def put(db: Store, view: View, author: str, rev: int | None) -> Document | None:
+def put(db: Store, view: View, author: str, rev: int | None, quota_exempt: bool = False) -> Document | None:
     """Create or replace a saved view, and return it as stored. An existing view keeps its owner.
 
     If ``rev`` is given (0 for a new view) and differs from the stored revision, return None without writing. Raises
@@ -98,12 +102,13 @@ def put(db: Store, view: View, author: str, rev: int | None) -> Document | None:
         old = db[COLLECTION].find_one({"_id": key}, session=session)
         if rev is not None and rev != (old["rev"] if old else 0):
             return None
-        if old is None:
+        if old is None and not quota_exempt:
             _check_quota(db, author, session)
-        elif not old["shared"] and old["owner"] != author:
+        if old and not old["shared"] and old["owner"] != author:
             raise _id_taken_error(key)
         now = datetime.now(UTC)
         kept = {"owner": old["owner"], "created": old["created"]} if old else {"owner": author, "created": now}
+        kept["quota_exempt"] = old.get("quota_exempt", False) if old else quota_exempt
         document = {"_id": key} | facts | kept | {"updated": now, "rev": old["rev"] + 1 if old else 1}
         db[COLLECTION].replace_one({"_id": key}, document, upsert=True, session=session)
         return document
@@ -125,8 +130,12 @@ def delete_of(db: Store, user: str) -> None:
         db[COLLECTION].delete_many({"owner": user, "shared": False})
 
 
+def _in_quota_of(owner: str) -> Document:
+    return {"owner": owner, "quota_exempt": {"$ne": True}}
+
+
 def _check_quota(db: Store, owner: str, session: ClientSession) -> None:
-    if db[COLLECTION].count_documents({"owner": owner}, limit=MAX_VIEWS, session=session) >= MAX_VIEWS:
+    if db[COLLECTION].count_documents(_in_quota_of(owner), limit=MAX_VIEWS, session=session) >= MAX_VIEWS:
         raise _quota_error()
 
 
@@ -143,4 +152,6 @@ def _visible_to(user: str) -> Document:
 
 
 def _to_api(stored: Document) -> Document:
-    return {"id": stored["_id"]} | {name: value for name, value in stored.items() if name != "_id"}
+    return {"id": stored["_id"]} | {
+        name: value for name, value in stored.items() if name not in ("_id", "quota_exempt")
+    }

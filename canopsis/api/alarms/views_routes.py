@@ -68,6 +68,10 @@ def _written(shown: Document) -> Document:
     return {name: shown[name] for name in View.__struct_fields__}
 
 
+def manages_all_views(call: Call) -> bool:
+    return call.identity is not None and ADMIN_RIGHT in call.site.roles.rights(call.identity)
+
+
 def _allow(call: Call, sent: View | None, found: Document | None) -> None:
     """Require the right to update roles for changing another user's view, or which roles have it as their start page.
 
@@ -77,7 +81,7 @@ def _allow(call: Call, sent: View | None, found: Document | None) -> None:
     changes_start_page = sent is not None and sent.start != (found or {}).get("start", [])
     if not belongs_to_another and not changes_start_page:
         return
-    if call.identity is None or ADMIN_RIGHT not in call.site.roles.rights(call.identity):
+    if not manages_all_views(call):
         detail = "you need the right to update roles to change another user's view or a role's start page"
         raise RequestError(403, detail, {"field": "role", "value": call.user, "allowed": f"the right {ADMIN_RIGHT}"})
 

@@ -111,15 +111,19 @@ def check_references(call: Call, sent: BusinessService) -> None:
     def children_of(name: str) -> list[str]:
         return sent.children() if name == sent.id else _children(stored_rule(call, KIND.name, name))
 
-    if path := find_cycle(sent.id, children_of):
+    stored = stored_rule(call, KIND.name, sent.id) if sent.children() else None
+    added = sorted(set(sent.children()) - set(_children(stored)))
+    is_planned = call.foreseen is not None
+    # A plan has already searched its new items for cycles. One more search for each would take quadratic time.
+    may_close_cycle = not is_planned or bool(stored and added)
+    if may_close_cycle and (path := find_cycle(sent.id, children_of)):
         raise _cycle_error(path)
     for index, member in enumerate(sent.members):
         if name := member.business_service:
             demand_stored(call, (KIND.name, name), f"members[{index}].business_service", name)
 
-    # Only a new member adds a level. So what an earlier release stored without a limit can still be edited.
-    stored = stored_rule(call, KIND.name, sent.id) if sent.children() else None
-    if added := sorted(set(sent.children()) - set(_children(stored))):
+    # Earlier releases had no limit. What they stored can still be edited, and what they exported still loads.
+    if added and not is_planned:
         parents = _parents(call) if stored else {}
         levels = count_levels(sent.id, lambda name: parents.get(name, ())) + 1 + count_levels(sent.id, children_of)
         if levels > MAX_DEPTH:

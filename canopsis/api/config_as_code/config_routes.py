@@ -22,7 +22,7 @@ resource = Resource("config", service="config")
 _SERVICE_DISABLED = {404: "The web service of a kind that you named is off."}
 _APPLY_RESPONSES = {
     200: "The site has this configuration now.",
-    207: "With `partial`: some items are refused, the others are written.",
+    207: "With `partial` or `skip_rejected`: some items are refused, the others are written.",
     409: "The plan is no longer the one in `expect`; nothing is written.",
 }
 
@@ -33,6 +33,9 @@ class ApplyRequest(DesiredConfig, kw_only=True):
     expect: Annotated[str, Meta(description="Write only if the plan has this fingerprint.", max_length=64)] = ""
     partial: Annotated[
         bool, Meta(description="Save the valid items even if others are rejected; pruning treats them as made by hand.")
+    ] = False
+    skip_rejected: Annotated[
+        bool, Meta(description="Leave out the rejected items, and apply the others as if they were the only ones.")
     ] = False
 
 
@@ -94,11 +97,12 @@ def plan(call: Call) -> Response:
 )
 def apply(call: Call) -> Response:
     wanted: ApplyRequest = call.body
-    if wanted.partial and wanted.prune:
-        raise InputError("prune", wanted.prune, "false when partial is set")
+    is_all_or_nothing = not (wanted.partial or wanted.skip_rejected)
+    if wanted.prune and not is_all_or_nothing:
+        raise InputError("prune", wanted.prune, "false when partial or skip_rejected is set")
     planner = Planner(call, wanted, strict=wanted.partial)
     found = planner.plan()
-    if not wanted.partial:
+    if is_all_or_nothing:
         _check_nothing_rejected(found)
     if wanted.expect not in ("", found.fingerprint):
         members = {"field": "expect", "value": wanted.expect, "allowed": "the fingerprint of the current plan"}

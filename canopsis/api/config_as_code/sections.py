@@ -6,10 +6,11 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 from importlib import import_module
-from typing import Any
+from typing import Any, cast
 
 import msgspec
 
+from canopsis.api.alarms.views_routes import manages_all_views
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.dispatch import require_service, scope_for
@@ -85,6 +86,10 @@ class Section:
         """Return, by id, why any of the new items could not be created. By default, nothing prevents creation."""
         return {}
 
+    def put(self, call: Call, parsed: object) -> Document | None:
+        """Write one item, and return it as stored. Raises StoreError."""
+        return call.ask(self.crud.put, parsed, call.user, None)
+
     def form(self, parsed: msgspec.Struct) -> Document:
         """Return the normalized form of an item, which is used for comparison and export."""
         return canonical_form(self.crud.normal(parsed))
@@ -101,7 +106,10 @@ class Section:
 
 @dataclass(frozen=True)
 class ViewSection(Section):
-    """The configuration section for shared views. A new view is owned by the user who applies the configuration."""
+    """The configuration section for shared views. A new view is owned by the user who applies the configuration.
+
+    An export has the views of many users, so the limit per user does not apply when an administrator loads them.
+    """
 
     def stored(self, call: Call, _since: float, _named: Collection[str] = ()) -> dict[str, Document]:
         return call.ask(views.shared)
@@ -113,7 +121,11 @@ class ViewSection(Section):
         return super().parsed(call, {**fields, "shared": True}, found, strict=strict)
 
     def obstacles(self, call: Call, new: Sequence[str]) -> dict[str, str]:
-        return {key: str(error) for key, error in call.ask(views.creation_errors, new, call.user).items()}
+        errors = call.ask(views.creation_errors, new, call.user, manages_all_views(call))
+        return {key: str(error) for key, error in errors.items()}
+
+    def put(self, call: Call, parsed: object) -> Document | None:
+        return call.ask(views.put, cast(views.View, parsed), call.user, None, manages_all_views(call))
 
 
 @cache

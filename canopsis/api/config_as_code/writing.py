@@ -59,7 +59,7 @@ def _put(section: Section, steps: Sequence[PlanStep], claim: bool, call: Call) -
     if crud.put_all is not None:
         pairs = call.ask(crud.put_all, [step.parsed for step in steps], call.user)
     else:
-        stored = [call.ask(crud.put, step.parsed, call.user, None) for step in steps]
+        stored = [section.put(call, step.parsed) for step in steps]
         pairs = [(step.found, after) for step, after in zip(steps, stored, strict=True) if after]
     call.changes.update(before=[before for before, _ in pairs if before], after=[after for _, after in pairs])
     if claim and section.expires:

@@ -188,8 +188,31 @@ def test_one_rejected_item_blocks_the_apply_and_each_rejection_has_a_reason(web)
 
 
 def test_a_plan_rejects_views_beyond_the_maximum_number(web):
-    many = [BY_ID["critical"] | {"id": f"v{number}"} for number in range(views.MAX_VIEWS + 1)]
-    assert list(reasons(send(web, "plan", many))) == [f"v{views.MAX_VIEWS}"]
+    many = [BY_ID["critical"] | {"id": f"v{number}", "start": []} for number in range(views.MAX_VIEWS + 1)]
+    assert list(reasons(send(web, "plan", many, "operator"))) == [f"v{views.MAX_VIEWS}"]
+
+
+def test_the_shared_views_of_several_users_load_and_leave_the_administrator_room(web, site_db):
+    for number in range(views.MAX_VIEWS + 1):
+        view = views.View(id=f"v{number}", title="Ours", screen="alarms", query={}, layout={}, shared=True, start=[])
+        views.put(site_db, view, f"user{number % 2}", None)
+    exported = export(web)
+    site_db[views.COLLECTION].delete_many({})
+    assert (send(web, "apply", exported).refused, export(web)) == ([], exported)
+    assert web.post("/api/v1/views", {"title": "Mine", "screen": "alarms"}, "admin").status == 201
+
+
+def test_an_earlier_export_with_an_unusable_rule_loads_without_it(web, tmp_path, capsys):
+    unusable = DROP | {"kind": "event-filter", "id": "old", "pattern": {"component": {"$regex": "^web(?!test)"}}}
+    ambiguous = DROP | {"kind": "event-filter", "pattern": {"state": "2"}}
+    (tmp_path / "export.yml").write_text(yaml.safe_dump_all([unusable, ambiguous]))
+    assert (command.main(["apply", str(tmp_path)]), export(web)) == (1, "")
+    assert "--skip-rejected" in capsys.readouterr().err
+
+    assert command.main(["apply", "--skip-rejected", str(tmp_path)]) == 1
+    [error] = capsys.readouterr().err.splitlines()
+    assert "export.yml: event-filter old: pattern.component" in error
+    assert [each["id"] for each in yaml.safe_load_all(export(web))] == ["drop"]
 
 
 def test_pruning_keeps_to_the_kinds_that_are_given_or_asked_for(full):

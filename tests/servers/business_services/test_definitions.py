@@ -104,3 +104,9 @@ def test_a_deep_chain_of_an_earlier_release_can_be_edited_and_is_pruned_in_one_p
     monkeypatch.setattr(definitions, "_require_unused", lambda call, name: checked.append(name) or check(call, name))
     web.data("POST", "/config/apply", {"items": [], "kinds": ["business-service"], "prune": True}, "admin")
     assert (web.data("GET", "/business-services"), len(checked)) == ([], 80)
+
+
+def test_the_export_of_a_deep_chain_loads(web):
+    assert apply(web, **chain(1200)).status == 200
+    assert web.data("GET", "/business-services/level1199")[0]["members"] == contains("level1198")["members"]
+    assert "is a cycle" in apply(web, level000=contains("level1199")).json["detail"]
