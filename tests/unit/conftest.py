@@ -1,6 +1,6 @@
-"""Once for all unit tests: Ansible's plugins can be found."""
+"""Makes Ansible's plugins available to all unit tests."""
 
 from tests.support.ansible_plugins import load_ansible_plugins
 
-# Without it Ansible finds no lookup, and a variable that needs one passes as one that is not given.
+# Without this, Ansible finds no lookup plugins, and variables that use one appear to be undefined.
 load_ansible_plugins()

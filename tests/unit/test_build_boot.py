@@ -1,4 +1,4 @@
-"""What starts a site at boot, and what build-install.sh says of it: with a scratch systemctl and crontab."""
+"""How build-install.sh sets up the start at boot, with a fake systemctl and crontab."""
 
 from __future__ import annotations
 
@@ -53,13 +53,13 @@ class Boot:
         )
 
     def good(self, script: str, prefix: str = "/opt/canopsis") -> str:
-        """Run ``script``, which must succeed; return what it says."""
+        """Run ``script``, assert that it succeeds, and return its output."""
         done = self.run(script, prefix)
         assert (done.returncode, done.stderr) == (0, "")
         return done.stdout
 
     def asked(self) -> list[str]:
-        """Return what systemd was asked since the last call."""
+        """Return the systemctl commands since the last call."""
         path = self.folder / "asked"
         found = path.read_text().splitlines() if path.exists() else []
         path.unlink(missing_ok=True)
@@ -90,7 +90,7 @@ def test_systemd_starts_a_site_that_root_built(boot):
 
 
 def test_systemd_unit_matches_the_role_template(boot):
-    """One text: a variable that the role's template gets must be given here too."""
+    """Both use one template, so the script must supply every variable that the role does."""
     most = int(boot.good("open_files"))
     values = {"supervisor_prefix": "/srv/a", "supervisor_user": "canopsis", "supervisor_open_files": most}
     template = jinja2.Template(TEMPLATE.read_text(), undefined=jinja2.StrictUndefined, keep_trailing_newline=True)

@@ -1,4 +1,4 @@
-"""What build-install.sh says of a host before it builds anything: its functions, run by bash with a scratch PATH."""
+"""The host checks of build-install.sh, run in bash with fake commands on the PATH."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ import pytest
 
 from tests.support.checkout import ROOT
 
-# A shell has what it runs in the background ignore Ctrl-C, and the commands would inherit that.
+# Background jobs of a shell ignore SIGINT, and the commands would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 PARTS = ("common", "files", "distribution", "verbs", "checks", "site")
@@ -81,7 +81,7 @@ def test_a_download_without_a_network_says_what_to_do(tools):
 
 
 def test_unreachable_apt_sources_are_reported_as_unreachable(tools):
-    """apt ends well then, and would offer nothing at all."""
+    """In this case apt exits with 0 but offers no packages."""
     said = "Err:1 http://name:secret@127.0.0.1:1/debian bookworm InRelease"
     put(tools, "apt-get", f'case " $* " in *" update "*) echo "{said}"; exit 0 ;; esac; exit 100')
     done = bash(tools, "apt_lists")
@@ -141,7 +141,7 @@ def test_playbook_failure_is_shown_even_before_the_first_task(tools, log, shown)
 
 
 def test_interfering_environment_variables_are_unset():
-    """Another broker's or Python's would make ours fail, or be built wrongly."""
+    """Variables meant for another broker or Python would break the build."""
     alien = dict.fromkeys(("PYTHONHOME", "PYTHONPATH", "RABBITMQ_NODENAME", "ANSIBLE_CONFIG"), "/nowhere")
     trace = ["bash", "-x", str(ROOT / "build-install.sh"), "--help"]
     done = subprocess.run(trace, env=os.environ | alien, capture_output=True, text=True, check=False)
@@ -150,7 +150,7 @@ def test_interfering_environment_variables_are_unset():
 
 
 def test_broker_command_runs_in_a_directory_that_its_user_can_read(tmp_path):
-    """Root in its own home runs a command of the site, which becomes the site's user."""
+    """Root runs a site command from its home directory, and the command switches to the site's user."""
     parent, closed = tmp_path / "parent", tmp_path / "parent/checkout"
     closed.mkdir(parents=True)
     show = f". {ROOT}/packages/rabbitmq-server/environment; pwd"

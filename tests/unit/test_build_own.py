@@ -1,4 +1,4 @@
-"""A site's own packages: wheels in ``etc/packages``, laid into each environment of Canopsis without a network."""
+"""Custom wheels in ``etc/packages`` are installed offline into each Canopsis environment."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ LAY = "STAGE=$PREFIX/stage WORK=$PREFIX TOOLS=$PYTHON; load_package canopsis; la
 
 @pytest.fixture
 def prefix(tmp_path):
-    """A prefix whose environment of Canopsis has one package: what Canopsis brings."""
+    """A prefix whose Canopsis environment has one bundled package."""
     venv.create(tmp_path / "stage", with_pip=False, symlinks=True)
     (site,) = (tmp_path / "stage/lib").glob("python3*/site-packages")
     info = site / "brought-1.0.dist-info"
@@ -40,7 +40,7 @@ def bash(prefix: Path, script: str) -> subprocess.CompletedProcess[str]:
 
 
 def recipe(prefix: Path) -> str:
-    """Return what decides whether the environment that is in use will do."""
+    """Return the recipe that decides whether the current environment can be reused."""
     done = bash(prefix, 'load_recipe canopsis; printf "%s" "$RECIPE"')
     assert done.returncode == 0, done.stderr
     return done.stdout

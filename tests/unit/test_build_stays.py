@@ -1,4 +1,4 @@
-"""Packages that stay where the next version could not go on with what is stored."""
+"""A package is not upgraded if the new version cannot use the stored data."""
 
 import subprocess
 

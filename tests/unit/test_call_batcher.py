@@ -1,4 +1,4 @@
-"""Threads that want the same at once are served together."""
+"""Concurrent calls are combined into batches."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ MOST = 100
 
 
 class Server:
-    """Keeps what was wanted by turn; the first turn waits until ``others`` more have come."""
+    """Records each batch. The first batch waits until ``others`` more calls have arrived."""
 
     def __init__(self, others: int = 0):
         self.turns: list[list[int]] = []
@@ -41,7 +41,7 @@ class Server:
                 raise ZeroDivisionError
 
     def together(self, *wanted: int) -> list[type[Exception] | None]:
-        """Want the first one, and the others while that is being served; return what became of each."""
+        """Submit the first item, then the others while it is processed. Return the outcome of each."""
         with ThreadPoolExecutor(len(wanted)) as pool:
             first = pool.submit(self.sharing.do, wanted[0])
             assert self.begun.wait(10)

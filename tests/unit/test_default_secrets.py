@@ -1,4 +1,4 @@
-"""No secret has a default: none stands in a file of the repository, and no variable that is one has a literal value."""
+"""No secret has a default: no file contains one, and no secret variable has a literal value."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def _load(text: str) -> list[Any]:
 
 
 class _Loader(yaml.SafeLoader):
-    """Takes what is in a vault as no value, since nobody reads it there."""
+    """Treats vault-encrypted values as empty, because they are not readable."""
 
 
 _Loader.add_constructor("!vault", lambda *_: None)
@@ -67,7 +67,7 @@ def _entries(node: object) -> Iterator[tuple[str, object]]:
 
 
 def _is_literal(value: object) -> bool:
-    """Whether a value is a secret by itself; a switch, nothing and an expression over other variables are none."""
+    """Whether a value is a literal secret. Booleans, empty values and expressions over variables are not."""
     if isinstance(value, str):
         return bool(LITERAL.search(value) if "{{" in value else re.search(r"\w", value))
     return isinstance(value, int | float) and not isinstance(value, bool)
@@ -131,7 +131,7 @@ def test_harmless_content_is_not_flagged_as_a_secret(tmp_path, name, text):
 
 
 def planted(folder: Path, name: str, text: str) -> list[str]:
-    """Return what is found in one file with ``text``."""
+    """Return the findings for a file that contains ``text``."""
     path = folder / name
     path.parent.mkdir(parents=True)
     path.write_text(text)

@@ -1,4 +1,4 @@
-"""That memory of large blocks goes back to the system, seen from outside."""
+"""Freed large blocks are returned to the operating system."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import sys
 
 MIB = 1 << 20
 
-# The pins stand behind the large blocks: as long as they are there, a heap cannot shrink.
+# The pins are allocated after the large blocks, so they prevent the heap from shrinking.
 _SCRIPT = """
 import sys
 from canopsis import malloc_tuning

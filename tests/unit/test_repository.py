@@ -1,4 +1,4 @@
-"""Checks of the repository: imports have no circle, documents point at what exists, and pins agree."""
+"""Repository checks: no import cycles, no broken links, and consistent version pins."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The application over a handed-in database and broker: no sockets."""
+"""A test application with an in-memory database and broker."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def sha256(text: str) -> str:
 
 @dataclass
 class FakeBroker:
-    """Keeps what is published; ``away`` makes it refuse."""
+    """Records published messages. Set ``away`` to simulate an outage."""
 
     away: str = ""
     published: list[Publication] = field(default_factory=list)
@@ -100,7 +100,7 @@ class FakeBroker:
 
 @dataclass
 class FakeDatabase:
-    """Has an answer for each function of the store, and keeps what was asked; ``away`` makes it refuse."""
+    """Stubs the store functions and records their calls. Set ``away`` to simulate an outage."""
 
     away: str = ""
     page: Page = field(default_factory=lambda: Page(0, []))
@@ -194,7 +194,7 @@ class FakeDatabase:
 
     @property
     def query(self) -> Any:
-        """What the last question was about."""
+        """The query object of the last database call."""
         return self.asked[-1][1]
 
     def server(self) -> Server:
@@ -254,7 +254,7 @@ DOCUMENT = document_of(RESOURCES)
 
 @functools.cache
 def application(settings: WebSettings, resources: tuple[Resource, ...]) -> Flask:
-    """Return an application that many tests use, each with a site of its own: to make one takes long."""
+    """Return an application that tests share, because building one is slow. Each test gets its own site."""
     app = build_app(settings, Backend(FakeDatabase(), FakeBroker(), time.time, str), resources)
 
     def check(answer: Response) -> Response:
@@ -274,7 +274,7 @@ def validator(schema: dict[str, Any], document: Mapping[str, Any] = DOCUMENT) ->
 
 
 class Api:
-    """An application with its fakes; ``call`` asks it as a user of ``role`` (None: as nobody)."""
+    """An application with fake servers. ``call`` sends a request as a user of ``role``, or anonymously for None."""
 
     def __init__(self, resources: Sequence[Resource] = RESOURCES, **settings: Any):
         self.broker = FakeBroker()
@@ -303,7 +303,7 @@ class Api:
         return answer
 
     def _check(self, answer: Response) -> Response:
-        """Note what of an answer the OpenAPI document does not tell."""
+        """Record where a response differs from the OpenAPI document."""
         if request.url_rule is not None:
             self.violations += self._untold(request.url_rule.rule, request.method, answer)
         return answer
@@ -352,7 +352,7 @@ def alarm(**facts: Any) -> Document:
 
 
 def event(**facts: Any) -> dict[str, Any]:
-    """Return a good check of ``resource:web1/disk``; None takes a key away."""
+    """Return a valid check of ``resource:web1/disk``. A value of None removes the key."""
     found = {
         "connector": "shell",
         "connector_name": "test",

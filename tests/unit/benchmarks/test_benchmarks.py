@@ -1,4 +1,4 @@
-"""The benchmark's own parts: what it sends, how it counts, how it shows it."""
+"""The benchmark's load generator, measurements and result table."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ NAME = "benchabc"
 
 
 class Publisher:
-    """Takes what the sender sends."""
+    """Records the published messages."""
 
     def __init__(self):
         self.messages: list[tuple[str, bytes, str]] = []
@@ -38,10 +38,10 @@ class Publisher:
         self.messages.append((key, body, message_id))
 
     def push(self):
-        """Nothing waits here."""
+        """Do nothing, because messages are not buffered."""
 
     def flush(self, _timeout: float):
-        """Nothing waits here."""
+        """Do nothing, because messages are not buffered."""
 
 
 @pytest.fixture(scope="module")

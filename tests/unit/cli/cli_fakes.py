@@ -1,4 +1,4 @@
-"""An API that is handed in: it keeps every request and answers as it is told."""
+"""A fake API that records requests and returns configured responses."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Respond = Callable[["Asked"], ApiResponse]
 
 @dataclass(frozen=True)
 class Asked:
-    """A request as it would go out."""
+    """A recorded request."""
 
     method: str
     path: str
@@ -30,7 +30,7 @@ class Asked:
 
 @dataclass
 class FakeApi:
-    """Takes the place of the connection: every request is kept, ``respond`` answers it."""
+    """Replaces the HTTP connection. It records each request and passes it to ``respond``."""
 
     respond: Respond | None = None
     asked: list[Asked] = field(default_factory=list)

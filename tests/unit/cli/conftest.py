@@ -1,4 +1,4 @@
-"""Fixtures of the commands: a prefix, and an API that is handed in."""
+"""Fixtures for CLI tests: an installation prefix and a fake API."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def prefix(tmp_path, monkeypatch):
 
 @pytest.fixture
 def api(prefix, monkeypatch):
-    """Every command of this test asks this API."""
+    """The fake API that the commands call."""
     assert prefix.path.is_dir()
     fake = FakeApi()
 

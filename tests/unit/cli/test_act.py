@@ -18,7 +18,7 @@ TASK = {"task_id": "t1", "total": 2, "pending": 0, "applied": 2, "failed": 0, "f
 
 @pytest.fixture
 def done(api, monkeypatch):
-    """An API where everything is done at once."""
+    """An API whose tasks complete immediately."""
     monkeypatch.delenv("SUDO_USER", raising=False)
     api.answer([TASK])
     return api

@@ -1,4 +1,4 @@
-"""``canopsis audit`` and ``canopsis role``: what they ask the API, and what they show."""
+"""The requests and output of ``canopsis audit`` and ``canopsis role``."""
 
 from __future__ import annotations
 

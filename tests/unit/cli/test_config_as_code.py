@@ -1,4 +1,4 @@
-"""``canopsis config export``, ``plan`` and ``apply``: what they refuse before they change anything."""
+"""Error handling of ``canopsis config export``, ``plan`` and ``apply``."""
 
 from __future__ import annotations
 

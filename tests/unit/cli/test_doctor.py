@@ -1,4 +1,4 @@
-"""``canopsis doctor`` over a site that is handed in; tests/site breaks a real one."""
+"""``canopsis doctor`` against a fake site. The tests in tests/site use a real one."""
 
 import json
 import os
@@ -27,7 +27,7 @@ NAMES = ("collectd", "engine-worker", "mongodb", "rabbitmq-server", "webserver")
 
 @pytest.fixture
 def host(api, monkeypatch):
-    """A host on which all is well, until the test says otherwise."""
+    """A healthy host, which each test then breaks."""
     found = SimpleNamespace(states=dict.fromkeys(NAMES, "RUNNING"), free=10**11)
     states = lambda _prefix: [ProgramState(n, s, "", s == "RUNNING") for n, s in found.states.items()]  # noqa: E731 - a fake
     monkeypatch.setattr(services, "status", states)

@@ -30,7 +30,7 @@ SITE = {"servers": [], "engines": [], "queues": [{"name": "a", "messages": 7}, {
 
 @pytest.fixture
 def disk(prefix, api, monkeypatch, tmp_path):
-    """The host's one disk. Its memory stays as it is, and the API takes everything."""
+    """The host's only disk. Memory usage is constant, and the API accepts every request."""
     found = SimpleNamespace(free=100 * GB)
     prefix.log.mkdir(parents=True)
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: found)
@@ -41,7 +41,7 @@ def disk(prefix, api, monkeypatch, tmp_path):
 
 
 def fill(prefix, disk, now):
-    """Live five days, after which the disk has room for nine and a half more."""
+    """Simulate five days of growth, after which the disk has space for nine and a half more."""
     for hours_ago in range(5 * 24, -1, -1):
         disk.free = GB // 2 + (228 + hours_ago) * GB
         watch.record(prefix, now - hours_ago * HOUR)

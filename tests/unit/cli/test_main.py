@@ -1,4 +1,4 @@
-"""The entry: sub-commands, help, exit codes, errors as one line."""
+"""The CLI entry point: subcommands, help, exit codes and one-line errors."""
 
 from __future__ import annotations
 

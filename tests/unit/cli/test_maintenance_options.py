@@ -1,4 +1,4 @@
-"""What an operator types for a window: times, zones and what it covers."""
+"""The command-line options of a maintenance window: times, zones and covered entities."""
 
 import argparse
 from datetime import datetime

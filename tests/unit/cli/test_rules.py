@@ -1,4 +1,4 @@
-"""``canopsis rules``: files in, tables and trails out."""
+"""``canopsis rules``: applying, listing, deleting and dry-running rules."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def applied(*changes: dict[str, str]) -> ApiResponse:
 
 
 def taken(asked: Asked) -> ApiResponse:
-    """Take whatever is sent."""
+    """Accept every submitted item."""
     return applied(*({"kind": each["kind"], "id": each["id"], "action": "create"} for each in asked.json["items"]))
 
 

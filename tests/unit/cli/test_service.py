@@ -1,4 +1,4 @@
-"""``service`` and ``hypcontrol``: what they say and how they end, over handed-in services."""
+"""The output and exit codes of ``service`` and ``hypcontrol``, with fake services."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def state(program: str, name: str = "RUNNING") -> ProgramState:
 
 
 class FakeHost:
-    """Services that do as they are told; ``broken`` ones do not."""
+    """Fake services. Those in ``broken`` fail to start and stop."""
 
     def __init__(self):
         self.running: set[str] = set()

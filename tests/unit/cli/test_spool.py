@@ -1,4 +1,4 @@
-"""A site that is away: the commands try again, and a spool keeps what they could not send."""
+"""While the site is unavailable, commands retry and spool the events that they could not send."""
 
 import json
 import os

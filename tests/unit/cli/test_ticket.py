@@ -1,4 +1,4 @@
-"""``canopsis ticket``: what it asks for, and what it says of the result."""
+"""The requests and output of ``canopsis ticket``."""
 
 import json
 

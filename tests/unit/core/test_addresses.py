@@ -1,4 +1,4 @@
-"""What may be sent where."""
+"""Which URLs are safe to send secrets to."""
 
 import pytest
 

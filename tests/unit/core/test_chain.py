@@ -1,4 +1,4 @@
-"""What is wrong with a chain, and what is not."""
+"""Validation of the engine chain."""
 
 from __future__ import annotations
 

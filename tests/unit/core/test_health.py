@@ -1,4 +1,4 @@
-"""What is wrong with a site, out of facts."""
+"""Deriving the problems of a site from its observed state."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ GOOD = HealthFacts((DATABASE, BROKER), (CLEANER, WORKER), CHAIN, QUEUES, (1, 1))
 
 
 def told(**changes: object) -> list[tuple[str, str, str]]:
-    """Return severity, place and what is wrong when some facts are others."""
+    """Return the severity, location and text of each problem after changing some facts of a healthy site."""
     found = health.problems(replace(GOOD, **changes))
     return [(problem.severity, problem.where, problem.what) for problem in found]
 
@@ -224,7 +224,7 @@ def test_processes_are_read_from_the_stored_chain():
 
 
 class TestReady:
-    """What takes a web server out of a load balancer."""
+    """The readiness check that load balancers use."""
 
     def refusals(self, entry: Queue | None = QUEUES[0], idle_for: float = 0.0, **changes: object) -> list[str]:
         servers = (DATABASE, replace(BROKER, **changes))

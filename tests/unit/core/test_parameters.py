@@ -1,4 +1,4 @@
-"""Kinds of parameters, as far as no list of the API shows them."""
+"""The parameter types that the API list tests do not cover."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""How long an answer asks its client to wait."""
+"""Parsing the Retry-After header."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""A context that tests hand in: what engines read, without a database."""
+"""An in-memory context for engine tests."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
 
 @dataclass
 class FakeContext:
-    """Answers from dictionaries; ``reads`` names what was asked; ``away`` makes every read fail."""
+    """Serves reads from dictionaries and records them in ``reads``. Set ``away`` to make every read fail."""
 
     now: float = NOW
     alarms: dict[str, Alarm] = field(default_factory=dict)
@@ -82,7 +82,7 @@ class FakeContext:
         return f"new-{self.ids}"
 
     def ask(self, read: Callable[..., Any], *args: Any) -> Any:
-        """Answer for a function of the store."""
+        """Return the fake result of a store function."""
         return getattr(self, ANSWERS[read])(*args)
 
     def is_subscribed(self, _now: float) -> bool:
@@ -194,7 +194,7 @@ class FakeContext:
 
 
 def event(component: str = "web", **fields: Any) -> Event:
-    """Return a normalised event with an id, a quiet check by default."""
+    """Return a normalised event with an id, an OK check by default."""
     raw = {
         "connector": "nagios",
         "connector_name": "central",

@@ -1,4 +1,4 @@
-"""The alarm engine: memory, one guarded write an alarm a batch, alerts, and what a repeat does."""
+"""The alarm engine: caching, one guarded write per alarm and batch, alerts and duplicates."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ class Database:
         return ctx
 
     def whole(self) -> dict[str, dict[str, Any]]:
-        """Return all alarms with all their steps, however they are kept."""
+        """Return all alarms with all their steps, including archived ones."""
         return {name: self._whole(document) for name, document in self.documents.items()}
 
     def _whole(self, document: dict[str, Any]) -> dict[str, Any]:
@@ -266,7 +266,7 @@ def test_beat_publishes_a_resolve_event_for_each_alarm_that_is_due():
 
 
 def test_beat_recomputes_wake_times_once_after_startup():
-    """Delays are others now, or an engine of the release before has changed an alarm and not timed it."""
+    """The delays may have changed, or an engine of the previous release may have left a wake time unset."""
     database = Database()
     events = [check(state, state == 0, component=name) for name in ("web", "db", "disk") for state in (2, 0)]
     database.apply(engine(resolve_delay=5000).process(Batch(events), database.context()))
@@ -314,7 +314,7 @@ STORIES = st.lists(st.tuples(st.sampled_from(["web", "db"]), KINDS), max_size=25
 
 
 def run(events: list[Event], cuts: set[int]) -> tuple[dict[str, dict[str, Any]], list[dict[str, Any]]]:
-    """Process ``events`` in batches that end at ``cuts``; return what is stored and told."""
+    """Process ``events`` in batches that end at ``cuts``. Return the stored alarms and published alerts."""
     database, alarms, alerts = Database(), engine(), []
     begin = 0
     for end in [*sorted(cut for cut in cuts if cut < len(events)), len(events)]:
@@ -346,7 +346,7 @@ def test_batch_boundaries_do_not_affect_the_result(events, cuts):
 
 @given(STORIES, st.integers(1, 25))
 def test_redelivery_after_a_crash_changes_nothing(events, crash):
-    """A crash after the write and before the acknowledge: what was done is delivered again to a new engine."""
+    """After a crash between the write and the ack, a new engine receives the same events."""
     database, alarms = Database(), engine()
     database.apply(alarms.process(Batch(events[:crash]), database.context()))
     restarted = engine()
@@ -356,7 +356,7 @@ def test_redelivery_after_a_crash_changes_nothing(events, crash):
 
 
 def by_kind(effects: Effects) -> dict[str, int]:
-    """Return what was counted, of all sources."""
+    """Return the counts by kind, summed over all sources."""
     assert {source for source, _ in effects.counts} <= {"nagios/central"}
     return {kind: number for (_, kind), number in effects.counts.items()}
 

@@ -1,8 +1,7 @@
-"""Whatever is sent, sent again, delivered again, killed and restarted: an event counts once, in its place.
+"""Each event is applied once and in order, despite resends, redeliveries, crashes and restarts.
 
-The alarm engine and the event log work over a database that takes their writes in the order of the
-runner and may be cut off after each of them. What must come out is computed beside, by a model that
-reads every event once, in the order in which it was sent.
+The alarm engine and the event log write to a fake database in the runner's order, and can be interrupted after
+any write. A reference model computes the expected result by reading each event once, in the order it was sent.
 """
 
 from __future__ import annotations
@@ -47,7 +46,7 @@ Told = tuple[str, int, str]
 
 
 class Database:
-    """What is stored, and the context that reads it."""
+    """An in-memory database that also serves as the engine context."""
 
     def __init__(self):
         self.now = NOW
@@ -170,7 +169,7 @@ class Model:
         self.late: set[str] = set()
 
     def read(self, event: Event, now: float):
-        """Take an event in."""
+        """Apply an event to the model."""
         content = content_of(event)
         is_first = event.event_id not in self.seen or self.seen[event.event_id] == content
         name = event.event_id if is_first else derived_id(event.event_id, content)
@@ -301,7 +300,7 @@ class Worker(RuleBasedStateMachine):
     @precondition(lambda self: self.sent)
     @rule(data=st.data(), stamped_anew=st.booleans())
     def a_request_is_sent_again(self, data, stamped_anew):
-        """By a client that got no answer. Its clock may stamp anew what says nothing of time's order."""
+        """A client retries after getting no response. Events other than checks may get a new timestamp."""
         request = data.draw(st.sampled_from(self.sent[-6:]))
         stamped_anew = stamped_anew and all(raw["event_type"] != "check" for raw in request)
         self._send([raw | ({"timestamp": self.database.now} if stamped_anew else {}) for raw in request], again=True)

@@ -1,4 +1,4 @@
-"""The cleaner: every element of every message is forwarded or dead, with an id that stays the same."""
+"""The cleaner forwards or dead-letters every element of a message, and assigns stable event ids."""
 
 from __future__ import annotations
 

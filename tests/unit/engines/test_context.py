@@ -1,4 +1,4 @@
-"""The context engine: entities are written when new, or when another connector speaks of them."""
+"""The context engine writes an entity when it is new or has a new connector."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""collectdgw and dead_letters: foreign messages in, counted to the last line."""
+"""The collectdgw and dead_letters engines account for every incoming message and line."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What happens to alarms meets the rules that tell of it."""
+"""The notification engine matches alarm changes against notification rules."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def rule(name: str = "r", *on: str, **fields: Any) -> Document:
 
 
 class Chain:
-    """The alarm engine, and behind it ours."""
+    """The alarm engine followed by the notification engine."""
 
     def __init__(self, *telling: Document, **facts: Any):
         self.ctx = FakeContext(rules_of={"notification-rule": list(telling)}, **facts)
@@ -33,7 +33,7 @@ class Chain:
         self.rules: dict[str, int] = {}
 
     def told(self, *events: Any, **known: KnownEntity) -> list[tuple[str, list[str]]]:
-        """Return rule and words of each notification of a batch."""
+        """Return the rule and triggers of each notification of a batch."""
         batch = Batch(list(events), envelope=Envelope(known))
         effects = self.alarm.process(batch, self.ctx)
         batch.envelope.add(effects.envelope)

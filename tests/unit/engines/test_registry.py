@@ -1,4 +1,4 @@
-"""One declaration an engine: what is made of it, and a site's own engine from an installed package."""
+"""Engine manifests, and custom engines from installed packages."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def shown(title: str) -> str:
 
 @pytest.fixture
 def package(tmp_path):
-    """A site's own package, installed: the modules that the documentation shows, and metadata, are on the path."""
+    """Install a custom package with the example modules from the documentation."""
     (tmp_path / "ours.py").write_text(shown("Options and memory of an engine") + "\nNOTHING = 3\n")
     (tmp_path / "quarantine.py").write_text(shown("Add an engine"))
     info = tmp_path / "ours-1.0.dist-info"

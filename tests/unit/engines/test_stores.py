@@ -1,4 +1,4 @@
-"""perfdata and eventstore: what is written of events, and what a repeat of it is."""
+"""The writes of the perfdata and eventstore engines, and their handling of duplicates."""
 
 from __future__ import annotations
 
@@ -124,7 +124,7 @@ class TestCompaction:
         engine = Perfdata(PARTITIONS)
         written: dict[Any, Any] = {}
         first = engine.beat(NOW, ctx)
-        engine.beat(NOW, ctx)  # what the first one returned was never written
+        engine.beat(NOW, ctx)  # The effects of the first beat were never written.
         third = engine.beat(NOW, ctx)
         assert values_in(third) == values_in(first), "the log is read again from where it is known to be done"
         while third.more and third.write:

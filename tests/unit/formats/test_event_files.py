@@ -1,4 +1,4 @@
-"""Events out of texts: JSON of any layout, CSV; what is no event is told with its line."""
+"""Reading events from JSON and CSV. Invalid input is reported with its line number."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Notifiers as declared: settings, their checks and their secrets, and a site's own."""
+"""Notifier settings, their validation and secrets, and custom notifiers."""
 
 from __future__ import annotations
 
@@ -113,7 +113,7 @@ def test_invalid_notifier_settings_are_rejected(kind, given, field, allowed):
 
 @pytest.fixture
 def package(tmp_path, monkeypatch):
-    """A site's own package, installed: the module that the documentation shows, and metadata, are on the path."""
+    """Install a custom package with the example module from the documentation."""
     page = (ROOT / "docs" / "extending.md").read_text().split("## Add a notifier")[1]
     (tmp_path / "own_notifier.py").write_text(page.split("```python\n")[1].split("```")[0])
     info = tmp_path / "own_notifier-1.0.dist-info"

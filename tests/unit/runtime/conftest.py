@@ -1,4 +1,4 @@
-"""Servers that the modules of the runtime see."""
+"""Fake servers for the runtime tests."""
 
 import pytest
 

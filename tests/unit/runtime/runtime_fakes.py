@@ -1,4 +1,4 @@
-"""Engines and servers that tests of the runtime hand in."""
+"""Fake engines and servers for the runtime tests."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def forward(batch: Batch, ctx: Context) -> Effects:  # noqa: ARG001 - as the con
 
 @dataclass
 class FakeEngine(Engine):
-    """An engine that does what ``act`` says, and notes what it was asked."""
+    """An engine that delegates to ``act`` and records its calls."""
 
     name: str
     act: Act = forward
@@ -59,7 +59,7 @@ class FakeEngine(Engine):
 
 @dataclass
 class FakeContext:
-    """A context of nothing but a time."""
+    """A context that provides only the time."""
 
     now: float = NOW
 
@@ -88,7 +88,7 @@ class FakePublisher:
 
 
 class FakePublishing:
-    """What beats publish through."""
+    """A fake publisher for beats."""
 
     def __init__(self):
         self.published: list[Publication] = []
@@ -160,7 +160,7 @@ class Servers:
 
 
 def as_stored(operation: Any) -> dict[str, Any]:
-    """Return the document that a new letter becomes."""
+    """Return the stored document of a new dead letter."""
     if isinstance(operation, Insert):
         return operation.document
     change = operation.change
@@ -168,7 +168,7 @@ def as_stored(operation: Any) -> dict[str, Any]:
 
 
 def check(component: str, **fields: Any) -> Event:
-    """Return an event as engines hand it on."""
+    """Return a normalised check event."""
     base: dict[str, Any] = {
         "connector": "c",
         "connector_name": "n",

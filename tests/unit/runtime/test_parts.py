@@ -1,4 +1,4 @@
-"""Counters, letters, sharing, intake, outbox, health and self metrics: the small parts of a process."""
+"""The small parts of a process: counters, dead letters, partition assignment, intake, outbox, health and metrics."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The chain as configuration: order, processes, queues, and what is refused."""
+"""Chain settings: engine order, processes, queues and validation."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Safe writes, the runner's order, what engines may read, over handed-in servers."""
+"""Write retries, the runner's order of operations and the engine context, with fake servers."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ ALARM = Guarded("alarm", {})
 
 
 def nothing():
-    """Nobody minds."""
+    """A callback that does nothing."""
 
 
 def safe_store(stop: threading.Event | None = None) -> RetryingStore:
@@ -167,7 +167,7 @@ class TestSafeStore:
         assert servers.write.applied == [{"alarms": [ALARM]}]
 
     def test_guarded_write_with_an_unknown_outcome_is_not_blindly_retried(self, servers):
-        """Done again they could count twice: the batch comes again, and what is written of it is a repeat."""
+        """A retry could apply the write twice. Instead the batch is redelivered, and duplicates are detected."""
         servers.fail(FakeWrite(StoreError("away")))
         with pytest.raises(Fenced, match="stored state: away"):
             safe_store().write({"alarms": [ALARM]}, nothing)
@@ -255,7 +255,7 @@ class TestSafeStore:
 
 
 class Work:
-    """A runner with one engine, and what it publishes through."""
+    """A runner with one engine and a fake publisher."""
 
     def __init__(self, engine: FakeEngine, publisher: FakePublisher | None = None):
         self.stop = threading.Event()
@@ -536,7 +536,7 @@ class TestRunner:
 
 
 class FakeConsumer:
-    """Notes what is subscribed to."""
+    """Records subscriptions."""
 
     def __init__(self):
         self.said: list[str] = []
@@ -576,7 +576,7 @@ class TestProcess:
             gc.set_threshold(*before)
 
     def test_process_exits_after_the_shutdown_timeout(self):
-        """What holds it up (a server that says nothing) is not waited for; nothing of it was acknowledged."""
+        """Shutdown does not wait for an unresponsive server. Unacknowledged messages are redelivered."""
         code = """
 import logging, signal, threading
 from canopsis.runtime import process

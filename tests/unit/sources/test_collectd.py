@@ -1,4 +1,4 @@
-"""collectd's messages become perf events; what is wrong with a line is said in its place."""
+"""Mapping collectd messages to perf events, with errors reported per line."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ MAPPERS = build_rule_set(
 
 
 def mapped(kind: str, payload: Any, labels: str = "") -> list[dict[str, Any]]:
-    """Return the events of a payload. Raises what stands in place of one; generic payloads meet those of the docs."""
+    """Return the events of a payload, or raise its error. Generic payloads use the mappers from the manual."""
     wanted = tuple(each for each in labels.split(",") if each)
     events = []
     for found in sources().things[kind].map(payload, WebhookRequest(NOW, wanted, "one", MAPPERS)):
@@ -156,7 +156,7 @@ def test_all_builtin_sources_load():
 
 @pytest.fixture
 def package(tmp_path, monkeypatch):
-    """A site's own package, installed: the module that the documentation shows, and metadata, are on the path."""
+    """Install a custom package with the example module from the documentation."""
     page = (ROOT / "docs" / "extending.md").read_text().split("## Add a source")[1]
     (tmp_path / "own_source.py").write_text(page.split("```python\n")[1].split("```")[0])
     info = tmp_path / "own_source-1.0.dist-info"

@@ -1,4 +1,4 @@
-"""Rules in force, asked for by many threads."""
+"""The rule cache that threads share."""
 
 from __future__ import annotations
 

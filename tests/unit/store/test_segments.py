@@ -11,7 +11,7 @@ HOUR = 1_700_000_000 // 3600
 
 
 def made_at(milliseconds: int, tail: int = 0) -> str:
-    """Return an id that tells its time, a UUID of version 7."""
+    """Return a time-based id (UUID version 7)."""
     return f"{milliseconds:012x}7{tail:03x}8{tail:015x}"
 
 

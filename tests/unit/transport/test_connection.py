@@ -1,4 +1,4 @@
-"""The connection over a socket whose other end is the test: silence, loss, heartbeats, notices."""
+"""The broker connection over a socket pair: timeouts, disconnects, heartbeats and blocked notifications."""
 
 from __future__ import annotations
 
@@ -222,7 +222,7 @@ def test_missed_heartbeats_close_the_connection(beating):
 
 
 def test_unread_heartbeats_prevent_a_false_timeout(beating):
-    """What the broker sent meanwhile lies in the socket: it is read before the broker is called silent."""
+    """Frames that wait in the socket are read before the heartbeat timeout is checked."""
     threading.Event().wait(1.0)
     beating.wire.far.sendall(HEARTBEAT)
     assert beating.connection.serve(0.0)

@@ -1,4 +1,4 @@
-"""What the consumer makes of deliveries: batches, acknowledges by subscription, endings."""
+"""The consumer: batching, acknowledgements per subscription, and cancellation."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Names of brokers: looked up within a time, IPv4 first."""
+"""Broker names are resolved with a timeout, IPv4 first."""
 
 from __future__ import annotations
 

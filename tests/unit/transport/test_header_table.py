@@ -1,4 +1,4 @@
-"""Headers: whatever a sender wrote is read, and nothing is raised."""
+"""Decoding AMQP headers never raises, whatever the sender wrote."""
 
 from __future__ import annotations
 

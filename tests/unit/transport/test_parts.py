@@ -181,7 +181,7 @@ def test_socket_errors_become_transport_errors(error):
 
 
 def test_connection_dropped_during_a_call_raises_a_transport_error():
-    """py-amqp gives up a channel of a connection that it has given up before."""
+    """py-amqp cleans up a channel whose connection it has already dropped."""
     channel: Any = Channel.__new__(Channel)
     channel.channel_id, channel.connection = 1, SimpleNamespace(channels=None)
     with pytest.raises(TransportError, match="closing: 'NoneType' object has no attribute"), broker_errors("closing"):
@@ -212,7 +212,7 @@ class Tries:
 
 
 class Clock(threading.Event):
-    """A stop event whose waits take no time and are kept."""
+    """A stop event that records its waits and returns immediately."""
 
     def __init__(self):
         super().__init__()

@@ -1,4 +1,4 @@
-"""What the publisher makes of confirms, whatever their order, and of every kind of trouble."""
+"""How the publisher handles confirms in any order, nacks, returns and connection failures."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A stamp is believed only of a broker that writes over a forged one."""
+"""Timestamp headers are trusted only if the broker overwrites those that a sender sets."""
 
 from __future__ import annotations
 

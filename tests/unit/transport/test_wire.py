@@ -1,4 +1,4 @@
-"""Frames by hand say the same as py-amqp's, in both directions."""
+"""Our frame encoder and decoder agree with py-amqp."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Sink:
 
 
 class Wire:
-    """What a frame handler needs of a connection."""
+    """The parts of a connection that a frame handler uses."""
 
     def __init__(self, frame_max: int = 131072):
         self.frame_max = frame_max

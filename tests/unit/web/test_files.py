@@ -1,4 +1,4 @@
-"""What the console is made of: its texts are translated, its libraries are those that are documented."""
+"""The console's texts are translated, and its vendored libraries match the documentation."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Listing alarms, and the actions: each publishes an event or says why not."""
+"""Listing alarms, and the actions that publish an event for an alarm."""
 
 from __future__ import annotations
 

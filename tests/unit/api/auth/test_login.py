@@ -1,4 +1,4 @@
-"""Passwords, sessions, cookies, and who may write with one."""
+"""Passwords, sessions, cookies and CSRF protection."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ RIGHT = {"username": "ann", "password": PASSWORD}
 
 @pytest.fixture(name="api")
 def with_ann():
-    """An application with the operator ann, who has a password. Time stands still for who has to wait."""
+    """An application with the operator ann, who has a password. The login throttle's clock is frozen."""
     api = Api()
     api.database.users["ann"] = User(name="ann", roles=["operator"], password=HASH)
     return api
@@ -227,7 +227,7 @@ class TestLogin:
 
 
 class TestSameSite:
-    """A write with a cookie shows that it comes from a page of this site."""
+    """CSRF protection of writes that are authenticated by a cookie."""
 
     @pytest.mark.parametrize(
         "headers",
@@ -266,7 +266,7 @@ def basic(name: str, password: str = PASSWORD) -> dict[str, str]:
 
 
 class TestBasic:
-    """A name and a password with each request, where that is on."""
+    """HTTP Basic authentication."""
 
     @pytest.fixture(name="api")
     def with_basic(self):
@@ -348,7 +348,7 @@ class TestBasic:
 
 
 class TestThrottle:
-    """Who has to wait, and who does not wait for another."""
+    """Rate limiting of failed logins."""
 
     def let_in(self, throttle: Throttle, pairs: Iterable[tuple[str, str]]) -> int:
         """Return how many of the wrong attempts, each a name and an address, were let through."""
@@ -412,7 +412,7 @@ class TestThrottle:
 
 
 class TestProxies:
-    """Who is asked, as seen through those who are trusted."""
+    """The client address and scheme behind trusted proxies."""
 
     TRUSTED = (ip_network("10.0.0.0/24"), ip_network("::1"))
 
@@ -441,7 +441,7 @@ class TestProxies:
 
 
 class TestProxyHeader:
-    """A header that says who asks."""
+    """Authentication by a header from a trusted proxy."""
 
     def test_header_login_is_accepted_only_from_a_trusted_proxy(self):
         settings = {"logins": (HeaderSettings(default_role="admin"),), "trusted_proxies": (ip_network("10.0.0.1"),)}
@@ -459,7 +459,7 @@ def test_disabled_login_provider_returns_404(api):
 
 
 class TestLookups:
-    """Answers are remembered for a few seconds, longer while the database is away."""
+    """Lookups are cached for a few seconds, and longer while the database is unavailable."""
 
     def make(self) -> tuple[LookupCache[User], list[float], list[str], list[bool]]:
         clock, asked, away = [0.0], [], [False]
@@ -566,7 +566,7 @@ def test_request_does_not_wait_for_key_usage_to_be_recorded(monkeypatch):
 
 
 class TestPasswords:
-    """argon2."""
+    """Password hashing with Argon2."""
 
     @pytest.mark.parametrize("password", ["", "1234567", "x" * 1025])
     def test_too_short_or_too_long_password_is_rejected(self, password):

@@ -1,4 +1,4 @@
-"""Roles, their rights and perimeters, and what a key takes away."""
+"""Roles, their rights and perimeters, and the limits of API keys."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ def with_roles():
 
 
 def status(api: Api, roles: list[str], method: str, path: str, *, limit: str | None = None, **options: object) -> int:
-    """Return what a user of ``roles`` gets, by a key that gives ``limit`` at most."""
+    """Return the HTTP status for a user with ``roles``, whose key is limited to the role ``limit``."""
     return api.call(method, path, person(api, roles, limit), **options).status_code
 
 
 def person(api: Api, roles: list[str], limit: str | None = None) -> str:
-    """Make a user with a key, and return their name: each has another one, for keys are remembered for a while."""
+    """Create a user with a key and return the name. Names are unique because key lookups are cached."""
     name = f"ann{len(api.database.users)}"
     key = AuthKey("main", sha256(f"key of {name}"), limit)
     api.database.users[name] = User(name=name, roles=roles, authkeys=[key])

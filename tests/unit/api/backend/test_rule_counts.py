@@ -1,4 +1,4 @@
-"""What rules did in a web server is written a while later, once, also after the database was away."""
+"""The web server buffers rule counts and writes them once, retrying after a database outage."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from canopsis.store.rules import Counts, RuleCount
 
 
 class Writes:
-    """A database that is away at first, and keeps what is counted."""
+    """A database that fails at first, then records the counts."""
 
     def __init__(self, away: int = 0):
         self.away = away

@@ -1,4 +1,4 @@
-"""What clients of Alertmanager read: all open alarms, however many pages they are."""
+"""The Alertmanager-compatible API for alerts and silences."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def whole(name: str, **facts: Any) -> dict[str, Any]:
 
 @pytest.fixture
 def three(api):
-    """Two alarms that burn, one of them snoozed, and one that is back to OK."""
+    """Two active alarms, one of them snoozed, and one that is back to OK."""
     snooze = {"author": "ann", "message": "lunch", "t": NOW, "until": NOW + 600}
     found = [whole("a", state=2), whole("b", state=1, snooze=snooze), whole("c", state=0)]
     api.database.answers[alarms.listing] = lambda _query: Page(3, found)

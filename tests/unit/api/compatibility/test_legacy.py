@@ -1,4 +1,4 @@
-"""What the callers of 2015 and Centreon's connector read."""
+"""The endpoints for clients of the 2015 API and for Centreon's connector."""
 
 from __future__ import annotations
 

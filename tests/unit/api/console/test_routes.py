@@ -90,7 +90,7 @@ FORMS = re.compile(
 
 
 def helps(schema: Mapping[str, Any], schemas: Mapping[str, Any]) -> Iterator[str]:
-    """Yield what a form says about its fields, and about those within them."""
+    """Yield the help texts of a form's fields, including nested fields."""
     schema = schemas[schema["$ref"].rpartition("/")[2]] if "$ref" in schema else schema
     for field in schema.get("properties", {}).values():
         if not field.get("deprecated"):

@@ -1,4 +1,4 @@
-"""The address that a job calls."""
+"""The heartbeat endpoint that scheduled jobs call."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Events over HTTP: each has its own answer; what is left out, and each refusal, is named."""
+"""Event intake over HTTP, with a result, warnings and errors for each event."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What a source is told about its payload."""
+"""Warnings in the response to a webhook payload."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which pages of other sites a browser may let call the API."""
+"""Cross-origin requests (CORS)."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def an_api_that_is_open_to_wall():
 
 
 def preflight(api: Api, path: str, origin: str = WALL, method: str = "POST") -> TestResponse:
-    """Ask as a browser does before a page of ``origin`` sends what is not simple."""
+    """Send a CORS preflight request from ``origin``."""
     headers = {"Origin": origin, "Access-Control-Request-Method": method}
     return api.client.options(path, headers=headers)
 

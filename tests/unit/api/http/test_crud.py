@@ -1,4 +1,4 @@
-"""Things that clients make, change and delete: what one declaration answers."""
+"""The generic create, read, update and delete endpoints, tested with a sample resource."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.unit.api.api_fakes import Api
 
 
 class Note(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
-    """What is sent."""
+    """The request body."""
 
     id: Annotated[str, text("Name of the note.", 20, "[a-z0-9 ]+", "letters, digits and blanks")]
     colour: Annotated[str, text("Its colour.", 10)] = "white"
@@ -31,14 +31,14 @@ class Note(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
 
 
 class StoredNote(Note, kw_only=True):
-    """What is answered."""
+    """The response body."""
 
     rev: int
     author: str
 
 
 class NoteQuery(Query, frozen=True):
-    """Which notes."""
+    """The filters of the note list."""
 
     LIST = Listing("notes", {"id": "_id", "weight": "weight"}, "id")
 

@@ -1,4 +1,4 @@
-"""Who may call what: keys, roles, services, and every call declared."""
+"""Access control for every endpoint: API keys, roles and disabled services."""
 
 from __future__ import annotations
 

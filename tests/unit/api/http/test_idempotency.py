@@ -1,4 +1,4 @@
-"""``Idempotency-Key``: done once, answered each time."""
+"""A request with an ``Idempotency-Key`` runs once, and retries get the stored response."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ EVENTS = "/api/v1/events"
 
 @pytest.fixture(name="api")
 def that_keeps_answers():
-    """An application that keeps answers."""
+    """An application that stores responses by idempotency key."""
     api, kept = Api(), dict[str, StoredResponse]()
 
     def begin(key: str, digest: str, _now: datetime) -> StoredResponse | None:

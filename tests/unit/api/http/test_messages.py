@@ -1,4 +1,4 @@
-"""Events as messages: keys, sizes, order, whatever the events are."""
+"""Property tests of the routing keys, sizes and order of published events."""
 
 from __future__ import annotations
 

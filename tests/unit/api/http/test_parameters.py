@@ -1,4 +1,4 @@
-"""Query parameters: what is read, and that a wrong one is named."""
+"""Parsing and validation of query parameters."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ from canopsis.errors import StoreError
 
 
 class TestBreaker:
-    """One caller a pause asks a server that is away."""
+    """The circuit breaker lets one caller per interval probe an unavailable server."""
 
     def make(self) -> tuple[CircuitBreaker, list[float]]:
         clock = [0.0]
@@ -85,7 +85,7 @@ class TestBreaker:
 
 
 class TestSeldom:
-    """An outage is a line now and then, not one a request."""
+    """An outage is logged periodically, not once per request."""
 
     def test_log_throttle_allows_each_topic_once_per_interval(self):
         clock = [0.0]

@@ -1,4 +1,4 @@
-"""Notification rules and notifications over the API: secrets stay hidden, and a test goes by the outbox."""
+"""The API for notification rules and notifications, including secret masking and test messages."""
 
 from __future__ import annotations
 

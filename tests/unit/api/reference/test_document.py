@@ -1,4 +1,4 @@
-"""The OpenAPI document says what the application does."""
+"""The OpenAPI document matches the application."""
 
 from __future__ import annotations
 

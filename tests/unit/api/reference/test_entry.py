@@ -1,4 +1,4 @@
-"""What gunicorn calls: the files of a site become an application, or the reason why not."""
+"""The gunicorn entry point builds the application from the config files, or exits with the reason."""
 
 from __future__ import annotations
 

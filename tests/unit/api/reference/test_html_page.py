@@ -1,4 +1,4 @@
-"""The API as a page to read, and how a browser finds it."""
+"""The HTML reference of the API."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rules over the API: what is refused before it is stored, and what a trial tells."""
+"""The rule API: validation before storage, and dry runs."""
 
 from __future__ import annotations
 

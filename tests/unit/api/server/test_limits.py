@@ -1,4 +1,4 @@
-"""What requests share: nobody gets more than a share, nobody waits for ever."""
+"""Limits on the memory, request slots and connections that clients share."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ class TestPool:
 
 
 class TestBodies:
-    """What a body may be is known before it is decoded."""
+    """Body limits are enforced before decoding."""
 
     def test_json_body_with_too_many_values_returns_413(self, api, monkeypatch):
         monkeypatch.setattr(body, "MAX_ELEMENTS", 100)
@@ -152,7 +152,7 @@ class TestBodies:
 
 
 class TestWorker:
-    """Which connections give way, and what gunicorn says itself."""
+    """Dropping connections, and gunicorn's own error responses."""
 
     def test_oldest_connections_of_the_busiest_address_are_dropped_first(self):
         def conn(address: str, since: float) -> Any:

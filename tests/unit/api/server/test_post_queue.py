@@ -1,4 +1,4 @@
-"""Which small post is served next, and which large one waits."""
+"""Scheduling of small posts, and backpressure on large ones."""
 
 from types import SimpleNamespace
 

@@ -1,4 +1,4 @@
-"""What Prometheus is told, over handed-in servers, and the rules and the dashboard that are shipped with it."""
+"""The Prometheus metrics, and the alert rules and dashboard that use them."""
 
 from __future__ import annotations
 
@@ -116,7 +116,7 @@ class TestFigures:
 
 
 class TestShipped:
-    """What stands in ``docs/prometheus`` names metrics that there are."""
+    """The files in ``docs/prometheus`` use only metrics that exist."""
 
     def test_manual_documents_every_metric(self):
         text = (DOCS / "monitoring-canopsis.md").read_text()

@@ -1,4 +1,4 @@
-"""What ``/status`` names and when ``/readyz`` is 503, over handed-in servers."""
+"""The problems that ``/status`` reports and when ``/readyz`` returns 503, with fake servers."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ WORKING = [
 
 
 def working(**settings: Any) -> Api:
-    """Return an application over a site in which all is well."""
+    """Return an application for a healthy site."""
     api = Api(**{"chain": CHAIN} | settings)
     api.database.living = [dict(each) for each in WORKING]
     api.broker.waiting = {"Engine_cleaner_events": 0, "Engine_alarm.00": 0}
@@ -33,7 +33,7 @@ def working(**settings: Any) -> Api:
 
 
 def told(api: Api) -> list[tuple[str, str]]:
-    """Return the severity and the place of everything that is wrong, and check that the whole agrees."""
+    """Return the severity and location of each problem, and check that the overall status agrees."""
     [found] = api.get("/api/v1/status", "reader").json["data"]
     assert found["healthy"] is not bool(found["problems"])
     assert all(problem["what"] for problem in found["problems"])
@@ -41,7 +41,7 @@ def told(api: Api) -> list[tuple[str, str]]:
 
 
 class TestStatus:
-    """What ``/status`` names."""
+    """The problems that ``/status`` reports."""
 
     def test_healthy_site_is_ready_and_reports_no_problems(self):
         api = working()

@@ -1,4 +1,4 @@
-"""Where a live stream is, and what a client is told that was away."""
+"""The redirect to the live stream, and the changes that a reconnecting client receives."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def test_cors_allows_session_cookies_from_the_same_host(streaming, origin, may_r
 
 
 def told(batch: history.Batch, view: View = EVERYTHING) -> dict[str, Any]:
-    """Return what a message says, nothing for none."""
+    """Return the data of a stream message, or an empty dict if there is no message."""
     text = batch.message(view).decode()
     return json.loads(text.split("\ndata: ")[1]) if text else {}
 

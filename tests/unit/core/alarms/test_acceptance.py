@@ -1,7 +1,4 @@
-"""Cases of the life cycle with their values, as users of earlier releases and of others know them.
-
-Where this release differs on purpose the test says so.
-"""
+"""Acceptance cases of the alarm lifecycle. Comments mark deliberate differences from other Canopsis versions."""
 
 from collections import Counter
 
@@ -78,7 +75,7 @@ class TestChecks:
         assert steps_of(alarm) == [("stateinc", 1), ("statusinc", 1), *moves]
 
     def test_thirty_state_changes_are_all_kept_as_steps(self):
-        # Others fold what is beyond 20 moves; here older ones stand beside the alarm, and all can be read.
+        # Other versions collapse steps beyond 20. Here, older steps are archived and stay readable.
         states = (1, 2, 3, 2) * 8
         alarm = alarm_after(*(check(state, at, f"e{at}") for at, state in enumerate(states[:30])))
         assert Counter(step.type for step in alarm.steps) == {"stateinc": 16, "statusinc": 1, "statedec": 14}
@@ -89,16 +86,16 @@ class TestChecks:
         assert (alarm.status, [value for kind, value in steps_of(alarm) if kind == "stateinc"]) == (1, [1, 2, 3])
 
     def test_moderately_long_outputs_are_not_truncated(self):
-        # Others cut at 255 and 1,024: there the cause is often what is cut off.
+        # Other versions truncate at 255 and 1,024 characters, which often removes the cause.
         event = good(output="o" * 300, long_output="l" * 2000)
         assert (len(event.output), len(event.long_output)) == (300, 2000)
 
     def test_old_timestamp_is_preserved(self):
-        # Others take the time of receipt: a source that was cut off for a weekend would tell a wrong story.
+        # Other versions use the time of receipt, which falsifies the history of a source that was offline.
         assert good(timestamp=NOW - 3 * 86_400).timestamp == NOW - 3 * 86_400
 
     def test_check_requires_a_valid_state(self):
-        # Others take an empty text for a number in a text, and refuse an event without a type.
+        # Other versions replace a number in a text field with "", and reject an event without a type.
         assert good(long_output=7, event_type=None).long_output == "7"
         for state in ("abc", None):
             with pytest.raises(InvalidEvent, match="state"):
@@ -116,7 +113,7 @@ class TestActions:
         assert [kind for kind, _ in steps_of(free)[-2:]] == ["ack", "ackremove"]
 
     def test_ticket_remains_after_the_ack_is_removed(self):
-        # In 2015 they went with it: the ticket is still open in its system.
+        # The 2015 version removed tickets with the ack, although they are still open in the ticket system.
         ticket = act(AssocTicket, 6, "t1", ticket="INC-7")
         alarm = alarm_after(act(Ack, 5, "a1"), ticket, act(AckRemove, 9, "a2"), alarm=self.ALARM)
         assert alarm.ticket is not None

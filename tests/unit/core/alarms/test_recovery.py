@@ -1,4 +1,4 @@
-"""What ends with a problem."""
+"""The effects of recovery on acknowledgements and test alarms."""
 
 from canopsis.core.alarms.alarm import TEST_TAG
 from canopsis.core.event_types.ack import Ack

@@ -22,12 +22,12 @@ from tests.support.core_samples import NOW, act, alarm_after, check
 
 
 def flapping(steps: int) -> Alarm:
-    """Return an alarm of so many steps."""
+    """Return an alarm with the given number of steps."""
     return alarm_after(*[check(at % 2 + 1, at, f"e{at}") for at in range(steps - 1)])
 
 
 def whole(alarm: Alarm, segments: list[Segment]) -> list[Step]:
-    """Return all steps of an alarm, by the way that a reader takes."""
+    """Return all steps of an alarm, including the archived ones."""
     there = {segment.id: segment for segment in segments}
     found, older = split_counter(alarm.steps)[1], alarm.older
     while older:
@@ -36,7 +36,7 @@ def whole(alarm: Alarm, segments: list[Segment]) -> list[Step]:
 
 
 def names() -> SegmentIdFactory:
-    """Return what gives segments their ids: s0, s1 and so on."""
+    """Return a function that generates segment ids: s0, s1 and so on."""
     numbers = count()
     return lambda _steps: f"s{next(numbers)}"
 

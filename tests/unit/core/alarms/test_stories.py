@@ -1,4 +1,4 @@
-"""Whole stories: events as sources send them, through every part of core, to what subscribers hear."""
+"""End-to-end scenarios through the core, from raw events to published alerts."""
 
 from __future__ import annotations
 
@@ -99,13 +99,13 @@ events_of_a_story = st.lists(
 
 @given(events_of_a_story, st.data())
 def test_redelivered_events_do_not_change_the_alarm(events, data):
-    """A broker gives back what was not acknowledged: the end of the story again, in its order."""
+    """The broker redelivers unacknowledged messages, so the last events arrive again in order."""
     after = [change for change in run(*events) if change is not None]
     if not after:
         return
     alarm = after[-1].alarm
     again = events[data.draw(st.integers(0, len(events) - 1)) :]
-    # What came before the alarm was open is no story of this alarm.
+    # Events from before the alarm opened are not part of its history.
     again = [event for event in again if event.timestamp >= alarm.created]
     for change in run(*again, alarm=alarm):
         assert change is None or change.kind in {"repeat", "seen"}

@@ -1,4 +1,4 @@
-"""The worst moment of an alarm."""
+"""The worst state that an alarm has reached."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What travels with events: each engine adds, and another process reads it as well."""
+"""The envelope carries the metadata of events between engines and processes."""
 
 from __future__ import annotations
 

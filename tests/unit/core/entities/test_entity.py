@@ -1,4 +1,4 @@
-"""Entities: ids that cannot collide, partitions that do not move, what an event says of whom."""
+"""Unique entity ids, stable partitions, and the entities that an event refers to."""
 
 import pytest
 from hypothesis import given

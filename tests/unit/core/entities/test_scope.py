@@ -30,7 +30,7 @@ WEB, DISKS = Scope((frozenset({"web*"}),)), Scope((frozenset({"*/disk"}),))
 def test_scope_pattern_matches_complete_names_only(pattern, held, not_held):
     found = Scope((frozenset({pattern}),))
     assert [each for each in [*held, *not_held] if found.holds(each)] == held
-    # MongoDB asks by these.
+    # MongoDB queries use these expressions.
     assert [each for each in [*held, *not_held] if all(re.search(wanted, each) for wanted in found.expressions)] == held
 
 

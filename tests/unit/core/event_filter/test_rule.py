@@ -1,7 +1,4 @@
-"""The event filter: what becomes of an event, rule by rule and action by action.
-
-Cases named C01 … C14 and 43 … 46 are the acceptance cases of those numbers.
-"""
+"""The effect of each event filter rule and action on an event."""
 
 from __future__ import annotations
 
@@ -41,7 +38,7 @@ def filters(*rules: dict[str, Any]) -> Filters:
 
 
 def met(subject: Event, *rules: dict[str, Any]) -> FilterResult:
-    """Return what becomes of an event that matches one of ``rules``."""
+    """Return the verdict for an event that matches one of ``rules``."""
     verdict = apply_filters(filters(*rules), subject, NOW)
     assert verdict is not None
     return verdict
@@ -55,7 +52,7 @@ def enriched(subject: Event, *actions: dict[str, Any]) -> Event:
 
 
 def failure(subject: Event, *actions: dict[str, Any], **fields: Any) -> FilterResult:
-    """Return the verdict of a rule whose actions fail; the event is what it was."""
+    """Return the verdict of a rule whose actions fail, leaving the event unchanged."""
     verdict = met(subject, rule(actions=list(actions), **fields))
     assert verdict.trail[0].failure
     assert verdict.event is subject

@@ -1,4 +1,4 @@
-"""Several alerts of one entity: one alarm, as bad as the worst that burns."""
+"""Several alerts of one entity form one alarm, with the state of the worst firing alert."""
 
 from canopsis.core.alarms.alarm import Alert
 from canopsis.core.event_types.alerts import MAX_ALERTS

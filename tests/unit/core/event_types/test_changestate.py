@@ -1,4 +1,4 @@
-"""Change state: an operator says how bad it is, until the source says OK."""
+"""The changestate action locks the state until the source reports OK."""
 
 import pytest
 

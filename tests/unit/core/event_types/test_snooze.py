@@ -1,4 +1,4 @@
-"""Snooze: an alarm is put off, and comes back."""
+"""Snoozing an alarm, and the end of a snooze."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""An event is known by its id and by what counts of it."""
+"""Duplicate detection by event id and content."""
 
 import msgspec
 import pytest

@@ -1,4 +1,4 @@
-"""Events: what is decoded, normalised, addressed and stored, and what it takes to come back the same."""
+"""Decoding, normalising, routing and storing events."""
 
 from __future__ import annotations
 
@@ -105,7 +105,7 @@ _CHANGES = _some(
 
 
 def _taken(raw: dict[str, Any]) -> Event | str:
-    """Return the event without what nobody knows, or why it is refused."""
+    """Return the normalised event without its extra fields, or the reason for its rejection."""
     try:
         event = normalise(raw, NOW)
     except InvalidEvent as error:

@@ -1,4 +1,4 @@
-"""What makes an event meaningless is refused, all else is mended; both name the field."""
+"""Unusable events are rejected and minor faults are repaired. Errors and warnings name the field."""
 
 from __future__ import annotations
 
@@ -321,7 +321,7 @@ def test_deeply_nested_non_utf8_body_is_rejected():
 
 
 def checked(event: Event):
-    """Assert what holds of every event that was taken in."""
+    """Assert the invariants of an accepted event."""
     assert 0 < len(routing_key(event).encode()) <= 255
     assert 946684800 <= event.timestamp <= NOW
     assert event.entity_id

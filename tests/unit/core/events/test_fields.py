@@ -1,4 +1,4 @@
-"""Checks of single fields, at their edges."""
+"""Edge cases of the field validators."""
 
 from __future__ import annotations
 

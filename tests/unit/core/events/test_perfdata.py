@@ -1,4 +1,4 @@
-"""Nagios performance data: the whole grammar, both ways; what cannot be read is named and loses nothing else."""
+"""Parsing and formatting Nagios performance data. Invalid items produce warnings and do not affect the others."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from tests.support.core_samples import any_texts, anything, finite, names
 
 
 def read(text: object) -> tuple[list[PerfData], list[str]]:
-    """Return the values of a text, and what is said of the others."""
+    """Return the parsed items and the warnings."""
     warnings = Warnings()
     return perfdata.parse(text, warnings), warnings.texts()
 
 
 def parse(text: object) -> list[PerfData]:
-    """Return the values of a text of which all is good."""
+    """Return the items of a valid text."""
     items, warnings = read(text)
     assert warnings == []
     return items
@@ -306,7 +306,7 @@ def test_the_warning_names_the_value():
     ],
 )
 def test_pathological_input_is_parsed_without_backtracking(text):
-    """The grammar must not go back and forth: 60,000 characters would take for ever."""
+    """A backtracking parser would not finish on 60,000 characters."""
     _, warnings = read(text)
     assert warnings or text.startswith("a=1")
     assert all(len(warning) <= MAX_WARNING_LENGTH for warning in warnings)

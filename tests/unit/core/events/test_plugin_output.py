@@ -1,4 +1,4 @@
-"""The output of monitoring plugins taken apart."""
+"""Parsing the output of monitoring plugins."""
 
 import pytest
 from hypothesis import given

@@ -1,4 +1,4 @@
-"""States, words and order of forecasts."""
+"""The states, messages and order of forecasts."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What the trend foresees, and what does not fool it. A story gives the room at each hour of a site's life."""
+"""Trend forecasts and their resistance to false alarms. Each scenario gives the headroom at each hour."""
 
 import random
 

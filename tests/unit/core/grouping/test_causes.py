@@ -1,4 +1,4 @@
-"""Which alarms are one group, and that nothing that burns hides behind a cause that is none."""
+"""Grouping alarms by cause, without hiding an active alarm under a false cause."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ DATABASE = {"id": "db", "pattern": {"tags": "shop"}, "by": "cause", "cause": {"r
 
 
 class Room:
-    """Alarms by the name of their entity, which is their id too."""
+    """A cause graph and its alarms. The name of an entity is also the id of its alarm."""
 
     def __init__(self, *rules: dict[str, Any]):
         self.rules = build_rule_set(KIND, rules, {})

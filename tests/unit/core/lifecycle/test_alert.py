@@ -1,4 +1,4 @@
-"""Alerts: the alarm as it is, the event, and what it did."""
+"""The body and routing key of the alert that is published for an alarm change."""
 
 from __future__ import annotations
 

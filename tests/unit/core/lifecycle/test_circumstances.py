@@ -1,6 +1,6 @@
-"""Maintenance, flapping, delays and silence in the life of an alarm, and what people hear of it.
+"""How maintenance, flapping, delays and silent sources affect an alarm and its notifications.
 
-Numbers are those of the acceptance cases of Canopsis 4, and A01 to A22 those of 2015.
+A01 to A22 are acceptance cases of the 2015 version.
 """
 
 from datetime import UTC, datetime
@@ -39,7 +39,7 @@ def window(start, stop, **more):
 
 
 class Life:
-    """One entity; ``heard`` has the words of each change that notifies."""
+    """The alarm of one entity. ``announced`` lists the triggers of each change that notifies."""
 
     def __init__(self, windows=(), flaps=None, delays=()):
         made = build_rule_set(maintenance_window.KIND, windows, {})

@@ -1,4 +1,4 @@
-"""The life cycle of an alarm, one rule a test."""
+"""The rules of the alarm lifecycle."""
 
 from __future__ import annotations
 
@@ -548,7 +548,7 @@ def test_a_check_of_a_resource_opens_an_alarm_of_the_resource():
 
 
 class TestOutcome:
-    """What became of an action, for who asks by its event id."""
+    """The outcome of an action, which clients look up by event id."""
 
     ALARM = alarm_after(check(2, 0, "e1"))
 
@@ -588,7 +588,7 @@ class TestOutcome:
 
 
 class TestWakeAt:
-    """When an alarm is to be looked at again."""
+    """The time at which an alarm is next evaluated."""
 
     def test_wake_time_tracks_the_next_deadline(self):
         alarm = alarm_after(check(2, 0, "e1"))

@@ -1,4 +1,4 @@
-"""Any interleaving of events and clock keeps what must hold of alarms."""
+"""The alarm invariants hold for any interleaving of events and clock changes."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class AlarmMachine(RuleBasedStateMachine):
     @precondition(lambda self: self.applied)
     @rule(data=st.data())
     def broker_delivers_again(self, data):
-        """What comes again finds the alarm that remembers it, or one that it can do nothing to."""
+        """A redelivered event is recognised as a repeat or has no effect."""
         event = data.draw(st.sampled_from(self.applied))
         if self.alarm is None or all(step.e != event.event_id for step in self.alarm.steps):
             return

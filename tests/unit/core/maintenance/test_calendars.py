@@ -1,4 +1,4 @@
-"""iCalendar files in and out."""
+"""Importing and exporting maintenance windows as iCalendar files."""
 
 from datetime import UTC, datetime
 from itertools import islice
@@ -24,7 +24,7 @@ CUSTOM += " END:DAYLIGHT END:VTIMEZONE"
 
 
 def ics(*events, head=""):
-    """Blanks part the lines; ``~`` is a blank."""
+    """Build a calendar. Spaces separate lines, and ``~`` stands for a space."""
     inner = " ".join(f"BEGIN:VEVENT UID:u {each} END:VEVENT" for each in events)
     return "\r\n".join(f"BEGIN:VCALENDAR {head} {inner} END:VCALENDAR".split()).replace("~", " ")
 

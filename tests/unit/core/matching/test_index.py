@@ -1,4 +1,4 @@
-"""The index of rules: it finds what naive matching finds, and looks at hardly any other rule."""
+"""The rule index agrees with naive matching and evaluates few other rules."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def naive(known: list[dict[str, Any]], subject: object) -> list[int]:
 
 
 def found(known: list[dict[str, Any]], subject: object) -> list[int]:
-    """Return what an index leads to: places that may match, then those of them that do."""
+    """Return the positions of the index's candidates that match."""
     return [place for place in Index(known).places(subject) if patterns.compile(known[place])(subject)]
 
 

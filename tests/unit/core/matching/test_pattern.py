@@ -1,4 +1,4 @@
-"""The match language: what matches, what is refused, and that nothing else is raised."""
+"""Matching and validation in the pattern language."""
 
 from __future__ import annotations
 
@@ -174,7 +174,7 @@ def test_non_matching_pattern_returns_false(pattern):
 
 @pytest.mark.parametrize("pattern", MATCHES, ids=str)
 def test_the_stored_document_of_an_event_matches_as_the_event_does(pattern):
-    # What is empty is not stored.
+    # Empty fields are not stored.
     stored = {"author": None} if pattern == {"author": ""} else pattern
     assert compile_pattern(stored)(to_document(EVENT)) is True
 

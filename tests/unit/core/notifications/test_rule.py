@@ -1,4 +1,4 @@
-"""Notification rules: what they tell of, in which words."""
+"""The validation and message templates of notification rules."""
 
 from __future__ import annotations
 

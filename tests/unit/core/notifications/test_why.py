@@ -1,4 +1,4 @@
-"""The trial of notification rules, the forecast, and the summary of what an alarm led to."""
+"""Dry runs of notification rules, escalation forecasts, and the summary of an alarm's notifications."""
 
 from __future__ import annotations
 

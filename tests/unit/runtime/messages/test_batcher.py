@@ -1,4 +1,4 @@
-"""What waits at the door of the chain, and for how long."""
+"""Which incoming events are delayed for batching, and for how long."""
 
 import json
 
@@ -24,7 +24,7 @@ def clock():
 
 @pytest.fixture
 def busy(clock):
-    """A batcher under load that has just sent all, and knows that ``a`` is critical."""
+    """A batcher under load that has just flushed, and knows that ``a`` is critical."""
     batcher = Batcher(lambda: clock[0])
     batcher.see(int(10 * BUSY_RATE), [event(state=2)])
     batcher.all_sent()

@@ -1,4 +1,4 @@
-"""Letters are made of whatever came, and equal ones are counted."""
+"""Any message can become a dead letter, and identical dead letters are counted."""
 
 import bson
 import pytest

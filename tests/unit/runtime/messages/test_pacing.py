@@ -1,4 +1,4 @@
-"""How long a process rests between two batches."""
+"""How long a process pauses between batches."""
 
 import os
 import subprocess

@@ -1,4 +1,4 @@
-"""Leases and beats, over handed-in servers: what instances tell each other, and what is left when they end."""
+"""Partition leases and periodic tasks (beats), with fake servers."""
 
 from __future__ import annotations
 
