@@ -23,9 +23,9 @@ from figures import table
 from rules import save
 from site_of_benchmark import Site, for_web, own_engines, own_servers, own_web
 
+from canopsis.client.apiclient import Api
+from canopsis.client.settings import ClientSettings
 from canopsis.ops import wait
-from canopsis.ops.client.apiclient import Api
-from canopsis.ops.client.settings import ClientSettings
 from canopsis.store.mongo import client
 
 # isort: split

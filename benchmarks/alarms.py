@@ -30,9 +30,9 @@ from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.runtime.monitoring.health import Health
 from canopsis.runtime.write_retry import RetryingStore
-from canopsis.store import alarms
+from canopsis.store import alarms, migrations
 from canopsis.store.alarms import counts as groups
-from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.query import Page, Query
 

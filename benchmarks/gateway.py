@@ -22,8 +22,8 @@ from own_events import OwnEvents
 from rules import save
 from site_of_benchmark import for_web, free_port, headers_of, own_engines, own_servers, own_web
 
+from canopsis.gateway.counters import read_totals
 from canopsis.ops import wait
-from canopsis.ops.gateway.counters import read_totals
 from canopsis.sources.gateway.ber import OCTETS, SEQUENCE, encode, encode_integer, encode_oid
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store

@@ -23,9 +23,9 @@ import site_of_benchmark  # it sets the path of the next ones
 
 from canopsis.engines.chain import default_chain
 from canopsis.ops import wait
-from canopsis.store import metrics
+from canopsis.store import metrics, migrations
 from canopsis.store.history import event_log, segments
-from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
 from tests.servers.chain.feeding import Feed, check
 from tests.support.chain_processes import Chain

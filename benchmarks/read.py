@@ -22,7 +22,8 @@ from figures import table
 from http_load import Result, ask, flood, request
 from site_of_benchmark import Site, for_web, headers_of, own_servers, own_web
 
-from canopsis.store.mongo import client, migrations
+from canopsis.store import migrations
+from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
 
 COMPONENT, RESOURCE = "host00042.example.org", "service7"

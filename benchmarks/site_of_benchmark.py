@@ -13,16 +13,16 @@ from typing import TYPE_CHECKING
 import filling
 from figures import cpu_seconds, listeners
 
+from canopsis.client.apiclient import Api
 from canopsis.engines.chain import default_chain
-from canopsis.ops import settings, wait
-from canopsis.ops.client.apiclient import Api
-from canopsis.ops.config_files import files
+from canopsis.ops import wait
+from canopsis.ops.config_files import files, settings
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings
-from canopsis.store import alarms, metrics
+from canopsis.store import alarms, metrics, migrations
 from canopsis.store.coordination import leases
 from canopsis.store.history import event_log
-from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings

@@ -26,10 +26,11 @@ from listening import COMPONENT, Crowd
 from pymongo.errors import PyMongoError
 
 from canopsis.ops import wait
-from canopsis.ops.prove.outages import tree_of
+from canopsis.prove.outages import tree_of
+from canopsis.store import migrations
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
-from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.settings import StoreSettings
 from tests.servers.chain.feeding import Feed, check

@@ -20,7 +20,7 @@ from itertools import pairwise
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from canopsis.ops.client.settings import ClientSettings
+from canopsis.client.settings import ClientSettings
 from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 

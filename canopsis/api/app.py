@@ -11,21 +11,22 @@ from importlib import import_module
 from flask import Flask, Response, request
 from werkzeug.exceptions import NotFound
 
+from canopsis.api import compression
 from canopsis.api.access import login_logout, login_redirects
+from canopsis.api.alarms import stream_endpoint
 from canopsis.api.backend.broker import AmqpBroker
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.api.backend.interfaces import Backend
-from canopsis.api.http import compression, cors
+from canopsis.api.http import cors
 from canopsis.api.http.body import drain
 from canopsis.api.http.call import EXTENSION, create_site, current_site
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.error_responses import install
-from canopsis.api.http.masking import hide_keys
+from canopsis.api.masking import hide_keys
 from canopsis.api.reference import html_page, index, openapi
 from canopsis.api.services import MODULES, SERVICES
 from canopsis.api.settings import WebSettings
 from canopsis.api.status import health
-from canopsis.api.stream import endpoint as stream_endpoint
 from canopsis.api.stream.streams import Streams
 from canopsis.ids import new_id
 from canopsis.store.mongo.settings import StoreSettings

@@ -7,7 +7,7 @@ are set on the command line in ``etc/supervisord.d/webserver.conf``.
 from importlib import import_module as _import_module
 from typing import Any as _Any
 
-from canopsis.api.server.limits import THREADS as _THREADS
+from canopsis.api.limits import THREADS as _THREADS
 from canopsis.api.server.traffic import SHARED as _TRAFFIC
 from canopsis.malloc_tuning import tune_malloc as _give_back
 

@@ -13,7 +13,7 @@ from canopsis.cli.audit_trail import entry, operator
 from canopsis.cli.common import DONE, own_prefix, print_line, show_json
 from canopsis.core.role import BUILT_IN_ROLES
 from canopsis.errors import InputError
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.store.access import audit, sessions, users
 from canopsis.store.access.accounts import facts_of
 from canopsis.store.access.users import User

@@ -13,6 +13,7 @@ from urllib.parse import quote
 from canopsis.cli.alarms import FILTERS, add_filters, filters, id_of, states
 from canopsis.cli.arguments import seconds_argument
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, print_progress, show_json
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.fields import MAX_DURATION
@@ -20,7 +21,6 @@ from canopsis.core.notifications.wording import counted
 from canopsis.core.schedules.durations import read_duration
 from canopsis.errors import InputError, SiteError
 from canopsis.ops import wait
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 

@@ -16,6 +16,8 @@ from typing import Any
 
 from canopsis.cli.arguments import count_argument, seconds_argument
 from canopsis.cli.common import DONE, clear_screen, command, parser, print_line, show_json, table
+from canopsis.client.apiclient import PREFIX, Api
+from canopsis.client.pagination import parts
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.facts import INFOS
 from canopsis.core.matching import search
@@ -24,8 +26,6 @@ from canopsis.core.notifications.wording import counted
 from canopsis.core.status import NAMES as STATUSES
 from canopsis.core.status import OFF, STATES, WEIGHTS
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.client.pagination import parts
 from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 

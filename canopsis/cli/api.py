@@ -8,8 +8,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line
+from canopsis.client.apiclient import Api, ApiResponse
 from canopsis.errors import InputError
-from canopsis.ops.client.apiclient import Api, ApiResponse
 from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 

@@ -10,9 +10,9 @@ from typing import Any
 from canopsis.cli.alarms import cut
 from canopsis.cli.arguments import count_argument
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
+from canopsis.client.apiclient import PREFIX, Api
+from canopsis.client.pagination import pages
 from canopsis.core.schedules.durations import has_unit
-from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.client.pagination import pages
 from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 

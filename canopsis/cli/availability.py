@@ -11,10 +11,10 @@ from zoneinfo import ZoneInfo
 from canopsis.cli.alarms import states
 from canopsis.cli.common import DONE, command, parser, print_line, print_progress, show_json, table
 from canopsis.cli.maintenance import times
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.entities.entity import id_of
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 

@@ -28,6 +28,8 @@ from canopsis.cli.common import (
     write_export,
 )
 from canopsis.cli.maintenance import times
+from canopsis.client import config, pagination, zabbix
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.business_services.business_service import KIND
 from canopsis.core.business_services.health import NO_DATA_TEXTS
 from canopsis.core.config_as_code.items import item_of
@@ -36,8 +38,6 @@ from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES
 from canopsis.errors import InputError
 from canopsis.formats.config_as_code import Located
-from canopsis.ops.client import config, pagination, zabbix
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """

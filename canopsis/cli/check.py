@@ -12,13 +12,13 @@ from typing import Any
 from canopsis.cli.arguments import seconds_argument
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, print_progress, show_json
 from canopsis.cli.send_options import add_options, sender_of
+from canopsis.client import plugin_runner
+from canopsis.client.plugin_runner import PluginResult
+from canopsis.client.sending import SendResult
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events import plugin_output
 from canopsis.core.status import STATES
 from canopsis.errors import InvalidEvent
-from canopsis.ops import plugin_runner
-from canopsis.ops.client.sending import SendResult
-from canopsis.ops.plugin_runner import PluginResult
 
 EXAMPLES = """
 canopsis check -- /usr/lib/nagios/plugins/check_load -w 5 -c 10

@@ -7,10 +7,10 @@ from collections.abc import Sequence
 
 from canopsis.cli import rules
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
+from canopsis.client import pagination
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.computed_metrics.computed_metric import KIND
 from canopsis.core.status import STATES
-from canopsis.ops.client import pagination
-from canopsis.ops.client.apiclient import PREFIX, Api
 
 EXAMPLES = """
 canopsis computed-metrics apply error-rate.yml

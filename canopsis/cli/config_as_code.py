@@ -11,10 +11,10 @@ from typing import Any
 import msgspec
 
 from canopsis.cli.common import DONE, NOT_DONE, print_error, print_line, print_progress, show_json, write_export
+from canopsis.client import config
 from canopsis.core.config_as_code.items import kind_names
 from canopsis.errors import InputError, SiteError
 from canopsis.formats.config_as_code import SUFFIXES, items_in, with_secrets
-from canopsis.ops.client import config
 from canopsis.ops.prefix import Prefix
 
 DRIFT = 3

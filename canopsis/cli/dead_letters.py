@@ -11,9 +11,9 @@ from urllib.parse import quote
 from canopsis.cli.alarms import cut
 from canopsis.cli.arguments import count_argument
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
+from canopsis.client.apiclient import PREFIX, Api
+from canopsis.client.pagination import pages
 from canopsis.errors import SiteError
-from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.client.pagination import pages
 from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from canopsis import demo
 from canopsis.cli.common import DONE, command, own_prefix, parser, print_line
-from canopsis.ops import demo, settings
-from canopsis.ops.client.apiclient import Api
-from canopsis.ops.config_files import files
+from canopsis.client.apiclient import Api
+from canopsis.ops.config_files import files, settings
 from canopsis.store.mongo import client
 
 EXAMPLES = """

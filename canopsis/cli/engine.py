@@ -8,10 +8,10 @@ from canopsis.cli.common import DONE, command, own_prefix, parser, print_line
 from canopsis.cli.migrate import background_migration
 from canopsis.engines import registry
 from canopsis.errors import ConfigError, InputError
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.ops.config_files.ini import suggest_names
 from canopsis.ops.prefix import Prefix
-from canopsis.outbound_proxy import set_site_proxy
+from canopsis.outbound.proxy import set_site_proxy
 from canopsis.runtime import process
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import client

@@ -25,6 +25,8 @@ from canopsis.cli.common import (
     table,
     write_export,
 )
+from canopsis.client import entity_imports
+from canopsis.client.apiclient import PREFIX, Api, ApiResponse
 from canopsis.core.entities.edits import EDITABLE_FIELDS, INFO, KINDS
 from canopsis.core.entities.entity import id_of
 from canopsis.core.facts import INFOS, parent_host_names
@@ -32,8 +34,6 @@ from canopsis.core.matching import search
 from canopsis.core.subject import entity_label, names_in
 from canopsis.errors import InputError, SiteError
 from canopsis.formats.entities import cells, sheets
-from canopsis.ops.client import entity_imports
-from canopsis.ops.client.apiclient import PREFIX, Api, ApiResponse
 from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 

@@ -25,19 +25,18 @@ from canopsis.cli.common import (
     table,
     write_export,
 )
+from canopsis.client import pagination
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.config_as_code.yaml_text import yaml_of
 from canopsis.errors import SiteError
 from canopsis.formats.snmp import Conversion
 from canopsis.formats.snmp.mibs import convert_mibs
 from canopsis.formats.snmp.snmptt import convert_snmptt
-from canopsis.ops import settings
-from canopsis.ops.client import pagination
-from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.config_files import files
-from canopsis.ops.gateway import spool
-from canopsis.ops.gateway.counters import read_totals
+from canopsis.gateway import spool
+from canopsis.gateway.counters import read_totals
+from canopsis.ops.config_files import files, settings
 from canopsis.ops.prefix import Prefix
-from canopsis.outbound_proxy import NO_PROXY, set_site_proxy
+from canopsis.outbound.proxy import NO_PROXY, set_site_proxy
 from canopsis.sources.gateway import standard_traps
 
 EXAMPLES = """
@@ -93,7 +92,7 @@ def _folder(prefix: Prefix) -> Path:
 
 
 def _run(prefix: Prefix) -> int:
-    from canopsis.ops.gateway import program  # noqa: PLC0415 - the other verbs need none of its libraries
+    from canopsis.gateway import program  # noqa: PLC0415 - the other verbs need none of its libraries
 
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(levelname)s %(message)s")
     # aiosmtpd logs every command of every sender.

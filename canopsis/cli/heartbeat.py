@@ -12,10 +12,10 @@ from urllib.parse import quote
 
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error
 from canopsis.cli.send_options import add_retry, direct_sender_of
+from canopsis.client.apiclient import PREFIX
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES
 from canopsis.errors import CanopsisError, SiteError
-from canopsis.ops.client.apiclient import PREFIX
 
 EXAMPLES = """
 canopsis heartbeat backup -- /usr/local/bin/backup --full   run the job, report its exit code, and exit with it

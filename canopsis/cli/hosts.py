@@ -6,8 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.status import STATES
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 

@@ -13,11 +13,12 @@ from http import HTTPStatus
 from canopsis.cli.audit_trail import entry, operator
 from canopsis.cli.common import DONE, own_prefix, parser, print_line, resumable_command, show_json
 from canopsis.errors import StoreError
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.ops.prefix import Prefix
+from canopsis.store import expiry, migrations
 from canopsis.store.access import audit
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import client, expiry, migrations
+from canopsis.store.mongo import client
 
 EXAMPLES = """
 canopsis migrate           update collections, indexes, retention and documents; a second run changes nothing

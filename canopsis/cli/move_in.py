@@ -11,11 +11,12 @@ from collections.abc import Sequence
 from datetime import UTC, datetime
 
 from canopsis.cli.common import DONE, command, own_prefix, parser, print_progress, write_export
+from canopsis.client.move_in.services import SERVICES, import_account
 from canopsis.errors import ConfigError
 from canopsis.formats.move_in.configuration import file_text
-from canopsis.ops import prefix, settings
-from canopsis.ops.move_in.services import SERVICES, import_account
-from canopsis.outbound_proxy import set_site_proxy
+from canopsis.ops import prefix
+from canopsis.ops.config_files import settings
+from canopsis.outbound.proxy import set_site_proxy
 
 TOKEN_VARIABLE = "CANOPSIS_MOVE_IN_TOKEN"  # noqa: S105 - the name of a variable
 

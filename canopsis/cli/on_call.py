@@ -16,11 +16,11 @@ import msgspec
 
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_line, read_text, show_json, table, write_export
 from canopsis.cli.maintenance import times
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.health import inactive_contact_warning
 from canopsis.core.on_call.inactive import InactiveContact
 from canopsis.core.schedules.zones import earliest, latest, local
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 

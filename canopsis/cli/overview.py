@@ -8,10 +8,10 @@ from http import HTTPStatus
 from typing import Any
 
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES
 from canopsis.errors import SiteError
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 

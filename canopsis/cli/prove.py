@@ -23,17 +23,16 @@ from canopsis.cli.common import (
     show_json,
 )
 from canopsis.cli.status import collect_report
+from canopsis.client.apiclient import Api
+from canopsis.client.settings import ClientSettings
 from canopsis.errors import CanopsisError, ConfigError, InputError, SiteError
-from canopsis.ops import settings
-from canopsis.ops.client.apiclient import Api
-from canopsis.ops.client.settings import ClientSettings
-from canopsis.ops.config_files import files
+from canopsis.ops.config_files import files, settings
 from canopsis.ops.host.supervisor import Supervisor
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.prove import outages, plan, report
-from canopsis.ops.prove.explain import Delays
-from canopsis.ops.prove.outages import Strike
-from canopsis.ops.prove.run import Options, Proof, Round, Site
+from canopsis.prove import outages, plan, report
+from canopsis.prove.explain import Delays
+from canopsis.prove.outages import Strike
+from canopsis.prove.run import Options, Proof, Round, Site
 
 EXAMPLES = """
 canopsis prove                                          show the plan and ask for confirmation

@@ -12,6 +12,7 @@ import msgspec
 
 from canopsis.cli import rules
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.reports.report import PeriodReport, Workload
 from canopsis.core.reports.report_schedule import KIND, Format
 from canopsis.core.reports.report_texts import ENGLISH
@@ -19,7 +20,6 @@ from canopsis.core.reports.subjects import KINDS
 from canopsis.core.reports.tables import document_of
 from canopsis.core.schedules.periods import PERIODS
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.translations import LANGUAGES, translate
 
 EXAMPLES = """

@@ -16,12 +16,12 @@ from canopsis.cli.common import DONE, own_prefix, parser, print_line, resumable_
 from canopsis.cli.migrate import migrate
 from canopsis.core.schedules.dates import parse_date
 from canopsis.errors import InputError
-from canopsis.ops import settings
 from canopsis.ops.backup import archive, restore, site_files, storage, take
 from canopsis.ops.backup.manifest import Origin
+from canopsis.ops.config_files import settings
 from canopsis.ops.watchdog.files import paused
+from canopsis.store import expiry
 from canopsis.store.access import audit
-from canopsis.store.mongo import expiry
 from canopsis.store.mongo.client import Store
 
 EXAMPLES = """

@@ -17,6 +17,9 @@ from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, pr
 from canopsis.cli.maintenance import times
 from canopsis.cli.why.command import ALARM, alarm_named
 from canopsis.cli.why.texts import ExplanationFormatter
+from canopsis.client import config
+from canopsis.client.apiclient import PREFIX, Api
+from canopsis.client.pagination import pages
 from canopsis.core.config_as_code.items import DEFAULT_KIND, item_of, kind_names
 from canopsis.core.config_as_code.yaml_text import yaml_of
 from canopsis.core.notifications.why.dry_run import RuleDryRun
@@ -24,9 +27,6 @@ from canopsis.core.rules import notification
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import SERVER_FIELDS, ConfigKind, Rule
 from canopsis.formats.config_as_code import Located, documents_in, items_in, listed, with_secrets
-from canopsis.ops.client import config
-from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.client.pagination import pages
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 

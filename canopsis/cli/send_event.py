@@ -10,12 +10,12 @@ from typing import Any
 
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, print_progress, show_json
 from canopsis.cli.send_options import add_options, sender_of
+from canopsis.client.sending import Sender, SendResult, chunks
+from canopsis.client.spool import Spool
 from canopsis.core.event_types import FIELDS, SENT_BY_SOURCES
 from canopsis.errors import InputError
 from canopsis.formats.encodings import read_lines
 from canopsis.formats.event_files import Event, ParsedEvent, UnreadableLine, read_csv, read_json
-from canopsis.ops.client.sending import Sender, SendResult, chunks
-from canopsis.ops.client.spool import Spool
 
 EXAMPLES = """
 send-event --component web1 --resource disk --state 2 --output 'disk is full' --perf-data '/=95%;80;90'

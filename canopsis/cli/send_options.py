@@ -7,9 +7,9 @@ from pathlib import Path
 
 from canopsis.cli.arguments import seconds_argument
 from canopsis.cli.common import print_progress
-from canopsis.ops.client.apiclient import Api
-from canopsis.ops.client.sending import DEFAULT_RETRY_SECONDS, Sender
-from canopsis.ops.client.spool import Spool
+from canopsis.client.apiclient import Api
+from canopsis.client.sending import DEFAULT_RETRY_SECONDS, Sender
+from canopsis.client.spool import Spool
 from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 

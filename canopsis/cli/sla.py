@@ -14,11 +14,11 @@ import msgspec
 from canopsis.cli import rules
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
 from canopsis.cli.maintenance import times
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.business_services.history import CountsAs
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.schedules.periods import PERIODS
 from canopsis.core.schedules.zones import zone_of
-from canopsis.ops.client.apiclient import PREFIX, Api
 
 EXAMPLES = """
 canopsis sla list                                    this month, for every business service

@@ -10,11 +10,11 @@ from pathlib import Path
 from typing import Any
 
 from canopsis.cli.common import command, own_prefix, parser, print_line, show_json, table
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.health import Problem
 from canopsis.errors import CanopsisError, KeyRejectedError, SiteError
 from canopsis.ops import free_disk, health
 from canopsis.ops.backup import record
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import backup, client
 from canopsis.ops.forecasts import watch
 from canopsis.ops.health import Facts, HealthReport

@@ -13,8 +13,8 @@ import msgspec
 from canopsis.cli import rules
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
 from canopsis.cli.maintenance import times
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.status_pages.status_page import KIND, Phase
-from canopsis.ops.client.apiclient import PREFIX, Api
 
 EXAMPLES = """
 canopsis status-pages apply page.yml

@@ -13,10 +13,10 @@ from canopsis.cli import rules
 from canopsis.cli.arguments import count_argument
 from canopsis.cli.common import DONE, command, parser, print_line, show_json
 from canopsis.cli.maintenance import times
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.suggestions.replay import KINDS
 from canopsis.errors import InputError
 from canopsis.formats.config_as_code import items_in
-from canopsis.ops.client.apiclient import PREFIX, Api
 
 EXAMPLES = """
 canopsis suggestions list                         from the last 30 days

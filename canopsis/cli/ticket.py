@@ -11,8 +11,8 @@ from urllib.parse import quote
 from canopsis.cli.alarms import id_of
 from canopsis.cli.arguments import seconds_argument
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.ops import wait
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files import files
 from canopsis.ops.prefix import Prefix
 

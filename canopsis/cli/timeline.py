@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from canopsis.cli.common import DONE, command, parser, write_export
 from canopsis.cli.maintenance import times
 from canopsis.cli.why.command import ALARM, alarm_named
-from canopsis.ops.client.apiclient import PREFIX, Api
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 from canopsis.translations import LANGUAGES

@@ -18,13 +18,13 @@ from canopsis.core.notifications.wording import format_time
 from canopsis.core.schedules.durations import seconds_of
 from canopsis.core.watchdog.messages import sample_message
 from canopsis.errors import DeliveryError, InputError, SiteError
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.ops.host import daemon
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.watchdog import files, program
 from canopsis.ops.watchdog.fallback import Fallback
 from canopsis.ops.watchdog.site_check import KEY_IS_REJECTED
-from canopsis.outbound_proxy import set_site_proxy
+from canopsis.outbound.proxy import set_site_proxy
 
 EXAMPLES = """
 canopsis watchdog status                     whom it would notify, and what it has reported

@@ -18,9 +18,9 @@ from canopsis.api.settings import WebSettings
 from canopsis.core.health import Process, processes
 from canopsis.engines import registry
 from canopsis.errors import CanopsisError, ConfigError
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.ops.prefix import Prefix
-from canopsis.outbound_proxy import set_site_proxy
+from canopsis.outbound.proxy import set_site_proxy
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from canopsis.runtime.contract import Context
 from canopsis.runtime.partitions.assignment import LIFE_SECONDS
+from canopsis.store import migrations
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import migrations
 
 
 def is_upgrading(ctx: Context) -> bool:

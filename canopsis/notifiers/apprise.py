@@ -12,7 +12,7 @@ from canopsis.errors import DeliveryError, InputError, bounded
 from canopsis.notifiers.http_call import is_later
 from canopsis.notifiers.notifier import Notifier, Receipt, Settings, secret, setting, without_secrets
 from canopsis.notifiers.texts import content_of, fitted, subject_of, tone_of, without_mentions
-from canopsis.outbound_proxy import site_proxy
+from canopsis.outbound.proxy import site_proxy
 
 _MISSING = "apprise 2 is not installed on this host: add its wheels to etc/packages (see docs/receivers.md)"
 

@@ -13,9 +13,9 @@ from urllib.parse import urlsplit
 import msgspec
 
 from canopsis.errors import DeliveryError, HttpError, InputError, bounded
-from canopsis.http_client import Client, host_of
 from canopsis.notifiers.notifier import Receipt, Settings, setting, without_secrets
-from canopsis.outbound_proxy import NO_PROXY, site_proxy
+from canopsis.outbound.http_client import Client, host_of
+from canopsis.outbound.proxy import NO_PROXY, site_proxy
 
 T = TypeVar("T")
 

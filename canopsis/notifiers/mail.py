@@ -16,14 +16,14 @@ from canopsis.core.notifications import mail_server
 from canopsis.core.notifications.mail_server import DEFAULT, MailServer
 from canopsis.core.notifications.message import Message
 from canopsis.core.on_call.addresses import ADDRESS
-from canopsis.deadline import socket_deadline
 from canopsis.errors import DeliveryError, InputError, bounded
-from canopsis.http_client import shared_tls_context
 from canopsis.notifiers import smtp_login
 from canopsis.notifiers.buttons import ACKNOWLEDGE
 from canopsis.notifiers.mail_html import render_html
 from canopsis.notifiers.notifier import Lookup, Notifier, Receipt, Settings, secret, setting
 from canopsis.notifiers.texts import OPEN
+from canopsis.outbound.deadline import socket_deadline
+from canopsis.outbound.http_client import shared_tls_context
 
 DOMAIN = "canopsis.invalid"
 """The domain in our Message-ID headers. It deliberately does not resolve."""

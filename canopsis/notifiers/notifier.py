@@ -12,12 +12,13 @@ from urllib.parse import quote, urlsplit
 
 import msgspec
 
-from canopsis import extensions, http_client
+from canopsis import extensions
 from canopsis.core.notifications.ack_links import mask_tokens
 from canopsis.core.notifications.message import FiledTicket, Message
 from canopsis.core.structs import describe_validation_error, prepare
 from canopsis.errors import DeliveryError, InputError, shorten
-from canopsis.http_client import host_of
+from canopsis.outbound import http_client
+from canopsis.outbound.http_client import host_of
 
 GROUP = "canopsis.notifiers"
 """The entry point group in which extensions register notifiers, as ``NAME = module:NOTIFIER``."""

@@ -249,7 +249,7 @@ def _as_from_a_source(event: Event) -> bytes:
     return encode(event)
 
 
-_SEVERAL = "canopsis.timers._._._"
+_SEVERAL = "canopsis.outbound.timers._._._"
 _PART_BYTES = 1 << 17
 """Bulk messages are kept this small so that the cleaner, the worker and the database can work in parallel."""
 

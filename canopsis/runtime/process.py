@@ -23,8 +23,9 @@ from canopsis.runtime.partitions.assignment import Instance, Lease
 from canopsis.runtime.pipeline import Pipeline, stages_of
 from canopsis.runtime.runner import Runner
 from canopsis.runtime.settings import ProcessSettings
+from canopsis.store import migrations
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 

@@ -31,8 +31,8 @@ from canopsis.runtime.settings import ProcessSettings
 from canopsis.runtime.write_retry import Rejections, RetryingStore
 from canopsis.store import dead_letters
 from canopsis.store.coordination import marks, poison_messages
-from canopsis.store.coordination.fences import Claim
 from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.fences import Claim
 from canopsis.store.mongo.operations import Writes
 from canopsis.transport.connection import Connection, connect_with_retry
 from canopsis.transport.consumer import Consumer, Delivery

@@ -17,9 +17,9 @@ from canopsis.runtime.contract import RejectedMessage
 from canopsis.runtime.messages.dead_letters import reduced
 from canopsis.runtime.monitoring.health import Health
 from canopsis.store import change_feed, dead_letters
-from canopsis.store.coordination.fences import UNFENCED, Claim
 from canopsis.store.mongo import client, write
 from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.fences import UNFENCED, Claim
 from canopsis.store.mongo.operations import Delete, Document, Insert, Merge, Operation, Update, Writes
 
 _LOG = logging.getLogger(__name__)

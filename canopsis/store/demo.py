@@ -18,14 +18,14 @@ from canopsis.core.computed_metrics import computed_metric
 from canopsis.core.entities.entity import id_of
 from canopsis.core.reports.sums import Sums
 from canopsis.core.schedules.schedule import Period
-from canopsis.store import alarms, entities, metrics, notifications, rules, safety_check
+from canopsis.store import alarms, entities, expiry, metrics, notifications, rules, safety_check
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.business_services import history, states, sums
 from canopsis.store.history import event_log
 from canopsis.store.history.segments import Value
-from canopsis.store.mongo import expiry, write
+from canopsis.store.migrations import META
+from canopsis.store.mongo import write
 from canopsis.store.mongo.client import Store, store_errors
-from canopsis.store.mongo.migrations import META
 from canopsis.store.mongo.operations import Document, Operation, Upsert
 from canopsis.store.notifications import ack_links, lanes, notices
 from canopsis.store.reports import periods as report_periods

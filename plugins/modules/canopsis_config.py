@@ -57,9 +57,9 @@ steps:
 """
 
 try:
+    from canopsis.client import config
     from canopsis.errors import CanopsisError, SiteAwayError
     from canopsis.formats.encodings import text_of
-    from canopsis.ops.client import config
     from canopsis.ops.prefix import Prefix
 
     if TYPE_CHECKING:

@@ -46,7 +46,7 @@ steps:
 
 try:
     from canopsis.errors import CanopsisError, StoreError
-    from canopsis.ops import settings
+    from canopsis.ops.config_files import settings
     from canopsis.ops.prefix import Prefix
 
     if TYPE_CHECKING:

@@ -60,10 +60,12 @@ steps:
 
 try:
     from canopsis.errors import CanopsisError
-    from canopsis.ops import rabbitmqctl, settings
+    from canopsis.ops import rabbitmqctl
+    from canopsis.ops.config_files import settings
     from canopsis.ops.prefix import Prefix
     from canopsis.ops.upgrade.broker_move import FOLDER
-    from canopsis.store.mongo import client, migrations
+    from canopsis.store import migrations
+    from canopsis.store.mongo import client
 
     PROBLEM = ""
 except ImportError as error:

@@ -11,8 +11,8 @@ from typing import Any
 
 from canopsis.api.backend.broker import AmqpBroker
 from canopsis.api.backend.interfaces import Publication
-from canopsis.ops.client.apiclient import Api
-from canopsis.ops.client.settings import ClientSettings
+from canopsis.client.apiclient import Api
+from canopsis.client.settings import ClientSettings
 from canopsis.store.mongo.client import Store
 from canopsis.transport.topology import EVENTS
 from tests.support.server_pool import ServerPool

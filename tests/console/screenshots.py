@@ -11,8 +11,8 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, sync_playwright
 
-from canopsis.ops import demo
-from canopsis.ops.demo import business_services, story
+from canopsis import demo
+from canopsis.demo import business_services, story
 from tests.console.browser import PHONE, SCREENS, Visitor, visiting
 from tests.console.conftest import CHROMIUM, OPTIONS
 from tests.console.console_site import WITH_SENDER, ConsoleSite, running

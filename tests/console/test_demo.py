@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from canopsis.core.entities.entity import id_of
-from canopsis.ops.demo import company
+from canopsis.demo import company
 from canopsis.store.history import event_log, segments
 from tests.console import screenshots
 from tests.console.browser import PHONE, SCREENS, visiting

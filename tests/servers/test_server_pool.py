@@ -4,7 +4,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from canopsis.store.mongo import migrations
+from canopsis.store import migrations
 from tests.support.server_pool import shared
 from tests.support.servers import MongoDB, emptied, listening
 

@@ -19,11 +19,11 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlencode, urlsplit
 
+from canopsis.client.apiclient import PREFIX as API
+from canopsis.client.apiclient import Api, ApiResponse
 from canopsis.engines.chain import default_chain
-from canopsis.ops import settings, wait
-from canopsis.ops.client.apiclient import PREFIX as API
-from canopsis.ops.client.apiclient import Api, ApiResponse
-from canopsis.ops.config_files import files
+from canopsis.ops import wait
+from canopsis.ops.config_files import files, settings
 from canopsis.ops.host.supervisor import RUNNING, Program, Supervisor
 from canopsis.ops.prefix import Prefix
 from canopsis.store.mongo.client import Store, opened

@@ -14,7 +14,7 @@ from types import TracebackType
 from typing import Any
 
 from canopsis.errors import TransportError
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.store.mongo.client import Store
 from canopsis.transport.connection import Connection, connect_with_retry
 from canopsis.transport.publisher import ConfirmingPublisher

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from canopsis.ops.prove import plan
+from canopsis.prove import plan
 
 pytestmark = pytest.mark.long
 

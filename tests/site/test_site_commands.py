@@ -7,7 +7,7 @@ import json
 import pytest
 
 from canopsis.ops.host.supervisor import RUNNING
-from canopsis.store.mongo import migrations
+from canopsis.store import migrations
 from canopsis.store.mongo.settings import Retention
 from tests.site.local_site import LocalSite, eventually, status_of
 from tests.support.checkout import ROOT

@@ -7,11 +7,11 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from canopsis.client import config
+from canopsis.client.apiclient import Api
+from canopsis.client.settings import ClientSettings
 from canopsis.core.config_as_code.plan import Plan
 from canopsis.formats.config_as_code import documents_of, items_of
-from canopsis.ops.client import config
-from canopsis.ops.client.apiclient import Api
-from canopsis.ops.client.settings import ClientSettings
 from canopsis.store.mongo.client import Store
 from tests.support.servers import HOST, MongoDB, RabbitMQ
 from tests.support.web import FILES, Web, add_server_user, add_users, key_of

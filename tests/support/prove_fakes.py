@@ -9,11 +9,11 @@ from dataclasses import dataclass, field, fields, replace
 from typing import Any
 from urllib.parse import unquote
 
+from canopsis.client.apiclient import ApiResponse
 from canopsis.errors import SiteError
-from canopsis.ops.client.apiclient import ApiResponse
-from canopsis.ops.prove.alarm import APPLIED, Alarm, Step
-from canopsis.ops.prove.model import Entity
-from canopsis.ops.prove.operator_actions import ACTION_HANDLERS
+from canopsis.prove.alarm import APPLIED, Alarm, Step
+from canopsis.prove.model import Entity
+from canopsis.prove.operator_actions import ACTION_HANDLERS
 
 NOW = 1_800_000_000.0
 """When the API of a site in memory makes events."""

@@ -24,7 +24,7 @@ from pymongo.read_concern import ReadConcern
 
 from canopsis.errors import CanopsisError, TransportError
 from canopsis.ops import wait
-from canopsis.store.mongo import migrations
+from canopsis.store import migrations
 from canopsis.store.mongo.client import Store, opened
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.connection import connect

@@ -8,7 +8,7 @@ import subprocess
 from contextlib import ExitStack, contextmanager, suppress
 
 from canopsis.errors import HttpError
-from canopsis.http_client import Client
+from canopsis.outbound.http_client import Client
 from tests.support.debian_tools import installed, running, unpacked
 from tests.support.servers import HOST, eventually, free_port
 

@@ -5,7 +5,7 @@ from importlib import import_module
 
 import pytest
 
-from canopsis.moved_modules import MOVED, RENAMED
+from canopsis.compat.moved_modules import MOVED, RENAMED
 
 
 def test_old_module_path_imports_with_a_deprecation_warning():

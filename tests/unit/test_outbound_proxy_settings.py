@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from canopsis.errors import ConfigError
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.ops.prefix import Prefix
-from canopsis.outbound_proxy import ProxySettings
+from canopsis.outbound.proxy import ProxySettings
 
 
 @pytest.fixture

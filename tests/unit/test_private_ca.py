@@ -6,7 +6,7 @@ from contextlib import suppress
 import pytest
 
 from canopsis.api.auth.providers.ldap_connection import _CheckedTls
-from canopsis.http_client import tls_context
+from canopsis.outbound.http_client import tls_context
 from tests.support.certificates import make_certificates
 
 CONTEXTS = {

@@ -6,7 +6,7 @@ from queue import SimpleQueue
 
 import pytest
 
-from canopsis.timers import call_later
+from canopsis.outbound.timers import call_later
 
 
 def test_a_timer_runs_before_a_later_one_that_the_thread_already_waits_for():

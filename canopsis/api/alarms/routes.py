@@ -8,11 +8,10 @@ import msgspec
 from flask import Response
 
 from canopsis.api.alarms import actions as alarm_actions
-from canopsis.api.alarms import bulk_actions
+from canopsis.api.alarms import bulk_actions, manual_send
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import page_of, part_of
-from canopsis.api.notifications import manual_send
 from canopsis.core import parameters
 from canopsis.core.alarms.alarm import Step
 from canopsis.errors import RequestError

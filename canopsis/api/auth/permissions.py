@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import reduce
 
 from canopsis.api.auth import Identity
-from canopsis.api.auth.cache import LookupCache
+from canopsis.api.backend.cache import LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.core.entities.scope import Scope, covers, intersect_scopes
 from canopsis.core.entities.selection import Members, Selection, read

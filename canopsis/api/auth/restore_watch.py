@@ -6,10 +6,10 @@ import time
 from collections.abc import Callable
 from contextlib import suppress
 
-from canopsis.api.auth.cache import CACHE_TTL, LookupCache
+from canopsis.api.backend.cache import CACHE_TTL, LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.errors import StoreError
-from canopsis.store.mongo import migrations
+from canopsis.store import migrations
 
 
 class RestoreWatch:

@@ -10,7 +10,7 @@ from itsdangerous import BadSignature, Signer
 from werkzeug.wrappers import Request, Response
 
 from canopsis.api.auth import Identity, Schemes, identity_of_user, unauthorized
-from canopsis.api.auth.cache import CACHE_TTL, LookupCache
+from canopsis.api.backend.cache import CACHE_TTL, LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.store.access import sessions, users
 from canopsis.store.access.users import User

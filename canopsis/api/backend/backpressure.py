@@ -8,7 +8,7 @@ from __future__ import annotations
 import threading
 import time
 
-from canopsis.api.auth.cache import LookupCache
+from canopsis.api.backend.cache import LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.api.http.body import SMALL_POST
 from canopsis.errors import StoreError

@@ -12,10 +12,18 @@ from canopsis.core import health
 from canopsis.core.forecasts.forecast import Forecast
 from canopsis.core.health import DeadLetterSummary, FailingDestination, HealthFacts, Instance, Process, Queue, Server
 from canopsis.errors import StoreError, TransportError
-from canopsis.store import alarms, dead_letters, entities, forecasts, inactive_contacts, notifications, rules
+from canopsis.store import (
+    alarms,
+    dead_letters,
+    entities,
+    forecasts,
+    inactive_contacts,
+    migrations,
+    notifications,
+    rules,
+)
 from canopsis.store.alarms import OpenAlarmCount
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import failures
 

@@ -13,9 +13,9 @@ from urllib.parse import urlsplit
 from flask import Response, render_template, request
 
 import canopsis
+from canopsis.api import compression
 from canopsis.api.auth.sessions import COOKIE
 from canopsis.api.console import manual
-from canopsis.api.http import compression
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import root_of

@@ -14,7 +14,7 @@ from werkzeug.wrappers import Request
 
 from canopsis.api.auth.proxies import client_address
 from canopsis.api.http.call import Call
-from canopsis.api.http.masking import hide_keys
+from canopsis.api.masking import hide_keys
 from canopsis.api.settings import Network
 from canopsis.errors import InputError, RequestError, StoreError, bounded
 from canopsis.store.access import audit, users

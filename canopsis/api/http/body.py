@@ -13,7 +13,7 @@ from gunicorn.http.errors import ParseException
 from werkzeug.exceptions import ClientDisconnected, RequestEntityTooLarge
 from werkzeug.wrappers import Request
 
-from canopsis.api.server.limits import Lease
+from canopsis.api.limits import Lease
 from canopsis.core.structs import convert_with_dates, describe_validation_error, prepare
 from canopsis.errors import InputError, RequestError
 

@@ -9,6 +9,7 @@ from typing import Any, Concatenate, ParamSpec, TypeVar
 import msgspec
 from flask import Response, current_app
 
+from canopsis.api import limits
 from canopsis.api.auth import Identity, LoginContext, Provider
 from canopsis.api.auth.login_methods import LoginMethods, build_login_methods
 from canopsis.api.auth.permissions import Roles
@@ -19,13 +20,12 @@ from canopsis.api.backend.interfaces import Backend
 from canopsis.api.backend.known_heartbeats import KnownHeartbeats
 from canopsis.api.backend.readiness import Readiness
 from canopsis.api.backend.rule_counts import RuleCountBuffer
+from canopsis.api.backend.status_page_cache import StatusPageCache
+from canopsis.api.compression import StaticFile
 from canopsis.api.http.arguments import parameters_of
 from canopsis.api.http.body import Body, Content, object_in, read_struct
-from canopsis.api.http.compression import StaticFile
-from canopsis.api.server import limits
-from canopsis.api.server.limits import Pool
+from canopsis.api.limits import Pool
 from canopsis.api.settings import WebSettings
-from canopsis.api.status_pages.content import StatusPageCache
 from canopsis.api.stream.streams import SPARE_THREADS, Streams
 from canopsis.core import budget
 from canopsis.core.entities.scope import Scope

@@ -17,7 +17,7 @@ from canopsis.api.http.arguments import check_encoding
 from canopsis.api.http.arguments import read as read_query
 from canopsis.api.http.body import Content, read
 from canopsis.api.http.call import Call, Endpoint, Site, current_site
-from canopsis.api.server.limits import Lease
+from canopsis.api.limits import Lease
 from canopsis.core.entities.scope import Scope
 from canopsis.errors import RequestError
 from canopsis.store.mongo.query import SizeCheck, allow_any_size

@@ -8,8 +8,8 @@ from typing import Any
 from flask import Response, render_template, request
 from markupsafe import Markup
 
+from canopsis.api import compression
 from canopsis.api.auth.providers import authkey
-from canopsis.api.http import compression
 from canopsis.api.http.call import Call, current_site
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import root_of

@@ -10,8 +10,9 @@ import msgspec
 from flask import Response
 
 from canopsis import __version__
+from canopsis.api import compression
 from canopsis.api.auth import Provider
-from canopsis.api.http import compression, idempotency
+from canopsis.api.http import idempotency
 from canopsis.api.http.body import Body
 from canopsis.api.http.call import Call, Endpoint, current_site
 from canopsis.api.http.endpoints import Resource

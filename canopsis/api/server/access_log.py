@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from gunicorn.glogging import Logger
 
-from canopsis.api.http.masking import HIDDEN, hide_keys
+from canopsis.api.masking import HIDDEN, hide_keys
 from canopsis.api.server.traffic import SHARED
 from canopsis.log_format import TruncatingFormatter
 

@@ -13,8 +13,8 @@ from typing import NamedTuple
 
 from cachetools import LRUCache
 
-from canopsis.api.auth.cache import FAST_PATH_TTL
 from canopsis.api.auth.proxies import is_one_of
+from canopsis.api.backend.cache import FAST_PATH_TTL
 from canopsis.api.events import intake as event_intake
 from canopsis.api.events.intake import BodyValidator, ValidatedBatch
 from canopsis.api.http import error_responses

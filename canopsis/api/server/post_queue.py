@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterator
 
+from canopsis.api.limits import MAX_WAIT
 from canopsis.api.server.fast_path import Admission
-from canopsis.api.server.limits import MAX_WAIT
 from canopsis.api.server.posts import Post
 
 _BATCH_BYTES = 256 << 10

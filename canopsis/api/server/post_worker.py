@@ -12,9 +12,9 @@ from typing import Any
 from gunicorn import SERVER, util
 from gunicorn.http.errors import ParseException
 
+from canopsis.api import limits
 from canopsis.api.events.intake import VALIDATOR_KEY
 from canopsis.api.http.call import Site
-from canopsis.api.server import limits
 from canopsis.api.server.access_log import AccessLogEntry
 from canopsis.api.server.connection import Connection
 from canopsis.api.server.fast_path import Admission, FastPath, FastPathResponse, error_response

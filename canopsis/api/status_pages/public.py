@@ -14,12 +14,11 @@ from urllib.parse import urlencode
 
 from flask import Response, render_template, request
 
-from canopsis.api import auth
+from canopsis.api import auth, compression
 from canopsis.api.auth.proxies import client_address
-from canopsis.api.http import compression
+from canopsis.api.backend.status_page_cache import PAGE_SECONDS, PageContent
 from canopsis.api.http.call import Call
 from canopsis.api.http.pages import html_response, preferred_language, restrict_to_style
-from canopsis.api.status_pages.content import PAGE_SECONDS, PageContent
 from canopsis.api.status_pages.texts import ENGLISH
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.rules.rule import ID

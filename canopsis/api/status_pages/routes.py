@@ -10,9 +10,9 @@ from typing import Annotated, Any
 import msgspec
 from flask import Response
 
+from canopsis.api.compression import NOT_MODIFIED
 from canopsis.api.http.body import body_of, text
 from canopsis.api.http.call import Call
-from canopsis.api.http.compression import NOT_MODIFIED
 from canopsis.api.http.crud import Deleted
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 
 from canopsis.api.backend.interfaces import Database
 from canopsis.api.http.responses import encode
-from canopsis.api.server.limits import Pool
+from canopsis.api.limits import Pool
 from canopsis.api.stream.feed import Feed
 from canopsis.api.stream.history import History, View, Views, grouped_views, message
 from canopsis.errors import StoreError

@@ -24,9 +24,9 @@ from canopsis.cli.common import (
 )
 from canopsis.cli.maintenance import planning, reports
 from canopsis.cli.maintenance.times import zone_named
+from canopsis.client.apiclient import PREFIX, Api, ApiResponse
 from canopsis.core.rules.rule import SERVER_FIELDS
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.client.apiclient import PREFIX, Api, ApiResponse
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 

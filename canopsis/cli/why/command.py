@@ -10,11 +10,11 @@ import msgspec
 
 from canopsis.cli.common import DONE, command, parser, print_line, show_json
 from canopsis.cli.why.texts import ExplanationFormatter
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.entities.entity import id_of
 from canopsis.core.notifications.why.explanation import AlarmExplanation
 from canopsis.errors import SiteError
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 

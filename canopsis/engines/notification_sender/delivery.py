@@ -21,12 +21,12 @@ from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.outbox import CLAIM_SECONDS, BatchedOutbox, TurnProgress, TurnRequest
 from canopsis.errors import CanopsisError, DeliveryError, InputError, RuleFailure, StoreError, bounded
 from canopsis.notifiers.notifier import Notifier, Settings, notifier_of
+from canopsis.outbound.timers import call_later
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import ClaimedNotification, Delivery, Lane, lanes
 from canopsis.store.notifications.lanes import LaneLock
-from canopsis.timers import call_later
 
 RENEW_SECONDS = 3.0
 

@@ -18,6 +18,7 @@ from canopsis.core.notifications.rounds import RoundResult, run_round
 from canopsis.core.notifications.rule import CompiledRule, NotificationRule
 from canopsis.core.notifications.wording import MAX_LISTED
 from canopsis.engines.notification_sender.config_changes import ConfigWatcher
+from canopsis.engines.notification_sender.records import StoredRecords
 from canopsis.notifiers.notifier import notifiers
 from canopsis.runtime.contract import Context, Effects
 from canopsis.runtime.failed_items import FailedItems
@@ -25,7 +26,6 @@ from canopsis.store import alarms, change_feed, inactive_contacts, notifications
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 from canopsis.store.mongo.operations import Document, Insert, Operation, Writes
 from canopsis.store.notifications import notices, results, unnotified
-from canopsis.store.notifications.records import StoredRecords
 
 MAX_INPUTS = 2000
 """The maximum number of alarm changes, of timers and of delivery results that one round processes."""

@@ -13,17 +13,18 @@ from pathlib import Path
 import msgspec
 
 from canopsis.errors import InputError, SiteError
-from canopsis.ops import rabbitmqctl, settings
+from canopsis.ops import rabbitmqctl
 from canopsis.ops.backup import broker, folder, site_files
 from canopsis.ops.backup.archive import Archive, Writer, opened
 from canopsis.ops.backup.folder import Destination
 from canopsis.ops.backup.manifest import Manifest, Origin
+from canopsis.ops.config_files import settings
 from canopsis.ops.host import programs, services
 from canopsis.ops.host.daemon import ProgressCallback
 from canopsis.ops.prefix import Prefix
+from canopsis.store import migrations
 from canopsis.store.backup import load, oplog
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import Store
 
 REPLACE = "--replace"

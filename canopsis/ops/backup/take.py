@@ -18,7 +18,7 @@ from canopsis import __version__
 from canopsis.engines.registry import registry
 from canopsis.errors import CanopsisError, ConfigError, SiteError
 from canopsis.ids import new_id
-from canopsis.ops import rabbitmqctl, settings
+from canopsis.ops import rabbitmqctl
 from canopsis.ops.backup import backlog, broker, cipher, folder, record, site_files, storage
 from canopsis.ops.backup.archive import Archive, Writer
 from canopsis.ops.backup.folder import WrittenArchive
@@ -26,11 +26,12 @@ from canopsis.ops.backup.manifest import Origin
 from canopsis.ops.backup.record import BackupRecord
 from canopsis.ops.backup.remote.address import is_remote
 from canopsis.ops.backup.storage import ArchiveAccess
-from canopsis.ops.config_files import files
+from canopsis.ops.config_files import files, settings
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.settings import ChainSettings
+from canopsis.store import migrations
 from canopsis.store.backup import dump
-from canopsis.store.mongo import client, migrations
+from canopsis.store.mongo import client
 
 CONTROLLER = "controller"
 """The archive folder that holds the site's files from the Ansible controller."""

@@ -9,8 +9,7 @@ from canopsis.core.chain import faults
 from canopsis.engines import registry
 from canopsis.errors import ConfigError
 from canopsis.notifiers import notifier
-from canopsis.ops import settings
-from canopsis.ops.config_files import files
+from canopsis.ops.config_files import files, settings
 from canopsis.ops.config_files.ini import ConfigProblem, ParsedFile
 from canopsis.ops.config_files.model import CHAIN, ENGINE, FILES, GATEWAY, HYPCONTROL, WEBSERVER, File
 from canopsis.ops.prefix import Prefix

@@ -9,13 +9,10 @@ import os
 import re
 from typing import TypeVar
 
+from canopsis.client.settings import ClientSettings
 from canopsis.core.addresses import is_safe_for_secrets
 from canopsis.errors import ConfigError, SiteError
-from canopsis.ops.backup.settings import BackupSettings
-from canopsis.ops.client.settings import ClientSettings
-from canopsis.ops.config_files.ini import ParsedFile, read, require_valid, suggest_names
-from canopsis.ops.config_files.model import AMQP, BACKUP, CLIENT, FILES, GATEWAY, HYPCONTROL, File, fields_of
-from canopsis.ops.gateway.settings import (
+from canopsis.gateway.settings import (
     ICINGA,
     IMAP,
     SNMP_USER,
@@ -29,6 +26,9 @@ from canopsis.ops.gateway.settings import (
     SyslogSettings,
     ZabbixReaderSettings,
 )
+from canopsis.ops.config_files.backup_settings import BackupSettings
+from canopsis.ops.config_files.ini import ParsedFile, read, require_valid, suggest_names
+from canopsis.ops.config_files.model import AMQP, BACKUP, CLIENT, FILES, GATEWAY, HYPCONTROL, File, fields_of
 from canopsis.ops.prefix import Prefix, user_name
 
 Settings = TypeVar("Settings")

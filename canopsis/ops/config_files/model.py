@@ -12,13 +12,13 @@ import msgspec
 from canopsis.api.login_settings import LOGIN_SETTINGS
 from canopsis.api.services import SERVICES
 from canopsis.api.settings import WebSettings
+from canopsis.client.settings import ClientSettings
 from canopsis.engines.registry import registry
-from canopsis.ops.backup.settings import BackupSettings
-from canopsis.ops.client.settings import ClientSettings
+from canopsis.gateway import settings as gateway
 from canopsis.ops.config_files import value_types
+from canopsis.ops.config_files.backup_settings import BackupSettings
 from canopsis.ops.config_files.value_types import ValueType
-from canopsis.ops.gateway import settings as gateway
-from canopsis.outbound_proxy import ProxySettings
+from canopsis.outbound.proxy import ProxySettings
 from canopsis.runtime.settings import ChainSettings, EngineSettings
 from canopsis.store.mongo.settings import Retention, StoreSettings
 from canopsis.transport.settings import AmqpSettings

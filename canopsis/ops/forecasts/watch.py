@@ -10,10 +10,10 @@ from urllib.parse import quote
 
 import msgspec
 
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.forecasts import forecast
 from canopsis.core.forecasts.forecast import Forecast, Limit
 from canopsis.errors import ConfigError, SiteError
-from canopsis.ops.client.apiclient import PREFIX, Api
 from canopsis.ops.config_files.files import client
 from canopsis.ops.forecasts import certificates, gauges, history
 from canopsis.ops.prefix import Prefix

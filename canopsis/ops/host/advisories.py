@@ -6,7 +6,7 @@ import re
 
 from canopsis.core.health import Problem
 from canopsis.errors import ConfigError, StoreError
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.ops.prefix import Prefix
 from canopsis.store.mongo import client
 

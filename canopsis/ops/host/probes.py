@@ -9,11 +9,11 @@ from http import HTTPStatus
 from pathlib import Path
 
 from canopsis.errors import ConfigError, HttpError
-from canopsis.http_client import Client
 from canopsis.ops.config_files import files
 from canopsis.ops.config_files.value_types import host_port
 from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix
+from canopsis.outbound.http_client import Client
 
 Probe = Callable[[], str]
 """A function that returns why a program is not ready, or an empty string if it is ready."""

@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from canopsis.errors import ConfigError, SiteError, StoreError
-from canopsis.ops import free_disk, settings
-from canopsis.ops.config_files import explain, files
+from canopsis.ops import free_disk
+from canopsis.ops.config_files import explain, files, settings
 from canopsis.ops.config_files.model import FILES
 from canopsis.ops.forecasts import gauges, history
 from canopsis.ops.prefix import Prefix

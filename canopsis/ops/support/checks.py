@@ -9,8 +9,7 @@ from dataclasses import dataclass, field
 from canopsis.core.forecasts.forecast import VALID_SECONDS
 from canopsis.core.health import Problem, is_access_denied, login_remedy
 from canopsis.errors import ConfigError, SiteError, StoreError, TransportError
-from canopsis.ops import settings
-from canopsis.ops.config_files import check, files
+from canopsis.ops.config_files import check, files, settings
 from canopsis.ops.config_files.model import STORAGE
 from canopsis.ops.forecasts import history
 from canopsis.ops.host import daemon, programs
@@ -18,7 +17,8 @@ from canopsis.ops.host.probes import probe_of
 from canopsis.ops.host.services import START_TIMEOUT
 from canopsis.ops.host.supervisor import RUNNING, Supervisor
 from canopsis.ops.prefix import Prefix
-from canopsis.store.mongo import client, migrations
+from canopsis.store import migrations
+from canopsis.store.mongo import client
 from canopsis.transport.connection import connect
 
 

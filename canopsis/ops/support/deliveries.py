@@ -9,10 +9,10 @@ from canopsis.core.notifications import mail_server
 from canopsis.core.rules.rule import parse
 from canopsis.errors import ConfigError, DeliveryError, InvalidRule, StoreError
 from canopsis.notifiers import mail
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.support.checks import account
-from canopsis.outbound_proxy import set_site_proxy
+from canopsis.outbound.proxy import set_site_proxy
 from canopsis.store import rules
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store

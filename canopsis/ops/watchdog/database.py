@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.errors import ConfigError, StoreError
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.support.checks import account
 from canopsis.ops.watchdog.fallback import INACTIVE, KINDS, Documents

@@ -19,14 +19,15 @@ from canopsis.core.watchdog.outages import Outage, update_outages
 from canopsis.core.watchdog.restarts import MAX_RESTARTS
 from canopsis.errors import ConfigError, DeliveryError, SiteError
 from canopsis.notifiers.http_call import HttpSettings, request
-from canopsis.ops import free_disk, settings
+from canopsis.ops import free_disk
+from canopsis.ops.config_files import settings
 from canopsis.ops.host import services
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.watchdog import files
 from canopsis.ops.watchdog.database import OptionalDatabase
 from canopsis.ops.watchdog.fallback import Fallback, select_needed
 from canopsis.ops.watchdog.site_check import SiteCheck
-from canopsis.outbound_proxy import set_site_proxy
+from canopsis.outbound.proxy import set_site_proxy
 
 CHECK_INTERVAL = 10.0
 HEARTBEAT_INTERVAL = 50.0

@@ -6,11 +6,11 @@ import json
 from dataclasses import replace
 from urllib.parse import urlsplit
 
+from canopsis.client.apiclient import PREFIX, Api
+from canopsis.client.settings import ClientSettings
 from canopsis.core.watchdog.findings import API_KEY, SITE, Findings, Inspector, Status
 from canopsis.core.watchdog.lost_servers import UnreachableServer
 from canopsis.errors import CanopsisError, KeyRejectedError, SiteError
-from canopsis.ops.client.apiclient import PREFIX, Api
-from canopsis.ops.client.settings import ClientSettings
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.monitoring.own_metrics import CONNECTOR, CONNECTOR_NAME

@@ -6,9 +6,9 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import cached_property
 
-from canopsis.store.coordination import fences
-from canopsis.store.coordination.fences import Claim
+from canopsis.store.mongo import fences
 from canopsis.store.mongo.client import Store
+from canopsis.store.mongo.fences import Claim
 
 
 class Fence:

@@ -14,12 +14,13 @@ from pymongo import timeout
 from pymongo.errors import BulkWriteError, OperationFailure
 
 from canopsis.errors import SiteError, StoreError
+from canopsis.store import expiry
 from canopsis.store.backup import oplog
 from canopsis.store.backup.parts import Part
-from canopsis.store.coordination import fences, leases
-from canopsis.store.mongo import expiry, indexes
+from canopsis.store.coordination import leases
+from canopsis.store.migrations import META, RESTORE
+from canopsis.store.mongo import fences, indexes
 from canopsis.store.mongo.client import Store, has_only_duplicates, rejection_reason, store_errors
-from canopsis.store.mongo.migrations import META, RESTORE
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.settings import Retention
 

@@ -14,9 +14,9 @@ from pymongo.client_session import ClientSession
 from pymongo.errors import BulkWriteError
 
 from canopsis.errors import Fenced, InputError, StoreError
-from canopsis.store.coordination import fences
-from canopsis.store.coordination.fences import UNFENCED, Claim
+from canopsis.store.mongo import fences
 from canopsis.store.mongo.client import DUPLICATE_KEY, Store, is_transient, store_errors
+from canopsis.store.mongo.fences import UNFENCED, Claim
 from canopsis.store.mongo.operations import (
     Delete,
     Document,

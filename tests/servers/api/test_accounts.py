@@ -8,7 +8,7 @@ from urllib.parse import quote
 
 import pytest
 
-from canopsis.api.auth.cache import CACHE_TTL
+from canopsis.api.backend.cache import CACHE_TTL
 from canopsis.core.role import KIND, Role
 from canopsis.core.rules.rule import document_of
 from canopsis.store import rules

@@ -14,8 +14,8 @@ import msgspec
 import pytest
 
 from canopsis.api.app import RESOURCES
-from canopsis.api.auth.cache import CACHE_TTL
 from canopsis.api.auth.passwords import hash_password
+from canopsis.api.backend.cache import CACHE_TTL
 from canopsis.api.http.call import Endpoint
 from canopsis.store.access import sessions, users
 from canopsis.store.access.users import AuthKey, User

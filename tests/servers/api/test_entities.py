@@ -9,8 +9,8 @@ import pytest
 
 from canopsis.api.entities import imports
 from canopsis.cli import entities as command
+from canopsis.client import apiclient, entity_imports
 from canopsis.errors import StoreError
-from canopsis.ops.client import apiclient, entity_imports
 from canopsis.store import entities
 from canopsis.store.entities import edits
 from tests.support.clocked import Clocked

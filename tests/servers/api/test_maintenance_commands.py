@@ -13,8 +13,8 @@ from canopsis.api.maintenance import preview
 from canopsis.cli import availability
 from canopsis.cli.main import main
 from canopsis.cli.maintenance import verbs
-from canopsis.ops.client.apiclient import Api, ApiResponse
-from canopsis.ops.client.settings import ClientSettings
+from canopsis.client.apiclient import Api, ApiResponse
+from canopsis.client.settings import ClientSettings
 from tests.support.clocked import Clocked, at
 from tests.support.web import key_of, stored_alarm
 

@@ -11,9 +11,9 @@ import pytest
 from canopsis.api.on_call import rotas
 from canopsis.cli import on_call
 from canopsis.cli.main import main
+from canopsis.client.apiclient import Api, ApiResponse
+from canopsis.client.settings import ClientSettings
 from canopsis.formats.config_as_code import documents_of
-from canopsis.ops.client.apiclient import Api, ApiResponse
-from canopsis.ops.client.settings import ClientSettings
 from tests.support.checkout import ROOT
 from tests.support.clocked import Clocked, at
 from tests.support.web import key_of

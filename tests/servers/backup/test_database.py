@@ -8,9 +8,9 @@ import pytest
 from bson import Binary, Decimal128, Int64, ObjectId, Timestamp
 
 from canopsis.errors import SiteError
+from canopsis.store import migrations
 from canopsis.store.backup import dump, load, oplog
 from canopsis.store.backup.parts import RAW
-from canopsis.store.mongo import migrations
 from tests.support.servers import MongoDB, eventually
 
 

@@ -3,8 +3,8 @@
 import pytest
 
 from canopsis.errors import SiteError
+from canopsis.store import migrations
 from canopsis.store.backup import dump, load
-from canopsis.store.mongo import migrations
 from tests.support.servers import replica_set
 
 # An index build that waits for the stopped member never returns.

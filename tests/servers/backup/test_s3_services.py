@@ -12,7 +12,7 @@ import pytest
 
 from canopsis.errors import SiteError
 from canopsis.ops.backup.remote.s3 import S3
-from canopsis.ops.backup.settings import S3Credentials
+from canopsis.ops.config_files.backup_settings import S3Credentials
 from tests.support.servers import HOST
 
 SINGLE_REQUEST, MULTIPART = 1000, 9 << 20

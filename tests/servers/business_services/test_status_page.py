@@ -5,7 +5,7 @@ import re
 import pytest
 from defusedxml import ElementTree
 
-from canopsis.api.server.limits import Pool
+from canopsis.api.limits import Pool
 from canopsis.store import rules
 from tests.servers.business_services.shop import Shop, iso
 from tests.support.web import key_of

@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 
 from canopsis.engines.chain import default_chain
-from canopsis.store import alarms
+from canopsis.store import alarms, migrations
 from canopsis.store.backup import dump, load
 from canopsis.store.history import event_log
-from canopsis.store.mongo import client, migrations, statistics
+from canopsis.store.mongo import client, statistics
 from tests.servers.backup.test_database import content
 from tests.servers.chain.conftest import Site, empty_queues
 from tests.servers.chain.feeding import Feed, check

@@ -10,8 +10,8 @@ from canopsis.engines.context import ContextEngine
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.store import alarms, entities, rules
-from canopsis.store.coordination.fences import UNFENCED
 from canopsis.store.mongo import write
+from canopsis.store.mongo.fences import UNFENCED
 from tests.servers.chain.feeding import check
 from tests.support.servers import eventually
 

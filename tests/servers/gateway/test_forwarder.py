@@ -7,11 +7,11 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
 
-from canopsis.ops.client.apiclient import Api
-from canopsis.ops.client.settings import ClientSettings
-from canopsis.ops.gateway import forwarder
-from canopsis.ops.gateway.counters import Counters
-from canopsis.ops.gateway.spool import MessageSpool, waiting_files
+from canopsis.client.apiclient import Api
+from canopsis.client.settings import ClientSettings
+from canopsis.gateway import forwarder
+from canopsis.gateway.counters import Counters
+from canopsis.gateway.spool import MessageSpool, waiting_files
 from tests.servers.store.test_inbound_formats import KEY, database, site  # noqa: F401 - fixtures
 from tests.support.servers import HOST, eventually
 

@@ -10,7 +10,7 @@ from contextlib import closing
 
 import pytest
 
-from canopsis.ops.gateway.counters import read_totals
+from canopsis.gateway.counters import read_totals
 from canopsis.sources.gateway.usm import AUTH_PROTOCOLS, PRIVACY_PROTOCOLS
 from tests.support.certificates import make_certificates
 from tests.support.gateway import ADDRESS, LINK_DOWN, V2C, Gateway, interface

@@ -13,9 +13,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 
-from canopsis import idle_connections
 from canopsis.errors import HttpError
-from canopsis.http_client import Client
+from canopsis.outbound import idle_connections
+from canopsis.outbound.http_client import Client
 from tests.support.servers import HOST, eventually
 
 OK = b"HTTP/1.1 200 OK\r\n"

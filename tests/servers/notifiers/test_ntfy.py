@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from canopsis.http_client import Client
+from canopsis.outbound.http_client import Client
 from tests.support.messages import (
     ACK_LINK,
     END,

@@ -18,7 +18,7 @@ import pytest
 
 from canopsis.api.auth.providers.fetch import fetch
 from canopsis.api.login_settings import ServerSettings
-from canopsis.outbound_proxy import NO_PROXY, ProxySettings, set_site_proxy
+from canopsis.outbound.proxy import NO_PROXY, ProxySettings, set_site_proxy
 from tests.support.messages import PROBLEM, failure, send
 from tests.support.receiver import Receiver
 from tests.support.servers import HOST, free_port
@@ -203,7 +203,7 @@ def test_a_trickling_proxy_does_not_outlast_the_timeout(proxy, webhook):
 def test_a_tunnel_that_opens_as_the_timeout_expires_is_not_used(receiver, webhook, monkeypatch):
     expired = threading.Event()
     expired.set()
-    monkeypatch.setattr("canopsis.http_client.socket_deadline", lambda *_: nullcontext(expired))
+    monkeypatch.setattr("canopsis.outbound.http_client.socket_deadline", lambda *_: nullcontext(expired))
     assert ("no answer in 5 s" in str(failure("webhook", PROBLEM, webhook)), receiver.bodies) == (True, [])
 
 

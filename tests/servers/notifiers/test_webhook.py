@@ -16,8 +16,8 @@ import pytest
 
 from canopsis.core.rules.notification import Folded, Message
 from canopsis.errors import DeliveryError
-from canopsis.http_client import shared_tls_context
 from canopsis.notifiers.webhook import NOTIFIER, deliver
+from canopsis.outbound.http_client import shared_tls_context
 from tests.support.receiver import Receiver
 from tests.support.servers import free_port
 

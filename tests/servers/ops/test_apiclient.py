@@ -11,9 +11,9 @@ from unittest.mock import Mock
 
 import pytest
 
+from canopsis.client.apiclient import Api
+from canopsis.client.settings import ClientSettings
 from canopsis.errors import SiteAwayError, SiteError
-from canopsis.ops.client.apiclient import Api
-from canopsis.ops.client.settings import ClientSettings
 from canopsis.ops.host import probes
 from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix

@@ -14,11 +14,11 @@ import pytest
 from canopsis.cli.main import main
 from canopsis.ops.backup import record
 from canopsis.ops.wait import until
+from canopsis.store import migrations
 from canopsis.store.backup import load, oplog
 from canopsis.store.backup.oplog import write_of
 from canopsis.store.backup.parts import RAW
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import opened
 from canopsis.store.mongo.settings import DAY, Retention
 from tests.servers.ops.full_site import DATABASE, PASSWORD, USER, add_user

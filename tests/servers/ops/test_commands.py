@@ -18,10 +18,11 @@ import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.handlers import Sink
 
-from canopsis.ops import settings as ops_settings
+from canopsis.ops.config_files import settings as ops_settings
 from canopsis.ops.host import advisories, daemon, processes
 from canopsis.ops.prefix import Prefix
-from canopsis.store.mongo import client, migrations
+from canopsis.store import migrations
+from canopsis.store.mongo import client
 from canopsis.store.mongo.settings import DAY, Retention
 from canopsis.transport.connection import connect
 from canopsis.transport.publisher import ConfirmingPublisher

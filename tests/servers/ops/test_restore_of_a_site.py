@@ -16,8 +16,8 @@ import pytest
 from canopsis.cli.main import main
 from canopsis.ops.host import daemon
 from canopsis.ops.prefix import Prefix
+from canopsis.store import migrations
 from canopsis.store.backup import load
-from canopsis.store.mongo import migrations
 from canopsis.store.mongo.client import opened
 from canopsis.store.mongo.settings import DAY
 from canopsis.transport.connection import connect

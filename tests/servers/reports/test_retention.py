@@ -7,10 +7,9 @@ import pytest
 
 from canopsis.engines import reports
 from canopsis.engines.reports import expired_alarms
-from canopsis.store import alarms, rules
+from canopsis.store import alarms, expiry, migrations, rules
 from canopsis.store.alarms import retention
 from canopsis.store.alarms import steps as alarm_steps
-from canopsis.store.mongo import expiry, migrations
 from canopsis.store.mongo.settings import Retention
 
 HOUR, DAY = 3600, 86_400

@@ -3,8 +3,8 @@
 import pytest
 
 from canopsis.store import notifications
-from canopsis.store.coordination.fences import UNFENCED
 from canopsis.store.mongo import write
+from canopsis.store.mongo.fences import UNFENCED
 from tests.servers.store.clockwork import Clockwork
 
 

@@ -10,10 +10,10 @@ import pytest
 from pymongo import MongoClient
 
 from canopsis.errors import SiteError, StoreError
+from canopsis.store import migrations
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import migrations
+from canopsis.store.expiry import UNLIMITED, pending_cuts
 from canopsis.store.mongo.client import Store
-from canopsis.store.mongo.expiry import UNLIMITED, pending_cuts
 from canopsis.store.mongo.settings import DAY, Retention
 from tests.support.logged import log, made
 from tests.support.servers import eventually

@@ -11,8 +11,7 @@ from canopsis.core.event_filter.rule import KIND, FilterRule
 from canopsis.core.rules import table
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import build_rule_set
-from canopsis.store import rules
-from canopsis.store.mongo import migrations
+from canopsis.store import migrations, rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.rules import RuleCount, RuleQuery, RuleUpdate
 

@@ -10,9 +10,9 @@ import pytest
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.rules.notification import USUAL
 from canopsis.runtime.context import StoreContext
-from canopsis.store import alarms, change_feed, notifications
+from canopsis.store import alarms, change_feed, migrations, notifications
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import migrations, write
+from canopsis.store.mongo import write
 from canopsis.store.notifications import notices
 from tests.servers.store.clockwork import Clockwork
 

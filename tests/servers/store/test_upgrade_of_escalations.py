@@ -12,7 +12,7 @@ from pathlib import Path
 import msgspec
 import pytest
 
-from canopsis.store.mongo import migrations
+from canopsis.store import migrations
 from tests.servers.store import paging_site
 from tests.servers.store.paging_site import MINUTE, PagingSite
 from tests.support.checkout import ROOT

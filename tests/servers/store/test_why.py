@@ -14,10 +14,10 @@ from canopsis.api.stream.history import View
 from canopsis.cli import rules
 from canopsis.cli.main import main
 from canopsis.cli.why import command
+from canopsis.client.apiclient import Api, ApiResponse
+from canopsis.client.settings import ClientSettings
 from canopsis.core.rules.notification import USUAL, Folded, Message
 from canopsis.errors import InputError
-from canopsis.ops.client.apiclient import Api, ApiResponse
-from canopsis.ops.client.settings import ClientSettings
 from canopsis.store import notifications
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.notifications import Lane, about_alarm, digests

@@ -13,10 +13,10 @@ from pymongo.errors import BulkWriteError, DocumentTooLarge, OperationFailure
 
 from canopsis.errors import Fenced, StoreError
 from canopsis.runtime import write_retry
-from canopsis.store.coordination import fences
-from canopsis.store.coordination.fences import Claim
-from canopsis.store.mongo import migrations
+from canopsis.store import migrations
+from canopsis.store.mongo import fences
 from canopsis.store.mongo.client import opened, ping
+from canopsis.store.mongo.fences import Claim
 from canopsis.store.mongo.operations import Delete, Document, Guarded, Insert, Operation, Upsert
 from canopsis.store.mongo.write import WriteCounts, apply, apply_guarded
 from tests.support.servers import MongoDB, eventually

@@ -33,6 +33,7 @@ from canopsis.store import (
     forecasts,
     inactive_contacts,
     metrics,
+    migrations,
     notifications,
     rules,
     views,
@@ -46,7 +47,6 @@ from canopsis.store.coordination import leases
 from canopsis.store.entities import exports
 from canopsis.store.history import events
 from canopsis.store.metrics import Series
-from canopsis.store.mongo import migrations
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Page, SizeCheck
 from canopsis.store.notifications import failures

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from canopsis.ops.client.apiclient import ApiResponse
+from canopsis.client.apiclient import ApiResponse
 
 Respond = Callable[["Asked"], ApiResponse]
 

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from canopsis.ops.client import apiclient
-from canopsis.ops.client.apiclient import ApiResponse
+from canopsis.client import apiclient
+from canopsis.client.apiclient import ApiResponse
 from canopsis.store import inactive_contacts, rules
 from canopsis.store.access import audit, users
 from canopsis.store.access.audit import Entry

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from canopsis.cli import act
-from canopsis.ops.client.apiclient import ApiResponse
+from canopsis.client.apiclient import ApiResponse
 from tests.unit.cli.cli_fakes import Asked, FakeApi
 
 TASK = {"task_id": "t1", "total": 2, "pending": 0, "applied": 2, "failed": 0, "failures": []}

@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 
 from canopsis.cli import alarms, api, dead_letters
+from canopsis.client import apiclient
+from canopsis.client.apiclient import ApiResponse
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.client import apiclient
-from canopsis.ops.client.apiclient import ApiResponse
 from canopsis.ops.config_files import files
 from tests.unit.cli.cli_fakes import Asked
 

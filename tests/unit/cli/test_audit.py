@@ -7,7 +7,7 @@ import json
 import pytest
 
 from canopsis.cli import audit, role
-from canopsis.ops.client.apiclient import ApiResponse
+from canopsis.client.apiclient import ApiResponse
 from tests.unit.cli.cli_fakes import Asked
 
 ENTRY = {

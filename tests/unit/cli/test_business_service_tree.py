@@ -5,7 +5,7 @@ import json
 import pytest
 
 from canopsis.cli.main import main
-from canopsis.ops.client.apiclient import ApiResponse
+from canopsis.client.apiclient import ApiResponse
 
 CRITICAL = {"state": 2, "no_data": "", "maintenance": False, "handled": False, "redundancy_lost": False, "output": ""}
 SHOP = {"shop": ["web", "api"], "web": ["db"], "api": ["db"], "db": []}

@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 from canopsis.cli import act, alarms
-from canopsis.ops.client.apiclient import ApiResponse
+from canopsis.client.apiclient import ApiResponse
 
 USUAL = {"state": 2, "status": 1, "created": 0.0, "output": "down"}
 WHY = {"by": "parent", "detail": "sw1"}

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 from canopsis.cli import check, send_event
+from canopsis.client.apiclient import ApiResponse
 from canopsis.core.decoding.normalise import normalise
-from canopsis.ops.client.apiclient import ApiResponse
 from tests.unit.cli.cli_fakes import Asked, FakeApi
 
 MINIMAL = {"connector": "send-event", "connector_name": socket.gethostname(), "event_type": "check"}

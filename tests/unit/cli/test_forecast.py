@@ -14,11 +14,11 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
 from canopsis.cli import forecast, status
+from canopsis.client.apiclient import ApiResponse
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.forecasts.trend import DAY, HOUR
 from canopsis.errors import SiteError
 from canopsis.ops import free_disk
-from canopsis.ops.client.apiclient import ApiResponse
 from canopsis.ops.forecasts import certificates, gauges, history, watch
 from canopsis.ops.host import keeper, services
 from tests.support.ops_scratch import change, write

@@ -13,15 +13,15 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from canopsis import outbound_proxy
 from canopsis.cli import move_in
+from canopsis.client.move_in.client import MAX_ATTEMPTS
 from canopsis.core.notifications.rule import KIND as RULE_KIND
 from canopsis.core.on_call.shifts import on_call
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import parse
 from canopsis.formats.config_as_code import documents_of, items_of
-from canopsis.ops.move_in.client import MAX_ATTEMPTS
 from canopsis.ops.prefix import Prefix
+from canopsis.outbound import proxy
 
 PARIS = ZoneInfo("Europe/Paris")
 MONDAY = datetime(2027, 3, 1, 9, tzinfo=PARIS)
@@ -449,7 +449,7 @@ def test_the_requests_go_through_the_proxy_of_the_site(service, tmp_path, monkey
     (tmp_path / "etc/proxy.conf").write_text(f"[proxy]\nurl={service.url}\n")
     monkeypatch.setattr(os, "environ", os.environ | {"CANOPSIS_PREFIX": str(tmp_path)})
     monkeypatch.setattr(move_in, "own_prefix", lambda: Prefix(tmp_path))
-    monkeypatch.setattr(outbound_proxy, "_site_proxy", outbound_proxy.NO_PROXY)
+    monkeypatch.setattr(proxy, "_site_proxy", proxy.NO_PROXY)
     service.failures = [407]
     assert move_in.main(["pagerduty", "--url", "http://pagerduty.invalid"]) != 0
     assert "407 Proxy Authentication Required (through the proxy 127.0.0.1:" in capsys.readouterr().err

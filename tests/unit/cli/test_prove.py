@@ -11,9 +11,9 @@ import pytest
 from canopsis.cli import prove
 from canopsis.core.health import Problem
 from canopsis.ops.health import HealthReport
-from canopsis.ops.prove import outages
-from canopsis.ops.prove.explain import Delays
-from canopsis.ops.prove.outages import Command, Strike
+from canopsis.prove import outages
+from canopsis.prove.explain import Delays
+from canopsis.prove.outages import Command, Strike
 from tests.support.prove_fakes import FakeSite, doubled
 
 SMALL = ("--rounds", "2", "--events", "40", "--entities", "4", "--rate", "9999", "--freeze", "0.5", "--patience", "0.5")

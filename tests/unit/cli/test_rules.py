@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from canopsis.cli import rules
+from canopsis.client.apiclient import ApiResponse
 from canopsis.core.rules.kinds import kinds
-from canopsis.ops.client.apiclient import ApiResponse
 from tests.unit.cli.cli_fakes import Asked
 
 RULE: dict[str, Any] = {"id": "r", "type": "drop", "pattern": {"component": "web"}, "description": "too loud"}

@@ -17,8 +17,8 @@ from canopsis.ops.config_files.model import FILES
 from canopsis.ops.host import services
 from canopsis.ops.host.services import ProgramState
 from canopsis.runtime import process
+from canopsis.store import expiry, migrations
 from canopsis.store.coordination import leases
-from canopsis.store.mongo import expiry, migrations
 from tests.support.ops_scratch import SECRETS, change, write
 
 KEY = "k" * 20

@@ -10,10 +10,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from canopsis.cli import check, send_event
+from canopsis.client import spool
+from canopsis.client.apiclient import ApiResponse
 from canopsis.core.retry_after import seconds_to_wait
 from canopsis.errors import SiteAwayError
-from canopsis.ops.client import spool
-from canopsis.ops.client.apiclient import ApiResponse
 from canopsis.ops.wait import until
 
 TAKEN = ApiResponse(202, "Accepted", b"{}")
@@ -61,7 +61,7 @@ def sent(api, field="component"):
     ],
 )
 def test_command_retries_according_to_its_options(api, monkeypatch, first, options, requests):
-    monkeypatch.setattr("canopsis.ops.client.sending._PAUSE", 0.01)
+    monkeypatch.setattr("canopsis.client.sending._PAUSE", 0.01)
     api.respond = lambda asked: TAKEN if len(api.asked) > 1 else first or away(asked)
     assert check.main([*options, "--", "true"]) == (0 if requests == 2 else 1)
     assert api.asked == [api.asked[0]] * requests

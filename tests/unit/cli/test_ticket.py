@@ -5,7 +5,7 @@ import json
 import pytest
 
 from canopsis.cli import ticket
-from canopsis.ops.client.apiclient import ApiResponse
+from canopsis.client.apiclient import ApiResponse
 
 ACCEPTED = {"alarm_id": "a1", "event_id": "e1", "status": "accepted"}
 WAITING = {"_id": "n1", "event_id": "e1", "state": "waiting"}

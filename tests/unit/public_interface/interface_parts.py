@@ -183,7 +183,7 @@ def describe_python(checkout: Path) -> Interface:
     supports_extensions = (checkout / "canopsis/extensions.py").exists()
     if not supports_extensions:
         return {}
-    moves = _load_file(REPOSITORY / "canopsis/moved_modules.py").MOVED
+    moves = _load_file(REPOSITORY / "canopsis/compat/moved_modules.py").MOVED
     is_current = checkout == REPOSITORY
 
     interface: Interface = {}

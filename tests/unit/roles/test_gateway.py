@@ -1,7 +1,7 @@
 """The file that the role gateway writes, as the gateway reads it."""
 
+from canopsis.gateway.settings import IcingaSettings, ImapSettings, ZabbixReaderSettings
 from canopsis.ops.config_files import files
-from canopsis.ops.gateway.settings import IcingaSettings, ImapSettings, ZabbixReaderSettings
 from tests.support.ops_scratch import make_prefix, write
 from tests.unit.roles.test_clusters_of_others import OWN, written
 

@@ -1,7 +1,7 @@
 """The variables of the ways to log in, as the web server reads them."""
 
 from canopsis.api.login_settings import LdapSettings
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.ops.prefix import Prefix
 from tests.unit.roles.test_clusters_of_others import OWN, written
 

@@ -16,7 +16,7 @@ from canopsis.runtime import write_retry
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, InternalMessage, Publication
 from canopsis.runtime.manifest import Input, Manifest, Registry
 from canopsis.runtime.partitions import fence
-from canopsis.store.coordination.fences import Claim
+from canopsis.store.mongo.fences import Claim
 from canopsis.store.mongo.operations import Insert, Writes
 from canopsis.transport.consumer import Delivery
 from canopsis.transport.topology import COLLECTD, DEAD, EVENTS

@@ -29,8 +29,8 @@ from canopsis.runtime.pipeline import Pipeline, Stage
 from canopsis.runtime.runner import Runner, StoppingError
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
 from canopsis.runtime.write_retry import RetryingStore
-from canopsis.store.coordination import fences
-from canopsis.store.coordination.fences import Claim
+from canopsis.store.mongo import fences
+from canopsis.store.mongo.fences import Claim
 from canopsis.store.mongo.operations import Delete, Guarded, Insert, Upsert, Writes
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings

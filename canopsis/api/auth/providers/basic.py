@@ -12,9 +12,9 @@ from cachetools import TTLCache
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth import Identity, LoginContext, Schemes, unauthorized
-from canopsis.api.auth.cache import LookupCache
 from canopsis.api.auth.logins import PasswordLogin
 from canopsis.api.auth.proxies import client_address
+from canopsis.api.backend.cache import LookupCache
 from canopsis.api.backend.interfaces import Database
 from canopsis.api.settings import Network
 from canopsis.store.access import users

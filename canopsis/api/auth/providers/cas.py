@@ -17,7 +17,7 @@ from canopsis.api.auth.providers.fetch import fetch
 from canopsis.api.login_settings import CasSettings
 from canopsis.core.health import Server
 from canopsis.errors import LoginServerError
-from canopsis.http_client import host_of
+from canopsis.outbound.http_client import host_of
 from canopsis.store.access.users import User
 
 _NAMESPACE = "{http://www.yale.edu/tp/cas}"

@@ -11,8 +11,8 @@ import msgspec
 from canopsis.api.login_settings import ServerSettings
 from canopsis.core.addresses import is_safe_for_secrets
 from canopsis.errors import HttpError, LoginServerError
-from canopsis.http_client import Client, host_of
-from canopsis.outbound_proxy import site_proxy
+from canopsis.outbound.http_client import Client, host_of
+from canopsis.outbound.proxy import site_proxy
 
 MAX_RESPONSE_BYTES = 1 << 20
 

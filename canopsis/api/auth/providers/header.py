@@ -7,10 +7,10 @@ from typing import ClassVar
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth import Identity, LoginContext, Schemes, identity_of_user, unauthorized
-from canopsis.api.auth.cache import LookupCache
 from canopsis.api.auth.external_users import Accounts, Person
 from canopsis.api.auth.logins import PasswordLogin
 from canopsis.api.auth.proxies import is_one_of
+from canopsis.api.backend.cache import LookupCache
 from canopsis.api.login_settings import HeaderSettings
 from canopsis.api.settings import Network
 from canopsis.store.access.users import User

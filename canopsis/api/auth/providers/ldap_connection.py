@@ -16,7 +16,7 @@ from ldap3.core.tls import Tls
 from canopsis.api.login_settings import LdapSettings
 from canopsis.core.addresses import is_safe_for_secrets
 from canopsis.errors import LoginServerError, bounded
-from canopsis.http_client import tls_context
+from canopsis.outbound.http_client import tls_context
 
 _BIND_REJECTED = frozenset({19, 32, 34, 48, 49, 50, 53})
 """LDAP result codes that mean the bind credentials were rejected: wrong password, locked or unknown account."""

@@ -18,7 +18,7 @@ from canopsis.api.auth.providers.oidc_issuer import Claims, Issuer, invalid_toke
 from canopsis.api.login_settings import OidcSettings
 from canopsis.core.health import Server
 from canopsis.errors import LoginServerError, shorten
-from canopsis.http_client import host_of
+from canopsis.outbound.http_client import host_of
 from canopsis.store.access.users import User
 
 _FORM = {"Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"}

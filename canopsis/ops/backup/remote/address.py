@@ -8,8 +8,8 @@ from pathlib import Path
 from canopsis.errors import ConfigError, InputError
 from canopsis.ops.backup.remote.base import RemoteStorage
 from canopsis.ops.backup.remote.sftp import Sftp
-from canopsis.ops.backup.settings import S3Credentials, SftpCredentials
 from canopsis.ops.config_files import ini
+from canopsis.ops.config_files.backup_settings import S3Credentials, SftpCredentials
 from canopsis.ops.config_files.model import File, Section, fields_of, keys_of_options
 from canopsis.ops.prefix import current_user
 

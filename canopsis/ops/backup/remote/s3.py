@@ -15,7 +15,7 @@ from obstore.exceptions import BaseError
 from obstore.store import S3Store
 
 from canopsis.errors import SiteError, bounded
-from canopsis.ops.backup.settings import S3Credentials
+from canopsis.ops.config_files.backup_settings import S3Credentials
 
 if TYPE_CHECKING:
     from obstore.store import ClientConfig, S3Config

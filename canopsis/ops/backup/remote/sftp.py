@@ -8,7 +8,7 @@ from pathlib import PurePosixPath
 from typing import IO
 
 from canopsis.errors import SiteError, bounded
-from canopsis.ops.backup.settings import SftpCredentials
+from canopsis.ops.config_files.backup_settings import SftpCredentials
 
 _OPTIONS = ("BatchMode=yes", "StrictHostKeyChecking=yes", "ConnectTimeout=20", "ServerAliveInterval=15")
 

@@ -17,10 +17,10 @@ from argon2 import PasswordHasher
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth import passwords
-from canopsis.api.auth.cache import CACHE_TTL, STALE_TTL, LookupCache
 from canopsis.api.auth.proxies import client_address, scheme_of
 from canopsis.api.auth.sessions import COOKIE
 from canopsis.api.auth.throttle import Throttle
+from canopsis.api.backend.cache import CACHE_TTL, STALE_TTL, LookupCache
 from canopsis.api.login_settings import HeaderSettings
 from canopsis.errors import InputError, RequestError, StoreError
 from canopsis.store.access.users import User, note_key
@@ -548,7 +548,7 @@ class TestLookups:
             lookups.get("nobody")
 
     def test_lookup_cache_size_is_bounded(self, monkeypatch):
-        monkeypatch.setattr("canopsis.api.auth.cache._MAX_ENTRIES", 3)
+        monkeypatch.setattr("canopsis.api.backend.cache._MAX_ENTRIES", 3)
         lookups, _, _, _ = self.make()
         for number in range(10):
             lookups.get(str(number))

@@ -2,9 +2,9 @@
 
 import pytest
 
-from canopsis.api.auth.cache import CACHE_TTL
 from canopsis.api.auth.restore_watch import RestoreWatch
-from canopsis.store.mongo import migrations
+from canopsis.api.backend.cache import CACHE_TTL
+from canopsis.store import migrations
 from tests.unit.api.api_fakes import FakeDatabase
 
 EVENT = {"connector": "nagios", "connector_name": "n1", "component": "web1", "state": 2}

@@ -12,7 +12,7 @@ from canopsis.cli import webserver
 from canopsis.core.health import Process
 from canopsis.errors import ConfigError
 from canopsis.ops.prefix import Prefix
-from canopsis.outbound_proxy import NO_PROXY, set_site_proxy, site_proxy
+from canopsis.outbound.proxy import NO_PROXY, set_site_proxy, site_proxy
 
 FILES = {
     "amqp.conf": "[master]\nhosts=127.0.0.1:1\n[engines]\nuserid=e\npassword=p\n[webserver]\nuserid=w\npassword=p\n",

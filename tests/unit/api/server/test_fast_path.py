@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from canopsis.api.auth.cache import FAST_PATH_TTL
+from canopsis.api.backend.cache import FAST_PATH_TTL
 from canopsis.api.server import fast_path
 from canopsis.api.server.posts import Post
 

@@ -13,10 +13,10 @@ import pytest
 from gunicorn.http import errors
 
 from canopsis.api.http import body
-from canopsis.api.http.masking import hide_keys
+from canopsis.api.limits import Lease, Pool
+from canopsis.api.masking import hide_keys
 from canopsis.api.server.access_log import MaskingFormatter
 from canopsis.api.server.connection import connections_to_drop
-from canopsis.api.server.limits import Lease, Pool
 from canopsis.api.server.protocol_errors import status_and_detail
 from canopsis.errors import RequestError
 from canopsis.store.mongo.query import Page

@@ -6,7 +6,7 @@ import pytest
 
 from canopsis.api.backend import backpressure
 from canopsis.api.http.body import SMALL_POST
-from canopsis.api.server.limits import MAX_WAIT
+from canopsis.api.limits import MAX_WAIT
 from canopsis.api.server.post_queue import BATCH_DELAY, PostQueue
 from canopsis.api.server.posts import Post
 from canopsis.errors import StoreError

@@ -1,0 +1,163 @@
+"""Sends events to the API, reports rejected ones, and retries without creating duplicates."""
+
+from __future__ import annotations
+
+import json
+import random
+import threading
+import time
+import uuid
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from http import HTTPStatus
+from itertools import islice
+from typing import Any, TypeVar
+
+from canopsis.client.apiclient import PREFIX, Api, ApiResponse
+from canopsis.errors import SiteAwayError
+
+Event = dict[str, Any]
+T = TypeVar("T")
+
+DEFAULT_RETRY_SECONDS = 30.0
+"""The default time limit, in seconds, for retrying a request after a Retry-After response."""
+
+_PAUSE = 2.0
+_ACCEPTED_STATUSES = (HTTPStatus.ACCEPTED, HTTPStatus.MULTI_STATUS)
+_VALIDATED_STATUSES = (*_ACCEPTED_STATUSES, HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
+_RETRY_STATUSES = (408, 429, 502, 503, 504)
+"""HTTP statuses that mean the API or its reverse proxy is temporarily unavailable."""
+
+
+@dataclass(frozen=True, slots=True)
+class SendResult:
+    """The result of sending one event.
+
+    Attributes:
+        error: Empty if the event was accepted.
+        field: The event field that caused the error.
+        warnings: The parts of the event that the API dropped or corrected.
+        unread: Whether the API rejected the request without looking at the event, for example for lack of permission.
+        spooled: Whether the event was saved on disk to be sent later.
+    """
+
+    event_id: str
+    error: str = ""
+    field: str = ""
+    warnings: tuple[str, ...] = ()
+    unread: bool = False
+    spooled: bool = False
+
+
+def chunks(items: Iterable[T], size: int) -> Iterator[list[T]]:
+    """Yield lists of up to ``size`` items."""
+    iterator = iter(items)
+    while chunk := list(islice(iterator, size)):
+        yield chunk
+
+
+def with_defaults(event: Mapping[str, Any], **defaults: object) -> Event:
+    """Fill in a missing ``event_id`` and the ``defaults``. The id lets the server deduplicate a retry."""
+    wanted = {"event_id": uuid.uuid4().hex, **defaults}
+    return {**event, **{name: value for name, value in wanted.items() if event.get(name) in (None, "")}}
+
+
+class Sender:
+    """Sends events, retrying each request for up to ``patience`` seconds while the API is unavailable.
+
+    If ``patience`` is None, only responses with Retry-After are retried, for up to ``DEFAULT_RETRY_SECONDS``.
+    """
+
+    def __init__(self, api: Api, patience: float | None = None) -> None:
+        self._api = api
+        self._patience = patience
+
+    def send(self, events: Sequence[Mapping[str, Any]]) -> list[SendResult]:
+        """Send ``events``; return a result for each. Raises SiteAwayError, SiteError."""
+        ready = [with_defaults(event) for event in events]
+        results: dict[int, SendResult] = {}
+        self._send(dict(enumerate(ready)), results)
+        return [results[index] for index in range(len(ready))]
+
+    def _send(self, pending: dict[int, Event], results: dict[int, SendResult]) -> None:
+        """Send the ``pending`` events, and store each result in ``results`` under the event's index."""
+        if not pending:
+            return
+        response = self._post(list(pending.values()))
+        if response.status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE and len(pending) > 1:
+            self._send_halves(pending, results)
+            return
+        entry = _results_by_index(response)
+        for position, (index, event) in enumerate(pending.items()):
+            results[index] = _result(str(event["event_id"]), entry.get(position, {}), response)
+
+    def _send_halves(self, pending: dict[int, Event], results: dict[int, SendResult]) -> None:
+        for half in chunks(pending.items(), (len(pending) + 1) // 2):
+            self._send(dict(half), results)
+
+    def _post(self, events: Sequence[Event]) -> ApiResponse:
+        response = self.post(f"{PREFIX}/events", _encoded(events))
+        if response.status in _RETRY_STATUSES:
+            raise SiteAwayError(_unconfirmed_message(events, response))
+        return response
+
+    def post(
+        self, path: str, body: bytes, query: Mapping[str, object] | None = None, content_type: str = "application/json"
+    ) -> ApiResponse:
+        """POST an idempotent request with retries, and return the last response. Raises SiteAwayError and SiteError."""
+        deadline = time.monotonic() + (DEFAULT_RETRY_SECONDS if self._patience is None else self._patience)
+        while True:
+            try:
+                response = self._api.call("POST", path, body, query=query, content_type=content_type)
+            except SiteAwayError:
+                if self._wait_for_retry(0.0, deadline):
+                    continue
+                raise
+            if response.status not in _RETRY_STATUSES or not self._wait_for_retry(response.retry_after, deadline):
+                return response
+
+    def _wait_for_retry(self, retry_after: float, deadline: float) -> bool:
+        """Sleep before a retry, for at least ``retry_after`` seconds. Return False if no retry should be made."""
+        pause, left = retry_after or _PAUSE, deadline - time.monotonic()
+        may_retry = self._patience is not None or bool(retry_after)
+        if pause > left or not may_retry:
+            return False
+        # Add jitter, so that cron jobs that were rejected together do not all retry together.
+        threading.Event().wait(min(pause * random.uniform(1.0, 1.5), left))  # noqa: S311 - not cryptographic
+        return True
+
+
+def _unconfirmed_message(events: Sequence[Event], response: ApiResponse) -> str:
+    others = f" and {len(events) - 1} more" if len(events) > 1 else ""
+    return (
+        f"event {events[0]['event_id']}{others} may or may not be stored: {response.problem()}; "
+        "resending with the same event_id is safe; see: canopsis status"
+    )
+
+
+def _encoded(events: Sequence[Event]) -> bytes:
+    """Encode events as JSON. Input bytes that were not valid UTF-8 are sent as escaped lone surrogates."""
+    try:
+        return json.dumps(events, ensure_ascii=False).encode()
+    except UnicodeEncodeError:
+        return json.dumps(events).encode()
+
+
+def _results_by_index(response: ApiResponse) -> dict[int, Mapping[str, Any]]:
+    """Return the per-event results of a response, keyed by the event's index in the request."""
+    try:
+        found = json.loads(response.content)
+        each = found.get("data") if response.good else found.get("errors")
+        return {one["index"]: one for one in each or () if isinstance(one["index"], int)}
+    except (ValueError, KeyError, TypeError, AttributeError):
+        return {}
+
+
+def _result(event_id: str, entry: Mapping[str, Any], response: ApiResponse) -> SendResult:
+    """Build one event's result. If an error response has no entry for the event, use the request's error."""
+    if response.status in _ACCEPTED_STATUSES and entry.get("status") != "refused":
+        warnings = tuple(str(text) for text in entry.get("warnings", ()))
+        return SendResult(str(entry.get("event_id", event_id)), warnings=warnings)
+    hint = ", which is not a response of the event API: check url in client.conf" if response.good and not entry else ""
+    error = str(entry.get("detail") or response.problem() + hint)
+    return SendResult(event_id, error, str(entry.get("field", "")), unread=response.status not in _VALIDATED_STATUSES)

@@ -1,0 +1,87 @@
+"""Store functions of release 5e6e166 that have no direct successor, for the extensions that call them.
+
+``canopsis/compat/moved_modules.py`` offers each under its old name. Canopsis itself does not use them. All raise StoreError.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+
+from canopsis.core.alarms.alarm import Step
+from canopsis.core.maintenance import maintenance_window
+from canopsis.core.subject import names_in
+from canopsis.store import alarms, notifications, rules
+from canopsis.store.alarms import changes, steps
+from canopsis.store.history import segments
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.notifications import ClaimedNotification, Delivery, Lane, lanes, notices
+
+
+def follow_alarms(db: Store, position: str, see: Callable[[changes.ChangedAlarms], object]) -> None:
+    changes.follow(db, position, see)
+
+
+def steps_made_by(db: Store, newest: str, event_ids: Collection[str]) -> list[Step]:
+    return next(iter(steps.steps_of_events(db, {newest: event_ids}).values()), []) if newest else []
+
+
+def drop_retired_alarm_indexes(db: Store) -> None:
+    with store_errors("dropping an index"):
+        for name in set(alarms.RETIRED_INDEXES) & set(db[alarms.COLLECTION].index_information()):
+            db[alarms.COLLECTION].drop_index(name)
+
+
+def hours_of_id(event_id: str, timestamp: float) -> tuple[int, ...]:
+    return tuple(map(segments.hour_in, segments.id_keys(event_id, timestamp)))
+
+
+def windows_perhaps_covering(db: Store, entity_id: str, since: float, until: float) -> list[Document]:
+    """Return the maintenance windows, as they are now, that may cover an entity in a time range."""
+    kind, host, _ = names_in(entity_id)
+    found = []
+    for window in rules.of_kind(db, maintenance_window.KIND.name, since, ()).values():
+        has_begun = "start" not in window or window["start"].timestamp() < until
+        if not has_begun or not window["enabled"] or "unusable" in window:
+            continue
+        if entity_id in window.get("entities", ()) or (kind != "connector" and host in window.get("hosts", ())):
+            found.append(window | {"listed": True})
+        elif "pattern" in window:
+            found.append(window)
+    return found
+
+
+def due_notices(db: Store, now: float, limit: int) -> dict[str, str]:
+    """Return the alarm id of each notice that is due, by the notice's id."""
+    with store_errors("reading notices"):
+        found = db[notices.COLLECTION].find({"wake_at": {"$gte": 0, "$lte": now}}, ["alarm_id"])
+        return {each["_id"]: each["alarm_id"] for each in found.sort("wake_at").limit(limit)}
+
+
+def notice_members(db: Store, notice_ids: Collection[str]) -> dict[str, dict[str, list[str]]]:
+    """Return the notices that are grouped under each of ``notice_ids``, with the teams and owners of their alarms."""
+    found: dict[str, dict[str, list[str]]] = {}
+    with store_errors("reading notices"):
+        for each in db[notices.COLLECTION].find({"under": {"$in": sorted(notice_ids)}}):
+            owners = each["problem"].get("owners", []) if "problem" in each else each.get("names", [])
+            found.setdefault(each["under"], {})[each["_id"]] = owners
+    return found
+
+
+def lone_alarm(db: Store, lane: Lane) -> str:
+    """Return the alarm id of a queue's only pending notification, or an empty string."""
+    with store_errors("reading notifications"):
+        found = list(db[notifications.COLLECTION].find(lane.waiting, ["alarm_id"], limit=2))
+    return str(found[0]["alarm_id"]) if len(found) == 1 else ""
+
+
+def mark_one_sent(db: Store, claimed: ClaimedNotification, receipt: str) -> bool:
+    return bool(notifications.mark_sent(db, [Delivery(claimed, receipt)]))
+
+
+def take_lane(db: Store, lane: Lane, holder: str, now: float, seconds: float) -> lanes.LaneLock | None:
+    return lanes.take(db, [lane], holder, now, seconds).get(lane)
+
+
+def release_lane(db: Store, held: lanes.LaneLock) -> None:
+    lanes.release(db, [held])

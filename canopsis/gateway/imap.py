@@ -1,0 +1,170 @@
+"""Polls an IMAP mailbox for new mail, and never changes it."""
+
+from __future__ import annotations
+
+import imaplib
+import logging
+import re
+import socket
+import time
+from base64 import b64encode
+from hashlib import blake2b
+from urllib.parse import urlencode
+
+import msgspec
+
+from canopsis.errors import UndecodableError
+from canopsis.gateway.connections import open_connection
+from canopsis.gateway.readers import TIMEOUT, ReaderError, ReaderSession
+from canopsis.gateway.settings import ImapSettings
+from canopsis.ids import derived_id
+from canopsis.outbound.http_client import Client, tls_context
+from canopsis.outbound.proxy import site_proxy
+from canopsis.sources.gateway import Message, mail
+
+_MAILS_PER_BATCH = 50
+
+_LOG = logging.getLogger(__name__)
+
+
+class MailboxState(msgspec.Struct):
+    """The state that is saved between polls of an IMAP mailbox, such as the UID of the last mail read.
+
+    Attributes:
+        uid_validity: IMAP's UIDVALIDITY, which changes when the server renumbers the mails. None before the first poll.
+        refresh_tokens: The latest OAuth 2 refresh token, keyed by the hash of the configured token that it replaces.
+    """
+
+    uid_validity: int | None = None
+    last_uid: int = 0
+    refresh_tokens: dict[str, str] = {}
+
+
+class TokenResponse(msgspec.Struct):
+    access_token: str = ""
+    refresh_token: str | None = None
+    error: str = ""
+    error_description: str = ""
+
+
+class _MailboxClient(imaplib.IMAP4_SSL):
+    def __init__(self, settings: ImapSettings) -> None:
+        self._use_proxy = settings.use_proxy
+        self._tls = tls_context(settings.ca_file, verify=True)
+        super().__init__(settings.host, settings.port, ssl_context=self._tls, timeout=TIMEOUT)
+
+    def _create_socket(self, _timeout: float | None) -> socket.socket:
+        """Replace imaplib's method, because it has no option for a proxy."""
+        connection = open_connection(self.host, self.port, use_proxy=self._use_proxy)
+        return self._tls.wrap_socket(connection, server_hostname=self.host)
+
+
+def read(settings: ImapSettings, session: ReaderSession) -> None:
+    state = session.load(MailboxState)
+    token = _fetch_token(settings, state) if settings.token_url else ""
+    session.save(state)
+    client = _MailboxClient(settings)
+    with client.sock, client.file:
+        _log_in(client, settings, token)
+        while not session.stop.is_set():
+            uids = _new_uids(client, settings, state)
+            session.store("mail", [], state)
+            for start in range(0, len(uids), _MAILS_PER_BATCH):
+                batch = uids[start : start + _MAILS_PER_BATCH]
+                messages = [message for uid in batch if (message := _fetch(client, uid, state, session))]
+                state.last_uid = batch[-1]
+                session.store("mail", messages, state)
+            session.stop.wait(settings.interval)
+
+
+def _fetch_token(settings: ImapSettings, state: MailboxState) -> str:
+    """Return an OAuth 2 access token. If the provider replaces the refresh token, put the new one into ``state``."""
+    configured = blake2b(settings.refresh_token.encode()).hexdigest()
+    form = {
+        "grant_type": "refresh_token" if settings.refresh_token else "client_credentials",
+        "refresh_token": state.refresh_tokens.get(configured, settings.refresh_token),
+        "client_id": settings.client_id,
+        "client_secret": settings.client_secret,
+        "scope": settings.scope,
+    }
+    body = urlencode({name: value for name, value in form.items() if value}).encode()
+    headers = {"Content-Type": "application/x-www-form-urlencoded"}
+    response = Client(TIMEOUT, proxy=site_proxy()).request("POST", settings.token_url, body=body, headers=headers)
+    try:
+        tokens = msgspec.json.decode(response.content, type=TokenResponse)
+    except msgspec.DecodeError:
+        tokens = TokenResponse()
+    if not tokens.access_token:
+        reason = " ".join(f"{response.status} {tokens.error} {tokens.error_description}".split())
+        raise ReaderError(f"token_url returned no token ({reason}); check client_id, client_secret and refresh_token")
+    if settings.refresh_token and tokens.refresh_token:
+        state.refresh_tokens = {configured: tokens.refresh_token}
+    return tokens.access_token
+
+
+def _log_in(client: imaplib.IMAP4, settings: ImapSettings, token: str) -> None:
+    try:
+        if token:
+            # After a failure, the server sends a second challenge and expects an empty response.
+            responses = iter([f"user={settings.user}\1auth=Bearer {token}\1\1".encode()])
+            client.authenticate("XOAUTH2", lambda _challenge: next(responses, b""))
+        elif "AUTH=PLAIN" in client.capabilities:
+            # Unlike LOGIN, this allows characters outside ASCII.
+            client.authenticate("PLAIN", lambda _challenge: f"\0{settings.user}\0{settings.password}".encode())
+        else:
+            client.login(_quoted(settings.user), settings.password)
+    except imaplib.IMAP4.error as error:
+        secret = "scope" if token else "password"
+        raise ReaderError(f"the login of {settings.user} failed ({error}); check user and {secret}") from None
+
+
+def _new_uids(client: imaplib.IMAP4, settings: ImapSettings, state: MailboxState) -> list[int]:
+    status, _ = client.select(_quoted(_modified_utf7(settings.folder)), readonly=True)
+    if status != "OK":
+        raise ReaderError(f"the folder {settings.folder} cannot be opened; check folder")
+    validity = int(client.response("UIDVALIDITY")[1][-1] or 0)
+    if validity != state.uid_validity:
+        if state.uid_validity is not None:
+            _LOG.warning("%s has renumbered %s; only mail from now on is read", settings.host, settings.folder)
+        state.uid_validity, state.last_uid = validity, max(_search(client, "*"), default=0)
+    # A range that ends in * always includes the last mail.
+    return sorted(uid for uid in _search(client, f"{state.last_uid + 1}:*") if uid > state.last_uid)
+
+
+def _search(client: imaplib.IMAP4, uids: str) -> list[int]:
+    status, lines = client.uid("SEARCH", "UID", uids)
+    if status != "OK":
+        raise ReaderError(f"the search for new mail failed: {lines}")
+    return [int(uid) for line in lines if line for uid in line.split()]
+
+
+def _fetch(client: imaplib.IMAP4, uid: int, state: MailboxState, session: ReaderSession) -> Message | None:
+    """Fetch and parse the mail with this UID. Return None if it is ignored or has just been deleted."""
+    status, parts = client.uid("FETCH", str(uid), f"(INTERNALDATE BODY.PEEK[]<0.{mail.MAX_BYTES}>)")
+    if status != "OK":
+        raise ReaderError(f"the mail with the UID {uid} cannot be fetched: {parts}")
+    content = next((each[1] for each in parts if isinstance(each, tuple)), None)
+    if content is None:
+        return None
+    try:
+        message = mail.parse(content)
+    except UndecodableError as error:
+        session.intake.drop("mail", error.reason, session.host)
+        return None
+    # After a crash, the mail can be fetched again, and must then have the same id.
+    arrived = imaplib.Internaldate2tuple(b" ".join(each[0] if isinstance(each, tuple) else each for each in parts))
+    digest = blake2b(f"{session.section} {state.uid_validity} {uid}".encode()).digest()
+    return {"id": derived_id(max(time.mktime(arrived), 0) if arrived else 0, digest)} | message
+
+
+def _quoted(text: str) -> str:
+    return '"{}"'.format(re.sub(r'["\\]', r"\\\g<0>", text))
+
+
+def _modified_utf7(name: str) -> str:
+    """Encode the name of a folder as RFC 3501, section 5.1.3 requires."""
+
+    def encode(match: re.Match[str]) -> str:
+        return f"&{b64encode(match[0].encode('utf-16-be'), b'+,').decode().rstrip('=')}-"
+
+    return re.sub(r"[^ -~]+", encode, name.replace("&", "&-"))

@@ -1,0 +1,1 @@
+"""Connections to other services: the HTTP client, the proxy and time limits."""

@@ -1,0 +1,100 @@
+"""Fits timer-driven steps into the expected history of an alarm.
+
+The site resolves alarms and ends snoozes on a timer, so these steps have no fixed position among the events. Every
+valid position is tried against the observed history.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, replace
+
+from canopsis.prove.alarm import RESOLVE, SYSTEM, UNSNOOZE, Alarm, Fields, Step
+from canopsis.prove.model import Entity
+
+
+@dataclass(frozen=True, slots=True)
+class Delays:
+    """The site's alarm timers, in seconds.
+
+    Attributes:
+        ok: The minimum time before an alarm in state OK is resolved.
+        cancelled: The minimum time before a cancelled alarm is resolved.
+        wake: The maximum time that an alarm may stay snoozed after its snooze expires.
+    """
+
+    ok: float = 0.0
+    cancelled: float = 0.0
+    wake: float = float("inf")
+
+
+def may_resolve(alarm: Alarm, t: float, delays: Delays) -> bool:
+    """Return whether ``alarm`` has been OK or cancelled for long enough to be resolved at time ``t``."""
+    ok_long_enough = alarm.state == 0 and t >= alarm.updated + delays.ok
+    return ok_long_enough or (alarm.cancel is not None and t >= alarm.cancel.t + delays.cancelled)
+
+
+def is_overdue(alarm: Alarm, now: float, delays: Delays) -> bool:
+    """Return whether ``alarm`` is still snoozed although its snooze and the grace period have expired."""
+    return alarm.open and alarm.snooze is not None and now > alarm.snooze.until + delays.wake
+
+
+def resolved(entity: Entity, step: Step) -> Entity:
+    return _with_step(entity, replace(entity.alarms[-1], open=False), step)
+
+
+def unsnoozed(entity: Entity, step: Step) -> Entity:
+    return _with_step(entity, replace(entity.alarms[-1], snooze=None), step)
+
+
+def _with_step(entity: Entity, alarm: Alarm, step: Step) -> Entity:
+    return entity.with_last(replace(alarm, steps=(*alarm.steps, step)))
+
+
+def explain(events: Iterable[Fields], seen: Sequence[Alarm], delays: Delays) -> Entity:
+    """Return the expected entity after ``events``, including the valid timer steps in the observed alarms.
+
+    A timer step is an automatic resolve or unsnooze. One that fits nowhere is left out, and so shows up as a mismatch.
+    """
+    steps = Entity(tuple(seen)).steps
+    candidates = [Entity(ids=tuple(alarm.id for alarm in seen))]
+    for event in events:
+        tried = [each.take(event) for each in _with_timer_steps(candidates, steps, delays)]
+        candidates = list(dict.fromkeys(each for each in tried if each.steps == steps[: len(each.steps)])) or tried[:1]
+    found = _with_timer_steps(candidates, steps, delays)
+    # Candidates can differ in changes that add no step, such as a new output before or after the resolve.
+    exact = [each for each in found if _matches(each, seen)]
+    # Otherwise take the longest history, which includes a resolve after the last event.
+    return exact[0] if exact else max(found, key=lambda each: len(each.steps))
+
+
+def _matches(each: Entity, seen: Sequence[Alarm]) -> bool:
+    return len(each.alarms) == len(seen) and not any(map(Alarm.differing, each.alarms, seen))
+
+
+def _with_timer_steps(candidates: Iterable[Entity], steps: Sequence[tuple[int, Step]], delays: Delays) -> list[Entity]:
+    """Return the ``candidates`` (possible states of one entity), plus the states that follow from them by timers.
+
+    A timer resolves an alarm or ends a snooze. It is applied only if it is next in the observed history, ``steps``.
+    """
+    found = []
+    for each in candidates:
+        after: Entity | None = each
+        while after is not None:
+            found.append(after)
+            after = _apply_timer_step(after, steps, delays)
+    return found
+
+
+def _apply_timer_step(each: Entity, steps: Sequence[tuple[int, Step]], delays: Delays) -> Entity | None:
+    """Apply the next observed step if it is a valid automatic resolve or unsnooze. Otherwise return None."""
+    alarm, at = each.open_alarm(), len(each.steps)
+    if alarm is None or at >= len(steps) or each.steps != steps[:at]:
+        return None
+    _, step = steps[at]
+    if (step.author, step.value) != (SYSTEM, alarm.state):
+        return None
+    if step.type == RESOLVE and may_resolve(alarm, step.t, delays):
+        return resolved(each, step)
+    is_valid_unsnooze = step.type == UNSNOOZE and alarm.snooze is not None and step.t >= alarm.snooze.until
+    return unsnoozed(each, step) if is_valid_unsnooze else None

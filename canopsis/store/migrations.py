@@ -1,0 +1,261 @@
+"""The database schema: collections, indexes, retention times and versioned migrations."""
+
+from __future__ import annotations
+
+import threading
+import time
+import uuid
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from pymongo import IndexModel
+
+from canopsis.errors import SiteError, StoreError
+from canopsis.store import (
+    alarms,
+    change_feed,
+    computed_metrics,
+    dead_letters,
+    entities,
+    expiry,
+    forecasts,
+    gateway,
+    keyed_alerts,
+    metrics,
+    notifications,
+    rules,
+    safety_check,
+    status_pages,
+    suggestions,
+    trap_uptimes,
+    views,
+    write_back,
+)
+from canopsis.store.access import audit, login_attempts, login_states, sessions, users
+from canopsis.store.alarms import retention as alarm_retention
+from canopsis.store.alarms import steps as alarm_steps
+from canopsis.store.business_services import history as business_history
+from canopsis.store.business_services import states as business_states
+from canopsis.store.business_services import sums as business_sums
+from canopsis.store.coordination import idempotency_keys, leases, poison_messages, tasks
+from canopsis.store.entities import comments, staging
+from canopsis.store.entities import timers as entity_timers
+from canopsis.store.history import event_log
+from canopsis.store.maintenance import calendar_versions
+from canopsis.store.mongo import fences, indexes
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.settings import Retention
+from canopsis.store.notifications import ack_links, applied_config, lanes, notices, tickets
+from canopsis.store.reports import periods as report_periods
+from canopsis.store.reports import progress as report_progress
+from canopsis.store.reports import sums as report_sums
+
+META = "meta"
+RESTORE = "restore"
+"""The id of the document in ``meta`` that exists while a restore is unfinished."""
+
+_LOCK = "migration"
+_LEASE_SECONDS = 30.0
+
+Migration = Callable[[Store], None]
+
+COLLECTIONS: dict[str, Sequence[IndexModel]] = {
+    alarms.COLLECTION: alarms.INDEXES,
+    alarm_steps.COLLECTION: (),
+    alarm_retention.COLLECTION: (),
+    entities.COLLECTION: entities.INDEXES,
+    comments.COLLECTION: comments.INDEXES,
+    staging.COLLECTION: staging.INDEXES,
+    event_log.COLLECTION: event_log.INDEXES,
+    dead_letters.COLLECTION: dead_letters.INDEXES,
+    users.COLLECTION: users.INDEXES,
+    sessions.COLLECTION: sessions.INDEXES,
+    login_attempts.COLLECTION: login_attempts.INDEXES,
+    login_states.COLLECTION: login_states.INDEXES,
+    views.COLLECTION: views.INDEXES,
+    audit.COLLECTION: audit.INDEXES,
+    idempotency_keys.COLLECTION: idempotency_keys.INDEXES,
+    leases.COLLECTION: leases.INDEXES,
+    fences.COLLECTION: (),
+    forecasts.COLLECTION: forecasts.INDEXES,
+    rules.COLLECTION: rules.INDEXES,
+    rules.VERSIONS: (),
+    rules.COUNTS: (),
+    rules.PAST: rules.PAST_INDEXES,
+    calendar_versions.COLLECTION: (),
+    poison_messages.COLLECTION: poison_messages.INDEXES,
+    tasks.COLLECTION: tasks.INDEXES,
+    notifications.COLLECTION: notifications.INDEXES,
+    lanes.COLLECTION: lanes.INDEXES,
+    tickets.COLLECTION: tickets.INDEXES,
+    ack_links.COLLECTION: ack_links.INDEXES,
+    ack_links.KEYS: (),
+    change_feed.COLLECTION: change_feed.INDEXES,
+    notices.COLLECTION: notices.INDEXES,
+    applied_config.COLLECTION: (),
+    metrics.HOURLY: (),
+    metrics.NAMES: (),
+    event_log.PROGRESS: (),
+    entity_timers.PROGRESS: (),
+    business_states.COLLECTION: (),
+    business_states.PROGRESS: (),
+    business_history.VERSIONS: business_history.INDEXES,
+    business_history.INTERVALS: business_history.INDEXES,
+    business_history.SNAPSHOTS: business_history.SNAPSHOT_INDEXES,
+    business_history.CORRECTIONS: business_history.INDEXES,
+    business_sums.COLLECTION: business_sums.INDEXES,
+    status_pages.UPDATES: status_pages.INDEXES,
+    status_pages.LINKS: (),
+    computed_metrics.COLLECTION: (),
+    suggestions.REJECTIONS: (),
+    keyed_alerts.COLLECTION: keyed_alerts.INDEXES,
+    gateway.COLLECTION: gateway.INDEXES,
+    trap_uptimes.COLLECTION: trap_uptimes.INDEXES,
+    report_sums.COLLECTION: report_sums.INDEXES,
+    report_periods.COLLECTION: report_periods.INDEXES,
+    report_progress.COLLECTION: (),
+    write_back.COLLECTION: (),
+    safety_check.COLLECTION: safety_check.INDEXES,
+    safety_check.PROGRESS: (),
+}
+
+RETIRED_INDEXES: dict[str, Sequence[str]] = {alarms.COLLECTION: alarms.RETIRED_INDEXES}
+"""Dropped once their replacements are built. This needs no new schema version: an earlier release builds them again."""
+
+STEPS: tuple[tuple[int, str, Migration], ...] = (
+    (2, "filter_rules become rules of the event filter", rules.migrate_filter_rules),
+    (3, "open alarms get timers", alarms.set_wake_at),
+    (6, "users have several roles", users.adopt_roles),
+    (7, "alarms of renamed alerts expire in a day", alarms.expire_renamed),
+    (8, "rules are listed in their order", rules.add_default_order),
+    (9, "open alarms get the infos of their entities", entity_timers.announce_infos),
+    (10, "open alarms of services learn which parents they need", entity_timers.announce_needs),
+)
+"""The data migrations, as (schema version, description, function). Each must be safe to run twice."""
+
+VERSION = STEPS[-1][0] if STEPS else 1
+
+
+def ensure(
+    db: Store, retention: Retention | None = None, wait: float = 300.0, *, shorten_retention: bool = False
+) -> list[str]:
+    """Migrate the database to this release's schema, and return a description of each change. It is idempotent.
+
+    A shorter retention deletes data, so it is applied only with ``shorten_retention``. Otherwise the database keeps its
+    longer one, and ``expiry.pending_cuts`` reports what would be deleted.
+
+    Only one process migrates at a time, and others wait up to ``wait`` seconds. The lock of a crashed process expires
+    within 30 s. Raises SiteError if a newer release has migrated the database; StoreError.
+    """
+    retention = retention or Retention()
+    with _lock(db, wait), store_errors("migrating"):
+        _check_version(db)
+        ttl_seconds = expiry.configured_seconds(retention)
+        if not shorten_retention:
+            ttl_seconds |= expiry.longer_in_database(db, retention)
+        changes = _ensure_collections(db, ttl_seconds)
+        changes += expiry.apply_to_alarms(db, retention, may_shorten=shorten_retention)
+        changes += _run_steps(db)
+        return changes + rules.mark_unusable(db)
+
+
+def version(db: Store) -> int:
+    """Return the database's schema version, or 0 if it was never initialised. Raises StoreError."""
+    with store_errors("reading the version"):
+        found = db[META].find_one({"_id": "schema"})
+    return int(found["version"]) if found else 0
+
+
+def has_unfinished_restore(db: Store) -> bool:
+    """Return whether a restore is running or was interrupted. Raises StoreError."""
+    with store_errors("checking for a restore"):
+        return db[META].find_one({"_id": RESTORE}) is not None
+
+
+def _check_version(db: Store) -> None:
+    if has_unfinished_restore(db):
+        raise SiteError(f"a restore of the database {db.name} has not finished: wait for it, or run it again")
+    found = version(db)
+    if found > VERSION:
+        raise SiteError(
+            f"the database {db.name} has version {found}, this release knows {VERSION}: "
+            "install the newer release, or restore a backup made before it"
+        )
+
+
+def _run_steps(db: Store) -> list[str]:
+    found = version(db)
+    changes = []
+    for number, what, step in STEPS:
+        if found and number > found:
+            step(db)
+            changes.append(f"step {number}: {what}")
+    if found != VERSION:
+        db[META].update_one({"_id": "schema"}, {"$set": {"version": VERSION}}, upsert=True)
+        changes.append(f"version {VERSION}")
+    return changes
+
+
+def _ensure_collections(db: Store, ttl_seconds: Mapping[str, int]) -> list[str]:
+    changes = []
+    there = set(db.list_collection_names())
+    for name, declared in COLLECTIONS.items():
+        if name not in there:
+            db.create_collection(name)
+            changes.append(f"collection {name}")
+        existing = db[name].index_information()
+        ttl_indexes = [expiry.ttl_index(name, ttl_seconds[name])] if name in ttl_seconds else []
+        for index in (*declared, *ttl_indexes):
+            changes += _ensure_index(db, name, index.document, existing)
+        for retired in RETIRED_INDEXES.get(name, ()):
+            if retired in existing:
+                db[name].drop_index(retired)
+                changes.append(f"index {name}.{retired} dropped")
+    return changes
+
+
+def _ensure_index(db: Store, collection: str, wanted: Document, existing: Mapping[str, Any]) -> list[str]:
+    name = wanted["name"]
+    found = existing.get(name)
+    label = f"index {collection}.{name}"
+    if found is not None and dict(found["key"]) != dict(wanted["key"]):
+        db[collection].drop_index(name)
+        found = None
+    if found is None:
+        indexes.build(db, collection, [wanted])
+        return [label]
+    seconds = wanted.get("expireAfterSeconds")
+    if found.get("expireAfterSeconds") != seconds:
+        db.command("collMod", collection, index={"name": name, "expireAfterSeconds": seconds})
+        return [f"{label} keeps {seconds} s"]
+    return []
+
+
+@contextmanager
+def _lock(db: Store, wait: float) -> Iterator[None]:
+    holder = uuid.uuid4().hex
+    deadline = time.monotonic() + wait
+    done = threading.Event()
+    while not leases.take(db, _LOCK, holder, _LEASE_SECONDS):
+        if time.monotonic() > deadline:
+            raise StoreError(f"another process has been migrating {db.name} for {wait:g} s")
+        done.wait(0.2)
+    keeper = threading.Thread(target=_renew_lock, args=(db, holder, done), name="migration-lock", daemon=True)
+    keeper.start()
+    try:
+        yield
+    finally:
+        done.set()
+        keeper.join()
+        leases.release(db, _LOCK, holder)
+
+
+def _renew_lock(db: Store, holder: str, done: threading.Event) -> None:
+    while not done.wait(_LEASE_SECONDS / 3):
+        try:
+            leases.take(db, _LOCK, holder, _LEASE_SECONDS)
+        except StoreError:
+            # Retry on the next round. If the lease expires, the only risk is that another migration starts.
+            continue

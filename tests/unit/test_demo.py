@@ -1,0 +1,22 @@
+"""The demo shows the same problems whenever it is installed."""
+
+from datetime import UTC, datetime
+
+from canopsis.core.maintenance.maintenance_window import KIND
+from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.demo import company
+from canopsis.demo.story import DAY, HOUR
+
+
+def windows_within_a_day_of(now):
+    documents = [item for item in map(dict, company.configuration(now)) if item.pop("kind") == KIND.name]
+    windows = build_rule_set(KIND, documents, {}).rules
+    assert len(windows) == len(documents)
+    return [each.rule.id for each in windows if next(each.schedule.periods(now)).start < now + DAY]
+
+
+def test_only_the_disk_replacement_mutes_alarms_on_the_first_day():
+    # Paris changes to summer time in this week.
+    monday = int(datetime(2026, 3, 23, tzinfo=UTC).timestamp())
+    for now in range(monday, monday + 7 * DAY, HOUR):
+        assert windows_within_a_day_of(now) == ["demo-disks"], datetime.fromtimestamp(now, UTC)
