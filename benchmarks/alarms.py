@@ -24,7 +24,7 @@ from filling import fill_alarms
 from canopsis.api.http.arguments import read_object
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.events.event import Event
-from canopsis.engines.alarm import AlarmEngine, AlarmOptions
+from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch

@@ -23,7 +23,7 @@ from site_of_benchmark import Site, for_web, headers_of, own_engines, own_server
 from canopsis.core.reports.subjects import EVERYTHING
 from canopsis.core.schedules.periods import CalendarPeriod
 from canopsis.core.schedules.schedule import Period
-from canopsis.engines.reports import ReportEngine
+from canopsis.engines.reports.engine import ReportEngine
 from canopsis.engines.reports.summing import pause_after
 from canopsis.runtime.context import StoreContext
 from canopsis.store import alarms

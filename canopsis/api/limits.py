@@ -9,6 +9,9 @@ from contextlib import contextmanager
 
 from canopsis.errors import RequestError
 
+SMALL_POST = 16 << 10
+"""A POST of events up to this many bytes counts as small: it uses little memory while it is queued."""
+
 THREADS = 16
 """Default number of concurrent requests per process (gunicorn's ``--threads``). Most of them wait for I/O."""
 

@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from canopsis.cli import rules
+from canopsis.cli import config_client, rules
 from canopsis.cli.common import (
     DONE,
     NOT_DONE,
@@ -28,7 +28,7 @@ from canopsis.cli.common import (
     write_export,
 )
 from canopsis.cli.maintenance import times
-from canopsis.client import config, pagination, zabbix
+from canopsis.client import pagination, zabbix
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.business_services.business_service import KIND
 from canopsis.core.business_services.health import NO_DATA_TEXTS
@@ -198,11 +198,11 @@ def _import(api: Api, args: argparse.Namespace) -> int:
 
     items = [Located(item_of(each, "import"), "import") for each in found["items"]]
     verb, options = ("plan", {}) if args.dry_run else ("apply", {"partial": True})
-    plan = config.send(config.connect(Prefix.find()), verb, items, options)
+    plan = config_client.send(config_client.connect(Prefix.find()), verb, items, options)
     if args.json:
         show_json(found | {"plan": msgspec.to_builtins(plan)})
     elif plan.fingerprint:
         print_line("\n".join([*plan.lines(), plan.summary()]))
-    for line in config.refusals(plan, items):
+    for line in config_client.refusals(plan, items):
         print_error(line)
     return NOT_DONE if plan.refused or skipped else DONE

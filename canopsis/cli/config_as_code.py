@@ -10,8 +10,8 @@ from typing import Any
 
 import msgspec
 
+from canopsis.cli import config_client
 from canopsis.cli.common import DONE, NOT_DONE, print_error, print_line, print_progress, show_json, write_export
-from canopsis.client import config
 from canopsis.core.config_as_code.items import kind_names
 from canopsis.errors import InputError, SiteError
 from canopsis.formats.config_as_code import SUFFIXES, items_in, with_secrets
@@ -60,7 +60,7 @@ def _export(args: argparse.Namespace) -> int:
     if is_folder and is_json:
         raise InputError("--json", args.to, "a file or the standard output; a folder gets YAML")
     query = {"kind": args.kind or None, "ended": str(args.ended).lower(), "format": "json" if is_json else "yaml"}
-    found = config.export(config.connect(Prefix.find()), query, secrets=args.secrets)
+    found = config_client.export(config_client.connect(Prefix.find()), query, secrets=args.secrets)
     for each in found:
         if "left_out" in each:
             print_progress(f"{each['kind']} is left out: {each['left_out']}")
@@ -112,13 +112,15 @@ def _plan_or_apply(args: argparse.Namespace) -> int:
     if not found and not (args.kind and args.prune):
         raise InputError("FILE", " ".join(args.files), f"files with at least one item ({', '.join(SUFFIXES)})")
     options = {name: getattr(args, name, "") for name in ("prune", "prune_windows", "ended", "expect", "skip_rejected")}
-    plan = config.send(config.connect(Prefix.find()), args.verb, with_secrets(found), options | {"kinds": args.kind})
+    plan = config_client.send(
+        config_client.connect(Prefix.find()), args.verb, with_secrets(found), options | {"kinds": args.kind}
+    )
     if args.json:
         show_json(msgspec.to_builtins(plan))
     elif plan.fingerprint:
         footer = [f"fingerprint: {plan.fingerprint}"] if plan.changes and not (plan.applied or plan.refused) else []
         print_line("\n".join([*plan.lines(), plan.summary(), *footer]))
-    for line in config.refusals(plan, found):
+    for line in config_client.refusals(plan, found):
         print_error(line)
     if plan.refused:
         if not plan.applied:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from canopsis import demo
 from canopsis.cli.common import DONE, command, own_prefix, parser, print_line
 from canopsis.client.apiclient import Api
+from canopsis.demo.installation import install, play_storm, remove
 from canopsis.ops.config_files import files, settings
 from canopsis.store.mongo import client
 
@@ -29,9 +29,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     api = Api(files.client(prefix))
     with client.opened(settings.storage(prefix, "engines")) as db:
         if args.remove:
-            print_line("the demo is removed" if demo.remove(api, db) else "this site has no demo")
+            print_line("the demo is removed" if remove(api, db) else "this site has no demo")
             return DONE
-        demo.install(api, db, print_line, mix=args.mix)
-    demo.play_storm(api, print_line, _WAVE_SECONDS)
+        install(api, db, print_line, mix=args.mix)
+    play_storm(api, print_line, _WAVE_SECONDS)
     print_line("see the console, or run: canopsis overview; to delete the demo: canopsis demo --remove")
     return DONE

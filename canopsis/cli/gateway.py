@@ -29,7 +29,7 @@ from canopsis.client import pagination
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.config_as_code.yaml_text import yaml_of
 from canopsis.errors import SiteError
-from canopsis.formats.snmp import Conversion
+from canopsis.formats.snmp.conversion import Conversion
 from canopsis.formats.snmp.mibs import convert_mibs
 from canopsis.formats.snmp.snmptt import convert_snmptt
 from canopsis.gateway import spool

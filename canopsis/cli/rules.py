@@ -12,12 +12,12 @@ from urllib.parse import quote
 
 import msgspec
 
+from canopsis.cli import config_client
 from canopsis.cli.alarms import cut
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
 from canopsis.cli.maintenance import times
 from canopsis.cli.why.command import ALARM, alarm_named
 from canopsis.cli.why.texts import ExplanationFormatter
-from canopsis.client import config
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import pages
 from canopsis.core.config_as_code.items import DEFAULT_KIND, item_of, kind_names
@@ -190,7 +190,7 @@ def _apply(api: Api, args: argparse.Namespace) -> int:
     results: dict[str, tuple[bool, str]] = {}
     for part in _parts(sorted(wanted.values(), key=lambda each: order.index(each.item.kind))):
         results |= {f"{each.item.kind} {each.item.id}": (True, "unchanged") for each in part}
-        for change in config.send(api, "apply", part, {"partial": True}).changes:
+        for change in config_client.send(api, "apply", part, {"partial": True}).changes:
             results[f"{change.kind} {change.id}"] = (not change.reason, change.reason or _DONE[change.action])
     return _print_results(args, results)
 

@@ -12,21 +12,23 @@ from types import ModuleType
 
 _MOVES = (
     ("", "", "heap:malloc_tuning lines:log_format whole_files:atomic_files"),
+    ("", "outbound", "deadline http_client idle_connections outbound_proxy:proxy timers"),
     ("api", "api.access", "account:login_logout keys:api_keys passwords:password_change redirects:login_redirects"),
     ("api", "api.alarms", "actions bulk:bulk_actions"),
     ("api", "api.backend", "breaker:circuit_breaker broker counting:rule_counts database ports:interfaces readiness"),
     ("api", "", "sharing:call_batcher"),
     ("api", "api.compatibility", "former:legacy_formats"),
     ("api", "api.events", "intake"),
-    ("api", "api.http", "arguments audit body cors crud endpoints etags idempotency masking problems:error_responses"),
+    ("api", "api.http", "arguments audit body cors crud endpoints etags idempotency problems:error_responses"),
     ("api", "api.http", "responses"),
     ("api", "api.reference", "index openapi reader:html_page schemas"),
-    ("api", "api.server", "access_log limits refusals:protocol_errors traffic worker"),
+    ("api", "api.server", "access_log refusals:protocol_errors traffic worker"),
     ("api", "api.status", "health"),
     ("api.auth", "api.auth", "lookups:cache outside:external_users roles:permissions same_site:csrf uses:key_usage"),
     ("api.auth", "api.auth", "watch:server_health ways:login_methods"),
     ("api.auth", "api.auth.providers", "authkey basic cas directory:ldap_connection fetch header issuer:oidc_issuer"),
     ("api.auth", "api.auth.providers", "ldap local oidc"),
+    ("api.auth", "api.backend", "cache"),
     ("api.backend", "", "batcher:call_batcher"),
     ("api.backend", "api.backend", "errand:background_call"),
     ("api.config", "api.config_as_code", "exporting planning sections writing"),
@@ -43,6 +45,8 @@ _MOVES = (
     ("api.handlers.notifying", "api.notifications", "by_hand:manual_send notifier_settings references sample_message"),
     ("api.handlers.notifying", "api.notifications", "why"),
     ("api.handlers.on_call", "api.on_call", "calendars rotas"),
+    ("api.http", "api", "compression masking"),
+    ("api.notifications", "api.alarms", "manual_send"),
     ("api.resources", "api.access", "audit:audit_routes roles:roles_routes sessions:sessions_routes"),
     ("api.resources", "api.access", "users:users_routes"),
     ("api.resources", "api.alarms", "alarms:routes views:views_routes"),
@@ -73,6 +77,8 @@ _MOVES = (
     ("api.resources.rules", "api.notifications", "notification_rules:notification_rules_routes"),
     ("api.resources.rules", "api.notifications", "receivers:receivers_routes"),
     ("api.resources.rules", "api.rules", "tables:tables_routes"),
+    ("api.server", "api", "limits"),
+    ("api.stream", "api.alarms", "endpoint:stream_endpoint"),
     ("cli", "cli", "trail:audit_trail"),
     ("cli.access", "cli", "accounts audit audit_trail key role user"),
     ("cli.admin", "cli", "backup config config_as_code doctor engine forecast migrate prove receivers restore status"),
@@ -125,11 +131,17 @@ _MOVES = (
     ("ops", "ops.config_files", "check config:files explain ini kinds:value_types model"),
     ("ops", "ops.host", "daemon foreign:system_service keeper orphans probes processes programs services"),
     ("ops", "ops.host", "site:hypcontrol supervisor"),
+    ("ops", "client", "plugin_runner"),
+    ("ops", "ops.config_files", "settings"),
+    ("ops.backup", "ops.config_files", "settings:backup_settings"),
     ("ops.backup.remote", "ops.backup.remote", "place:base"),
+    ("ops.client", "cli", "config:config_client"),
+    ("ops.client", "client", "apiclient pagination sending settings spool"),
     ("ops.configuration", "ops.config_files", "check explain files ini model value_types"),
     ("ops.formats", "formats", "config_files:config_as_code event_files yaml12"),
     ("ops.limits", "ops.forecasts", "certificates gauges history watch"),
     ("ops.prove", "ops.prove", "acts:operator_actions strikes:outages"),
+    ("ops.prove", "prove", "alarm bulk compare explain model observe operator_actions outages plan report run sender"),
     ("runtime", "runtime", "safe:write_retry"),
     ("runtime", "runtime.messages", "intake letters:dead_letters outbox rest:pacing trials:poison_messages"),
     ("runtime", "runtime.monitoring", "bysource:source_counters counters health selfmetrics:own_metrics"),
@@ -140,13 +152,16 @@ _MOVES = (
     ("store", "store.coordination", "answers:idempotency_keys fences leases tasks trials:poison_messages"),
     ("store", "store.entities", "entity_timers:timers"),
     ("store", "store.history", "event_log events former_log:legacy_log segments"),
-    ("store", "store.mongo", "client keys:field_names migrations operations pages query settings write"),
+    ("store", "store.mongo", "client keys:field_names operations pages query settings write"),
     ("store", "store.notifications", "notices"),
     ("store.coordination", "store", "forecasts"),
+    ("store.coordination", "store.mongo", "fences"),
     ("store.inventory", "store.entities", "comments edits exports plans staging"),
     ("store.lists", "store.alarms", "folding groups:counts"),
     ("store.lists", "store.entities", "members"),
     ("store.mongo", "store.mongo", "figures:statistics narrowing:prefilter"),
+    ("store.mongo", "store", "migrations"),
+    ("store.mongo", "store", "expiry"),
     ("store.outbox", "store.notifications", "about_alarm digests lanes tickets"),
     ("transport", "transport", "names:dns stamps:timestamps table:header_table"),
 )
@@ -190,7 +205,7 @@ _RENAMES = (
 )
 """Each row has a module's name in 5e6e166, which offered all store functions to engines, and names as ``old:new``.
 
-The new name is in the same module. With ``+``, it is in ``store/former_functions.py``.
+The new name is in the same module. With ``+``, it is in ``store_functions.py``.
 """
 
 
@@ -198,11 +213,18 @@ def _full_name(package: str, module: str) -> str:
     return f"canopsis.{package}.{module}" if package else f"canopsis.{module}"
 
 
-MOVED = {
+_NEXT_NAME = {
     _full_name(old, name.partition(":")[0]): _full_name(new, name.rpartition(":")[2])
     for old, new, names in _MOVES
     for name in names.split()
 }
+
+
+def _current_name(module: str) -> str:
+    return _current_name(_NEXT_NAME[module]) if module in _NEXT_NAME else module
+
+
+MOVED = {old: _current_name(old) for old in _NEXT_NAME}
 
 
 def _renamed_by_module() -> dict[str, dict[str, str]]:

@@ -57,14 +57,15 @@ steps:
 """
 
 try:
-    from canopsis.client import config
     from canopsis.errors import CanopsisError, SiteAwayError
     from canopsis.formats.encodings import text_of
     from canopsis.ops.prefix import Prefix
 
     if TYPE_CHECKING:
+        from canopsis.cli import config_client
         from canopsis.formats.config_as_code import Located, documents_of, items_in, items_of, with_secrets
     else:  # Import from the path that earlier releases have too, because the host may not be updated yet.
+        from canopsis.ops.client import config as config_client
         from canopsis.ops.formats.config_files import Located, documents_of, items_in, items_of, with_secrets
 
     PROBLEM = ""
@@ -114,10 +115,10 @@ def run(module: AnsibleModule, params: dict[str, Any]) -> dict[str, Any]:
     """Apply the configuration through the API, or only plan it in check mode. Raises CanopsisError."""
     items = wanted(params)
     options = {name: params[name] for name in ("kinds", "prune", "prune_windows")}
-    api = config.connect(Prefix(Path(params["prefix"])))
-    plan = config.send(api, "plan" if module.check_mode else "apply", items, options)
+    api = config_client.connect(Prefix(Path(params["prefix"])))
+    plan = config_client.send(api, "plan" if module.check_mode else "apply", items, options)
     if plan.refused:
-        module.fail_json(msg="\n".join([*config.refusals(plan, items), "nothing was written"]))
+        module.fail_json(msg="\n".join([*config_client.refusals(plan, items), "nothing was written"]))
     for change in plan.changes:
         for warning in change.warnings:
             module.warn(f"{change.kind} {change.id}: check {warning}")

@@ -46,13 +46,13 @@ steps:
 
 try:
     from canopsis.errors import CanopsisError, StoreError
-    from canopsis.ops.config_files import settings
     from canopsis.ops.prefix import Prefix
 
     if TYPE_CHECKING:
         from canopsis.cli.accounts import Accounts
         from canopsis.cli.audit_trail import operator
         from canopsis.cli.user import wanted
+        from canopsis.ops.config_files import settings
         from canopsis.store.access import users
         from canopsis.store.access.users import User
         from canopsis.store.mongo import client
@@ -62,6 +62,7 @@ try:
 
         from canopsis.cli.accounts import Accounts
         from canopsis.cli.user import wanted
+        from canopsis.ops import settings
         from canopsis.store import client, users
 
     PROBLEM = ""

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, sync_playwright
 
-from canopsis import demo
 from canopsis.demo import business_services, story
+from canopsis.demo.installation import install, play_storm
 from tests.console.browser import PHONE, SCREENS, Visitor, visiting
 from tests.console.conftest import CHROMIUM, OPTIONS
 from tests.console.console_site import WITH_SENDER, ConsoleSite, running
@@ -24,8 +24,8 @@ VARIANTS = {"light": {}, "dark": {"color_scheme": "dark"}, "phone": PHONE}
 
 
 def fill(site: ConsoleSite):
-    demo.install(site.api, site.db, print)
-    demo.play_storm(site.api, print, 0.5)
+    install(site.api, site.db, print)
+    play_storm(site.api, print, 0.5)
     await_storm(site)
     await_reports(site)
 

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from canopsis.client import config
+from canopsis.cli import config_client
 from canopsis.client.apiclient import Api
 from canopsis.client.settings import ClientSettings
 from canopsis.core.config_as_code.plan import Plan
@@ -131,13 +131,13 @@ def write_client_conf(web: Web, role: str = "admin"):
 
 def export(web: Web, *, secrets: bool = False, **query: object) -> str:
     """Return the export as one text."""
-    return "".join(each["content"] for each in config.export(api_of(web), query, secrets=secrets))
+    return "".join(each["content"] for each in config_client.export(api_of(web), query, secrets=secrets))
 
 
 def send(web: Web, verb: str, given: str | list[dict[str, Any]], role: str = "admin", **options: object) -> Plan:
     """Plan or apply a YAML text or items."""
     documents = documents_of("site.yml", [given]) if isinstance(given, str) else given
-    return config.send(api_of(web, role), verb, items_of("site.yml", documents), options)
+    return config_client.send(api_of(web, role), verb, items_of("site.yml", documents), options)
 
 
 @contextmanager

@@ -14,9 +14,9 @@ from flask import request
 from canopsis.api.ack_links.access import RIGHT, Grant, LinkError, authorize, recipient_of
 from canopsis.api.ack_links.texts import ENGLISH
 from canopsis.api.alarms.actions import event_of
+from canopsis.api.auth.audit_entry import entry_of
 from canopsis.api.events import intake as event_intake
 from canopsis.api.grouping import members
-from canopsis.api.http.audit import entry_of
 from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.event_types import ACTIONS

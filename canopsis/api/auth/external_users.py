@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from canopsis.api.backend.interfaces import Database
-from canopsis.api.http.error_responses import LogThrottle
+from canopsis.api.log_throttle import LogThrottle
 from canopsis.api.login_settings import LoginSettings
 from canopsis.errors import LoginServerError, RequestError, shorten
 from canopsis.store.access import users

@@ -11,9 +11,9 @@ from http import HTTPStatus
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth import LoginContext
+from canopsis.api.auth.audit_entry import entry_of
 from canopsis.api.backend.background_call import BackgroundCall
-from canopsis.api.http.audit import entry_of
-from canopsis.api.http.error_responses import LogThrottle
+from canopsis.api.log_throttle import LogThrottle
 from canopsis.errors import StoreError
 from canopsis.ids import new_id
 from canopsis.store.access import audit, users

@@ -10,7 +10,7 @@ import time
 
 from canopsis.api.backend.cache import LookupCache
 from canopsis.api.backend.interfaces import Database
-from canopsis.api.http.body import SMALL_POST
+from canopsis.api.limits import SMALL_POST
 from canopsis.errors import StoreError
 from canopsis.store.coordination import leases
 

@@ -18,7 +18,8 @@ from canopsis.api.http.responses import one
 from canopsis.api.rules.crud import MAX_RULE_BYTES
 from canopsis.core.business_services.figures import SlaFigures
 from canopsis.core.business_services.history import Correction
-from canopsis.formats.business_services import Conversion, SourceFile, convert
+from canopsis.formats.business_services.conversion import Conversion
+from canopsis.formats.business_services.files import SourceFile, convert
 
 resource = Resource("business_services", service=SERVICE)
 

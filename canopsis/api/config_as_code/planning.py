@@ -14,7 +14,7 @@ from msgspec import Meta
 
 from canopsis.api.config_as_code.sections import Section, sections
 from canopsis.api.http.call import Call
-from canopsis.api.http.responses import encode
+from canopsis.api.json_encoding import encode
 from canopsis.core.config_as_code.differences import Difference, differences, is_same
 from canopsis.core.config_as_code.items import (
     MUTUALLY_REFERRING_KINDS,

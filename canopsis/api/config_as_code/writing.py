@@ -13,7 +13,7 @@ from canopsis.api.config_as_code.planning import PlanStep
 from canopsis.api.config_as_code.sections import ORIGIN, Section, sections
 from canopsis.api.http import audit
 from canopsis.api.http.call import Call
-from canopsis.api.http.responses import encode
+from canopsis.api.json_encoding import encode
 from canopsis.store import rules
 from canopsis.store.access.audit import MAX_VALUE_BYTES
 

@@ -22,7 +22,7 @@ from canopsis.api.keyed_alerts.zabbix_routes import store_polled
 from canopsis.core.mappers.rule import KIND
 from canopsis.core.rules import table
 from canopsis.errors import InputError, bounded
-from canopsis.formats.snmp import NAMES_TABLE, numbered_values
+from canopsis.formats.snmp.conversion import NAMES_TABLE, numbered_values
 from canopsis.sources.gateway import Message, mapping, restarts, standard_traps
 from canopsis.sources.gateway.restarts import Uptime
 from canopsis.sources.gateway.unmatched import draft_mapper, pattern_of

@@ -10,12 +10,9 @@ from http import HTTPStatus
 from typing import Any
 
 from flask import Response, request
-from werkzeug.wrappers import Request
 
-from canopsis.api.auth.proxies import client_address
+from canopsis.api.auth.audit_entry import entry_of
 from canopsis.api.http.call import Call
-from canopsis.api.masking import hide_keys
-from canopsis.api.settings import Network
 from canopsis.errors import InputError, RequestError, StoreError, bounded
 from canopsis.store.access import audit, users
 from canopsis.store.access.audit import Entry
@@ -86,8 +83,3 @@ def _entry(call: Call) -> Entry:
         via=identity.via if identity else "",
         right=call.endpoint.deed,
     )
-
-
-def entry_of(req: Request, trusted: tuple[Network, ...], **fields: Any) -> Entry:  # noqa: ANN401 - fields of Entry
-    """Return an audit entry for a request, with any API key in its path masked."""
-    return Entry(address=client_address(req, trusted), method=req.method, path=hide_keys(req.path), **fields)

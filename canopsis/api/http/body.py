@@ -23,9 +23,6 @@ MAX_BODY = 16 << 20
 SMALL_BODY = 64 << 10
 """Default maximum size of any other request body, in bytes."""
 
-SMALL_POST = 16 << 10
-"""A POST of events up to this many bytes counts as small: it uses little memory while it is queued."""
-
 MAX_ELEMENTS = 600_000
 """Maximum number of values in a JSON body. Decoded values need more memory than their text, ``[]`` 50 times more."""
 

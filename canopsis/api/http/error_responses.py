@@ -10,7 +10,6 @@ An error about one value adds ``field``, ``value`` and ``allowed``.
 from __future__ import annotations
 
 import logging
-import time
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from http import HTTPStatus
@@ -19,6 +18,7 @@ import msgspec
 from flask import Flask, Response, request
 from werkzeug.exceptions import HTTPException, InternalServerError, MethodNotAllowed
 
+from canopsis.api.log_throttle import LogThrottle
 from canopsis.errors import InputError, RequestError, StoreError, TransportError
 
 MEDIA_TYPE = "application/problem+json"
@@ -28,23 +28,6 @@ RETRY_AFTER = "2"
 _DEPEND_ON_STORED_DATA = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND)
 
 _LOG = logging.getLogger(__name__)
-
-
-class LogThrottle:
-    """Allows an action, usually a log line, at most once per ``interval`` seconds for each key."""
-
-    def __init__(self, interval: float = 5.0, clock: Callable[[], float] = time.monotonic) -> None:
-        self._interval = interval
-        self._clock = clock
-        self._last: dict[str, float] = {}
-
-    def allows(self, key: str) -> bool:
-        """Return whether the interval for ``key`` has passed, and if so start a new one."""
-        now = self._clock()
-        if now - self._last.get(key, float("-inf")) < self._interval:
-            return False
-        self._last[key] = now
-        return True
 
 
 # During an outage every request fails with 503, and logging each one would fill the disk.

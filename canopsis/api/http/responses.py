@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import base64
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 import msgspec
 from flask import Response, request
 
+from canopsis.api.json_encoding import encode
 from canopsis.store.mongo.query import Page
 
 STREAMING_FLAG = "canopsis.endless"
@@ -22,26 +22,9 @@ def root_of(path: str) -> str:
     return "../" * (path.count("/") - 1)
 
 
-def _encode_bson_value(value: object) -> object:
-    # BSON types that JSON lacks: 64-bit integers, bytes and object ids.
-    if isinstance(value, int):
-        return int(value)
-    if isinstance(value, bytes):
-        return base64.b64encode(value).decode()
-    return str(value)
-
-
-_ENCODER = msgspec.json.Encoder(enc_hook=_encode_bson_value)
-
-
-def encode(value: object) -> bytes:
-    """Encode a value as JSON, including the BSON types in database documents."""
-    return _ENCODER.encode(value)
-
-
 def bare(data: object, status: int = 200) -> Response:
     """Return a JSON response without the usual envelope, for endpoints that imitate another product's API."""
-    return Response(_ENCODER.encode(data), status, content_type="application/json")
+    return Response(encode(data), status, content_type="application/json")
 
 
 def calendar(content: str, name: str) -> Response:
@@ -66,7 +49,7 @@ def many(data: Sequence[Any], status: int = 200) -> Response:
 
 def listed(data: Sequence[Any]) -> bytes:
     """Return the JSON body for a complete, unpaginated list."""
-    return _ENCODER.encode({"total": len(data), "success": True, "data": data})
+    return encode({"total": len(data), "success": True, "data": data})
 
 
 def partial_success(data: Sequence[Any], refused: int) -> Response:
@@ -78,7 +61,7 @@ def partial_success(data: Sequence[Any], refused: int) -> Response:
         "refused": refused,
         "data": data,
     }
-    return Response(_ENCODER.encode(body), 207, content_type="application/json")
+    return Response(encode(body), 207, content_type="application/json")
 
 
 def page_of(page: Page, data: Sequence[Any] | None = None) -> Response:
@@ -92,13 +75,13 @@ def page_of(page: Page, data: Sequence[Any] | None = None) -> Response:
         body["exact"] = False
     if page.next is not None:
         body["next"] = page.next
-    return Response(_ENCODER.encode(body), content_type="application/json")
+    return Response(encode(body), content_type="application/json")
 
 
 def part_of(data: Sequence[Any], total: int, older: str | None) -> Response:
     """Return one page of a list that is read from newest to oldest. ``older`` is the next page's cursor, if any."""
     body = {"total": total, "success": True, "data": data, "older": older}
-    return Response(_ENCODER.encode(body), content_type="application/json")
+    return Response(encode(body), content_type="application/json")
 
 
 def one(data: Mapping[str, Any] | msgspec.Struct, status: int = 200) -> Response:

@@ -22,7 +22,7 @@ from canopsis.core.schedules.periods import CalendarPeriod
 from canopsis.core.schedules.zones import local
 from canopsis.core.text import Language
 from canopsis.errors import InputError, RequestError, bounded
-from canopsis.formats.reports import export
+from canopsis.formats.reports.files import export
 from canopsis.store.reports import reading, sums
 
 WORKLOAD = "workload"

@@ -17,8 +17,8 @@ from gunicorn.http.errors import ParseException
 from gunicorn.http.message import Request
 from gunicorn.http.unreader import IterUnreader
 
-from canopsis.api.http.body import SMALL_POST
 from canopsis.api.http.call import Endpoint
+from canopsis.api.limits import SMALL_POST
 from canopsis.api.server.connection import Connection, RequestBody
 
 _MAX_CACHED_HEADS = 1024

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from canopsis.api.http.responses import encode
+from canopsis.api.json_encoding import encode
 from canopsis.core.entities.scope import Scope
 from canopsis.core.matching import pattern
 from canopsis.store import alarms

@@ -6,7 +6,7 @@ import time
 from collections.abc import Callable, Iterator
 
 from canopsis.api.backend.interfaces import Database
-from canopsis.api.http.responses import encode
+from canopsis.api.json_encoding import encode
 from canopsis.api.limits import Pool
 from canopsis.api.stream.feed import Feed
 from canopsis.api.stream.history import History, View, Views, grouped_views, message

@@ -10,7 +10,7 @@ from canopsis.core.reports.report_schedule import ReportSchedule
 from canopsis.core.reports.report_settings import ReportSettings
 from canopsis.core.reports.report_texts import ENGLISH
 from canopsis.core.schedules.periods import CalendarPeriod
-from canopsis.formats.reports import export
+from canopsis.formats.reports.files import export
 from canopsis.runtime.contract import Context, Effects
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import notifications

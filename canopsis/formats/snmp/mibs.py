@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
 from canopsis.core.rules.rule import MAX_SIZE
-from canopsis.formats.snmp import MAX_OID_LENGTH, NAMES_TABLE, Conversion
+from canopsis.formats.snmp.conversion import MAX_OID_LENGTH, NAMES_TABLE, Conversion
 
 _ROOTS = {
     "ccitt": "0",

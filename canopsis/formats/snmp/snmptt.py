@@ -15,7 +15,7 @@ from canopsis.core.matching import pattern as patterns
 from canopsis.core.rules.rule import MAX_DESCRIPTION, parse
 from canopsis.core.status import WEIGHTS
 from canopsis.errors import InputError, bounded, shorten
-from canopsis.formats.snmp import MAX_OID_LENGTH, Conversion, numbered_values
+from canopsis.formats.snmp.conversion import MAX_OID_LENGTH, Conversion, numbered_values
 from canopsis.formats.snmp.snmptt_conditions import ADDRESS_FIELDS, Condition, read_match, read_network
 
 _HEADER = re.compile(r'(\S++)\s++(\S++)\s++["“]([^"”]*+)["”]\s*+(.*)')

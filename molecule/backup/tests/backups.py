@@ -15,7 +15,7 @@ import site_hosts as site
 HELD = f"""
 import json
 from pathlib import Path
-from canopsis.ops import settings
+from canopsis.ops.config_files import settings
 from canopsis.ops.prefix import Prefix
 from canopsis.store.history import event_log, segments
 from canopsis.store.mongo.client import opened

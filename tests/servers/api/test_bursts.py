@@ -10,7 +10,7 @@ from contextlib import ExitStack, closing
 import pytest
 
 from canopsis.api.auth.providers.authkey import digest
-from canopsis.api.http.body import SMALL_POST
+from canopsis.api.limits import SMALL_POST
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
 from tests.support.certificates import make_certificates

@@ -22,7 +22,8 @@ from typing import Any
 import msgspec
 from pymongo import monitoring
 
-from canopsis.engines.notification_sender import MANIFEST, NotificationSender, delivery
+from canopsis.engines.notification_sender import delivery
+from canopsis.engines.notification_sender.engine import MANIFEST, NotificationSender
 from canopsis.notifiers.notifier import notifier_of
 from canopsis.ops.wait import until
 from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask

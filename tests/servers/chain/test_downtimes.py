@@ -6,7 +6,7 @@ import time
 
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.maintenance.maintenance_window import KIND
-from canopsis.engines.context import ContextEngine
+from canopsis.engines.context.engine import ContextEngine
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch
 from canopsis.store import alarms, entities, rules

@@ -8,7 +8,7 @@ import time
 import pytest
 
 from canopsis.core.decoding.normalise import normalise
-from canopsis.engines.alarm import AlarmEngine, AlarmOptions
+from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch, Context, Effects

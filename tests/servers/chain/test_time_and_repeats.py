@@ -10,7 +10,7 @@ import pytest
 
 from canopsis.core.alarms.steps import MAX_INLINE_STEPS
 from canopsis.core.decoding.normalise import normalise
-from canopsis.engines.alarm import AlarmEngine, AlarmOptions
+from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch

@@ -4,7 +4,8 @@ import pytest
 from aiosmtpd.controller import Controller
 
 from canopsis.core.reports.subjects import Subject
-from canopsis.engines.notification_sender import NotificationSender, SenderOptions
+from canopsis.engines.notification_sender.engine import NotificationSender
+from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.runtime.context import StoreContext
 from canopsis.store import notifications
 from canopsis.store.reports import periods, sums

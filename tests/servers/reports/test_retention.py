@@ -5,7 +5,6 @@ from math import inf
 
 import pytest
 
-from canopsis.engines import reports
 from canopsis.engines.reports import expired_alarms
 from canopsis.store import alarms, expiry, migrations, rules
 from canopsis.store.alarms import retention
@@ -19,7 +18,7 @@ TEN_DAYS = Retention(resolved_alarms=10 * DAY)
 @pytest.fixture
 def history(site, monkeypatch):
     """A storm and a flapping service that have ended, and an alarm of the same day that is still open."""
-    monkeypatch.setattr(reports, "RUN_SECONDS", inf)
+    monkeypatch.setattr("canopsis.engines.reports.engine.RUN_SECONDS", inf)
     site.check(2, "switch")
     site.send(*(site.event(name, state=2, parents=["switch"], team="web") for name in ("web1", "web2")))
     site.wait(60)

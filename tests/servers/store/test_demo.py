@@ -1,6 +1,6 @@
 """Removing the demo's data while the engines still write."""
 
-from canopsis.demo import _purge
+from canopsis.demo.installation import _purge
 from canopsis.store import demo
 
 
@@ -18,6 +18,6 @@ def test_a_notice_written_after_its_alarm_was_deleted_is_removed(db, monkeypatch
         return deleted
 
     monkeypatch.setattr(demo, "purge", purge_then_write)
-    monkeypatch.setattr("canopsis.demo._QUIET_SECONDS", 0)
+    monkeypatch.setattr("canopsis.demo.installation._QUIET_SECONDS", 0)
     _purge(db, record)
     assert db.notices.distinct("_id") == ["real/rule"]

@@ -214,7 +214,7 @@ def test_a_scoped_user_still_sees_their_own_grouped_alarms_and_the_delivery_outc
 
 def test_a_list_that_overlooks_the_scope_still_shows_nothing_foreign(site, monkeypatch):
     everything = list(site.db[alarms.COLLECTION].find())
-    monkeypatch.setattr(alarms, "fetch", lambda *_: Page(len(everything), everything))
+    monkeypatch.setattr("canopsis.store.alarms.api_reads.fetch", lambda *_: Page(len(everything), everything))
     listed = site.web.call("GET", "/alarms", role="scoped").json
     assert ([each["component"] for each in listed["data"]], listed["total"]) == (["web-sw", "web1"], 2)
 

@@ -11,7 +11,9 @@ from typing import Any
 import pytest
 
 from canopsis.core.rules.notification import BY_HAND, Filed, Message
-from canopsis.engines.notification_sender import MANIFEST, NotificationSender, SenderOptions, delivery, outbox, threads
+from canopsis.engines.notification_sender import delivery, outbox, threads
+from canopsis.engines.notification_sender.engine import MANIFEST, NotificationSender
+from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.errors import ConfigError, DeliveryError, TransportError
 from canopsis.notifiers.mail import MailSettings
 from canopsis.notifiers.notifier import Notifier

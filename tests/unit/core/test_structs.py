@@ -110,7 +110,7 @@ def test_what_is_wrong_is_named(document, field, value, allowed):
     ("module", "name", "value"),
     [
         ("canopsis.store.access.users", "User", _USER),
-        ("canopsis.store.alarms", "Alarm", _ALARM),
+        ("canopsis.store.alarms.collection", "Alarm", _ALARM),
         ("canopsis.core.event_filter.rule", "FilterRule", _RULE),
     ],
 )

@@ -18,8 +18,8 @@ from canopsis.core.decoding.normalise import decode, normalise
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Event
-from canopsis.engines import alarm as alarm_module
-from canopsis.engines.alarm import AlarmEngine, AlarmOptions
+from canopsis.engines.alarm import engine as alarm_module
+from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Effects, Publication
 from canopsis.store.alarms.steps import segment_id

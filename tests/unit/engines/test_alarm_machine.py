@@ -31,7 +31,7 @@ from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.duplicates import Content, content_of, derived_id
 from canopsis.core.events.event import Event
-from canopsis.engines.alarm import AlarmEngine, AlarmOptions
+from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.contract import Batch, Effects
 from canopsis.store.alarms import steps as alarm_steps

@@ -9,8 +9,7 @@ import pytest
 from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.facts import KnownEntity
-from canopsis.engines import context
-from canopsis.engines.context import ContextEngine
+from canopsis.engines.context.engine import ContextEngine
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import Batch, Effects
 from canopsis.store.entities import CHANGED, DUE_NOW
@@ -135,7 +134,7 @@ def test_forgets_the_entities_of_a_partition_only():
 
 
 def test_entity_cache_size_is_bounded(monkeypatch):
-    monkeypatch.setattr(context, "MAX_CACHED_ENTITIES", 3)
+    monkeypatch.setattr("canopsis.engines.context.engine.MAX_CACHED_ENTITIES", 3)
     engine, ctx = ContextEngine(PARTITIONS), FakeContext()
     for number in range(4):
         engine.process(Batch([event(f"c{number}")]), ctx)

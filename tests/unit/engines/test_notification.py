@@ -8,7 +8,7 @@ import msgspec
 
 from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.facts import KnownEntity
-from canopsis.engines.alarm import AlarmEngine, AlarmOptions
+from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.notification import NotificationEngine
 from canopsis.runtime.contract import Batch
 from canopsis.store import notifications

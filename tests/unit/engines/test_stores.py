@@ -12,7 +12,7 @@ from canopsis.core.entities.entity import partition_of
 from canopsis.core.events.duplicates import REUSED
 from canopsis.core.events.event import Event, to_document
 from canopsis.engines import perfdata
-from canopsis.engines.alarm import AlarmEngine, AlarmOptions
+from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.engines.perfdata import HOUR, Perfdata
 from canopsis.errors import StoreError

@@ -13,7 +13,7 @@ from canopsis.core.matching import pattern
 from canopsis.core.rules.rule import parse
 from canopsis.core.status import STATES
 from canopsis.errors import InputError
-from canopsis.formats.business_services import SourceFile, convert
+from canopsis.formats.business_services.files import SourceFile, convert
 
 SHOP = r"""### Business Process Config File ###
 # Title : Shop

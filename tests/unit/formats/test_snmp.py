@@ -10,7 +10,7 @@ from canopsis.cli import gateway
 from canopsis.core.config_as_code.yaml_text import yaml_of
 from canopsis.core.mappers.rule import KIND
 from canopsis.core.rules.rule_set import build_rule_set
-from canopsis.formats.snmp import numbered_values
+from canopsis.formats.snmp.conversion import numbered_values
 from canopsis.formats.snmp.mibs import convert_mibs
 from canopsis.formats.snmp.snmptt import convert_snmptt
 from canopsis.sources.gateway.mapping import map_message, with_names

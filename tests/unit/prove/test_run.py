@@ -307,10 +307,10 @@ def test_a_program_is_frozen_and_thawed_with_all_that_it_started(victim):
 def test_frozen_programs_are_resumed_if_prove_is_killed(victim):
     """Another process freezes it, with a guard of a second, and kills itself."""
     code = (
-        "import os, signal; from canopsis.prove import strikes; strikes._THAW_AFTER = 1.0\n"
+        "import os, signal; from canopsis.prove import outages; outages._THAW_AFTER = 1.0\n"
         "class S:\n"
         f"    def program(self, name): return type('P', (), {{'state': 'RUNNING', 'pid': {victim.pid}}})\n"
-        "strikes.Freeze('x', S()).begin(); os.kill(os.getpid(), signal.SIGKILL)"
+        "outages.Freeze('x', S()).begin(); os.kill(os.getpid(), signal.SIGKILL)"
     )
     child_of(victim)
     done = subprocess.run([sys.executable, "-c", code], env={**os.environ, "PYTHONPATH": str(Path.cwd())}, check=False)

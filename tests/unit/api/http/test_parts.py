@@ -16,7 +16,7 @@ from canopsis.api import gunicorn_conf
 from canopsis.api.auth.providers.authkey import new_key
 from canopsis.api.backend.circuit_breaker import FAILURE_TTL, RETRY_INTERVAL, CircuitBreaker
 from canopsis.api.http import error_responses
-from canopsis.api.http.error_responses import LogThrottle
+from canopsis.api.log_throttle import LogThrottle
 from canopsis.api.masking import HIDDEN, hide_keys
 from canopsis.api.server.access_log import AccessLogger
 from canopsis.errors import StoreError

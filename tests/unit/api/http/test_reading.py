@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from canopsis.api.backend import readiness
 from canopsis.api.events.metrics_routes import split_path
-from canopsis.api.http.responses import encode
+from canopsis.api.json_encoding import encode
 from canopsis.core.health import Process
 from canopsis.errors import InputError
 from canopsis.store import dead_letters

@@ -5,8 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from canopsis.api.backend import backpressure
-from canopsis.api.http.body import SMALL_POST
-from canopsis.api.limits import MAX_WAIT
+from canopsis.api.limits import MAX_WAIT, SMALL_POST
 from canopsis.api.server.post_queue import BATCH_DELAY, PostQueue
 from canopsis.api.server.posts import Post
 from canopsis.errors import StoreError

@@ -7,7 +7,7 @@ import re
 import pytest
 
 from canopsis.core.decoding.normalise import normalise
-from canopsis.formats.snmp import numbered_values
+from canopsis.formats.snmp.conversion import numbered_values
 from canopsis.sources.gateway import mail
 from canopsis.sources.gateway.mapping import map_message, with_names
 from tests.unit.sources.gateway.test_syslog import parsed

@@ -1,0 +1,17 @@
+"""Describes a request for the audit trail."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from werkzeug.wrappers import Request
+
+from canopsis.api.auth.proxies import client_address
+from canopsis.api.masking import hide_keys
+from canopsis.api.settings import Network
+from canopsis.store.access.audit import Entry
+
+
+def entry_of(req: Request, trusted: tuple[Network, ...], **fields: Any) -> Entry:  # noqa: ANN401 - fields of Entry
+    """Return an audit entry for a request, with any API key in its path masked."""
+    return Entry(address=client_address(req, trusted), method=req.method, path=hide_keys(req.path), **fields)

@@ -1,0 +1,163 @@
+"""Fills a site with the data of a made-up company, simulates an alarm storm, and removes both again.
+
+Configuration, hosts and current events go through the API, like a user's. Only the past is written to the database.
+"""
+
+from __future__ import annotations
+
+import io
+import json
+import threading
+import time
+from collections.abc import Callable, Iterable
+from http import HTTPStatus
+from itertools import chain
+from urllib.parse import quote
+
+from msgspec import structs
+
+from canopsis.client import entity_imports
+from canopsis.client.apiclient import PREFIX, Api
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.notifications import rule as notification_rule
+from canopsis.core.rules.kinds import kinds
+from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.core.schedules.schedule import Period
+from canopsis.demo import business_services, company, reports, story
+from canopsis.demo.company import Document
+from canopsis.errors import SiteError
+from canopsis.ops import wait
+from canopsis.store import demo, entities, rules, setup
+from canopsis.store.demo import DemoRecord
+from canopsis.store.mongo.client import Store
+from canopsis.store.reports import reading
+
+_ENGINE_TIMEOUT = 120.0
+_QUIET_SECONDS = 3.0
+"""Removal is complete when the engines have written nothing about the demo for this long."""
+
+Report = Callable[[str], None]
+
+
+def install(api: Api, db: Store, report: Report, *, mix: bool = False) -> None:
+    """Add the demo company and its history. Raises SiteError if that would touch real data or notify anybody."""
+    now = time.time()
+    items, later_items = company.configuration(now), business_services.configuration()
+    names = [(item["kind"], item["id"]) for item in (*items, *later_items)]
+    record = DemoRecord(now, names, [*company.entity_ids(), *business_services.entity_ids()])
+    _check_site(db, record, mix=mix)
+    # Record it first, so that an interrupted run can be removed.
+    demo.remember(db, record)
+
+    hosts = [{"component": host.name} | host.facts for host in company.HOSTS.values()]
+    list(entity_imports.reports(api, io.BytesIO(json.dumps(hosts).encode()), {"origin": company.TAG}))
+    api.data("POST", f"{PREFIX}/config/apply", json.dumps({"items": items}).encode())
+    report(f"added {len(hosts)} hosts, and teams with rotas, notification rules and maintenance windows")
+
+    _send(api, story.ordinary_day(now))
+    checked = record.entity_ids[: len(company.CHECKS)]
+
+    def is_processed() -> bool:
+        # Without the mark of its window, the planned work would open the alarm of a business service.
+        in_window = api.data("GET", f"{PREFIX}/alarms", query={"component": company.HOST_IN_MAINTENANCE})
+        return len(entities.known(db, checked)) == len(checked) and any(each["maintenance"] for each in in_window)
+
+    if not wait.until(is_processed, _ENGINE_TIMEOUT):
+        raise SiteError("the engines do not process the demo's events: see canopsis status")
+    past = business_services.with_membership(story.past_alarms(now))
+    demo.add_history(db, past, checked, now - story.HISTORY_SECONDS)
+    demo.add_metrics(db, story.past_metrics(now))
+    span = Period(int(now) - story.HISTORY_SECONDS, int(now))
+    demo.add_report_activity(db, reports.past_activity(past, span, reading.settings(db)), span.start)
+    report(f"added {len(past):,} alarms of the last {story.HISTORY_SECONDS // story.DAY} days")
+
+    # Business services come last: their members must exist, and their past must be there when they are first evaluated.
+    demo.add_business_history(db, business_services.SERVICES, span, business_services.past_intervals(past, span))
+    api.data("POST", f"{PREFIX}/config/apply", json.dumps({"items": later_items}).encode())
+    report(f"added {len(business_services.SERVICES)} business services with their SLA, and a private status page")
+
+
+def _check_site(db: Store, record: DemoRecord, *, mix: bool) -> None:
+    if demo.installed(db) is not None:
+        raise SiteError("this site already has the demo; to start again, first run: canopsis demo --remove")
+    done = setup.progress(db)
+    if not mix and (done.tool or done.hosts or done.people or done.rule):
+        raise SiteError("this site has real events, hosts or notification rules; to add the demo anyway, add --mix")
+
+    taken = [*entities.known(db, record.entity_ids)]
+    taken += [f"{kind} {name}" for kind, name in record.items if rules.get(db, kind, name) is not None]
+    if taken:
+        raise SiteError(f"the demo would overwrite {', '.join(taken[:5])}; run it on an empty site")
+    if matching := _rules_that_would_notify(db, record.since):
+        names = ", ".join(matching)
+        raise SiteError(f"these notification rules would send the demo's alarms to real people: {names}; disable them")
+
+
+def _rules_that_would_notify(db: Store, now: float) -> list[str]:
+    stored = rules.of_kind(db, notification_rule.KIND.name, now).values()
+    enabled = build_rule_set(notification_rule.KIND, [rules.without_metadata(each) for each in stored], {})
+    alarms: Iterable[Alarm] = (
+        story.alarm_of(host, [host.check(service, state, timestamp=now)])
+        for host, service in company.CHECKS
+        for state in (1, 2)
+    )
+    alarms = chain(alarms, business_services.sample_alarms(now))
+    return sorted({each.rule.id for alarm in alarms for each in enabled.matching_ever(snapshot_alert(alarm))})
+
+
+def play_storm(api: Api, report: Report, pause: float) -> None:
+    """Send the events of the demo's alarm storm in waves, ``pause`` seconds apart. Raises SiteError."""
+    sent = 0
+    for wave in story.storm():
+        if sent:
+            threading.Event().wait(pause)
+        _send(api, wave)
+        sent += len(wave)
+        report(f"the switch {company.STORM_SWITCH} is down: {sent} failing")
+    incident = json.dumps(business_services.INCIDENT).encode()
+    api.data("POST", f"{PREFIX}/status-pages/{business_services.STATUS_PAGE}/updates", incident)
+
+
+def _send(api: Api, events: list[Document]) -> None:
+    api.data("POST", f"{PREFIX}/events", json.dumps(events).encode(), query={"atomic": "true"})
+
+
+def remove(api: Api, db: Store) -> bool:
+    """Delete all that the demo added. Return False if the site has no demo. Raises SiteError, StoreError."""
+    record = demo.installed(db)
+    if record is None:
+        return False
+    for kind, name in reversed(record.items):
+        _delete(api, f"{kinds()[kind].path}/{name}")
+    # Deleting a host also deletes its services.
+    for entity_id in entities.known(db, [each for each in record.entity_ids if not each.startswith("resource:")]):
+        _delete(api, f"entities/{quote(entity_id, safe='')}")
+    _purge(db, record)
+    own_hosts = demo.unused_own_hosts(db)
+    for host in own_hosts:
+        _delete(api, f"entities/{quote(host, safe='')}")
+    # Deleting a host logs an event about it.
+    _purge(db, structs.replace(record, entity_ids=own_hosts))
+    demo.remove_from_reports(db, record, time.time())
+    demo.forget(db)
+    return True
+
+
+def _purge(db: Store, record: demo.DemoRecord) -> None:
+    """Wait until the engines have removed the demo's entities, then delete their alarms, events and other data."""
+    if not wait.until(lambda: demo.is_deleted(db, record), _ENGINE_TIMEOUT):
+        raise SiteError("the engines have not resolved the demo's alarms: see canopsis status, then run this again")
+    # Read the ids first: the notification sender may still write about an alarm after the first purge has deleted it.
+    alarm_ids = demo.find_alarm_ids(db, record)
+    # A worker logs the deletion of an entity a moment after it is gone, so always purge at least twice.
+    demo.purge(db, record, alarm_ids)
+    threading.Event().wait(_QUIET_SECONDS)
+    while demo.purge(db, record, alarm_ids):
+        threading.Event().wait(_QUIET_SECONDS)
+
+
+def _delete(api: Api, path: str) -> None:
+    response = api.call("DELETE", f"{PREFIX}/{path}")
+    if not response.good and response.status != HTTPStatus.NOT_FOUND:
+        raise SiteError(f"{path} cannot be deleted: {response.problem()}")

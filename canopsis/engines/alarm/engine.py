@@ -1,0 +1,304 @@
+"""The alarm engine: caches open alarms, writes each once per batch, and publishes an alert for each change."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from math import inf
+from typing import Annotated
+
+import msgspec
+from msgspec import UNSET, UnsetType, structs
+
+from canopsis.core.alarms import delay_rule, flapping_rule
+from canopsis.core.alarms.alarm import Alarm, FlapHistory
+from canopsis.core.alarms.change import Change, LifecycleRules
+from canopsis.core.alarms.late_checks import is_late
+from canopsis.core.decoding.envelope import Envelope, Suppression
+from canopsis.core.entities.entity import partition_of
+from canopsis.core.event_types.check import Check
+from canopsis.core.event_types.wake import Wake
+from canopsis.core.events.event import Action, Event
+from canopsis.core.lifecycle import ACTING, UNPUBLISHED_FIELDS, apply, can_skip_lifecycle, outcome_of
+from canopsis.core.lifecycle.alert import alert_body, alert_routing_key
+from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, TimingRules
+from canopsis.core.maintenance import maintenance_window
+from canopsis.engines.alarm import ticket_numbers
+from canopsis.engines.alarm.grouping import AlarmGrouper
+from canopsis.engines.alarm.history import ProcessedEvents
+from canopsis.engines.alarm.timers import AlarmTimers
+from canopsis.engines.alarm.topics import FeedTopics
+from canopsis.engines.alarm.window_sweep import WindowSweep
+from canopsis.engines.alarm.writes import AlarmWrites
+from canopsis.runtime.contract import Batch, Context, Effects, Engine, Publication, to_the_chain
+from canopsis.runtime.manifest import ChainPosition, Manifest, Options, about, seconds
+from canopsis.runtime.monitoring.source_counters import source_of
+from canopsis.store import alarms
+from canopsis.store.history import event_log
+from canopsis.store.live_rules import LiveRules
+from canopsis.transport.topology import ALERTS
+
+_MAX_DELAY = 3.2e7
+
+MAX_CACHED_ENTITIES = 1_000_000
+"""The cache is cleared when it holds this many entities."""
+
+_ENCODER = msgspec.json.Encoder()
+
+
+class AlarmOptions(Options, frozen=True):
+    """Options that control which checks open an alarm, and how long it stays open."""
+
+    resolve_delay: Annotated[float, seconds(0, _MAX_DELAY, "An alarm that is back to OK is resolved after this.")] = (
+        60.0
+    )
+    cancel_resolve_delay: Annotated[float, seconds(0, _MAX_DELAY, "A cancelled alarm is resolved after this.")] = 3600.0
+    soft_states: Annotated[bool, about("Whether soft states (`state_type` 0) open, move and close alarms.")] = False
+
+
+@dataclass(slots=True)
+class _CachedEntity:
+    """The cached alarm state of one entity.
+
+    Attributes:
+        newest: The timestamp of its newest known check result, used to detect results that arrive out of order.
+        since: ``newest`` may miss results received before this Unix time. 0 once they were read from the event log.
+        unwritten: The number of check results received since the alarm was last written to the database.
+        swings: The flapping history of its last resolved alarm, or UNSET until it is loaded.
+        last_ok: The timestamp of the newest OK check that this process has seen, or 0.
+        unrecovered: Its last alarm, if that was closed while its check still failed and no other has opened since.
+    """
+
+    alarm: Alarm | None
+    newest: float | None
+    since: float
+    unwritten: int = 0
+    swings: FlapHistory | UnsetType | None = UNSET
+    last_ok: float = 0.0
+    unrecovered: Alarm | None = None
+
+    def record_check_time(self, timestamp: float | None, now: float) -> None:
+        """Update the time of the newest check. A cached time in the future (a clock was ahead) is discarded."""
+        if self.newest is not None and self.newest > now:
+            self.newest, self.since = None, inf
+        if timestamp is not None and (self.newest is None or timestamp > self.newest):
+            self.newest = min(timestamp, now)
+
+    def current(self, now: float) -> Alarm | None:
+        """Return the alarm with current ``last_event`` and ``events_count``.
+
+        Check results that change nothing else are only counted in memory, so the stored values can lag behind.
+        """
+        alarm, newest = self.alarm, self.newest
+        if alarm is None or newest is None:
+            return alarm
+        if alarm.last_event == newest and not self.unwritten:
+            return alarm
+        is_outdated = alarm.last_event < newest or alarm.last_event > now
+        last = newest if is_outdated else alarm.last_event
+        return structs.replace(alarm, last_event=last, events_count=alarm.events_count + self.unwritten)
+
+
+@dataclass(slots=True)
+class _BatchState:
+    """The inputs and accumulated results of the batch that is being processed."""
+
+    effects: Effects
+    alarm_writes: AlarmWrites
+    now: float
+    rules: TimingRules
+    envelope: Envelope
+
+
+class AlarmEngine(Engine):
+    """Applies events to alarms. Open alarms are cached, so an event that changes nothing needs no database access."""
+
+    partitioned = True
+
+    def __init__(self, options: AlarmOptions, partitions: int) -> None:
+        self._partitions = partitions
+        self._memory: dict[str, _CachedEntity] = {}
+        self._since = inf
+        """Entities that are not in the cache have had no check since this time."""
+        self._rules = LifecycleRules(**structs.asdict(options))
+        self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping_rule.KIND)
+        self._delays = LiveRules(delay_rule.KIND)
+        self._timers, self._sweep = AlarmTimers(self._rules), WindowSweep(self._windows)
+        self._topics = FeedTopics()
+        self._grouping = AlarmGrouper(self.failed_items)
+
+    def process(self, batch: Batch, ctx: Context) -> Effects:
+        """Apply the events to their alarms, and forward all of them. Raises StoreError before changing cached state."""
+        effects = Effects(forward=list(batch.events))
+        acting = [index for index, event in enumerate(batch.events) if type(event) in ACTING]
+        events = [batch.events[index] for index in acting]
+        self._load_alarms(events, ctx)
+        memory, now = self._memory, ctx.now
+        may_change = {
+            event.entity_id
+            for event in events
+            if not can_skip_lifecycle(event, memory[event.entity_id].alarm, self._rules, now)
+        }
+        rules = self._load_timing_rules(events, may_change, ctx)
+        topics = self._topics.current(ctx) if may_change else []
+        history = self._load_history([event for event in events if event.entity_id in may_change], may_change, ctx)
+        if history is not None:
+            effects.envelope.logged = history.logged
+        work = _BatchState(effects, AlarmWrites(ctx.new_id), now, rules, batch.envelope)
+        for index, event in zip(acting, events, strict=True):
+            if history is not None and event.entity_id in may_change:
+                effects.forward[index] = self._apply_event(event, work, history)
+                continue
+            own = event if history is None else history.identify(event)[0]
+            effects.forward[index] = _pass_through(own, memory[own.entity_id], effects, now)
+        forwarded = [effects.forward[index] for index in acting]
+        effects.write = work.alarm_writes.writes(events, forwarded, now, topics)
+        return effects
+
+    def beat(self, now: float, ctx: Context) -> Effects:
+        """Return the internal events that update alarms in the background. Raises StoreError.
+
+        They report new ticket numbers, expired timers, changed maintenance windows and changed alarm groups.
+        """
+        effects = ticket_numbers.announced(now, ctx)
+        regroup_events, writes = self._grouping.beat(now, ctx)
+        timed = [*self._timers.events(now, ctx), *self._sweep.events(now, ctx)]
+        effects.publish += to_the_chain([*timed, *regroup_events])
+        effects.write = writes
+        return effects
+
+    def forget(self, partitions: frozenset[int] | None) -> None:
+        self._since = inf
+        if partitions is None:
+            self._memory.clear()
+            return
+        for entity in [entity for entity in self._memory if partition_of(entity, self._partitions) in partitions]:
+            del self._memory[entity]
+
+    def _load_timing_rules(self, events: Sequence[Event], may_change: Collection[str], ctx: Context) -> TimingRules:
+        """Load the maintenance, flapping and delay rules, unless no alarm can change in this batch."""
+        if not may_change:
+            return EMPTY_CONTEXT.rules
+        # The periodic thread may have woken an alarm for a maintenance window that is not in our cache yet.
+        windows = self._windows.current(ctx, fresh=Wake in map(type, events))
+        rules = TimingRules(windows, self._flapping.current(ctx), self._delays.current(ctx))
+        known = {entity: self._memory[entity] for entity in may_change} if rules.flapping.rules else {}
+        unknown = sorted(name for name, each in known.items() if each.alarm is None and each.swings is UNSET)
+        if unknown:
+            found = ctx.ask(alarms.last_swings, unknown)
+            for entity in unknown:
+                known[entity].swings = found.get(entity)
+        return rules
+
+    def _load_history(
+        self, events: Sequence[Event], may_change: Collection[str], ctx: Context
+    ) -> ProcessedEvents | None:
+        """Load the history needed to detect redelivered and late events. Returns None if ``events`` is empty."""
+        if not events:
+            return None
+        memory, now = self._memory, ctx.now
+        history = ProcessedEvents(events, {entity: memory[entity].alarm for entity in may_change}, ctx)
+        for entity in may_change:
+            memory[entity].record_check_time(None, now)
+        unknown: dict[str, float] = {}
+        for event in events:
+            if type(event) is Check and event.timestamp < memory[event.entity_id].since:
+                unknown[event.entity_id] = min(event.timestamp, unknown.get(event.entity_id, event.timestamp))
+        newest = ctx.ask(event_log.newest_checks, unknown, now) if unknown else {}
+        for entity in unknown:
+            memory[entity].record_check_time(newest.get(entity), now)
+            memory[entity].since = 0.0
+        return history
+
+    def _apply_event(self, event: Event, work: _BatchState, history: ProcessedEvents) -> Event:
+        """Apply an event to the alarm of its entity, and return the event to forward."""
+        known, effects, now = self._memory[event.entity_id], work.effects, work.now
+        alarm = known.current(now)
+        own, is_duplicate = history.identify(event)
+        is_duplicate = is_duplicate or history.is_written(own, alarm)
+        reuses_id = own is not event
+        if is_duplicate or reuses_id:
+            effects.count(source_of(event), "repeated")
+        if is_duplicate:
+            repeat_change = history.repeat_change(own, alarm)
+            if repeat_change is not None:
+                _publish_alert(repeat_change, own, effects)
+            return _with_outcome(own, alarm, repeat_change)
+        entity = work.envelope.entity(own.entity_id)
+        around = AlarmContext(work.rules, entity, known.swings or None, known.last_ok, known.unrecovered)
+        change = apply(own, alarm, self._rules, now, known.newest, around=around)
+        if type(own) is Check:
+            own = _record_check(own, known, effects, now)
+        if change is not None:
+            known.alarm, known.unwritten = _record_change(change, alarm, own, work), 0
+            known.swings = change.alarm.swings if known.alarm is None else None
+            known.unrecovered = change.alarm if known.alarm is None and change.alarm.state else None
+        return _with_outcome(own, alarm, change)
+
+    def _load_alarms(self, events: Sequence[Event], ctx: Context) -> None:
+        memory = self._memory
+        unknown = {event.entity_id for event in events if event.entity_id not in memory}
+        if not unknown:
+            return
+        found = ctx.ask(alarms.open_alarms, sorted(unknown))
+        if len(memory) >= MAX_CACHED_ENTITIES:
+            self.forget(None)
+            unknown = {event.entity_id for event in events}
+            found = ctx.ask(alarms.open_alarms, sorted(unknown))
+        self._since = min(self._since, ctx.now)
+        for entity in unknown:
+            alarm = found.get(entity)
+            memory[entity] = _CachedEntity(alarm, None if alarm is None else alarm.last_event, self._since)
+
+
+def _record_change(change: Change, before: Alarm | None, event: Event, work: _BatchState) -> Alarm | None:
+    """Queue an alarm change to be stored and published. Return the updated alarm, or None if it is now resolved."""
+    after = change.alarm
+    if change.kind != "seen":
+        needs_alert = change.steps or not change.fields <= UNPUBLISHED_FIELDS
+        if needs_alert:
+            _publish_alert(change, event, work.effects)
+        after = work.alarm_writes.add(before, change)
+    return after if after.open else None
+
+
+def _pass_through(event: Event, known: _CachedEntity, effects: Effects, now: float) -> Event:
+    """Handle an event that cannot change the alarm, and return the event to pass to the next engine."""
+    if type(event) is not Check:
+        return _with_outcome(event, known.alarm, None)
+    known.unwritten += 1
+    return _record_check(event, known, effects, now)
+
+
+def _with_outcome(event: Event, alarm: Alarm | None, change: Change | None) -> Event:
+    """Record on a user's action, such as an acknowledgement, whether it took effect. Other events are unchanged."""
+    if not isinstance(event, Action):
+        return event
+    return structs.replace(event, outcome=outcome_of(event, alarm, change))
+
+
+def _record_check(event: Check, known: _CachedEntity, effects: Effects, now: float) -> Check:
+    """Record the time of a check and return the check, with ``late`` set if it arrived out of order."""
+    if is_late(event.timestamp, known.newest, now):
+        effects.count(source_of(event), "late")
+        return structs.replace(event, late=True)
+    known.record_check_time(event.timestamp, now)
+    if not event.state:
+        known.last_ok = event.timestamp if event.timestamp < now else now
+    return event
+
+
+def _publish_alert(change: Change, event: Event, effects: Effects) -> None:
+    """Queue a message about an alarm change for the broker, and attach it to the batch for the later engines."""
+    body = alert_body(change, event)
+    effects.envelope.alerts[event.event_id] = body
+    if (mark := change.alarm.maintenance) is not None:
+        effects.envelope.suppressed[event.entity_id] = (
+            Suppression("maintenance", mark.window, mark.reason, mark.until),
+        )
+    effects.publish.append(Publication(ALERTS, alert_routing_key(change, event), _ENCODER.encode(body)))
+
+
+MANIFEST = Manifest(
+    "alarm", AlarmEngine, options=AlarmOptions, place=ChainPosition(after=("context",)), beats=True, timers=True
+)

@@ -1,0 +1,77 @@
+"""The notification sender: delivers due messages from the outbox, and retries those that fail.
+
+It runs in its own process, so that a slow receiver cannot delay events. The outbox has one queue ("lane") for each
+receiver. A thread delivers from one lane for a few seconds (a "turn"); the periodic task never waits for it.
+"""
+
+from __future__ import annotations
+
+import time
+
+from canopsis.core.notifications import directory, notification_settings, receiver
+from canopsis.core.notifications.rule import KIND
+from canopsis.engines.notification_sender.delivery import SenderSnapshot
+from canopsis.engines.notification_sender.dispatcher import Dispatcher
+from canopsis.engines.notification_sender.links import LinkBuilder
+from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.engines.notification_sender.outbox import BatchedOutbox
+from canopsis.engines.notification_sender.threads import DeliveryPool
+from canopsis.runtime.contract import Context, Effects, Engine
+from canopsis.runtime.manifest import ChainPosition, Manifest
+from canopsis.store import notifications
+from canopsis.store.live_rules import LiveDeclared, LiveRules
+
+
+class NotificationSender(Engine):
+    """An engine that consumes no events. It periodically starts delivery for each receiver with due messages."""
+
+    def __init__(self, options: SenderOptions) -> None:
+        self._options = options
+        self._threads = DeliveryPool(options.threads, options.mail_threads)
+        self._rules = LiveRules(KIND)
+        self._directory = LiveDeclared(directory.KINDS)
+        self._dispatcher = Dispatcher(self._rules, self._directory, self.failed_items)
+
+    def beat(self, now: float, ctx: Context) -> Effects:
+        """Start due deliveries and queue new messages. This works while the broker is down. Raises StoreError."""
+        self._start_turns(now, ctx)
+        return self._dispatcher.beat(now, ctx)
+
+    def close(self) -> None:
+        """Wait for running deliveries to record their results, so that the next sender does not repeat them."""
+        self._threads.close()
+
+    @property
+    def is_idle(self) -> bool:
+        return self._threads.is_idle
+
+    def _start_turns(self, now: float, ctx: Context) -> None:
+        before = time.monotonic()
+        due = ctx.ask(notifications.due_lanes, now)
+        # Refresh the caches, or a newly created rule or receiver would be mistaken for a deleted one.
+        rules = {each.rule.id: each.act for each in self._rules.current(ctx, fresh=bool(due)).rules}
+        declared = self._directory.current(ctx, fresh=bool(due))
+        settings = declared[notification_settings.KIND.name].get(notification_settings.DEFAULT)
+        links = LinkBuilder(self._options, settings or notification_settings.NO_SETTINGS, ctx)
+        # Account for the queries above. With a stale time, attempts would leave the rate limit window too early.
+        now += time.monotonic() - before
+        snapshot = SenderSnapshot(
+            ctx=ctx,
+            began=now,
+            options=self._options,
+            rules=rules,
+            receivers=declared[receiver.KIND.name],
+            links=links,
+            outbox=BatchedOutbox(ctx),
+        )
+        self._threads.offer(due, snapshot)
+
+
+MANIFEST = Manifest(
+    "notification_sender",
+    lambda options, _partitions: NotificationSender(options),
+    options=SenderOptions,
+    place=ChainPosition("sender", next=(), beat_interval=1.0),
+    beats=True,
+    check=SenderOptions.check,
+)

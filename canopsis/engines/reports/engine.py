@@ -1,0 +1,58 @@
+"""The report engine: precomputes report totals, mails scheduled reports, and deletes expired alarms.
+
+It receives no events.
+"""
+
+from __future__ import annotations
+
+from time import monotonic
+
+from canopsis.core.reports import report_schedule, report_settings
+from canopsis.engines.reports.expired_alarms import RetentionSweep, finish_deletion
+from canopsis.engines.reports.mailing import mail_due_report
+from canopsis.engines.reports.summing import Summing
+from canopsis.runtime.contract import Context, Effects, Engine
+from canopsis.runtime.manifest import ChainPosition, Manifest
+from canopsis.store.alarms import retention
+from canopsis.store.live_rules import LiveDeclared
+
+RUN_SECONDS = 2.0
+"""A run starts no further step after this long, because the other periodic tasks of the process wait for it."""
+
+
+class ReportEngine(Engine):
+    def __init__(self) -> None:
+        self._declared = LiveDeclared([report_settings.KIND, report_schedule.KIND])
+        self._summing = Summing(self.failed_items)
+        self._retention = RetentionSweep(self.failed_items)
+        self._deadline: float | None = None
+
+    def beat(self, now: float, ctx: Context) -> Effects:
+        """Update some report totals, queue the mail of a due report, or delete some alarms. Raises StoreError.
+
+        After doing work, it asks to be called again at once, for up to ``RUN_SECONDS`` in a row.
+        """
+        deadline, self._deadline = self._deadline or monotonic() + RUN_SECONDS, None
+        declared = self._declared.current(ctx)
+        settings = declared[report_settings.KIND.name].get(report_settings.DEFAULT, report_settings.DEFAULT_SETTINGS)
+        applied = ctx.ask(retention.read)
+        effects = (
+            finish_deletion(applied, ctx)
+            or self._summing.step(settings, now, ctx)
+            or mail_due_report(declared[report_schedule.KIND.name], settings, now, ctx, self.failed_items)
+            or self._retention.step(applied, settings, now, ctx)
+        )
+        if effects is None:
+            return Effects()
+        if monotonic() < deadline:
+            effects.more, self._deadline = True, deadline
+        return effects
+
+
+# It runs beside the cleaner: in the sender, summing a storm would delay notifications.
+MANIFEST = Manifest(
+    "reports",
+    lambda _options, _partitions: ReportEngine(),
+    place=ChainPosition("cleaner", next=(), beat_interval=10.0),
+    beats=True,
+)

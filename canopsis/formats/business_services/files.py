@@ -1,0 +1,46 @@
+"""Converts the business processes of Icinga and the services of Zabbix to business services."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Annotated
+
+import msgspec
+
+from canopsis.errors import InputError
+from canopsis.formats.business_services import icinga, zabbix
+from canopsis.formats.business_services.conversion import LEFT_OUT, Conversion
+
+
+class SourceFile(msgspec.Struct, forbid_unknown_fields=True):
+    """A file to convert. Its content decides the format."""
+
+    name: Annotated[str, msgspec.Meta(description="Such as shop.conf; other Icinga files refer to it.", max_length=255)]
+    content: str
+
+
+def convert(files: Sequence[SourceFile]) -> Conversion:
+    """Return the configuration items for ``files``, with notes on what differs or is invalid.
+
+    Raises InputError if nothing can be converted.
+    """
+    found = Conversion()
+    processes = []
+    for file in files:
+        text = file.content.lstrip("\ufeff")
+        if text.lstrip().startswith(("{", "[")):
+            with found.skipping(file.name):
+                zabbix.read(file.name, text, found)
+        else:
+            processes.append((file.name, text))
+    icinga.read(processes, found)
+    found.drop_invalid()
+
+    names = [each.name for each in files]
+    allowed = "files that define at least one node or service"
+    if not found.items and found.skipped:
+        first = next(each for each in found.notes if each.text.startswith(LEFT_OUT))
+        raise InputError("files", names, allowed, f"{first.where}: {first.text.removeprefix(LEFT_OUT)}")
+    if not found.items and not found.notes:
+        raise InputError("files", names, allowed)
+    return found

@@ -1,0 +1,190 @@
+"""Finds alarms by id, entity, cause or timer, and migrates the timers of earlier releases."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Collection, Sequence
+
+import msgspec
+from pymongo import ASCENDING, DESCENDING
+
+from canopsis.core import subject
+from canopsis.core.alarms.alarm import Alarm, FlapHistory
+from canopsis.store.alarms.collection import (
+    BATCH_SIZE,
+    COLLECTION,
+    WITHOUT_LARGE_FIELDS,
+)
+from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.prefilter import narrowed
+
+_LOG = logging.getLogger(__name__)
+
+
+def open_alarms(db: Store, entity_ids: Sequence[str]) -> dict[str, Alarm]:
+    """Return the open alarm of each entity that has one, by entity id. Raises StoreError."""
+    with store_errors("reading alarms"):
+        found = list(db[COLLECTION].find({"entity_id": {"$in": list(entity_ids)}, "open": True}))
+    return {document["entity_id"]: msgspec.convert(document, Alarm) for document in found}
+
+
+def by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
+    """Return the alarms with these ids, open or resolved. Unknown ids are skipped. Raises StoreError."""
+    with store_errors("reading alarms"):
+        found = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}))
+    return [msgspec.convert(document, Alarm) for document in found]
+
+
+def followers_of(db: Store, cause_id: str) -> list[tuple[str, str]]:
+    """Return (id, entity id) of each open or resolved alarm grouped under a cause, oldest first. Raises StoreError."""
+    with store_errors("reading alarms"):
+        found = list(db[COLLECTION].find({"cause.alarm_id": cause_id}, ["entity_id", "created"]))
+    return [(each["_id"], each["entity_id"]) for each in sorted(found, key=lambda x: (x["created"], x["entity_id"]))]
+
+
+def summaries_by_ids(db: Store, alarm_ids: Sequence[str]) -> list[Alarm]:
+    """Return the alarms with these ids, without their history, output texts and custom attributes.
+
+    Raises StoreError.
+    """
+    with store_errors("reading alarms"):
+        found = list(db[COLLECTION].find({"_id": {"$in": list(alarm_ids)}}, WITHOUT_LARGE_FIELDS))
+    return [msgspec.convert(document, Alarm) for document in found]
+
+
+def latest(db: Store, entity_ids: Sequence[str], count: int = 5) -> list[Alarm]:
+    """Return the last ``count`` alarms of each entity, open or resolved, the newest first. Raises StoreError."""
+    found: list[Document] = []
+    with store_errors("reading alarms"):
+        for entity in entity_ids:
+            found += db[COLLECTION].find({"entity_id": entity}, sort=[("created", DESCENDING)], limit=count)
+    return [msgspec.convert(document, Alarm) for document in found]
+
+
+def due(db: Store, now: float, limit: int = 1000, but: Collection[tuple[str, float]] = ()) -> list[Alarm]:
+    """Return the alarms whose timer is due at ``now``, earliest first, without large fields such as the history.
+
+    ``but`` lists (id, ``wake_at``) pairs to skip, which still count towards ``limit``. A document that is not a valid
+    alarm is logged and skipped. Raises StoreError.
+    """
+    with store_errors("reading alarms"):
+        due = db[COLLECTION].find({"wake_at": {"$gt": 0, "$lte": now}}, ["wake_at"], sort=_BY_WAKE_AT, limit=limit)
+        ids = [each["_id"] for each in due if (each["_id"], each["wake_at"]) not in but]
+        found = list(db[COLLECTION].find({"_id": {"$in": ids}}, WITHOUT_LARGE_FIELDS, sort=_BY_WAKE_AT)) if ids else []
+    return [alarm for alarm in map(_decode_or_skip, found) if alarm is not None]
+
+
+_BY_WAKE_AT = [("wake_at", ASCENDING)]
+
+
+def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, FlapHistory]:
+    """Return the flapping history of each entity's newest alarm, if it has one. Raises StoreError."""
+    stages: list[Document] = [
+        {"$match": {"entity_id": {"$in": list(entity_ids)}}},
+        {"$sort": {"entity_id": DESCENDING, "created": DESCENDING}},
+        {"$group": {"_id": "$entity_id", "swings": {"$first": "$swings"}}},
+    ]
+    with store_errors("reading alarms"):
+        found = list(db[COLLECTION].aggregate(stages))
+    return {each["_id"]: msgspec.convert(each["swings"], FlapHistory) for each in found if each.get("swings")}
+
+
+def coverable(
+    db: Store, patterns: Sequence[Document], windows: Sequence[str] | None, fields: Collection[str]
+) -> list[Document]:
+    """Return the open alarms that maintenance windows may affect, with only some of their fields.
+
+    An alarm is included if it may match one of ``patterns``, or is already under one of ``windows`` (None: any). Only
+    its entity's names, its ``maintenance`` field and the given ``fields`` are read. Raises StoreError.
+    """
+    choices = [narrowed(each, stored_field) for each in patterns]
+    choices.append({"maintenance.window": {"$gt": ""} if windows is None else {"$in": list(windows)}})
+    # Repeating ``open`` in each branch of the ``$or`` lets each branch use its own index.
+    wanted: Document = (
+        {"$or": [{"$and": [{"open": True}, each]} for each in choices]} if all(choices) else {"open": True}
+    )
+    shown = {*subject.NAMES, "maintenance", *(name for name in fields if name in Alarm.__struct_fields__)}
+    with store_errors("reading alarms"):
+        return list(db[COLLECTION].find(wanted, sorted(shown), batch_size=BATCH_SIZE))
+
+
+def open_with_fields(db: Store, alarm_ids: Collection[str] | None, fields: Collection[str]) -> list[Document]:
+    """Return the open alarms with these ids (None: all), with only the given ``fields``. Raises StoreError."""
+    shown = {"open", *(name for name in fields if name in Alarm.__struct_fields__)}
+    # Filter by ``_id`` only: with ``open``, the planner may scan an index of all open alarms.
+    wanted = {"open": True} if alarm_ids is None else {"_id": {"$in": list(alarm_ids)}}
+    with store_errors("reading alarms"):
+        return [each for each in db[COLLECTION].find(wanted, sorted(shown), batch_size=BATCH_SIZE) if each["open"]]
+
+
+def first_followers(db: Store, alarm_id: str, most: int) -> list[Document]:
+    """Return the entity names and state of up to ``most`` open alarms grouped under a cause. Raises StoreError."""
+    shown = {"_id": False, **dict.fromkeys((*subject.ENTITY_NAMES, "state"), True)}
+    with store_errors("reading alarms"):
+        found = db[COLLECTION].find({"cause.alarm_id": alarm_id, "open": True}, shown, limit=most, hint="by_cause")
+        return sorted(found, key=lambda each: (each["component"], each.get("resource") or ""))
+
+
+def stored_field(name: str) -> str | None:
+    """Return ``name``, a field used in a rule's pattern, if MongoDB can filter alarms on it, and otherwise None."""
+    first, *rest = name.split(".")
+    is_info = first == "infos" and len(rest) == 1 and rest[0][:1] not in "$"
+    plain = (*subject.NAMES, "entity_id", "tags", "team", "owner", "parents", "business_services")
+    return name if is_info or name in plain else None
+
+
+def with_timers(db: Store, limit: int = 1000) -> list[Alarm]:
+    """Return the open alarms whose timers may need recomputing, because the configured delays may have changed.
+
+    This includes OK or cancelled alarms that lack a timer, which an older release can write during an upgrade. It scans
+    the open alarms, so call it only when an engine starts. Raises StoreError.
+    """
+    untimed: Document = {"wake_at": None, "$or": _AWAITING_RESOLUTION}
+    with store_errors("reading alarms"):
+        timed: Document = {"open": True, "$or": [{"wake_at": {"$gt": 0}}, untimed]}
+        found = list(db[COLLECTION].find(timed, WITHOUT_LARGE_FIELDS).limit(limit))
+    return [alarm for alarm in map(_decode_or_skip, found) if alarm is not None]
+
+
+def set_wake_at(db: Store) -> None:
+    """Migration: give open alarms that are OK or cancelled the timer (``wake_at``) that will resolve them.
+
+    The timer is due at once, and the engine reschedules it if that is too early. Safe to run again. Raises StoreError.
+    """
+    with store_errors("timing alarms"):
+        old: Document = {"open": True, "wake_at": {"$exists": False}, "$or": _AWAITING_RESOLUTION}
+        db[COLLECTION].update_many(old, [{"$set": {"wake_at": "$updated"}}])
+
+
+def expire_renamed(db: Store) -> None:
+    """Migration: make open alarms from Alertmanager, Grafana and Azure expire in a day. It is safe to run again.
+
+    Alerts from these tools may now map to other entity names, so the old alarm would never receive its recovery. If the
+    name is unchanged, the tool's next event keeps the alarm open. Raises StoreError.
+    """
+    ends = time.time() + _RENAMED_END_IN
+    alert = {"fingerprint": "", "state": "$state", "output": "$output", "ends": ends}
+    # Keep an existing timer: when it fires, the engine computes the next one from ``alerts``.
+    changed = {"alerts": [alert], "wake_at": {"$ifNull": ["$wake_at", ends]}, "rev": {"$add": ["$rev", 1]}}
+    old = {"open": True, "state": {"$gt": 0}, "alerts": {"$exists": False}}
+    with store_errors("timing alarms"):
+        db[COLLECTION].update_many(old | {"connector": {"$in": _RENAMED_CONNECTORS}}, [{"$set": changed}])
+
+
+_RENAMED_CONNECTORS = ("alertmanager", "grafana", "azure")
+_RENAMED_END_IN = 86_400.0
+"""In seconds. By default, Alertmanager repeats a firing alert every four hours."""
+
+
+_AWAITING_RESOLUTION: list[Document] = [{"state": 0}, {"cancel": {"$ne": None}}]
+"""Matches the alarms that are waiting to be resolved. Earlier releases used this instead of ``wake_at``."""
+
+
+def _decode_or_skip(document: Document) -> Alarm | None:
+    try:
+        return msgspec.convert(document, Alarm)
+    except msgspec.ValidationError as error:
+        _LOG.error("the alarm %s is skipped because it cannot be read: %s", document.get("_id"), error)
+        return None
