@@ -1,4 +1,4 @@
-"""For every scenario's tests: its hosts over SSH, each with its place in the inventory; a run without a test fails."""
+"""Fixtures that give every scenario SSH access to its hosts and their inventory variables."""
 
 from __future__ import annotations
 
@@ -44,14 +44,14 @@ def places() -> dict[str, Place]:
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """Run a test that asks for a place once on each host."""
+    """Run each test that uses the ``place`` fixture once per host."""
     if "place" in metafunc.fixturenames:
         found = places()
         metafunc.parametrize("place", found.values(), ids=found)
 
 
 def login(variables: dict[str, Any]) -> Any:  # noqa: ANN401  testinfra's hosts have no type
-    """Return a host as testinfra's, logged in as root."""
+    """Return a testinfra host, logged in as root."""
     url = f"ssh://root@{variables['ansible_host']}:{variables['ansible_port']}"
     key = variables["ansible_ssh_private_key_file"]
     return testinfra.get_host(url, ssh_identity_file=key, ssh_extra_args=variables["ansible_ssh_common_args"])
@@ -71,13 +71,13 @@ def hosts() -> dict[str, Any]:
 
 @pytest.fixture
 def inits() -> dict[str, int]:
-    """Return the first process of each host as this machine sees it, by name."""
+    """Return the pid of each host's init process on this machine, by host name."""
     return {name: variables["test_pid"] for name, variables in hostvars().items()}
 
 
 @pytest.fixture
 def secrets() -> dict[str, Any]:
-    """Return the variables of a host, all secrets of the site among them."""
+    """Return the variables of a host, which include all secrets of the site."""
     return next(iter(places().values())).variables
 
 
@@ -88,6 +88,6 @@ def secret(secrets: dict[str, Any]) -> str:
 
 
 def pytest_collection_finish(session: pytest.Session) -> None:
-    """Refuse a scenario that tests nothing."""
+    """Fail the run if the scenario has no tests."""
     if not session.items:
         raise pytest.UsageError("no test was collected: a scenario that tests nothing is a failure")

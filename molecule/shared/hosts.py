@@ -30,7 +30,7 @@ COMMON = ROOT / "molecule/shared/group_vars/canopsis.yml"
 PREFIX = "ml"
 NETWORK = "canopsis-molecule"
 WAIT = 60
-"""Seconds that a host has until its sshd answers."""
+"""Seconds to wait for a host's sshd."""
 
 CONTAINERS_CONF = """\
 [containers]
@@ -48,11 +48,11 @@ network_backend = "netavark"
 
 
 class UnableError(Exception):
-    """A host cannot be made; the text says why and what to do."""
+    """A test host cannot be created. The message gives the reason and the remedy."""
 
 
 def run(command: Sequence[str], text: str | None = None) -> str:
-    """Return what ``command`` prints. Raises UnableError with its errors."""
+    """Run a command on this machine and return its output. A failure raises an error that includes its stderr."""
     done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
     if done.returncode:
         raise UnableError(f"{' '.join(command)}: {done.stderr.strip() or done.stdout.strip()}")
@@ -74,7 +74,7 @@ def find_engine() -> str:
 
 
 def find_image(engine: str, release: str) -> str:
-    """Return the image of ``release``, built when it is not there and none is named."""
+    """Return the configured image, or the image of ``release``, which is built if it is missing."""
     named = os.environ.get("CANOPSIS_TEST_IMAGE")
     image = named or f"localhost/canopsis-host:{release}"
     if not named and not works([engine, "image", "inspect", image]):
@@ -89,7 +89,7 @@ def use_own_settings() -> None:
 
 
 def fit_engine(engine: str, image: str) -> None:
-    """Point podman at a configuration of ours when it cannot start a container with its own. Raises UnableError."""
+    """Switch podman to the fallback configuration if its default cannot start a container. Raises UnableError."""
     trial = [engine, "run", "--rm", image, "/bin/true"]
     if works(trial):
         return
@@ -101,7 +101,7 @@ def fit_engine(engine: str, image: str) -> None:
 
 
 def settle_engine(releases: Iterable[str]) -> tuple[str, dict[str, str]]:
-    """Return the engine, able to start containers, and the image of each release."""
+    """Return a working container engine and the image of each release."""
     engine = find_engine()
     use_own_settings()
     images = {release: find_image(engine, release) for release in sorted(set(releases))}
@@ -129,7 +129,7 @@ def pip_settings() -> dict[str, str]:
 
 
 def paths_of(values: Iterable[str]) -> Iterator[str]:
-    """Yield the paths of this machine that settings name; of an index of files its whole folder."""
+    """Yield the local paths that the settings refer to. For a file-based index, yield its entire folder."""
     for word in " ".join(values).replace("\\n", " ").split():
         path = Path(word.removeprefix("file://"))
         if path.is_absolute() and path.exists():
@@ -143,7 +143,7 @@ def trust() -> dict[str, str]:
 
 
 def pins(checkout: Path) -> str:
-    """Return what changes with anything that says what is in a bundle."""
+    """Return a digest of the files that determine a bundle's contents."""
     files = [path for path in sorted((checkout / "packages").rglob("*")) if path.is_file()]
     files += [checkout / "requirements" / f"{name}.txt" for name in ("build", "deploy", "runtime")]
     return hashlib.sha256(b"".join(path.read_bytes() for path in files)).hexdigest()[:12]
@@ -202,13 +202,13 @@ def hosts_of(inventory: dict[str, Any]) -> dict[str, dict[str, Any]]:
 
 
 def releases_of(inventory: dict[str, Any]) -> dict[str, str]:
-    """Return the Debian release of each host: its own ``test_release``, else that of all, else bookworm."""
+    """Return the Debian release of each host: its ``test_release``, the inventory's default, or bookworm."""
     common = inventory["canopsis"].get("vars", {}).get("test_release", "bookworm")
     return {name: variables.get("test_release", common) for name, variables in hosts_of(inventory).items()}
 
 
 def refuse_one_for_all(releases: set[str]) -> None:
-    """Raise UnableError where hosts of several releases would get the one image or bundle that a variable names."""
+    """Raise UnableError if a single image or bundle is configured for hosts of different releases."""
     named = [name for name in ("CANOPSIS_TEST_IMAGE", "CANOPSIS_TEST_BUNDLE") if os.environ.get(name)]
     if named and len(releases) > 1:
         raise UnableError(f"the hosts are of {' and '.join(sorted(releases))}: unset {' and '.join(named)}")
@@ -235,7 +235,7 @@ def start_host(engine: str, image: str, scenario: str, host: str) -> int:
 
 
 def first_process(engine: str, scenario: str, host: str) -> int:
-    """Return the process of this machine in whose namespaces ``host`` lives."""
+    """Return the pid of the init process of ``host`` on this machine."""
     return int(run([engine, "inspect", "--format", "{{.State.Pid}}", container_of(scenario, host)]))
 
 
@@ -293,12 +293,12 @@ def create(scenario: str) -> None:
 
 
 def all_secrets() -> dict[str, str]:
-    """Return every secret of a site, kind by name."""
+    """Return the kind of each secret of a site, by name."""
     return canopsis_secrets.names_for(canopsis_secrets.SECRETS)
 
 
 def destroy(scenario: str) -> None:
-    """Remove the hosts of ``scenario`` and what creating them wrote."""
+    """Remove the hosts of ``scenario`` and the files that ``create`` wrote."""
     engine = find_engine()
     use_own_settings()
     for host in hosts_of(inventory_of(scenario)):
@@ -310,7 +310,7 @@ def destroy(scenario: str) -> None:
 
 
 def main() -> int:
-    """Do what the arguments name; return 1 with the reason when it cannot be done."""
+    """Run the requested action. On failure, print the reason and return 1."""
     verbs = {"create": create, "destroy": destroy}
     if len(sys.argv) != 3 or sys.argv[1] not in verbs:
         sys.stderr.write("usage: hosts.py create|destroy SCENARIO\n")

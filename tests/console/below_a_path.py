@@ -1,4 +1,4 @@
-"""A proxy that serves a site below a path, as the page on the API shows it for nginx."""
+"""A reverse proxy that serves the site under a path prefix, like the nginx example in the manual."""
 
 import http.client
 import threading
@@ -11,7 +11,7 @@ _OWN = {"connection", "transfer-encoding", "content-length", "date", "server"}
 
 @contextmanager
 def proxied(host, port, stream_port):
-    """Give the address of a proxy; the stream goes to its own port."""
+    """Yield the proxy's URL. Stream requests are forwarded to their own port."""
 
     class Handler(BaseHTTPRequestHandler):
         def pass_on(self):

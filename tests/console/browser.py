@@ -1,4 +1,4 @@
-"""A person at a browser: what they do, and what they see."""
+"""A Playwright wrapper that drives the console as a user does."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ from tests.support.checkout import ROOT
 from tests.support.web import PASSWORD
 
 PATIENCE = 60_000
-"""Milliseconds that anything may take, on a busy machine too."""
+"""The timeout of browser actions in milliseconds, long enough for a busy machine."""
 
 PLAIN = "console.test"
-"""A name of this host that a browser does not trust as it trusts loopback: a page there is no secure context."""
+"""An alias of this host that the browser does not treat as a secure context, unlike loopback."""
 
 SCREENS = re.findall(r'name: "([\w-]+)"', (ROOT / "canopsis" / "web" / "screens.js").read_text())
 PICTURES = ROOT / "log" / "tests" / "console"
@@ -28,7 +28,7 @@ DESK = {"viewport": {"width": 1440, "height": 810}}
 PHONE: dict[str, Any] = {"viewport": {"width": 390, "height": 844}, "has_touch": True, "is_mobile": True}
 
 _REFUSED = re.compile(r"responded with a status of (400|409|412|503)")
-"""Chromium notes each answer that refuses something, or says that the site is busy: the page tells the person."""
+"""Chromium logs rejected requests and busy responses. These are expected, and the console shows them to the user."""
 
 _AXE = Axe().axe_script
 _EXAMINE = """async themes => {
@@ -49,14 +49,14 @@ expect.set_options(timeout=PATIENCE)
 
 @dataclass
 class Visitor:
-    """Somebody who looks at the console. ``log`` is what the browser complained of."""
+    """A user's browser page. ``log`` collects the browser's errors."""
 
     page: Page
     site: ConsoleSite
     log: list[str] = field(default_factory=list)
 
     def listen(self):
-        """Note what goes wrong in the page from now on."""
+        """Start recording the page's errors."""
         self.page.on("console", self._hear)
         self.page.on("pageerror", lambda error: self.log.append(str(error)))
 
@@ -69,7 +69,7 @@ class Visitor:
         self.page.goto(f"{self.site.url}?{query}")
 
     def log_in(self, name: str = "some-admin", query: str = "", url: str = ""):
-        """Come in with name and password; ``url`` is another address of the console."""
+        """Log in with a name and password. ``url`` overrides the console's address."""
         self.page.goto(f"{url or self.site.url}?{query}")
         self.page.get_by_label("Name").fill(name)
         self.page.get_by_label("Password").fill(PASSWORD)
@@ -82,7 +82,7 @@ class Visitor:
         expect(self.page.locator(content).first).to_be_visible()
 
     def await_live(self):
-        """Wait until what is shown is how the site is."""
+        """Wait until the page is connected and up to date."""
         expect(self.page.locator(".badge")).to_have_class("badge live")
 
     def row(self, text: str) -> Locator:
@@ -90,7 +90,7 @@ class Visitor:
         return self.page.locator(".row", has_text=text)
 
     def scroll_to(self, place: int):
-        """Have the row at a place among those that are seen: others are not in the page."""
+        """Scroll a row into view. Rows outside the viewport are not in the DOM."""
         script = "(box, at) => (box.scrollTop = at * parseFloat(getComputedStyle(box).getPropertyValue('--row')))"
         self.page.locator(".rows").evaluate(script, place - 4)
 
@@ -106,23 +106,23 @@ class Visitor:
         actions.get_by_role("button", name=name, exact=True).click()
 
     def said(self, text: str) -> Locator:
-        """Return the message that tells what was done."""
+        """Return the message that confirms an action."""
         return self.page.locator(".toast", has_text=text)
 
     def take_picture(self, name: str):
-        """Keep how the page looks."""
+        """Save a screenshot."""
         PICTURES.mkdir(parents=True, exist_ok=True)
         self.page.screenshot(path=PICTURES / f"{name}.png")
 
     def barriers(self, themes: Sequence[str] = THEMES) -> list[str]:
-        """Return what keeps people out: by all rules of axe-core, and by those for colours in each theme."""
+        """Return the accessibility violations that axe-core finds, checking colours in each theme."""
         self.page.evaluate(_AXE)
         return self.page.evaluate(_EXAMINE, themes)
 
 
 @contextmanager
 def visiting(browser: Browser, site: ConsoleSite, *, strict: bool = True, **facts: Any) -> Iterator[Visitor]:
-    """Open a browser of somebody's own; if ``strict``, it must have nothing to complain of."""
+    """Open a separate browser context. With ``strict``, any browser error fails the test."""
     context = browser.new_context(**{"locale": "en-GB", "timezone_id": "Europe/Paris", **DESK, **facts})
     context.set_default_timeout(PATIENCE)
     visitor = Visitor(context.new_page(), site)

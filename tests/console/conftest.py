@@ -12,7 +12,7 @@ from tests.console.console_site import USUAL, check, ordinary_day, running
 from tests.support.servers import HOST, eventually
 from tests.support.web import key_of
 
-# A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
+# A shell makes background jobs ignore SIGINT, and the commands under test would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 CHROMIUM = "chromium-headless-shell"
@@ -45,7 +45,7 @@ def browser():
 
 @pytest.fixture(scope="package")
 def session(browser, site):
-    """The cookies of somebody who has logged in and may do everything."""
+    """The cookies of a logged-in administrator."""
     with visiting(browser, site) as visitor:
         visitor.log_in()
         return visitor.page.context.storage_state()
@@ -53,7 +53,7 @@ def session(browser, site):
 
 @pytest.fixture
 def admin(browser, site, session):
-    """Somebody who may do everything, before they open a page."""
+    """An administrator's browser, with no page open yet."""
     with visiting(browser, site, storage_state=session) as visitor:
         yield visitor
 

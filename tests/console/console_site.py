@@ -52,7 +52,7 @@ USUAL = (
     ("backup1", "last", 2, "The last backup is 31 hours old", "age=31h;26;30"),
     ("store7", "raid", 1, "md0 is degraded: 1 of 4 disks is missing", ""),
 )
-"""What an operations room sees on an ordinary day: component, resource, state, output, metrics."""
+"""Sample checks of an ordinary day: component, resource, state, output, metrics."""
 
 
 @dataclass
@@ -67,7 +67,7 @@ class ConsoleSite:
 
     @property
     def url(self) -> str:
-        """Where the console is."""
+        """The URL of the console."""
         return f"http://{HOST}:{self.web.port}/console"
 
     @property
@@ -76,12 +76,12 @@ class ConsoleSite:
         return Api(ClientSettings((f"http://{HOST}:{self.web.port}",), key_of("admin")))
 
     def send(self, *events: dict[str, Any]):
-        """Have the broker take events."""
+        """Publish events to the broker."""
         answer = self.web.post("/api/v1/events", list(events))
         assert answer.status == 202, answer.data
 
     def send_raw(self, body: bytes):
-        """Publish bytes as a source may that knows no better."""
+        """Publish raw bytes without validation."""
         broker = AmqpBroker(self.broker.settings())
         broker.publish([Publication(EVENTS, "raw", body)])
 
@@ -150,7 +150,7 @@ def ordinary_day() -> list[dict[str, Any]]:
 
 
 def check(component: str, state: int, resource: str = "disk", **facts: Any) -> dict[str, Any]:
-    """Return an event that says how a resource is."""
+    """Return a check event for a resource."""
     return {
         "connector": "nagios",
         "connector_name": "poller1",

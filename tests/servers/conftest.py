@@ -1,4 +1,4 @@
-"""The servers of a test run: started once, when first asked for."""
+"""Fixtures for RabbitMQ and MongoDB, which start on first use."""
 
 import resource
 import signal
@@ -9,7 +9,7 @@ from canopsis.store.history import events
 from tests.support.server_pool import needs_own_server
 from tests.support.servers import emptied
 
-# A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
+# A shell makes background jobs ignore SIGINT, and the commands under test would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 # Some tests open more than the usual 1,024 sockets.
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
@@ -17,7 +17,7 @@ resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_N
 
 @pytest.fixture(autouse=True)
 def unhurried_event_search(monkeypatch):
-    """A page of events ends after a second. One pause of a busy test process would cut it short."""
+    """Extend the one-second limit of event searches, which a busy test process could exceed."""
     monkeypatch.setattr(events, "SEARCH_SECONDS", 60.0)
 
 
@@ -56,7 +56,7 @@ def shaped(mongodb):
 
 @pytest.fixture
 def store(shaped):
-    """An empty database in the shape of this release; one for all tests that leave its shape alone."""
+    """An empty, migrated database, shared by the tests that do not change its schema."""
     return emptied(shaped)
 
 

@@ -21,7 +21,7 @@ CACHE = "var/cache"
 
 @dataclass(frozen=True, slots=True)
 class Ran:
-    """What a command ended with. ``output`` is both of its streams."""
+    """The result of a command. ``output`` combines stdout and stderr."""
 
     code: int
     output: str
@@ -29,7 +29,7 @@ class Ran:
 
 @dataclass(frozen=True, slots=True)
 class Builder:
-    """A checkout's build system, building in one prefix. ``before`` stands before each command (``unshare -n``)."""
+    """Runs a checkout's build script in one prefix. ``before`` is prepended to each command, as in ``unshare -n``."""
 
     checkout: Path
     prefix: Path
@@ -44,7 +44,7 @@ class Builder:
         return [*self.before, script, *args, "--prefix", str(self.prefix), *given]
 
     def run(self, *args: str) -> Ran:
-        """Run a verb and return how it ended."""
+        """Run a subcommand and return its result."""
         done = subprocess.run(
             self.command(*args),
             env={**os.environ, **self.env},
@@ -58,19 +58,22 @@ class Builder:
         return Ran(done.returncode, done.stdout)
 
     def do(self, *args: str) -> str:
-        """Run a verb that must succeed; return its output."""
+        """Run a subcommand that must succeed, and return its output."""
         ran = self.run(*args)
         assert ran.code == 0, ran.output
         return ran.output
 
     def fails(self, *args: str, code: int = 1) -> str:
-        """Run a verb that must be refused with exit code ``code``; return its output."""
+        """Run a subcommand that must exit with ``code``, and return its output."""
         ran = self.run(*args)
         assert ran.code == code, ran.output
         return ran.output
 
     def killed(self, number: signal.Signals, after: float, *args: str) -> bool:
-        """Start a verb and signal its whole process group after ``after`` seconds; False when it was done before."""
+        """Start a subcommand and signal its process group after ``after`` seconds.
+
+        Return False if it finished first.
+        """
         process = self._begun(*args)
         try:
             process.wait(after)
@@ -81,7 +84,7 @@ class Builder:
         return False
 
     def killed_while_building(self, name: str, *args: str) -> bool:
-        """Start a verb and kill it once it lays a version of ``name``; False when it was done before."""
+        """Start a subcommand and kill it while it installs ``name``. Return False if it finished first."""
         home = self.prefix / "opt" / name
         whole = {path.parent for path in home.glob("*/.package")}
         process = self._begun(*args)
@@ -97,7 +100,7 @@ class Builder:
         return under_way
 
     def _begun(self, *args: str) -> subprocess.Popen[bytes]:
-        """Start a verb in a process group of its own, and do not wait."""
+        """Start a subcommand in its own process group, without waiting."""
         return subprocess.Popen(
             self.command(*args), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True
         )
@@ -114,7 +117,7 @@ class Builder:
 
 
 def tree(prefix: Path) -> set[str]:
-    """Return every path below ``prefix`` but the kept files."""
+    """Return every path below ``prefix``, except cached files."""
     paths = (str(path.relative_to(prefix)) for path in prefix.rglob("*"))
     return {path for path in paths if not path.startswith(CACHE) and "__pycache__" not in path}
 

@@ -1,4 +1,4 @@
-"""The site of a test run: built once, when first asked for, and taken away at the end."""
+"""Fixtures for a local site, which is built on first use and removed after the run."""
 
 import os
 import shutil
@@ -13,22 +13,22 @@ from canopsis.ops.prefix import Prefix
 from tests.site.building import copy_checkout
 from tests.site.local_site import LocalSite, free_ports
 
-# A shell has what it runs in the background ignore Ctrl-C, and our commands would inherit that.
+# A shell makes background jobs ignore SIGINT, and the commands under test would inherit that.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 GIVEN = "CANOPSIS_TEST_SITE"
-"""A site that is there already, for whoever works on these tests: it is used as it is and stays."""
+"""The variable that names an existing site to test. That site is neither rebuilt nor removed."""
 
 
 @pytest.fixture(scope="package")
 def site(request):
-    """A site that is ready; a test that breaks a part of it leaves it ready."""
+    """A running site. A test that breaks it must repair it."""
     if given := os.environ.get(GIVEN):
         found = LocalSite.at(Path(given))
         found.ready()
         yield found
         return
-    # A short path: those of unix sockets end at 107 bytes.
+    # Keep the path short, because Unix socket paths are limited to 107 bytes.
     with tempfile.TemporaryDirectory(prefix="canopsis-site-") as folder:
         found = LocalSite(Prefix(Path(folder)), free_ports())
         try:
@@ -45,7 +45,7 @@ def site(request):
 
 @pytest.fixture
 def steady(site):
-    """The site, whose engines the test must not bring to an end."""
+    """The site, for tests during which no engine may exit."""
     before = site.engines()
     yield site
     assert site.engines() == before, "an engine was started again"
@@ -53,7 +53,7 @@ def steady(site):
 
 @pytest.fixture(scope="module")
 def scratch():
-    """A folder that every user may enter: other users build in it too."""
+    """A folder that every user can access, because some tests build as another user."""
     folder = Path(tempfile.mkdtemp(prefix="canopsis-packages-"))
     folder.chmod(0o755)
     yield folder
@@ -62,5 +62,5 @@ def scratch():
 
 @pytest.fixture(scope="module")
 def checkout(scratch):
-    """A checkout that stays as it is, and that every user can read."""
+    """A stable copy of the checkout that every user can read."""
     return copy_checkout(scratch / "checkout")

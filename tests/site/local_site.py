@@ -1,4 +1,4 @@
-"""A whole local site as the first command of the README lays it: built, used by its own commands, taken away."""
+"""Builds a local site as the README describes, runs its commands, and removes it."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ COMMAND_SECONDS = 400
 
 
 def quick() -> dict[str, object]:
-    """Return variables of the roles that make the delays of a site fit for tests."""
+    """Return role variables that shorten the site's delays for tests."""
     delays = {"resolve_delay": "3s", "cancel_resolve_delay": "3s"}
     chain = [
         {
@@ -57,7 +57,7 @@ def quick() -> dict[str, object]:
 
 @dataclass(frozen=True, slots=True)
 class Done:
-    """A command that ended: its exit code, and both of its outputs."""
+    """The exit code, stdout and stderr of a finished command."""
 
     code: int
     out: str
@@ -65,7 +65,7 @@ class Done:
 
     @property
     def text(self) -> str:
-        """Everything it said."""
+        """The combined stdout and stderr."""
         return self.out + self.err
 
 
@@ -87,7 +87,7 @@ class LocalSite:
     # --- building
 
     def build(self, *arguments: str) -> Done:
-        """Run ``build-install.sh`` for this site, with a site's tests' variables; must end well."""
+        """Run ``build-install.sh`` with the test variables. It must succeed."""
         command = [str(CHECKOUT / "build-install.sh"), *arguments]
         # A private file, as the manual advises: the user of root's site cannot read it.
         with tempfile.NamedTemporaryFile(suffix=".json") as variables:
@@ -99,19 +99,19 @@ class LocalSite:
         return done
 
     def remove(self):
-        """Take the site away, and fail when anything of it goes on running."""
+        """Remove the site, and fail if any of its processes is still running."""
         self.build("remove", "--yes")
         left = processes_of(self.prefix.path)
         assert not left, f"still running after the removal: {left}"
 
     def keep_logs(self):
-        """Copy what the site logged to where the logs of a test run are."""
+        """Copy the site's logs to the log folder of the test run."""
         kept = CHECKOUT / "log" / "tests" / "site"
         shutil.rmtree(kept, ignore_errors=True)
         shutil.copytree(self.prefix.log, kept, ignore_dangling_symlinks=True)
 
     def environment(self) -> dict[str, str]:
-        """Return the environment of a command: ours, and where the site is."""
+        """Return the current environment plus the site's location."""
         ours = ("PYTHONPATH", "VIRTUAL_ENV", "ANSIBLE_")
         kept = {name: value for name, value in os.environ.items() if not name.startswith(ours)}
         return kept | {"CANOPSIS_PREFIX": str(self.prefix.path), "CANOPSIS_PORT_BASE": str(self.port)}
@@ -119,18 +119,18 @@ class LocalSite:
     # --- commands
 
     def command(self, name: str, *arguments: str, given: str | None = None, timeout: float = COMMAND_SECONDS) -> Done:
-        """Run a command of the site's ``bin/``, as a person does: without our environment."""
+        """Run a command from the site's ``bin/`` without the test's environment."""
         shell = {"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": os.environ.get("HOME", "/"), "LANG": "C.UTF-8"}
         return run([str(self.prefix.path / "bin" / name), *arguments], shell, timeout, given)
 
     def good(self, name: str, *arguments: str, given: str | None = None) -> str:
-        """Run a command that must end well; return what it printed."""
+        """Run a command that must succeed, and return its output."""
         done = self.command(name, *arguments, given=given)
         assert done.code == 0, f"{name} {' '.join(arguments)} ended with {done.code}:\n{done.text}"
         return done.out
 
     def good_json(self, name: str, *arguments: str) -> Any:
-        """Run a command that must end well; return the JSON it printed."""
+        """Run a command that must succeed, and return its parsed JSON output."""
         return json.loads(self.good(name, *arguments))
 
     # --- the API
@@ -141,31 +141,31 @@ class LocalSite:
         return Api(files.client(self.prefix))
 
     def ask(self, method: str, path: str, body: bytes | None = None, **query: object) -> ApiResponse:
-        """Return the answer of the API, whatever it is."""
+        """Return the API response, whatever its status."""
         return self.api.call(method, f"{API}/{path}", body, query=query)
 
     def listed(self, path: str, **query: object) -> list[dict[str, Any]]:
-        """Return the ``data`` of a list; must be answered well."""
+        """Return the ``data`` of a list request, which must succeed."""
         found = self.api.data("GET", f"{API}/{path}", query=query)
         assert isinstance(found, list), f"{path}?{urlencode(query)} is no list: {found!r}"
         return found
 
     def one(self, path: str) -> dict[str, Any]:
-        """Return the one thing that ``path`` shows; must be answered well."""
+        """Return the single item at ``path``. The request must succeed."""
         (found,) = self.listed(path)
         return found
 
-    # --- underneath
+    # --- servers and processes
 
     @contextmanager
     def database(self) -> Iterator[Store]:
-        """Give the database as the engines see it."""
+        """Yield the database, opened with the engines' settings."""
         with opened(settings.storage(self.prefix, "engines")) as db:
             yield db
 
     @contextmanager
     def broker(self) -> Iterator[Connection]:
-        """Give a connection to the broker as the engines have it."""
+        """Yield a broker connection with the engines' settings."""
         connection = connect(settings.amqp(self.prefix, "engines"), "canopsis-test")
         try:
             yield connection
@@ -195,7 +195,7 @@ class LocalSite:
         return pid
 
     def runs_again(self, program: str, old: int, timeout: float = 120.0):
-        """Wait until supervisord runs ``program`` as another process than ``old``."""
+        """Wait until supervisord has restarted ``program`` with a pid other than ``old``."""
 
         def again() -> bool:
             found = self.programs()[program]
@@ -209,7 +209,7 @@ class LocalSite:
         eventually(self.partitions_held, timeout, "every partition has a holder")
 
     def partitions_held(self) -> bool:
-        """Tell whether engines hold every partition."""
+        """Return whether every partition has a worker."""
         answer = self.ask("GET", "status")
         if not answer.good:
             return False
@@ -242,7 +242,7 @@ def eventually(probe: Callable[[], object], timeout: float, what: str) -> Any:
 
 
 def status_of(port: int, path: str) -> int:
-    """Return the HTTP status that ``path`` answers, 0 when nobody does."""
+    """Return the HTTP status of ``path``, or 0 if the server is unreachable."""
     connection = HTTPConnection(HOST, port, timeout=10)
     try:
         connection.request("GET", path)
@@ -254,8 +254,8 @@ def status_of(port: int, path: str) -> int:
 
 
 def free_ports() -> int:
-    """Return the first of ``PORTS`` ports of loopback in a row that nobody listens on."""
-    # Each process of the run has its own: a site that is being built listens nowhere yet.
+    """Return the first of ``PORTS`` consecutive free loopback ports."""
+    # Each test process has its own range, because a site that is being built has not bound its ports yet.
     process = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0").removeprefix("gw"))
     begin = int(os.environ.get("CANOPSIS_TEST_PORTS", "21600")) + 200 * process
     for base in range(begin, 32000, PORTS):

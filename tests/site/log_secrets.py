@@ -1,4 +1,4 @@
-"""No output of a run may hold a secret. As a command: ``python tests/site/log_secrets.py LOG secrets.yml``."""
+"""Scans a log for leaked secrets. Usage: ``python tests/site/log_secrets.py LOG secrets.yml``."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 import yaml
 
 SHORTEST = 8
-"""Characters from which on a value cannot stand in a log by chance."""
+"""The minimum length of a secret to scan for. Shorter values could appear by chance."""
 
 
 def values(secrets: Mapping[str, Any]) -> dict[str, str]:
@@ -36,12 +36,12 @@ def shown(log: str, secrets: Mapping[str, Any]) -> list[str]:
 
 
 def parts(value: str) -> Iterable[str]:
-    """Return what betrays ``value``: all of it, and each line of a text of several."""
+    """Return the strings that would reveal ``value``: the entire value, and each of its lines."""
     return [part for part in value.splitlines() if len(part) >= SHORTEST]
 
 
 def main() -> int:
-    """Scan the file named first for the values in the second; return 1 when there is one."""
+    """Scan the log for the values in the secrets file, and return 1 if any is found."""
     log, secrets = (Path(name).read_text(errors="replace") for name in sys.argv[1:3])
     found = shown(log, yaml.safe_load(secrets))
     sys.stdout.write("\n".join(found or ["no secret is shown"]) + "\n")

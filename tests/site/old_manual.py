@@ -1,4 +1,4 @@
-"""The command lines of release 7970308's documents, and a reader who types them into a shell."""
+"""Extracts the command lines from the manual of release 7970308, and runs them in a shell."""
 
 import json
 import re
@@ -72,7 +72,7 @@ def lines(page):
 
 
 class Reader:
-    """Types the lines on ``site``, with the playbooks of ``checkout``. The host of the examples is called ``host``."""
+    """Runs the command lines on ``site`` with the playbooks of ``checkout``. ``host`` replaces the example host."""
 
     def __init__(self, site, checkout, host):
         self.site, self.program, self.host = site, site.program, host
@@ -123,7 +123,7 @@ class Reader:
         if user := re.match(r"canopsis (?:key \w+|user (?!ensure)\w+) (\w+)", line):
             self.program.call("PUT", f"users/{user[1]}", {"roles": ["operator"]})
         if re.search("status|health", line):
-            # Dead letters count against a site for five minutes.
+            # Dead letters make a site unhealthy for five minutes.
             eventually(lambda: self.site.one("status")["healthy"], 330, "the site is healthy")
         shape = self._shape(self._filled(line))
         if re.match(r"canopsis (alarms|status|\S+ list)", line):
@@ -146,7 +146,7 @@ class Reader:
         script = "\n".join([SHELL, *self.functions, line])
         done = run([*self.site.as_user, "bash", "-ec", script], shell, COMMAND_SECONDS, PASSWORD)
         shape = {f"exit {done.code}", *re.findall(r"HTTP \d+ \S+", done.err)} | ({"output"} if done.out else set())
-        # Two equal refusals would prove nothing.
+        # The same failure before and after the update would prove nothing.
         assert done.code == 0 and not re.search(r"HTTP [45]", done.err), f"{line}\n{done.text}"
         self.last |= re.findall(r'"(\w+_id)": ?"(\w+)"', done.out)
         with suppress(ValueError):

@@ -54,7 +54,7 @@ def fields(value, path=""):
 
 
 def lost(old, new, path=""):
-    """Return what of ``old`` is not in ``new``, which may have more fields."""
+    """Return the parts of ``old`` that are missing from ``new``. Additional fields are allowed."""
     if isinstance(old, dict) and isinstance(new, dict):
         return [found for name in old for found in lost(old[name], new.get(name, "(missing)"), f"{path} {name}")]
     if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
@@ -63,7 +63,7 @@ def lost(old, new, path=""):
 
 
 class Program:
-    """A client of ``site``, which still runs the earlier release. ``seen`` has the fields answered, by call."""
+    """An API client, created while ``site`` runs the earlier release. ``seen`` has the response fields of each call."""
 
     def __init__(self, site):
         self.site, self.key = site, files.client(site.prefix).authkey
@@ -82,20 +82,20 @@ class Program:
         return answer.status, found, answer.getheader("Set-Cookie", "").partition(";")[0]
 
     def call(self, method, path, body=None, headers=None, status=None):
-        """Make a call that must end well, or with ``status``; return its data."""
+        """Make a call that must succeed or return ``status``, and return its data."""
         code, found, self.cookie = self.ask(method, path, body, headers)
         assert code == status if status else code < 400, (method, path, code, found)
         self.seen.setdefault((method, self.documented(path)), set()).update(fields(found, str(code)))
         return found.get("data", found) if isinstance(found, dict) else found
 
     def documented(self, path):
-        """Return the path of the document that ``path`` is a call of, None without one."""
+        """Return the OpenAPI path that matches ``path``, or None."""
         asked = _whole(path).partition("?")[0]
         fitting = [each for each in self.paths if re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", each), asked)]
         return min(fitting, key=lambda each: each.count("{"), default=None)
 
     def first(self, path):
-        """Wait until a list has something, and return it."""
+        """Wait until a list is not empty, and return its first item."""
         eventually(lambda: self.ask("GET", path)[1].get("data"), 90, f"{path} finds something")
         return self.call("GET", path)[0]
 
@@ -116,7 +116,7 @@ class Program:
     # --- writing
 
     def use(self, name):
-        """Make every call, on things called ``name``, and leave one of each stored; return the fields answered."""
+        """Make every call on objects called ``name``, leave one of each stored, and return the response fields."""
         self.seen = {}
         self._commands(name)
         alarm = self._alarms(name)
@@ -192,7 +192,7 @@ class Program:
     def _rules(self, name, alarm):
         mine, door = {"pattern": {"component": name, "resource": {"$regex": "^ruled"}}}, {"door": "hall"}
         lookup = {"type": "lookup", "table": name, "key": "{{ connector }}", "fields": {"team": "infos.owner"}}
-        # The site itself is the receiver, and refuses.
+        # The site itself is the receiver, and rejects each message.
         hook = {"url": f"http://{HOST}:{self.site.port}/no/receiver"}
         things = {
             "tables": {"rows": {"old": {"team": "ops"}}},
@@ -224,7 +224,7 @@ class Program:
         numbers = itertools.count()
 
         def in_force():
-            # Only an alarm that opens under both rules tells of its owner.
+            # The owner appears only on an alarm that opens while both rules are in force.
             self.alarm(name, f"ruled{next(numbers)}")
             told = self.ask("GET", f"notifications?rule={name}&limit=1")[1]["data"]
             return told and "owner" in str(self.ask("GET", f"notifications/{told[0]['_id']}"))
@@ -291,7 +291,7 @@ class Program:
                 place = f"{path}/{each.get('_id') or each['id']}"
                 whole = self.call("GET", place)[0] if path in ("alarms", "dead-letters") else {}
                 if path == "alarms" and not self.is_first:
-                    # It showed the newest steps and a count of the others; today all are shown.
+                    # The old release showed the newest steps and a count of the rest. This one shows all steps.
                     whole["steps"] = self._steps(place)
                 found[f"{place} {each.get('user', '')}"] = each | whole
         return found
@@ -301,7 +301,7 @@ class Program:
         return part["data"] + (self._steps(alarm, f"?older={part['older']}") if part["older"] else [])
 
     def queries(self):
-        """Return the queries that are answered: each parameter of each list, with each value that it names."""
+        """Return the accepted queries, trying each documented value of each list parameter."""
         lists = [f"{path}?" for path, methods in self.paths.items() if "get" in methods and "{" not in path]
         lists += ["metrics/resource:before%2Fdisk/%2F?", "alarms?show=all&", "alarms?show=resolved&"]
         asked = (

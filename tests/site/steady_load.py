@@ -1,4 +1,4 @@
-"""Load with a memory: events at a steady rate, each sent until it is confirmed, and what must become of them."""
+"""Sends events at a steady rate, retries each until it is confirmed, and verifies exactly-once processing."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ RATE = 200
 
 ENTITIES = 100
 BATCH = 20
-"""Events between two waits for confirms; fewer than entities, so that a batch sent again keeps each one's order."""
+"""Events per confirmed batch. It is below the number of entities, so a resent batch keeps each entity's order."""
 
 CRITICAL, OK = 2, 0
 
@@ -113,7 +113,7 @@ class Load:
             "perf_data": f"turn={turn}",
         }
 
-    # --- what must have become of it
+    # --- verification
 
     def check_exactly_once(self, timeout: float = 300.0):
         """Fail unless every event is stored once, and changed its alarm once."""
@@ -139,7 +139,7 @@ class Load:
 
 @contextmanager
 def under_load(site: LocalSite) -> Iterator[Load]:
-    """Give a load that runs; when the block is left, nothing of it may be lost or counted twice."""
+    """Send events during the block, then verify that none was lost or duplicated."""
     with Load(site) as load:
         load.more(RATE)
         yield load

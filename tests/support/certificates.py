@@ -1,4 +1,4 @@
-"""Certificates of a test authority."""
+"""Generates a test CA and a server certificate."""
 
 from __future__ import annotations
 

@@ -32,7 +32,7 @@ def one_process_for_all(chain: ChainSettings) -> ChainSettings:
 
 
 def with_options(chain: ChainSettings, engine: str, **options: Any) -> ChainSettings:
-    """Return ``chain`` with other options of one engine."""
+    """Return ``chain`` with the options of one engine replaced."""
     engines = tuple(replace(own, options=options) if own.name == engine else own for own in chain.engines)
     return replace(chain, engines=engines)
 
@@ -49,28 +49,26 @@ class EngineProcess:
     """The command that runs ``program``."""
 
     def start(self):
-        """Start it and do not wait."""
+        """Start the process without waiting for it."""
         command = [*self.python, str(self.program), msgspec.json.encode(self.settings).decode()]
         environment = os.environ | {"PYTHONPATH": f"{ROOT}:{os.environ.get('PYTHONPATH', '')}", "PYTHONUNBUFFERED": "1"}
         with self.log.open("ab") as log:
             self.popen = subprocess.Popen(command, env=environment, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
 
     def kill(self):
-        """End it at once."""
+        """Kill the process."""
         self._end(signal.SIGKILL)
 
     def stop(self, timeout: float = 60.0) -> int:
-        """End it in order and return its exit code."""
+        """Stop the process gracefully and return its exit code."""
         return self._end(signal.SIGTERM, timeout)
 
     @property
     def pid(self) -> int:
-        """Its process id."""
         assert self.popen is not None
         return self.popen.pid
 
     def is_running(self) -> bool:
-        """Tell whether it runs."""
         return self.popen is not None and self.popen.poll() is None
 
     def _end(self, number: signal.Signals, timeout: float = 60.0) -> int:
@@ -104,18 +102,18 @@ class Chain:
             self.add(process)
 
     def stop(self) -> dict[str, int]:
-        """Stop all processes in order; return their exit codes."""
+        """Stop all processes gracefully and return their exit codes."""
         for process in self.processes.values():
             if process.is_running() and process.popen is not None:
                 process.popen.terminate()
         return {name: process.stop() for name, process in self.processes.items() if process.popen is not None}
 
     def kill(self):
-        """End all processes at once."""
+        """Kill all processes."""
         for process in self.processes.values():
             if process.is_running():
                 process.kill()
 
     def logs(self) -> str:
-        """Return what the processes said."""
+        """Return the combined logs of all processes."""
         return "\n".join(f"--- {log.name}\n{log.read_text()}" for log in sorted(self.folder.glob("engine-*.log")))

@@ -1,4 +1,4 @@
-"""The checkout that is tested: its files, and the tools that read it."""
+"""Lists the files of the checkout, and runs linters on them."""
 
 import hashlib
 import os
@@ -18,20 +18,20 @@ def git(*arguments):
 
 
 def files(*patterns):
-    """Return the files that match one of ``patterns``, those too that are not added yet."""
+    """Return the files that match one of ``patterns``, including untracked ones."""
     listed = git("ls-files", "--cached", "--others", "--exclude-standard", "-z", "--", *patterns)
     return sorted(name for name in set(listed.split("\0")) if (ROOT / name).is_file())
 
 
 def shell_files():
-    """Return the scripts, whatever they are called; templates of scripts are none yet."""
+    """Return the shell scripts, whatever their extension. Templates are excluded."""
     others = (name for name in files() if not name.endswith((".j2", ".md")))
     scripts = {name for name in others if _SHEBANG.match((ROOT / name).open("rb").readline(200))}
     return sorted(scripts | {*files("*.sh", "packages/*/control")})
 
 
 def run(*command):
-    """Run a tool over the checkout; what it says fails the test."""
+    """Run a tool on the checkout. If it fails, fail the test with its output."""
     done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
     if done.returncode:
         pytest.fail(f"{' '.join(command[:4])} ended with {done.returncode}:\n{done.stdout}", pytrace=False)

@@ -1,4 +1,4 @@
-"""The application in the test's own process, over a real database and with the clock handed in."""
+"""Runs the API in the test process, with a real database and a fake clock."""
 
 from __future__ import annotations
 
@@ -28,12 +28,12 @@ _APPLICATIONS: list[Flask] = []
 
 
 def at(text: str) -> float:
-    """Return a time of RFC 3339 in seconds since the epoch."""
+    """Convert an RFC 3339 time to Unix time."""
     return datetime.fromisoformat(text).timestamp()
 
 
 class Clocked:
-    """Set ``now`` to move its clock. It has a user for each built-in role, and by default no broker."""
+    """An API client whose clock is ``now``. It has a user for each built-in role, and by default no broker."""
 
     def __init__(self, database: Any, db: Store, now: float, broker: Any = None):
         self.db, self.now = db, now

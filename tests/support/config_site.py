@@ -1,4 +1,4 @@
-"""Configuration as code on real servers: a site with every kind, and the proof that its export makes the same site."""
+"""Helpers for configuration-as-code tests: a sample of every kind, and an export round-trip check."""
 
 from __future__ import annotations
 

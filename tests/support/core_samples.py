@@ -25,7 +25,7 @@ TYPES: tuple[type[Event], ...] = tuple(each.struct for each in EVENT_TYPES.value
 
 
 def raw_check(**changes: Any) -> dict[str, Any]:
-    """Return a good check of a resource as a source sends it; a field of ``None`` is left out."""
+    """Return a valid raw check of a resource. Fields set to ``None`` are omitted."""
     raw: dict[str, Any] = {
         "event_type": "check",
         "connector": "nagios",
@@ -42,7 +42,7 @@ def raw_check(**changes: Any) -> dict[str, Any]:
 
 
 def needed(name: str) -> dict[str, Any]:
-    """Return what an event of a type must have beside the usual, as its schema has it."""
+    """Return the additional fields that the schema requires for an event type."""
     declared = EVENT_TYPES[name]
     kinds = {field: own.schema.get("type") for field, own in declared.fields.items()}
     return {field: 1 if kinds.get(field) in ("integer", "number") else "1" for field in declared.required}
@@ -69,7 +69,7 @@ def check(state: int, at: float, event_id: str, output: str = "", **more: Any) -
 
 
 def act(kind: type[_E], at: float, event_id: str, author: str = "ann", output: str = "", **more: Any) -> _E:
-    """Return what an operator does to the alarm of ``component:srv1``."""
+    """Return an operator action on the alarm of ``component:srv1``."""
     return kind(
         connector="canopsis",
         connector_name="api",
@@ -94,12 +94,12 @@ def apply(
     now: float = LATER,
     newest: float | None = None,
 ) -> Change | None:
-    """Apply ``event``, by default after all times that it may tell."""
+    """Apply ``event``. By default, the current time is later than any event timestamp."""
     return lifecycle.apply(event, alarm, rules, now, newest)
 
 
 def run(*events: Event, alarm: Alarm | None = None, rules: LifecycleRules = RULES) -> list[Change | None]:
-    """Apply ``events`` one after the other and return what each did."""
+    """Apply ``events`` in order, and return the result of each."""
     changes: list[Change | None] = []
     for event in events:
         change = apply(event, alarm, rules)
@@ -122,7 +122,7 @@ def steps_of(alarm: Alarm) -> list[tuple[str, int]]:
 
 texts = st.text(st.characters(codec="utf-8"), max_size=40)
 any_texts = st.text(st.characters(), max_size=40)
-"""With halves of surrogate pairs, which no JSON in UTF-8 can hold but Python can."""
+"""Includes lone surrogates, which Python strings allow but UTF-8 JSON does not."""
 
 scalars = st.none() | st.booleans() | st.integers() | st.floats() | any_texts
 anything = st.recursive(
@@ -140,7 +140,7 @@ json_values = st.recursive(
     max_leaves=12,
 )
 names = st.text(st.characters(codec="utf-8", categories=["L", "N", "P", "S"]), min_size=1, max_size=12).map(
-    # As names are stored: a letter that Unicode has twice is read back as the other one.
+    # Names are stored in NFC, so other forms would not round-trip.
     lambda name: unicodedata.normalize("NFC", name)
 )
 storable_keys = names.filter(lambda key: "." not in key and not key.startswith("$"))

@@ -28,7 +28,7 @@ PACKAGES = (
 )
 
 USER, GROUP = "nobody", "nogroup"
-"""Who a tool believes that it is. Several of them do not run as root."""
+"""The user and group that the tools appear to run as. Several of them refuse to run as root."""
 
 _PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 

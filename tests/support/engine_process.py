@@ -1,4 +1,4 @@
-"""An engine process as a program of its own: its settings come as JSON."""
+"""Runs an engine process with settings given as JSON."""
 
 import sys
 

@@ -1,4 +1,4 @@
-"""Messages that no client library would send: headers and properties byte by byte."""
+"""Builds AMQP headers and properties byte by byte, to send messages that client libraries would reject."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ CORRELATION, REPLY_TO, EXPIRATION, MESSAGE_ID, TIMESTAMP, TYPE = 0x0400, 0x0200,
 
 
 def short(data: bytes) -> bytes:
-    """Return a short string of AMQP."""
+    """Encode an AMQP short string."""
     return bytes((len(data),)) + data
 
 
 def long(data: bytes) -> bytes:
-    """Return a long string, or what a table or an array has in it."""
+    """Encode an AMQP long string, or the content of a table or array."""
     return struct.pack(">I", len(data)) + data
 
 
 def pair(name: bytes, value: bytes) -> bytes:
-    """Return a name of a table with its value."""
+    """Encode one name and value of an AMQP table."""
     return short(name) + value
 
 
 def nested(depth: int) -> bytes:
-    """Return tables in tables."""
+    """Encode nested tables."""
     value = b"t\x01"
     for _ in range(depth):
         value = b"F" + long(pair(b"n", value))
@@ -40,7 +40,7 @@ def nested(depth: int) -> bytes:
 
 @dataclass(frozen=True)
 class Raw:
-    """A message: its body, and its properties by flag, as they stand on the wire."""
+    """A message body with its encoded properties, keyed by property flag."""
 
     body: bytes
     properties: dict[int, bytes]
@@ -65,7 +65,7 @@ def publish_method(channel: int, exchange: str, key: str) -> bytes:
 
 
 class HostilePublisher(ConfirmingPublisher):
-    """Sends properties as they are."""
+    """A publisher that sends properties without validating them."""
 
     def send_raw(self, exchange: str, message: Raw):
         """Send a message; it is safe only after ``flush``."""

@@ -1,4 +1,4 @@
-"""A mail server that keeps what it gets."""
+"""An SMTP handler that stores the mail it receives."""
 
 import email
 import email.policy

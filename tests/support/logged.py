@@ -1,4 +1,4 @@
-"""The event log in tests: what stands in it, and putting something in."""
+"""Helpers that read and write the event log."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from canopsis.store.mongo.write import apply
 
 
 def logged(db: Store, **fields: object) -> list[Document]:
-    """Return the events of the log whose fields are these, oldest first."""
+    """Return the logged events that match the given fields, oldest first."""
     found = [
         event_log.shown(event, group)
         for segment in db[event_log.COLLECTION].find().sort("_id", 1)
@@ -26,7 +26,7 @@ def logged(db: Store, **fields: object) -> list[Document]:
 
 
 def log(db: Store, events: Sequence[Event], received: float):
-    """Put events into the log that were received together, and make their metrics known."""
+    """Store events as one batch, and register their metric names."""
     names = {(each.entity_id, item.metric, item.unit) for each in events for item in each.perf_data_array}
     known: Any = [metrics.name(*name) for name in names]
     apply(db, {event_log.COLLECTION: [*event_log.inserts(events, {}, received)], metrics.NAMES: known})

@@ -1,4 +1,4 @@
-"""Messages as the sender makes them, of every sort that a notifier must handle."""
+"""Sample messages of every type that a notifier must handle."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ SORTS = {
     "body": (replace(PROBLEM, body="Call the night shift"), ["Call the night shift"]),
     "empty": (EMPTY, ["(by hand)"]),
 }
-"""Each message, with what its readers must see."""
+"""Each message, with the text that recipients must see."""
 
 LONG = {
     name: message(

@@ -1,4 +1,4 @@
-"""Wheels of a site's own packages, as small as they may be."""
+"""Builds minimal wheels for tests of custom packages."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from pathlib import Path
 
 
 def make_wheel(folder: Path, name: str, version: str, code: str = "", *, needs: str = "", points: str = "") -> Path:
-    """Make the wheel of a package of one module in ``folder``, which needs another package and has entry points."""
+    """Build a single-module wheel in ``folder``, with the given dependency and entry points."""
     info = f"{name}-{version}.dist-info"
     metadata = f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n"
     files = {

@@ -15,7 +15,7 @@ ansible.module_utils.__path__.append(str(PLUGINS / "module_utils"))
 
 
 def load(kind: str, name: str) -> ModuleType:
-    """Return the plugin ``name`` of ``plugins/kind``; not by its bare name, which a filter shares with the package."""
+    """Load the plugin ``name`` from ``plugins/kind``. A plain import would confuse a filter with the package."""
     spec = importlib.util.spec_from_file_location(f"plugin_{kind}_{name}", PLUGINS / kind / f"{name}.py")
     assert spec
     assert spec.loader

@@ -1,4 +1,4 @@
-"""A site in memory that does as the model says, or, told so, something else."""
+"""An in-memory site that follows the reference model, or deviates from it on request."""
 
 from __future__ import annotations
 
@@ -16,14 +16,14 @@ from canopsis.prove.model import Entity
 from canopsis.prove.operator_actions import ACTION_HANDLERS
 
 NOW = 1_800_000_000.0
-"""When the API of a site in memory makes events."""
+"""The timestamp of events that the fake API creates."""
 
 Event = dict[str, Any]
 Spoil = Callable[[Entity], Entity]
 
 
 def event(kind: str, number: float, **fields: object) -> Event:
-    """Return an event ``e<number>`` at the second of that number."""
+    """Return an event with the id ``e<number>`` and the timestamp ``number``."""
     source = {"connector": "c", "connector_name": "n", "component": "a"}
     return {"event_type": kind, "event_id": f"e{number}", "timestamp": float(number), **source, **fields}
 
@@ -33,12 +33,12 @@ def check(number: int, state: int, output: str = "o", **fields: object) -> Event
 
 
 def told(entity: Entity) -> list[tuple[int, str, int, str]]:
-    """Return number of the alarm, type, value and event of each step."""
+    """Return the alarm index, type, value and event id of each step."""
     return [(number, step.type, step.value, step.e) for number, step in entity.steps]
 
 
 def entity_of(found: Mapping[str, Any]) -> str:
-    """Return the id of the entity that an event speaks of."""
+    """Return the entity id of an event."""
     return (
         f"resource:{found['component']}/{found['resource']}"
         if "resource" in found
@@ -48,10 +48,11 @@ def entity_of(found: Mapping[str, Any]) -> str:
 
 @dataclass
 class FakeSite:
-    """Takes events and shows alarms as the API does. ``spoil`` changes what is shown of an entity.
+    """A fake API that accepts events and returns alarms.
 
-    ``answers`` are given first, each once: an answer, or an error in place of one. ``lies``: such an answer hides
-    that the events were taken all the same.
+    ``spoil`` corrupts the data returned for an entity.
+    ``answers`` are responses or errors for the first requests, each used once.
+    ``lies`` makes the site store the events despite such a response.
     """
 
     answers: list[ApiResponse | SiteError] = field(default_factory=list)
@@ -90,7 +91,7 @@ class FakeSite:
         return answer or ApiResponse(202, "Accepted", b"{}")
 
     def _act(self, asked: Event) -> ApiResponse:
-        """Do an action on many alarms: each that is named is open."""
+        """Apply a bulk action. All of its alarms must be open."""
         if self.task_answers:
             return self.task_answers.pop(0)
         with self.lock:
@@ -157,7 +158,7 @@ def _plain(value: Any) -> Any:
 
 
 def doubled(entity: Entity) -> Entity:
-    """Return ``entity`` with the first step of its last alarm there twice."""
+    """Return ``entity`` with the first step of its last alarm duplicated."""
     return with_steps(entity, lambda steps: [steps[0], *steps]) if entity.alarms else entity
 
 

@@ -1,4 +1,4 @@
-"""A program that takes webhooks: a real HTTP server on loopback, which does as it is told."""
+"""A webhook receiver on loopback, with scripted responses."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from typing import Any
 
 @dataclass
 class Receiver:
-    """What came, and with which statuses the next requests are answered: 200 once there is none left.
+    """Records requests, and responds with the queued statuses, then with 200.
 
-    The status 0 is no answer at all, until the receiver is closed.
+    The status 0 makes a request hang until the receiver is closed.
     """
 
     statuses: list[int] = field(default_factory=list)

@@ -17,7 +17,7 @@ KEY_ID, KEY = "the-id-of-the-key", "the-s3cret/of+the-key"
 
 @dataclass
 class Rclone(Server):
-    """``credentials`` is what a client's file says."""
+    """A server run by rclone. ``credentials`` is the content of the client's credentials file."""
 
     credentials: str = ""
 

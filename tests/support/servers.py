@@ -1,7 +1,7 @@
-"""A real RabbitMQ and a real MongoDB on private ports, that can be killed, frozen and started again.
+"""Real RabbitMQ and MongoDB servers on private ports, which tests can kill, freeze and restart.
 
-The programs come from an installed prefix, named by ``CANOPSIS_TEST_PREFIX``: ``opt/mongodb``,
-``opt/rabbitmq-server`` and ``opt/erlang``, each with its ``current`` link, as packages/ lays them.
+The programs come from the prefix in ``CANOPSIS_TEST_PREFIX``. It must have ``opt/mongodb``, ``opt/rabbitmq-server`` and
+``opt/erlang``, each with the ``current`` link that packages/ creates.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ ENGINE = (sys.executable, "-c", "import sys; from canopsis.cli.engine import mai
 START_SECONDS = 90.0
 HOST = "127.0.0.1"
 PROCESS = os.environ.get("PYTEST_XDIST_WORKER", "gw0")
-"""The name of this process among those of the run."""
+"""The name of this pytest-xdist worker."""
 
 _GIVEN: set[int] = set()
 _MIGRATED_SCHEMAS: set[object] = set()
@@ -76,11 +76,11 @@ disk_free_limit.absolute = 100MB
 
 
 class MissingServerError(Exception):
-    """A program is not in the prefix: the text says which and what to do."""
+    """A server program is not installed in the test prefix."""
 
 
 def locate(package: str, *patterns: str) -> Path:
-    """Return the first file of ``package`` that one of ``patterns`` names, the first pattern first."""
+    """Return the first file of ``package`` that matches one of ``patterns``, tried in order."""
     prefix = os.environ.get(VARIABLE, "")
     root = Path(prefix, "opt", package, "current") if prefix else None
     for pattern in patterns if root is not None else ():
@@ -94,9 +94,9 @@ def locate(package: str, *patterns: str) -> Path:
 
 
 def free_port() -> int:
-    """Return a port of loopback that nobody listens on and that was not given to anybody in this run.
+    """Return a free loopback port that has not been used in this run.
 
-    Each process of the run has ports of its own, below those that the system gives to clients.
+    Each test process has its own range, below the ephemeral ports.
     """
     process = int(PROCESS.removeprefix("gw"))
     for port in range(10_000 + 1000 * process, 11_000 + 1000 * process):
@@ -108,7 +108,7 @@ def free_port() -> int:
 
 
 def start_engine(prefix: Path, name: str) -> subprocess.Popen[bytes]:
-    """Start the engine process ``name`` over ``prefix``, where its log is."""
+    """Start the engine process ``name``, with its configuration and log in ``prefix``."""
     with (prefix / f"{name}.log").open("ab") as log:
         return subprocess.Popen(
             [*ENGINE, "run", name],
@@ -120,15 +120,15 @@ def start_engine(prefix: Path, name: str) -> subprocess.Popen[bytes]:
 
 
 def listening(port: int) -> bool:
-    """Tell whether anybody listens on ``port`` of loopback."""
+    """Return whether ``port`` is open on loopback."""
     with socket.socket() as probe:
         return probe.connect_ex((HOST, port)) == 0
 
 
 def eventually(probe: Callable[[], object], timeout: float = 60.0):
-    """Wait until ``probe`` returns something true; fail the test after ``timeout`` seconds.
+    """Wait until ``probe`` returns a truthy value, or fail the test after ``timeout`` seconds.
 
-    A probe that fails is asked again: what it looks into need not be there yet.
+    A probe that raises is retried, because the data that it reads may not exist yet.
     """
     failed: list[Exception] = []
 
@@ -146,13 +146,13 @@ def eventually(probe: Callable[[], object], timeout: float = 60.0):
 
 @dataclass
 class Server:
-    """A server of the test run. ``folder`` holds its data; ``process`` is it while it runs."""
+    """A test server. ``folder`` holds its data, and ``process`` is set while it runs."""
 
     folder: Path
     port: int = field(default_factory=free_port)
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
     leader: int | None = None
-    """The id of its first process, also if another process of the run started it."""
+    """The pid of the main process, even if another test process started it."""
     is_shared: bool = False
     """Whether tests of other processes use it at the same time."""
     signals: int = field(default=0, init=False)
@@ -178,7 +178,7 @@ class Server:
         return dict(os.environ)
 
     def answers(self) -> bool:
-        """Tell whether the server takes work."""
+        """Return whether the server is ready for requests."""
         raise AssertionError("each server has its own question")
 
     def start(self):
@@ -190,12 +190,12 @@ class Server:
             raise AssertionError(f"{self.folder.name} does not answer; its output ends in:\n{tail}")
 
     def has_ended(self) -> bool:
-        """Tell whether the process that was launched runs no more."""
+        """Return whether the launched process has exited."""
         return self.process is None or self.process.poll() is not None
 
     @contextmanager
     def running(self) -> Iterator[Self]:
-        """Have the server started; nothing of it is left at the end."""
+        """Run the server for the duration of the block, and clean up afterwards."""
         try:
             self.start()
             yield self
@@ -218,19 +218,19 @@ class Server:
         self.leader = self.process.pid
 
     def kill(self):
-        """End the server and all its children at once."""
+        """Kill the server and all its children."""
         self._end(signal.SIGKILL)
 
     def stop(self):
-        """End the server in order."""
+        """Stop the server gracefully."""
         self._end(signal.SIGTERM)
 
     @contextmanager
     def frozen(self) -> Iterator[None]:
-        """Freeze the server for a while: it holds its connections and says nothing."""
+        """Suspend the server during the block. Its connections stay open but get no response."""
         try:
             self._signal_all(signal.SIGSTOP)
-            # On a busy host a thread may still answer a question after the signal was sent.
+            # On a busy host, a thread may still respond after the signal was sent.
             assert wait.until(lambda: all(stopped(pid) for pid in self.pids()), 60)
             yield
         finally:
@@ -260,11 +260,11 @@ class Server:
 
 
 def stopped(pid: int) -> bool:
-    """Tell whether every thread of a process has stopped."""
+    """Return whether every thread of a process is suspended."""
     try:
         states = [stat.read_text().rpartition(")")[2].split()[0] for stat in Path(f"/proc/{pid}/task").glob("*/stat")]
     except OSError:
-        return False  # one of them ended just now
+        return False  # a thread has just exited
     return all(state in "TtZX" for state in states)
 
 
@@ -297,12 +297,12 @@ class RabbitMQ(Server):
             "RABBITMQ_LOG_BASE": str(self.folder / "log"),
             "RABBITMQ_ENABLED_PLUGINS_FILE": str(plugins),
             "RABBITMQ_CONFIG_FILE": str(conf),
-            # The first as on a site of one host; the second leaves the CPU to the tests that run beside.
+            # The first flag matches a single-host site. The second leaves CPU time for parallel tests.
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "+SP 50:50 +sbwt none",
         }
 
     def settings(self) -> AmqpSettings:
-        """Return how to reach the broker."""
+        """Return the broker's connection settings."""
         hosts = ((HOST, self.port),)
         return AmqpSettings(hosts=hosts, vhost=self.vhost, password="guest", heartbeat=6.0, write_timeout=5.0)
 
@@ -326,7 +326,7 @@ class RabbitMQ(Server):
 
     def _end(self, number: signal.Signals):
         super()._end(number)
-        # epmd left our session; without its node it may be told to go.
+        # epmd runs in its own session, and can be stopped only after its node has exited.
         epmd = locate("erlang", "**/bin/epmd")
         subprocess.run([str(epmd), "-kill"], env=self.environment(), capture_output=True, timeout=20, check=False)
 
@@ -340,13 +340,13 @@ class RabbitMQ(Server):
         return done.stdout
 
     def _script(self, name: str) -> Path:
-        # The broker's own scripts: those in sbin beside them look for the site's configuration.
+        # Use the upstream scripts. The wrappers in sbin need a site's configuration.
         return locate("rabbitmq-server", f"server/sbin/{name}", f"**/rabbitmq_server-*/sbin/{name}")
 
 
 @dataclass
 class MongoDB(Server):
-    """A replica set of one member; ``parameters`` are more of what ``--setParameter`` takes."""
+    """A single-member replica set. ``parameters`` are additional ``--setParameter`` values."""
 
     parameters: tuple[str, ...] = ()
     cache_gb: float = 0.5
@@ -354,7 +354,7 @@ class MongoDB(Server):
     flags: tuple[str, ...] = ()
     snapshot_seconds: int = 0  # as on a site
     namespace: str = ""
-    """What the names of its user's databases begin with."""
+    """The prefix of the database names."""
 
     def full_name(self, name: str) -> str:
         """Return the name that a database of the test has on the server."""
@@ -386,7 +386,7 @@ class MongoDB(Server):
         ]
 
     def settings(self) -> StoreSettings:
-        """Return how to reach the database."""
+        """Return the database's connection settings."""
         hosts, database = ((HOST, self.port),), self.full_name("canopsis")
         return StoreSettings(hosts=hosts, database=database, selection_timeout=2.0, connect_timeout=1.0, timeout=10.0)
 
@@ -403,7 +403,7 @@ class MongoDB(Server):
 
     @contextmanager
     def database(self, name: str) -> Iterator[Store]:
-        """Give an empty database, dropped at the end."""
+        """Yield an empty database, and drop it afterwards."""
         with opened(patient(self.settings())) as db:
             empty = db.client[self.full_name(name)]
             drop(empty)
@@ -481,7 +481,7 @@ def emptied(db: Store) -> Store:
 
 
 def _schema_of(db: Store, hashes: dict[str, str]) -> object:
-    """Return what changes when a test adds or drops a collection or an index, or sets the schema version."""
+    """Return a value that changes when a test adds or drops a collection or an index, or sets the schema version."""
     return frozenset(hashes), db.command("dbStats")["indexes"], hashes.get(migrations.META)
 
 
@@ -495,12 +495,12 @@ def add_database_user(db: Store, name: str, password: str):
 
 
 def patient(settings: StoreSettings) -> StoreSettings:
-    """Return ``settings`` for the test's own questions: only the product is asked for its haste."""
+    """Return ``settings`` with a long timeout, for the test's own queries."""
     return replace(settings, selection_timeout=30.0, connect_timeout=10.0, timeout=60.0)
 
 
 def session_pids(leader: int) -> list[int]:
-    """Return the living processes of the session that ``leader`` began."""
+    """Return the live processes in the session of ``leader``."""
     found = []
     for entry in Path("/proc").glob("[0-9]*/stat"):
         try:

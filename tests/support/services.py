@@ -1,4 +1,4 @@
-"""Services that cannot be installed, on loopback. Each refuses what its maker's documentation refuses."""
+"""Fake chat and paging services on loopback. Each rejects the requests that its vendor documents as invalid."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Request(NamedTuple):
 
 
 class Said(Exception):  # noqa: N818 - an answer, of any status
-    """An answer: text as it is, anything else as JSON."""
+    """A scripted response. A string is sent unchanged, and any other body as JSON."""
 
     def __init__(self, status: int, content: object = "", headers: dict[str, str] | None = None):
         self.status, self.headers = status, headers or {}
@@ -77,7 +77,7 @@ FLAG = {"type": "boolean"}
 
 @dataclass
 class Service:
-    """What people see and whom it mentions. ``script`` has answers for the next requests; None is the usual one."""
+    """Records displayed text and mentions. ``script`` overrides the next responses, where None means the default."""
 
     url: str = ""
     script: list[Said | None] = field(default_factory=list)
@@ -243,7 +243,7 @@ class Telegram(Service):
         rows = sent.get("reply_markup", {}).get("inline_keyboard", ())
         buttons = {button["text"]: button["url"] for row in rows for button in row}
         self.demand(all("." in urlsplit(url).netloc for url in buttons.values()), 400, "BUTTON_URL_INVALID")
-        # Telegram makes spaces of control characters, which XML refuses.
+        # Telegram replaces control characters with spaces. The XML parser would reject them.
         tree = ElementTree.fromstring("<all>{}</all>".format(re.sub(r"[\0-\x08]", " ", sent["text"])))  # noqa: S314
         self.demand(all(each.tag in ("b", "pre", "a") and not len(each) for each in tree), 400, "can't parse entities")
         self.demand(0 < units("".join(tree.itertext())) <= 4096, 400, "Bad Request: message is too long")
@@ -336,7 +336,7 @@ class Jsm(Pager):
             return Said(200, {"data": {"success": True, "status": "Created alert"}})
         if found := re.fullmatch(r"/v2/alerts/([^/]+)/(acknowledge|close)", request.path):
             json_of(request, fields({}, source=text(100), note=text(25_000)), 422)
-            # Otherwise it looks for an alert of that id, after it has answered.
+            # Otherwise JSM accepts the request, and then looks up the alert by id.
             if request.query == {"identifierType": "alias"}:
                 self.act(found[1], {"acknowledge": "acknowledged", "close": "closed"}[found[2]])
         elif found := re.fullmatch(r"/v2/alerts/([^/]+)/priority", request.path):

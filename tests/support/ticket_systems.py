@@ -1,4 +1,4 @@
-"""Ticket systems on loopback. Each keeps its tickets, and refuses what its maker's documentation refuses."""
+"""Fake ticket systems on loopback. Each rejects the requests that its vendor documents as invalid."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Kept:
 
 @dataclass
 class TicketSystem(Service):
-    """The answers to the next ``lost`` creations are those of a proxy that has waited too long."""
+    """A fake ticket system. The next ``lost`` creations succeed but respond with a gateway timeout."""
 
     kind = ""
     tickets: list[Kept] = field(default_factory=list)
@@ -263,7 +263,7 @@ class ServiceNow(TicketSystem):
 
 
 class TicketHook(TicketSystem):
-    """A program of a site's own, as docs/tickets.md describes it."""
+    """A custom ticket webhook, as docs/tickets.md describes it."""
 
     kind = "ticket-webhook"
 

@@ -1,4 +1,4 @@
-"""The web server as supervisord runs it, gunicorn and all, over a prefix of the test."""
+"""Runs the web server under gunicorn in a test prefix."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ PASSWORD = "correct horse"
 DATABASE = "web"
 WORKERS = 2
 TAP = "tap"
-"""A queue that gets whatever comes to the exchange of events."""
+"""A queue that receives every message of the events exchange."""
 
 _ROOT = ROOT
 _PYTHONPATH = os.pathsep.join(filter(None, (str(_ROOT), os.environ.get("PYTHONPATH"))))
@@ -78,12 +78,12 @@ lifetime = 3600
 status = 1
 """,
 }
-"""Those of a host that does not know the chain: no engine is missed there."""
+"""Configuration files without an engine chain, so that the status reports no missing engines."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """What came back."""
+    """An HTTP response."""
 
     status: int
     headers: Mapping[str, str]
@@ -96,21 +96,21 @@ class Answer:
 
 @dataclass
 class Web:
-    """A running web server. ``call`` asks it with the key of a role (None: as nobody)."""
+    """A running web server. ``call`` authenticates with the key of a role, or not at all if the role is None."""
 
     prefix: Path
     port: int = field(default_factory=free_port)
     user: str = "guest"
-    """Its user of the broker, whose password is the name."""
+    """The broker user. Its password equals its name."""
     serves: str = "application"
     options: tuple[str, ...] = ("--workers", str(WORKERS))
-    """Those of gunicorn."""
+    """Command-line options for gunicorn."""
     process: subprocess.Popen[bytes] | None = field(default=None, repr=False)
     files: Mapping[str, str] = field(default_factory=lambda: FILES, repr=False)
     python: tuple[str, ...] = (sys.executable,)
     """The command that runs gunicorn's module."""
     signals: int = field(default=0, init=False)
-    """Those of its broker and database when it started."""
+    """The signal count of the broker and database when the web server started."""
 
     def start(self, broker: RabbitMQ, database: MongoDB):
         """Write the files, start gunicorn, wait until it answers."""
@@ -137,13 +137,13 @@ class Web:
         self.stop()
 
     def stop(self):
-        """End gunicorn; it must do so in order."""
+        """Stop gunicorn, which must exit cleanly."""
         assert self.process is not None
         self.process.send_signal(signal.SIGTERM)
         assert self.process.wait(30) == 0
 
     def forget_outages(self, broker: RabbitMQ, database: MongoDB):
-        """Restart after an outage: each worker recovers by itself, so one good answer says nothing of the other."""
+        """Restart after an outage. Workers recover separately, so one good response does not cover them all."""
         if self.signals != broker.signals + database.signals:
             self.signals = broker.signals + database.signals
             self.stop()
@@ -160,7 +160,7 @@ class Web:
         return log.count("Booting worker") == WORKERS * log.count("Starting gunicorn") > 0
 
     def is_alive(self) -> bool:
-        """Tell whether it answers."""
+        """Return whether the web server responds."""
         try:
             return self.call("GET", "/api/v1/healthz", None).status == 200
         except OSError:
@@ -204,7 +204,7 @@ DOCUMENT = openapi.document([endpoint for each in RESOURCES for endpoint in each
 
 
 def violations(method: str, path: str, answer: Answer) -> list[str]:
-    """Return what of a good answer the OpenAPI document does not tell."""
+    """Return the ways in which a successful response violates the OpenAPI document."""
     told = next((calls for shown, calls in DOCUMENT["paths"].items() if _fits(path.partition("?")[0], shown)), {})
     if answer.status >= 400 or not answer.data or method.lower() not in told:
         return []
@@ -223,7 +223,7 @@ def _fits(path: str, shown: str) -> bool:
 
 
 def write_files(prefix: Path, broker: RabbitMQ, database: MongoDB, files: Mapping[str, str], user: str = "guest"):
-    """Write configuration files; their text names the servers by ``{host}``, ``{amqp}``, ``{mongodb}``."""
+    """Write configuration files, filling in ``{host}``, ``{amqp}`` and ``{mongodb}``."""
     (prefix / "etc").mkdir(parents=True, exist_ok=True)
     facts = {"user": user, "host": HOST, "amqp": broker.port, "vhost": broker.vhost}
     facts |= {"mongodb": database.port, "database": database.full_name(DATABASE)}
@@ -273,43 +273,43 @@ def add_users(db: Store):
 
 
 def add_server_user(db: Store):
-    """Make the user that the web server is to the database, unless it is there."""
+    """Create the web server's database user if it does not exist."""
     add_database_user(db, "webserver", "a password")
 
 
 def bytes_of(body: bytes | str) -> bytes:
-    """Return a body as it was sent; py-amqp decodes what says that it is UTF-8."""
+    """Return a message body as bytes. py-amqp decodes bodies that are declared as UTF-8."""
     return body if isinstance(body, bytes) else body.encode()
 
 
 def rights_of(user: str) -> dict[str, str]:
-    """Return the rights that a site gives a user of the broker."""
+    """Return the permissions that a deployment gives to a broker user."""
     (task,) = yaml.safe_load(_USERS.read_text())
     (rights,) = [each for each in task["vars"]["rabbitmq_services"] if each["name"] == user]
     return {name: rights.get(name, "^$") for name in ("configure", "write", "read")}
 
 
 class Tap:
-    """Reads what comes to the exchange of events."""
+    """Captures the messages published to the events exchange."""
 
     def __init__(self, broker: RabbitMQ):
         self._broker = broker
 
     def open(self):
-        """Make the exchanges and the queue; empty it."""
+        """Declare the exchanges and the queue, and purge the queue."""
         connection = self._connect()
         declare(connection, Topology())
         channel = connection.channel()
-        # Not a quorum queue: RabbitMQ 3.10 forgets one that was made in the seconds before it is killed.
+        # Use a classic queue. RabbitMQ 3.10 loses a quorum queue created seconds before it is killed.
         channel.queue_declare(TAP, durable=True, auto_delete=False)
         channel.queue_bind(TAP, EVENTS, "#")
         channel.queue_purge(TAP)
         connection.close()
 
     def close(self):
-        """Take the queue away: then no queue takes events.
+        """Delete the queue, so that events become unroutable.
 
-        Nor does one that engines of another test left on the broker of the run: here, none run.
+        Queues left on the shared broker by the engines of other tests stop receiving events too.
         """
         connection = self._connect()
         for queue in (TAP, INPUT_QUEUE):
@@ -317,19 +317,19 @@ class Tap:
         connection.close()
 
     def bind(self, exchange: str, key: str):
-        """Let the queue also get what comes to another exchange."""
+        """Also capture the messages of another exchange."""
         connection = self._connect()
         connection.channel().queue_bind(TAP, exchange, key)
         connection.close()
 
     def delete_exchange(self, name: str):
-        """Take an exchange away; ``open`` makes it again."""
+        """Delete an exchange. ``open`` declares it again."""
         connection = self._connect()
         connection.channel().exchange_delete(name)
         connection.close()
 
     def raw(self) -> list[Any]:
-        """Return all messages as kombu gives them, and forget them."""
+        """Consume all messages, and return them as kombu objects."""
         connection = self._connect()
         channel = connection.channel()
         found = []
@@ -339,11 +339,11 @@ class Tap:
         return found
 
     def messages(self) -> list[tuple[str, bytes]]:
-        """Return routing key and body of all messages, and forget them."""
+        """Consume all messages, and return the routing key and body of each."""
         return [(message.delivery_info["routing_key"], bytes_of(message.body)) for message in self.raw()]
 
     def events(self) -> list[dict[str, Any]]:
-        """Return the events of all messages, and forget them."""
+        """Consume all messages, and return their events."""
         found: list[dict[str, Any]] = []
         for _, body in self.messages():
             decoded = json.loads(body)

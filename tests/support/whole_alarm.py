@@ -1,4 +1,4 @@
-"""All that happened to an alarm, read from the database: its own steps, and the older ones beside it."""
+"""Reads the full history of an alarm, including its archived steps."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from canopsis.store.mongo.operations import Document
 
 
 def steps_of(db: Store, alarm: Document) -> list[Document]:
-    """Return the steps of ``alarm``, oldest first, without the one that counts those beside it."""
+    """Return all steps of ``alarm``, oldest first, without the counter step that stands for the archived ones."""
     steps, older = list(alarm["steps"]), alarm["older"]
     while older:
         segment = alarm_steps.get(db, older)

@@ -1,4 +1,4 @@
-"""The archives of the scenario, and what a site's database holds."""
+"""Helpers that handle the scenario's backup archives and read a site's data."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ with opened(settings.storage(Prefix(Path("{site.PREFIX}")), "engines")) as db:
         "users": [each["_id"] for each in db.users.find()],
     }}))
 """
-"""Only what the tests made: collectd and the site's own alarms go on."""
+"""Selects only data that the tests created, because collectd and the site's own alarms keep changing."""
 
 
 def held(host: Any) -> dict[str, list[str]]:
@@ -69,7 +69,7 @@ class Shelf:
         return ("playbooks/restore.yml", *(word for setting in settings for word in ("-e", setting)))
 
     def ask(self, verb: str, *options: object) -> Any:
-        """Return what ``canopsis backup VERB`` says of the newest archive."""
+        """Return the output of ``canopsis backup VERB`` for the newest archive."""
         words = ("backup", verb, self.archives()[-1], "--json", "--passphrase-file", self.passphrase, *options)
         command = [sys.executable, "-m", "canopsis", *map(str, words)]
         return json.loads(subprocess.run(command, cwd=site.ROOT, check=True, stdout=subprocess.PIPE).stdout)

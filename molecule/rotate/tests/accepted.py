@@ -1,4 +1,4 @@
-"""Prints, as JSON, whether the site takes each secret of a JSON file: `python - FILE HOST < accepted.py`, on HOST."""
+"""Prints, as JSON, whether the site accepts each secret in FILE. Run on HOST: `python - FILE HOST < accepted.py`."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ HOST = sys.argv[2]
 
 
 def database(user: str, password: str, source: str = "admin") -> bool:
-    """Return whether MongoDB lets the user in."""
+    """Return whether MongoDB accepts the login."""
     login = {"username": user, "password": password, "authSource": source}
     try:
         with pymongo.MongoClient(HOST, directConnection=True, tls=True, tlsCAFile=AUTHORITIES, **login) as client:
@@ -31,7 +31,7 @@ def database(user: str, password: str, source: str = "admin") -> bool:
 
 
 def broker(user: str, password: str) -> bool:
-    """Return whether RabbitMQ lets the user in; its administrator may come by loopback only."""
+    """Return whether RabbitMQ accepts the login. The administrator can log in only over loopback."""
     tls = {"ca_certs": AUTHORITIES, "server_hostname": "localhost"}
     try:
         with amqp.Connection("127.0.0.1:5672", user, password, virtual_host="canopsis", ssl=tls):
@@ -41,14 +41,14 @@ def broker(user: str, password: str) -> bool:
 
 
 def node(cookie: str) -> bool:
-    """Return whether the broker's node answers to the cookie."""
+    """Return whether the broker node accepts the Erlang cookie."""
     command = [f"{PREFIX}/bin/rabbitmqctl", "eval", "node()."]
     environment = os.environ | {"RABBITMQ_ERLANG_COOKIE": cookie}
     return subprocess.run(command, env=environment, capture_output=True, check=False).returncode == 0
 
 
 def api(path: str, headers: dict[str, str], body: object = None) -> bool:
-    """Return whether the API takes the request."""
+    """Return whether the API accepts the request."""
     data = None if body is None else json.dumps(body).encode()
     request = urllib.request.Request(f"https://{HOST}:8082/api/v1/{path}", data, headers)
     try:
@@ -64,7 +64,7 @@ def takes(name: str, value: str) -> bool:
     """Return whether the secret ``name`` works with ``value``."""
     server, user = name.split("_")[:2]
     special = {
-        # As the members log in to each other.
+        # Replica set members authenticate to each other this way.
         "mongodb_keyfile": lambda: database("__system", value, "local"),
         "rabbitmq_erlang_cookie": lambda: node(value),
         "webserver_admin_authkey": lambda: api("alarms?limit=0", {"X-Canopsis-Authkey": value}),

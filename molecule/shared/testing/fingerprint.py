@@ -71,8 +71,8 @@ def main() -> None:
     roots = [Path(prefix, name) for name in MANAGED] + [Path(path) for path in OUTSIDE]
     running = processes(prefix)
     found: dict[str, object] = {"files": files(roots), "definitions": definitions(prefix)}
-    # The broker runs others for a moment: df for its disk, and each minute an Erlang that looks for epmd. They end
-    # before rabbitmqctl, an Erlang too, has read the definitions.
+    # The broker starts short-lived processes: df, and once a minute an Erlang VM that checks epmd. They exit before
+    # rabbitmqctl has read the definitions, so keep only the processes seen both times.
     found["processes"] = dict(running.items() & processes(prefix).items())
     sys.stdout.write(json.dumps(found))
 

@@ -1,4 +1,4 @@
-"""What goes wrong in the middle of a run: a host loses its power, or the controller does."""
+"""Injects failures into a playbook run: a host loses power, or the run is killed."""
 
 from __future__ import annotations
 
@@ -20,12 +20,15 @@ sys.path.insert(0, str(ROOT / "molecule/shared"))
 import hosts as making
 
 INTO_THE_TASK = 0.7
-"""Seconds until the mishap. A heading comes with its task's first result: by then the next one works on a host."""
+"""Seconds between a task heading and the failure.
+
+Ansible prints a heading with the task's first result, so the next task is running by then.
+"""
 
 
 @dataclass(frozen=True)
 class Run:
-    """How a run ended: ``struck`` is the heading of the task that the mishap met, empty when the run ended before."""
+    """The result of a run. ``struck`` is the heading of the interrupted task, or empty if the run finished first."""
 
     code: int
     output: str
@@ -49,7 +52,7 @@ def _engine(verb: str, name: str) -> None:
 
 
 def _booted(host: Any) -> bool:
-    # testinfra raises where ssh finds nobody.
+    # testinfra raises RuntimeError when SSH cannot connect.
     with suppress(RuntimeError):
         return host.run("systemctl is-system-running --wait").stdout.strip() in ("running", "degraded")
     return False
@@ -57,7 +60,7 @@ def _booted(host: Any) -> bool:
 
 @contextmanager
 def lost(name: str, host: Any) -> Iterator[None]:
-    """Have the host ``name`` without power meanwhile."""
+    """Keep the host ``name`` powered off for the duration of the block."""
     switch_off(name)
     try:
         yield

@@ -1,6 +1,6 @@
-"""What is done to a host from outside, by root of this machine: its way out is cut and counted, it gets a file system.
+"""Changes a test host from outside its container: firewall rules and mounted file systems.
 
-``init`` is the host's first process as this machine sees it. All of it goes with the host.
+This needs root. ``init`` is the pid of the host's init process on this machine. The changes disappear with the host.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ NODE = "/dev/disk-for-a-test"
 
 
 def run(*command: str) -> str:
-    """Return what a command of this machine prints. Raises AssertionError with its errors."""
+    """Run a command on this machine and return its output. A failure raises an error that includes its stderr."""
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 0, f"{' '.join(command)}: {done.stderr}"
     return done.stdout
@@ -31,13 +31,13 @@ def enter(init: int, namespace: str, *command: str) -> str:
     return run("nsenter", "--target", str(init), f"--{namespace}", "--", *command)
 
 
-# --- the way out --------------------------------------------------------------------------------
+# --- outbound traffic ---------------------------------------------------------------------------
 
 
 def rules(firewall: str, friends: Iterable[str]) -> Iterator[tuple[str, ...]]:
-    """Yield the rules by which answers and what goes to ``friends`` leave, and anything else is refused and counted."""
+    """Yield firewall rules that allow replies and traffic to ``friends``, and reject and count the rest."""
     yield ("--new-chain", ELSEWHERE)
-    # Reset, a connection is tried once; any other refusal makes the host send its first packet again.
+    # A TCP reset ends the attempt. After any other rejection, the host retransmits and is counted twice.
     yield ("--append", ELSEWHERE, "--protocol", "tcp", "--jump", "REJECT", "--reject-with", "tcp-reset")
     yield ("--append", ELSEWHERE, "--jump", "REJECT")
     yield ("--append", "OUTPUT", "--out-interface", "lo", "--jump", "ACCEPT")
@@ -45,30 +45,30 @@ def rules(firewall: str, friends: Iterable[str]) -> Iterator[tuple[str, ...]]:
     if firewall == "iptables":
         yield from (("--append", "OUTPUT", "--destination", friend, "--jump", "ACCEPT") for friend in friends)
     else:
-        # Neighbours are found by it, as by ARP.
+        # IPv6 needs ICMP for neighbour discovery.
         yield ("--append", "OUTPUT", "--protocol", "ipv6-icmp", "--jump", "ACCEPT")
     yield ("--append", "OUTPUT", "--jump", ELSEWHERE)
 
 
 def cut(init: int, friends: Iterable[str]) -> None:
-    """Let a host begin connections to the addresses ``friends`` alone; name servers are none of them."""
+    """Block a host's outbound connections, including DNS, except to the addresses in ``friends``."""
     for firewall in FIREWALLS:
         for rule in rules(firewall, friends):
             enter(init, "net", firewall, "--wait", *rule)
 
 
 def tried(init: int) -> int:
-    """Return how many packets of a host were refused since its way out was cut."""
+    """Return the number of outbound packets rejected since ``cut``."""
     listing = ("--wait", "--verbose", "--exact", "--numeric", "--list", ELSEWHERE)
     shown = (enter(init, "net", each, *listing).splitlines()[2:] for each in FIREWALLS)
     return sum(int(line.split()[0]) for lines in shown for line in lines)
 
 
-# --- cut off from its neighbours ----------------------------------------------------------------
+# --- network partitions -------------------------------------------------------------------------
 
 
 def between(change: str, strangers: Iterable[str]) -> Iterator[tuple[str, ...]]:
-    """Yield the rules by which nothing goes to ``strangers`` or comes from them, and nobody is told."""
+    """Yield firewall rules that silently drop all traffic to and from ``strangers``."""
     for address in strangers:
         yield (change, "OUTPUT", "--destination", address, "--jump", "DROP")
         yield (change, "INPUT", "--source", address, "--jump", "DROP")
@@ -76,7 +76,7 @@ def between(change: str, strangers: Iterable[str]) -> Iterator[tuple[str, ...]]:
 
 @contextmanager
 def apart(init: int, strangers: Iterable[str]) -> Iterator[None]:
-    """Keep a host apart from the addresses ``strangers``: packets vanish, as behind a broken switch."""
+    """Partition a host from the addresses in ``strangers`` by dropping their packets."""
     strangers = tuple(strangers)
     for rule in between("--append", strangers):
         enter(init, "net", "iptables", "--wait", *rule)
@@ -91,7 +91,7 @@ def apart(init: int, strangers: Iterable[str]) -> Iterator[None]:
 
 
 def mount(init: int, size_gb: int, place: str) -> None:
-    """Mount an empty file system of ``size_gb`` at ``place`` of a host; of this machine's disk it takes a few MB."""
+    """Mount an empty file system of ``size_gb`` at ``place`` on a host. It uses only a few MB of real disk."""
     with tempfile.NamedTemporaryFile() as image:
         image.truncate(size_gb * GB)
         run("mkfs.ext4", "-q", "-m", "0", "-N", "200000", image.name)
@@ -99,7 +99,7 @@ def mount(init: int, size_gb: int, place: str) -> None:
         try:
             mount_device(init, Path(device).stat().st_rdev, place)
         finally:
-            # While it is mounted, this only says that it goes with its last user.
+            # A mounted device is not detached now, but when its last user is gone.
             run("losetup", "--detach", device)
 
 
@@ -112,7 +112,7 @@ def mount_device(init: int, number: int, place: str) -> None:
 
 
 def reserve(host: Any, path: str, size_gb: float) -> None:
-    """Have a file of this size whose blocks are taken, though nothing was written to them."""
+    """Create a file of this size with allocated but unwritten blocks."""
     host.check_output(f"mkdir -p $(dirname {path}) && rm -f {path} && fallocate -l {int(size_gb * GB)} {path}")
 
 
@@ -123,7 +123,7 @@ def free(host: Any, place: str) -> float:
 
 
 def leave(host: Any, place: str, free_gb: float) -> None:
-    """Fill the file system mounted at ``place`` up to ``free_gb``, beside what else is there."""
+    """Fill the file system at ``place`` until ``free_gb`` are left."""
     ballast = f"{place}/ballast"
     host.check_output(f"rm -f {ballast}")
     reserve(host, ballast, free(host, place) - free_gb)

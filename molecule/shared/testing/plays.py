@@ -1,4 +1,4 @@
-"""Playbooks over a scenario's hosts, as an operator runs them, and inventories that differ from the scenario's."""
+"""Runs playbooks against a scenario's hosts, and builds variants of its inventory."""
 
 from __future__ import annotations
 

@@ -1,9 +1,10 @@
-"""Posts events through the API of some hosts, in turn, until each is taken; prints what it took as JSON.
+"""Posts events to several hosts in turn until each event is accepted, and prints the result as JSON.
 
-Plain Python of the host: `python3 - RUN KEY BATCHES SIZE EVERY ENOUGH AUTHORITIES HOST… < poster.py`. A batch of SIZE
-events is begun EVERY seconds, whether or not earlier ones were taken; the file ENOUGH ends it early.
-Beside that file, `.confirmed` gets the time at which each batch was taken.
-AUTHORITIES is the file of who signs, or - for an API that does not encrypt.
+It needs only the standard library: `python3 - RUN KEY BATCHES SIZE EVERY ENOUGH AUTHORITIES HOST… < poster.py`.
+
+A batch of SIZE events starts at intervals of EVERY seconds, even if earlier batches are pending.
+Creating the file ENOUGH stops the run. The `.confirmed` file beside it records when each batch was accepted.
+AUTHORITIES is the CA file, or - for an API without TLS.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from urllib.error import HTTPError, URLError
 LONGEST = 90
 """Seconds until a batch fails the test. RabbitMQ can take 75 to give up on a silent host."""
 PATIENCE = 5
-"""Seconds until the next host is asked: one that lost its power never answers."""
+"""Seconds before the next host is tried. A host without power never responds."""
 SENDERS = 100
 
 
@@ -45,8 +46,8 @@ def batch(run: str, number: int, size: int) -> list[dict[str, object]]:
 
 
 def post(host: str, key: str, authorities: str, events: list[dict[str, object]]) -> None:
-    """Post events. Raises OSError or HTTPException when the host has not taken them."""
-    # Read each time: authorities are replaced while this runs.
+    """Post events. Raises OSError or HTTPException if the host does not accept them."""
+    # Reload the CA file each time, because it may be rotated during the run.
     tls = None if authorities == "-" else ssl.create_default_context(cafile=authorities)
     url = f"http{'s' if tls else ''}://{host}:8082/api/v1/events"
     headers = {"X-Canopsis-Authkey": key, "Content-Type": "application/json"}
@@ -56,14 +57,14 @@ def post(host: str, key: str, authorities: str, events: list[dict[str, object]])
 
 
 def kind_of(error: Exception) -> str:
-    """Return the status of an answer, or the name of what happened instead of one."""
+    """Return the HTTP status of a failure, or the name of the exception."""
     if isinstance(error, HTTPError):
         return str(error.code)
     return type(error.reason if isinstance(error, URLError) else error).__name__
 
 
 def insist(hosts: list[str], number: int, key: str, authorities: str, events: list[dict[str, object]]) -> list[str]:
-    """Post until a host has taken the events; return how each failed. Raises as `post` after LONGEST seconds."""
+    """Retry until a host accepts the events, and return the failures. Raises like `post` after LONGEST seconds."""
     pause, end, failures = threading.Event(), time.monotonic() + LONGEST, list[str]()
     for attempt in range(LONGEST * 2):
         try:
@@ -79,7 +80,7 @@ def insist(hosts: list[str], number: int, key: str, authorities: str, events: li
 
 
 def remember_addresses(hosts: list[str]) -> None:
-    """Look names up beside the posts. Podman forgets a host without power, and then keeps every question waiting."""
+    """Resolve host names in the background, because Podman's DNS hangs on the name of a stopped host."""
     known: dict[object, str] = {}
     ask = socket.getaddrinfo
 
@@ -95,7 +96,7 @@ def remember_addresses(hosts: list[str]) -> None:
 
 
 def main() -> None:
-    """Post everything, or until it is enough."""
+    """Post all batches, or stop early when the stop file appears."""
     run, key, batches, size, every, enough, authorities, *hosts = sys.argv[1:]
     remember_addresses(hosts)
     pause, began = threading.Event(), time.monotonic()

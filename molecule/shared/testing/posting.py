@@ -1,4 +1,4 @@
-"""Events posted through the API of a site's hosts while something happens to the site."""
+"""Generates event load through the API while a test disrupts the site."""
 
 from __future__ import annotations
 
@@ -19,7 +19,13 @@ FOR_EVER = 100_000
 
 @dataclass(frozen=True)
 class Posting:
-    """A batch of events of the connector ``run`` each ``every`` seconds, from ``host`` to ``through`` in turn."""
+    """Posts batches of events in the background.
+
+    ``run`` is the connector of the events.
+    ``every`` is the number of seconds between batches.
+    ``host`` runs the poster.
+    ``through`` lists the hosts that receive the batches in turn.
+    """
 
     host: Any
     run: str
@@ -29,10 +35,9 @@ class Posting:
     batches: int = FOR_EVER
 
     def during(self, work: Callable[[], object]) -> dict[str, Any]:
-        """Do the work meanwhile; return what was sent, what hosts refused, the longest time until one took a batch.
+        """Post while the work runs. Return the sent events, the failures, and the longest wait for acceptance.
 
-        An endless posting ends with the work, another when it is through. Raises AssertionError when no host takes a
-        batch within 90 seconds.
+        An unlimited load stops when the work ends. Raises AssertionError if no host accepts a batch within 90 seconds.
         """
         self.host.check_output(f"rm -f {self._enough}")
         with ThreadPoolExecutor(1) as pool:
@@ -45,11 +50,14 @@ class Posting:
             return posting.result()
 
     def becomes_visible(self, host: Any, sent: int) -> None:
-        """Wait until ``host`` knows each event that was sent, and no more; AssertionError after three minutes."""
+        """Wait until ``host`` has exactly the events that were sent. Raises AssertionError after three minutes."""
         eventually(lambda: self._count(host), sent, 180)
 
     def _count(self, host: Any) -> int:
-        """The API counts for a second, and says where to go on. Its own resolves bear the connector too."""
+        """Count page by page, because the API stops after a second.
+
+        The site's resolve events have this connector too.
+        """
         count, after = 0, ""
         while True:
             page = ask(host, f"events?connector={self.run}&event_type=check&limit=0{after}")
@@ -59,7 +67,7 @@ class Posting:
             after = f"&after={quote(page['next'], safe='')}"
 
     def confirmed_before(self, moment: float) -> set[str]:
-        """Return the ids of the events that were taken before ``moment``, in seconds since 1970; after ``during``."""
+        """Return the ids of the events accepted before the Unix time ``moment``. Call it after ``during``."""
         times = json.loads(self.host.check_output(f"cat /run/{self.run}.confirmed"))
         return {f"{self.run}.{number}.{i}" for number, at in times.items() if at < moment for i in range(SIZE)}
 

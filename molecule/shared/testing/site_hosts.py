@@ -1,4 +1,4 @@
-"""What the scenarios' tests ask of a site's hosts, and the fingerprints of 'a second run changes nothing'."""
+"""Helpers that inspect and control a scenario's hosts, and fingerprint them for the idempotence test."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ CONTROL = f"{PREFIX}/opt/canopsis/current/bin/supervisorctl -c {PREFIX}/supervis
 AS_USER = "runuser -u canopsis -- env -C / LC_ALL=C.UTF-8"
 UNTOUCHED = ("bin", "boot", "etc", "home", "lib", "opt", "root/.ssh", "sbin", "srv", "usr", "var")
 AUTHORITIES = f"{PREFIX}/etc/ssl/ca.pem"
-"""There on hosts that encrypt."""
+"""The CA file. It exists only on hosts with TLS."""
 HEALTH = f"""
 import os, ssl, sys, urllib.request
 tls = ssl.create_default_context(cafile='{AUTHORITIES}') if os.path.exists('{AUTHORITIES}') else None
@@ -35,14 +35,14 @@ print(urllib.request.urlopen(url, timeout=10, context=tls).status)
 
 @dataclass(frozen=True)
 class Place:
-    """Where a host stands in the inventory: ``groups`` are all tiers with their hosts, ``variables`` as written."""
+    """A host's inventory entry. ``groups`` maps each tier to its hosts, and ``variables`` are not templated."""
 
     name: str
     groups: dict[str, set[str]]
     variables: dict[str, Any]
 
     def has(self, tier: str) -> bool:
-        """Return whether the host is of ``tier``."""
+        """Return whether the host belongs to ``tier``."""
         return self.name in self.groups.get(tier, set())
 
 
@@ -70,7 +70,7 @@ def listing(host: Any) -> set[str]:
 
 
 def difference(before: dict[str, dict[str, Any]], after: dict[str, dict[str, Any]]) -> list[str]:
-    """Return a line for each thing that is not the same."""
+    """Return one line for each difference between two fingerprints."""
     return [
         f"{kind} {name}: {before[kind].get(name)} became {after[kind].get(name)}"
         for kind in before
@@ -86,10 +86,10 @@ def secrets_of(variables: Mapping[str, Any]) -> dict[str, str]:
 
 
 def readable_with(host: Any, secrets: Mapping[str, str]) -> list[str]:
-    """Return each file of the site that holds a secret and that others than its owner and group may read."""
+    """Return the world-readable files of the site that contain a secret."""
     lines = "\n".join(line for value in secrets.values() for line in value.splitlines())
     script = f"cat > /tmp/secrets && find {PREFIX} -ignore_readdir_race -type f -perm /o+rwx "
-    # Servers delete files meanwhile: that one is gone is no error.
+    # Ignore files that the servers delete during the search.
     script += "-exec grep -lsF -f /tmp/secrets {} +"
     found = host.run(f"({script}; rm /tmp/secrets) <<'END'\n{lines}\nEND\n")
     assert found.stderr == "", found.stderr
@@ -126,19 +126,19 @@ def wipe(host: Any, *paths: str) -> None:
 
 
 def ask(host: Any, path: str) -> Any:
-    """Return the answer of the API on ``host`` to a GET of ``path`` below /api/v1."""
+    """GET ``path`` below /api/v1 on ``host``, and return the response."""
     return json.loads(as_user(host, f"{PREFIX}/bin/canopsis api GET '/api/v1/{path}'"))
 
 
 def status(host: Any) -> tuple[int, dict[str, str]]:
-    """Return the exit code of ``canopsis status`` on ``host``, and how bad it is by where it is."""
+    """Return the exit code of ``canopsis status`` on ``host``, and the severity of each problem by location."""
     done = host.run(f"{AS_USER} {PREFIX}/bin/canopsis status --json")
     assert done.stdout, done.stderr
     return int(done.rc), {each["where"]: each["severity"] for each in json.loads(done.stdout)["details"]}
 
 
 def newest_load(host: Any, component: str) -> float:
-    """Return when the newest load of ``component`` was, in seconds, as ``host`` knows it; 0 without one."""
+    """Return the Unix time of the latest load metric of ``component`` on ``host``, or 0 if there is none."""
     points = ask(host, f"metrics/resource:{component}/load/load-shortterm")["data"]
     return float(points[-1][0]) if points else 0.0
 
@@ -187,7 +187,7 @@ def alarms(host: Any, prefix: str) -> int:
 
 
 def eventually(probe: Callable[[], Any], wanted: Any, seconds: float = 60.0) -> None:
-    """Return when ``probe`` gives ``wanted``, whatever it asserts before. Raises AssertionError after ``seconds``."""
+    """Wait until ``probe`` returns ``wanted``, ignoring its assertion errors. Fails after ``seconds``."""
     pause, end = threading.Event(), time.monotonic() + seconds
     while (found := answer(probe)) != wanted:
         assert time.monotonic() < end, f"still {found}, not {wanted}, after {seconds} s"
@@ -195,7 +195,7 @@ def eventually(probe: Callable[[], Any], wanted: Any, seconds: float = 60.0) -> 
 
 
 def answer(probe: Callable[[], Any]) -> Any:
-    """Return what ``probe`` gives, or its AssertionError."""
+    """Return the result of ``probe``, or the AssertionError that it raised."""
     try:
         return probe()
     except AssertionError as error:
@@ -214,7 +214,7 @@ def brokers(host: Any) -> set[str]:
 
 
 def broker_hosts(host: Any) -> set[str]:
-    """Return the hosts of those nodes."""
+    """Return the host names of the running broker nodes."""
     return {node.partition("@")[2] for node in brokers(host)}
 
 
@@ -228,7 +228,7 @@ print(json.dumps(%s))
 
 
 def database(host: Any, secret: str, expression: str) -> Any:
-    """Return the value of a Python expression of ``client``, the database of ``host`` itself."""
+    """Evaluate a Python expression on ``host``, where ``client`` is connected to the local MongoDB."""
     script = f"{PYTHON} - '{secret}' <<'END'\n{QUERY % expression}END\n"
     done = host.run(script)
     assert done.rc == 0, done.stderr

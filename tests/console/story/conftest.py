@@ -1,4 +1,4 @@
-"""A scene that fails shows what differs."""
+"""Enables pytest's assertion rewriting, so that a failing scene shows the difference."""
 
 import pytest
 

@@ -1,6 +1,6 @@
-"""Runs a program as ``python`` does, but by the clock of the test, and kills it at the point that the test chose.
+"""Runs a Python program on the test's clock, and kills it at a point that the test chooses.
 
-``story_launcher.py FOLDER LEAD (-m MODULE | FILE) ARGUMENTS``; its clock is ``LEAD`` seconds ahead of the others.
+Usage: ``story_launcher.py FOLDER LEAD (-m MODULE | FILE) ARGUMENTS``. The program's clock is ``LEAD`` seconds ahead.
 """
 
 from __future__ import annotations
@@ -22,10 +22,10 @@ from canopsis.transport.consumer import Consumer
 from canopsis.transport.publisher import ConfirmingPublisher
 
 PACE = 0.001
-"""The clock only creeps between two moves: a busy machine changes nothing, and what comes later is still later."""
+"""The clock's speed between moves. It is slow enough that machine load has no effect, but still orders events."""
 
 _OFFSET, _FATAL = 0, {"batch": 1, "beat": 2, "delivery": 3}
-"""The places of the shared numbers."""
+"""Indexes into the numbers that the processes share."""
 
 _WIDTH = 80
 _WRITES = ("insert", "update", "delete", "findAndModify", "commitTransaction")
@@ -33,13 +33,13 @@ _IDLE = ("leases", "entity_timers")
 """Collections that are written even when nothing happens."""
 
 _WORK = {"MainThread": "batch", "write": "batch", "beat": "beat", "notify": "delivery"}
-"""What a thread does, by its name."""
+"""The kind of work that each thread does, by thread name."""
 
 
 class Controls:
-    """What the test and its programs share in ``folder``: the clock, and the points that the engines have passed.
+    """The clock and the crash points, which the test and its programs share through ``folder``.
 
-    A point is the moment before or after a write, a publish or an acknowledge. Each kind of work counts its own.
+    A crash point is the moment before or after a write, a publish or an ack. Each kind of work has its own count.
     """
 
     def __init__(self, folder: Path):
@@ -59,7 +59,7 @@ class Controls:
         self._numbers[_OFFSET] = moment - PACE * time.monotonic()
 
     def kill_at(self, numbers: Mapping[str, float]):
-        """Have the process die that passes one of these points, or a later one. Other work's points do not count."""
+        """Kill the process that reaches or exceeds the given crash point for its kind of work."""
         for work, place in _FATAL.items():
             self._numbers[place] = numbers.get(work, 0)
 

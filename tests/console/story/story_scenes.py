@@ -1,4 +1,4 @@
-"""A weekend of a small site, in which the clocks of Paris go back: what is set up, what happens, what people see."""
+"""The rules, events and expected results of a weekend during which daylight saving time ends in Paris."""
 
 from __future__ import annotations
 
@@ -59,10 +59,13 @@ class Alert:
 
 @dataclass(frozen=True)
 class Scene:
-    """At the time ``at``, the ``pollers`` send all their states, after those of ``checks``, which change in order.
+    """One step of the story, with its expected results.
 
-    ``shown`` are the open alarms that change then, each as its state and marks; None for one that is resolved.
-    ``told`` are the notifications that arrive.
+    ``at`` is the time of the scene.
+    ``checks`` are state changes, sent first and in order.
+    ``pollers`` then send all their states.
+    ``shown`` has the state and marks of each alarm that changes, or None if it is resolved.
+    ``told`` lists the expected notifications.
     """
 
     at: str
@@ -129,7 +132,7 @@ PLANNED_WORK = [
     Scene(WINTER.format("02:00"), alerts=(Alert(_DISK, "critical"),), shown={_DISK: "critical maintenance"}),
     Scene(WINTER.format("03:00")),
     Scene(WINTER.format("04:00")),
-    # Eight hours are over, but this night the window has nine.
+    # Eight hours have passed, but the clock change makes this window nine hours long.
     Scene(WINTER.format("05:00")),
     Scene(WINTER.format("05:59:57"), ()),
     Scene(
@@ -167,7 +170,7 @@ FLAPPING = [
 ]
 
 DEAD_POLLER = [
-    # Lyon sent every hour, and for the last time at 07:10. No rule is about it.
+    # Lyon has sent hourly, most recently at 07:10. No rule matches it.
     Scene(WINTER.format("10:05"), _PARIS),
     Scene(
         WINTER.format("10:15"),

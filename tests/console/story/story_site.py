@@ -29,17 +29,17 @@ PARTITIONS = 2
 PATIENCE = 240.0
 
 Point = tuple[int, int]
-"""The number of a move of the clock, and how many points were passed since that move."""
+"""A crash point: the index of a clock move, and the number of points passed since that move."""
 
 Kills = dict[str, list[Point]]
 """For each kind of work, the points at which all engines die, in order."""
 
 MOST_KILLS = SUSPECT_REDELIVERIES + MAX_CRASHES - 1
-"""At one time of the clock. A message that is under way at more deaths is rightly taken for their cause."""
+"""The limit per clock move. A message in flight during more crashes would be treated as a poison message."""
 
 
 class StorySite:
-    """``kills`` are those yet to come; ``deaths`` counts those that are done."""
+    """The site under test. ``kills`` lists the pending crashes, and ``deaths`` counts the past ones."""
 
     def __init__(self, site: ConsoleSite, controls: Controls, folder: Path, kills: Kills):
         self.site, self.web, self.controls = site, site.web, controls
@@ -56,7 +56,7 @@ class StorySite:
 
     def start(self):
         for name, engine in self.engines.items():
-            # What a dead sender had in hand waits for its claim to run out, and the story's clock only creeps.
+            # Advance the clock so that a dead sender's claims expire. The story's clock is too slow for that.
             engine.python = self.controls.python(self.deaths * 4 * CLAIM_SECONDS if name == "sender" else 0)
             engine.start()
 
@@ -71,12 +71,12 @@ class StorySite:
         self.kills[min(ahead, key=ahead.__getitem__)].pop(0)
         self.deaths += 1
         self._arm()
-        # The database times outages by its own clock; by ours, a restart takes no time.
+        # The database measures outages in real time, but a restart takes no time on the test's clock.
         self.site.db[entity_timers.PROGRESS].update_many({}, {"$currentDate": {"beat": True}})
         self.start()
 
     def move_to(self, moment: float):
-        """Move the clock; the points count from here to the next rest."""
+        """Move the clock, and count crash points from here until the site is idle."""
         self._moves.append(self._passed())
         self._deaths_before = self.deaths
         self._arm()
@@ -89,7 +89,7 @@ class StorySite:
         return [(move, place) for move, (before, after) in enumerate(counts) for place in range(after - before)]
 
     def wait_for(self, probe: Callable[[], object]):
-        """Wait for a condition; when an engine dies meanwhile, so do the others."""
+        """Wait for a condition. If an engine dies meanwhile, crash the others too."""
 
         def tended() -> object:
             ends = {name: each.popen.returncode for name, each in self.engines.items() if not each.is_running()}
@@ -105,7 +105,7 @@ class StorySite:
         self.wait_for(lambda: set(ids) <= {each["_id"] for each in logged(self.site.db)})
 
     def come_to_rest(self):
-        """Wait until no timer is due, no notification waits and the queues are worked off: nothing more happens."""
+        """Wait until no timer is due, no notification is pending and the queues are empty."""
         self.wait_for(lambda: self._beat_of_alarms() != self._beat_before and self._is_nothing_due())
         self.controls.kill_at({})
         while True:
@@ -120,7 +120,7 @@ class StorySite:
         self.controls.kill_at({work: self._fatal(work) if may_die else inf for work in self.kills})
 
     def _fatal(self, work: str) -> float:
-        """Return the number of the next fatal point. One that an earlier move did not reach is made up for at once."""
+        """Return the number of the next crash point. A point that an earlier move missed is due immediately."""
         move, place = next(iter(self.kills[work]), (inf, 0))
         last = len(self._moves) - 1
         return inf if move > last else max(1, self._moves[last][work] + (place if move == last else 0))
@@ -129,7 +129,7 @@ class StorySite:
         return {work: len(self.controls.points(work)) for work in self.kills}
 
     def _beat_of_alarms(self) -> object:
-        """Return what changes whenever the alarm engine begins a beat."""
+        """Return a value that changes each time the alarm engine starts its periodic task."""
         return self.site.db[leases.COLLECTION].find_one({"_id": "beat:alarm"})
 
     def _is_nothing_due(self) -> bool:
@@ -153,7 +153,7 @@ def _markers() -> Iterator[str]:
 
 @contextmanager
 def story_site(folder: Path, pool: ServerPool, start: float, kills: Kills) -> Iterator[StorySite]:
-    """Start a site whose clock shows ``start``; nothing of it is left at the end."""
+    """Start a site with its clock at ``start``, and remove it afterwards."""
     controls = Controls(folder)
     controls.move_to(start)
     with serving(folder, pool, controls.python()) as site:

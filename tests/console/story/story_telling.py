@@ -1,4 +1,4 @@
-"""Plays the scenes on a site, and compares what the API, the receiver and the console say after each."""
+"""Plays the scenes on a site, and checks the API, the receiver and the console after each one."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ Json = dict[str, Any]
 
 _MARKS = {"maintenance": "maintenance", "pending_until": "pending", "silence": "silent", "unstable": "flapping"}
 _TEXTS = {"maintenance": ["maintenance", WINDOW["reason"]], "silent": ["no events"]}
-"""The marks for which the console has more or other words."""
+"""The console's text for marks that it words differently."""
 
 _PAGE = """() => {
   const texts = (root, selector) => [...root.querySelectorAll(selector)].map((each) => each.textContent.trim());
@@ -35,7 +35,7 @@ _OF_BATCHES = frozenset({"rev", "written_by", "older", "wake_at", "events_count"
 
 
 class Telling:
-    """One telling of the story. ``shown`` and ``told`` are what the scenes so far lead people to expect."""
+    """One run of the story. ``shown`` and ``told`` are the alarms and notifications expected so far."""
 
     def __init__(self, site: StorySite, receiver: Receiver, visitor: Visitor):
         self.site, self.web, self.receiver, self.visitor = site, site.web, receiver, visitor
@@ -70,7 +70,7 @@ class Telling:
         self.site.wait_for(self._shows_the_same)
 
     def end(self) -> Json:
-        """Return all alarms with their steps, and all notifications, as another telling must have them too."""
+        """Return all alarms, steps and notifications, in a form that can be compared between runs."""
         assert self._list("dead-letters") == []
         alarms = [self._list(f"alarms/{each['_id']}")[0] for each in self._list("alarms?show=all&limit=100")]
         return {
@@ -79,7 +79,7 @@ class Telling:
         }
 
     def _poll(self, scene: Scene) -> Iterator[str]:
-        """Send the lines of each poller as the manual has Icinga do; yield the ids of the events."""
+        """Send each poller's results like the Icinga example in the manual, and yield the event ids."""
         for poller, names in POLLERS.items():
             results = [(name, state) for name in names for state in scene.checks.get(name, ())]
             results += [
@@ -116,7 +116,7 @@ class Telling:
         return True
 
     def _counting(self) -> dict[str, str]:
-        """Return the state of each alarm that needs somebody."""
+        """Return the state of each alarm that needs attention."""
         found = {name: text.split() for name, text in self.shown.items()}
         return {name: words[0] for name, words in found.items() if not {"ok", "maintenance", "pending"} & {*words}}
 

@@ -1,4 +1,4 @@
-"""One web server for all tests here, over the servers of the run; its database is emptied for each module."""
+"""Fixtures for a shared web server, whose database is emptied for each module."""
 
 import time
 from dataclasses import replace
@@ -13,9 +13,9 @@ from tests.support.web import DATABASE, Tap, Web, add_server_user, add_users
 
 @pytest.fixture(scope="module")
 def site_db(mongodb):
-    """The database of the web server with nothing but its users and the web server's."""
+    """The web server's database, empty except for the users."""
     with mongodb.migrated_database(DATABASE) as db:
-        # The web server reads rules again when their version is another one than before.
+        # A new version makes the web server reload its rules.
         db[rules.VERSIONS].insert_many([{"_id": name, "version": time.monotonic_ns()} for name in kinds()])
         add_users(db)
         add_server_user(db)
@@ -24,7 +24,7 @@ def site_db(mongodb):
 
 @pytest.fixture(scope="session")
 def shared_web(tmp_path_factory, shared_rabbitmq, shared_mongodb):
-    """A web server for many files. The first one's ``site_db`` has made the database that it needs to start."""
+    """A web server shared between modules. The first module's ``site_db`` creates the database that it needs."""
     with Web(tmp_path_factory.mktemp("web")).running(shared_rabbitmq, shared_mongodb) as server:
         yield server
 
@@ -46,7 +46,7 @@ def web(request, site_db, rabbitmq, mongodb):
 
 @pytest.fixture
 def database(mongodb, db):
-    """An empty database as the web server asks it."""
+    """An empty database, accessed through the web server's database class."""
     found = MongoDatabase(replace(mongodb.settings(), database=db.name))
     yield found
     found.close()
@@ -54,7 +54,7 @@ def database(mongodb, db):
 
 @pytest.fixture
 def tap(rabbitmq):
-    """What comes to the exchange of events, from now on."""
+    """A queue that captures the messages published to the events exchange."""
     found = Tap(rabbitmq)
     found.open()
     yield found

@@ -1,4 +1,4 @@
-"""A browser as far as logins need one: it keeps cookies, and goes where it is led."""
+"""A minimal browser for login tests, which keeps cookies and follows redirects."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ ME = "/api/v1/me"
 
 @dataclass
 class Browser:
-    """Its cookies are of the site, whichever of its hosts a balancer chooses."""
+    """Sends the same cookies to every web server, as a browser does behind a load balancer."""
 
     cookies: dict[str, str] = field(default_factory=dict)
 
     def get(self, web: Web, path: str) -> tuple[int, str]:
-        """Return status and target of what a host of the site answers; keep its cookies."""
+        """Request a path, store the cookies, and return the status and the redirect target."""
         headers = {"Cookie": "; ".join(f"{name}={value}" for name, value in self.cookies.items())}
         status, found = _ask(web.port, path, headers)
         for given in found.get_all("Set-Cookie") or ():
@@ -30,7 +30,7 @@ class Browser:
         return status, found.get("Location", "")
 
     def leave(self, web: Web, provider: str, place: str = "/") -> str:
-        """Go to a login server by way of the site, log in there, and return the address that it leads back to."""
+        """Start a login at the site, authenticate at the provider, and return the callback address."""
         status, there = self.get(web, f"/api/v1/login/{provider}?next={place}")
         assert status == 303, there
         status, headers = _ask(urlsplit(there).port, _path_of(there), {})
@@ -38,11 +38,11 @@ class Browser:
         return _path_of(headers["Location"])
 
     def login(self, web: Web, provider: str) -> int:
-        """Log in by a login server; return the status with which the site takes the browser back."""
+        """Log in through a provider, and return the status of the callback."""
         return self.get(web, self.leave(web, provider))[0]
 
     def me(self, web: Web) -> dict[str, Any] | None:
-        """Return who a host takes the browser for."""
+        """Return the user that the web server considers logged in."""
         answer = web.call("GET", ME, None, headers={"Cookie": f"canopsis_session={self.cookies['canopsis_session']}"})
         return dict(answer.json["data"][0]) if answer.status == 200 else None
 

@@ -1,4 +1,4 @@
-"""A CAS server and an issuer of OpenID Connect on loopback: they follow the protocol, and lie when they are told to."""
+"""Fake CAS and OpenID Connect servers on loopback, which can be configured to send invalid responses."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ Answer = tuple[int, dict[str, str], bytes]
 
 @dataclass
 class LoginServer:
-    """An HTTP server that can go away and come back on its port. ``answer`` gets path, parameters and headers."""
+    """An HTTP server that can be restarted on the same port. ``answer`` receives the path, parameters and headers."""
 
     port: int = field(default_factory=free_port)
 
@@ -54,7 +54,7 @@ class LoginServer:
             do_POST = do_GET  # noqa: N815 - the name is http.server's
 
             def log_message(self, *_: object):
-                """Say nothing."""
+                """Suppress the request log."""
 
         with ThreadingHTTPServer((HOST, self.port), Handler) as server:
             thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
@@ -67,15 +67,15 @@ class LoginServer:
 
 
 def led_to(url: str, **more: str) -> Answer:
-    """Lead a browser to ``url`` with ``more`` parameters."""
+    """Return a redirect to ``url`` with the extra parameters ``more``."""
     return 302, {"Location": f"{url}{'&' if '?' in url else '?'}{urlencode(more)}"}, b""
 
 
 @dataclass
 class CasServer(LoginServer):
-    """Everybody who comes to log in is ``user``. A ticket is good once, for the service that it was given for."""
+    """Authenticates everyone as ``user``. A ticket is valid once, and only for its service."""
 
-    # What Apereo's server sends by its back channel.
+    # The back-channel logout request of Apereo CAS.
     FAREWELL = (
         '<samlp:LogoutRequest xmlns:samlp="urn:oasis:names:tc:SAML:2.0:protocol" ID="LR-1" Version="2.0" '
         'IssueInstant="2026-01-01T00:00:00Z"><saml:NameID xmlns:saml="urn:oasis:names:tc:SAML:2.0:assertion">ann'
@@ -118,10 +118,12 @@ def new_key() -> RSAKey:
 
 @dataclass
 class Issuer(LoginServer):
-    """Everybody who comes to log in is ``person``.
+    """An OpenID Connect provider that authenticates everyone as ``person``.
 
-    ``lies`` are claims that tokens have in place of the right ones, ``signs_with`` a key that is not ours, ``key_set``
-    is what it shows in place of its key, ``offers`` how it says that clients prove who they are.
+    ``lies`` overrides claims in the tokens.
+    ``signs_with`` overrides the signing key.
+    ``key_set`` overrides the published keys.
+    ``offers`` lists the advertised client authentication methods.
     """
 
     person: dict[str, Any] = field(
@@ -161,14 +163,14 @@ class Issuer(LoginServer):
         return {"issuer": self.url, **{name: f"{self.url}/{place}" for name, place in places.items()}, **offered}
 
     def _client(self, given: dict[str, str], authorization: str) -> tuple[str, str]:
-        """Return name and secret of who asks, as RFC 6749 has them sent, in the way that is offered."""
+        """Return the client id and secret, sent by an advertised method of RFC 6749."""
         if self.offers == ("client_secret_post",):
             return given.get("client_id", ""), given.get("client_secret", "")
         name, _, secret = base64.b64decode(authorization.removeprefix("Basic ")).decode().partition(":")
         return unquote_plus(name), unquote_plus(secret)
 
     def _tokens(self, given: dict[str, str], authorization: str) -> dict[str, Any]:
-        """Return tokens for a code: once, to the client it was given for, who has the verifier."""
+        """Exchange a code for tokens. A code works once, for its own client, with the right PKCE verifier."""
         asked = self.codes.pop(given["code"], None)
         challenge = base64.urlsafe_b64encode(hashlib.sha256(given["code_verifier"].encode()).digest()).rstrip(b"=")
         if (

@@ -1,4 +1,4 @@
-"""A real directory: OpenLDAP's server with a few people, groups in groups, and TLS."""
+"""A real OpenLDAP server with a few users, nested groups and TLS."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ROOT, SEARCHER = f"cn=root,{SUFFIX}", f"cn=searcher,{SUFFIX}"
 PASSWORD = "correct horse"
 
 ALIAS = "127.1"
-"""127.0.0.1 under a name that nothing says is this host: what goes there has to be encrypted."""
+"""An alias of 127.0.0.1 that is not recognised as loopback, so connections to it must use TLS."""
 
 _CONF = """
 include {schema}/core.schema
@@ -52,12 +52,12 @@ access to * by dn.exact="{searcher}" read by self read by * none
 _SYNTAXES = {"text": 15, "octets": 40, "integer": 27}
 
 _DOMAIN_USERS = 513
-"""The number that this group has in each domain of Active Directory."""
+"""The well-known RID of the Domain Users group in Active Directory."""
 
 
 @dataclass
 class Slapd(Server):
-    """A directory on a plain port and one with TLS. It starts empty; ``fill`` adds what the tests know."""
+    """An LDAP server with a plain port and a TLS port. It is empty until ``fill`` adds the test data."""
 
     tls_port: int = field(default_factory=free_port)
 
@@ -83,13 +83,13 @@ class Slapd(Server):
 
     @contextmanager
     def as_root(self) -> Iterator[ldap3.Connection]:
-        """Give a connection that may change everything."""
+        """Yield a connection with full access."""
         server = ldap3.Server(HOST, self.port, get_info=ldap3.NONE, connect_timeout=20)
         with ldap3.Connection(server, ROOT, PASSWORD, receive_timeout=20, raise_exceptions=True) as connection:
             yield connection
 
     def fill(self):
-        """Add ann (in ops, which is in staff, which is in everybody), bob (in no group) and who searches."""
+        """Add ann (in the nested groups ops, staff and everybody), bob (in no group) and the search account."""
         with self.as_root() as root:
             root.add(SUFFIX, ["dcObject", "organization"], {"o": "example"})
             for dn in (PEOPLE, GROUPS):
@@ -105,13 +105,13 @@ class Slapd(Server):
             root.add(f"cn=Domain Users,{SUFFIX}", ["groupOfNames", "securityPrincipal"], facts)
 
     def add_person(self, name: str):
-        """Add somebody whose password is PASSWORD."""
+        """Add a user with the password PASSWORD."""
         facts = {"sn": name, "cn": f"{name.title()} Example", "mail": f"{name}@example.org", "userPassword": PASSWORD}
         with self.as_root() as root:
             root.add(person(name), "inetOrgPerson", facts)
 
     def add_windows_person(self, name: str, principal: str):
-        """Add somebody with what Active Directory tells of a person, in the group Domain Users."""
+        """Add a user with Active Directory attributes, in the group Domain Users."""
         facts = {"sAMAccountName": name, "userPrincipalName": principal, "objectSid": _sid(1104)}
         self.add_person(name)
         with self.as_root() as root:
@@ -132,7 +132,7 @@ class Slapd(Server):
 
 
 def person(name: str) -> str:
-    """Return the DN of somebody."""
+    """Return the DN of a user."""
     return f"uid={name},{PEOPLE}"
 
 
@@ -142,5 +142,5 @@ def group(name: str) -> str:
 
 
 def _sid(number: int) -> bytes:
-    """Return the SID S-1-5-21-1-2-3-NUMBER, as a directory has it."""
+    """Return the SID S-1-5-21-1-2-3-NUMBER in binary form."""
     return bytes((1, 5, 0, 0, 0, 0, 0, 5)) + struct.pack("<5I", 21, 1, 2, 3, number)

@@ -49,7 +49,7 @@ class Site:
         link.close()
 
     def start(self):
-        """Start one instance of every process and wait until all work."""
+        """Start one instance of every process, and wait until all are ready."""
         self.chain.start()
         self.await_running()
 
@@ -87,7 +87,7 @@ class Site:
         assert self.count(**condition) == expected
 
     def counters(self) -> dict[str, dict[str, float]]:
-        """Return the tallies of all engines, summed over instances."""
+        """Return the counters of all engines, summed over instances."""
         sums: dict[str, dict[str, float]] = {}
         for found in leases.all_instances(self.db):
             for engine, tally in found["counters"].items():
@@ -107,15 +107,15 @@ class Site:
 
 @pytest.fixture
 def site(rabbitmq, mongodb, tmp_path):
-    """A site with the default chain and a beat a second."""
+    """A site with the default chain, whose periodic tasks run every second."""
     store = replace(mongodb.settings(), database=mongodb.full_name("chain"))
     with client.opened(patient(store)) as db:
-        # First, for whoever still reads them writes to the database.
+        # Empty the queues first, because a remaining consumer would write to the database.
         empty_queues(replace(rabbitmq.settings(), write_timeout=30.0))
         emptied(db)
         made = Site(rabbitmq, mongodb, db, tmp_path, Chain(rabbitmq.settings(), store, tmp_path))
         chain = default_chain(partitions=4, beat_interval=BEAT_SECONDS)
-        # An outage may take longer than the minute after which an alarm that is over is resolved.
+        # An outage may last longer than the default resolve delay of one minute.
         made.configure(with_options(chain, "alarm", resolve_delay=3600.0))
         try:
             yield made
@@ -141,8 +141,9 @@ def alerts(site):
 
 
 def empty_queues(amqp: AmqpSettings):
-    """Take all messages out. Queues stay: RabbitMQ 3.10 may lose the supervisor of all its dead-lettering
-    when a queue goes that has just come up.
+    """Purge all queues without deleting them.
+
+    RabbitMQ 3.10 can lose its dead-lettering supervisor when a recently started queue is deleted.
     """
     link = connect(amqp, "clean")
     names = [f"Engine_{name}{suffix}" for name in registry() for suffix in ("", ".00", ".01", ".02", ".03")]
@@ -152,9 +153,10 @@ def empty_queues(amqp: AmqpSettings):
 
 
 def _is_free(link: Connection, name: str) -> bool:
-    """Purge a queue; tell whether nobody reads it any more.
+    """Purge a queue, and return whether it has no consumers.
 
-    A queue that is busy says that it holds nothing and has no readers: one that holds a mark tells the truth.
+    A busy queue reports zero messages and zero consumers, so the counts are trusted only if they include a marker
+    message.
     """
     channel = link.channel()
     try:

@@ -33,7 +33,7 @@ def check(component: str, state: int, **fields: Any) -> Event:
 
 
 class Feed:
-    """A source that never gives up: what was not confirmed is sent again, with the same event ids."""
+    """An event source that resends unconfirmed messages with the same event ids."""
 
     def __init__(self, amqp: AmqpSettings):
         self._amqp = amqp
@@ -45,13 +45,12 @@ class Feed:
         eventually(lambda: self._try(bodies, exchange, key), 150)
 
     def events(self, events: Iterable[Event], size: int = 1):
-        """Send events, ``size`` a message."""
+        """Send events in messages of ``size`` events each."""
         listed = list(events)
         parts = [listed[at : at + size] for at in range(0, len(listed), size)]
         self.send([json.dumps(part[0] if size == 1 else part).encode() for part in parts])
 
     def close(self):
-        """Close the connection."""
         if self._connection is not None:
             self._connection.close()
 
@@ -77,7 +76,7 @@ class Alerts:
         self._connection = connect(amqp, "alerts")
         channel = self._connection.channel()
         channel.exchange_declare(ALERTS, "topic", durable=True, auto_delete=False)
-        # One of its own: the queue of an earlier connection may not be gone yet.
+        # Use a unique name, because the queue of an earlier connection may still exist.
         queue = f"test.alerts.{uuid.uuid4().hex[:8]}"
         channel.queue_declare(queue, exclusive=True, auto_delete=False)
         channel.queue_bind(queue, ALERTS, "#")
@@ -86,10 +85,9 @@ class Alerts:
         self.seen: list[Event] = []
 
     def kinds(self, component: str) -> list[str]:
-        """Return what was told of ``component`` so far."""
+        """Return the kinds of alerts received so far for ``component``."""
         self.seen += [json.loads(delivery.body) for delivery in self._consumer.gather(500, 0.05)]
         return [alert["kind"] for alert in self.seen if alert["component"] == component]
 
     def close(self):
-        """Close the connection."""
         self._connection.close()

@@ -1,4 +1,4 @@
-"""An engine process that ends without a word at a message that says so: memory, a fault in a library."""
+"""An engine process that dies on a special message, to simulate running out of memory or a library crash."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from canopsis.runtime.settings import ProcessSettings
 
 
 class Mortal(CleanerEvents):
-    """Ends its process for ``KILLER``."""
+    """Exits the process when it receives ``KILLER``."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         if any(b"KILLER" in raw.body for raw in batch.raw):

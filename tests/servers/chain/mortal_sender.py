@@ -1,8 +1,8 @@
-"""Starts one sender process after the other, each to be killed at a point that the test names.
+"""Runs sender processes one at a time, and kills each at a crash point that the test chooses.
 
-``mortal_sender.py STORE CLOCK``. For each line ``KIND NUMBER`` of its input it forks a sender, which saves the imports
-and needs no broker. That dies at its ``NUMBER``th point of this kind, or ends when nothing is left to do. The answer is
-a line: the fatal point, or nothing.
+Usage: ``mortal_sender.py STORE CLOCK``. Each input line ``KIND NUMBER`` forks a sender, which avoids repeating the
+imports and needs no broker. The sender dies at crash point ``NUMBER`` of that kind, or exits when it is idle. The
+output line is the crash point that was hit, or empty.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ from canopsis.store.notifications import lanes, notices
 from canopsis.transport.settings import AmqpSettings
 
 KINDS = ("dispatch", "lane", "fold", "claim", "request", "settle")
-"""A point is the moment before or after one of these."""
+"""A crash point is the moment before or after one of these operations."""
 
 _REAL = time.time
 _STALL_SECONDS = 120
@@ -44,7 +44,7 @@ _BEAT_SECONDS = 1.0
 
 
 class Clock:
-    """The real time, plus what was skipped; all processes that have the file share it."""
+    """Real time plus an offset, which the processes share through a file."""
 
     def __init__(self, path: Path):
         with path.open("a+b") as file:
@@ -120,7 +120,7 @@ def _live(store: StoreSettings, clock: Clock, points: Points):
             if not sender.is_idle:
                 until(lambda: sender.is_idle, _BEAT_SECONDS)
                 return False
-            # Nobody waits for a pause or a minute. Only now: a turn under way would not see the clock jump.
+            # Skip retry delays and rate limits, but only while idle: a delivery in progress would miss the jump.
             clock.skip(45)
             is_told = not db[change_feed.COLLECTION].find_one() and not notices.due(db, clock.now() + 3600, 1)
             return is_told and not notifications.count_waiting(db)

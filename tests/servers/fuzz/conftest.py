@@ -1,4 +1,4 @@
-"""A site for hostile input: broker, database, engines, web server, each with the process that it began with."""
+"""A complete site for fuzzing. Its processes are never restarted, so that a crash is noticed."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class Site:
     engines: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
 
     def pids(self) -> dict[str, int]:
-        """Return the processes of the product, by name; one that ended fails the test."""
+        """Return the pids of the Canopsis processes by name. Fails the test if one has exited."""
         assert self.web.process is not None
         ended = [name for name, process in self.engines.items() if process.poll() is not None]
         assert not ended, f"{ended} ended: {self.log(ended[0])}"
@@ -64,16 +64,16 @@ class Site:
         return {"mongod": largest(self.database.pids()), "rabbitmq": largest(self.broker.pids())}
 
     def log(self, name: str) -> str:
-        """Return the end of what a process said."""
+        """Return the end of a process's log."""
         return (self.web.prefix / f"{name}.log").read_text(errors="replace")[-4000:]
 
     def empty(self):
-        """Forget the events and dead letters of an earlier test."""
+        """Delete the events and dead letters of earlier tests."""
         for name in ("event_log", "dead_letters"):
             self.db[name].delete_many({})
 
     def stored(self) -> int:
-        """Return how many events are stored, those that engines publish left out."""
+        """Return the number of stored events, excluding those published by engines."""
         return len(self._from_outside())
 
     def _from_outside(self) -> list[str]:
@@ -81,13 +81,13 @@ class Site:
         return [each["_id"] for each in found if each["connector"] != "Engine" and each["event_type"] != "resolve"]
 
     def others(self, known: set[str]) -> set[str]:
-        """Return the ids of stored events that are neither in ``known`` nor made of such a one that came again."""
+        """Return the ids of stored events that are neither in ``known`` nor derived from a repeated known id."""
         stored = set(self._from_outside())
         begins = {each[:55] for each in known}
         return {each for each in stored - known if each.rpartition(".")[0] not in begins}
 
     def letters(self) -> int:
-        """Return how many dead letters came, those that were let expire left out."""
+        """Return the number of dead letters, excluding expired messages."""
         found = self.db["dead_letters"].find({"reason": {"$not": {"$regex": "too old"}}}, {"count": 1})
         return sum(each["count"] for each in found)
 
@@ -97,13 +97,13 @@ class Site:
 
 
 def largest(pids: list[int]) -> int:
-    """Return the process with the most memory: a server has helpers beside it."""
+    """Return the process with the most memory, to distinguish a server from its helper processes."""
     return max(pids, key=lambda pid: int(Path(f"/proc/{pid}/statm").read_text().split()[1]))
 
 
 @pytest.fixture(scope="module")
 def rabbitmq(tmp_path_factory):
-    """A broker of its own: the engines here would take what other tests send."""
+    """A private broker, because these engines would consume the messages of other tests."""
     with RabbitMQ(tmp_path_factory.mktemp("fuzz_broker")).running() as server:
         yield server
 
@@ -126,7 +126,7 @@ def site(tmp_path_factory, rabbitmq, mongodb):
         write_files(prefix, rabbitmq, mongodb, FILES | {"amqp2engines.conf": _CHAIN})
         made.engines = {name: start_engine(prefix, name) for name in _ENGINES}
         try:
-            # Before the web server starts: each of its processes would go on for a moment with what it saw before.
+            # Wait before starting the web server, whose workers would briefly cache an unhealthy status.
             eventually(lambda: _works(made), 90)
             made.web.start(rabbitmq, mongodb)
             eventually(lambda: _is_whole(made))
@@ -137,7 +137,7 @@ def site(tmp_path_factory, rabbitmq, mongodb):
 
 @pytest.fixture
 def progress(request):
-    """Say how far a run is, to whoever watches it."""
+    """A function that prints the progress of the run."""
     reporter = request.config.pluginmanager.getplugin("terminalreporter")
     capture = request.config.pluginmanager.getplugin("capturemanager")
 
@@ -151,7 +151,7 @@ def progress(request):
 
 @pytest.fixture
 def watch(site):
-    """The memory of all processes, over a run of ``TOTAL`` messages; nothing is stored yet."""
+    """Monitors the memory of all processes during a run of ``TOTAL`` messages, starting with no stored events."""
     site.empty()
     return Watch(site.pids() | site.servers(), TOTAL)
 

@@ -1,6 +1,6 @@
-"""Bodies of messages and requests: good ones, and what is left of good ones, and noise.
+"""Generates valid, corrupted and random bodies for messages and requests.
 
-Each is made of a seed and a number alone, so that one that did harm can be made again.
+A body depends only on a seed and a number, so that a failure can be reproduced.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from tests.servers.fuzz.real_events import START, Event, event, mark_of
 KIB, MIB = 1 << 10, 1 << 20
 
 RARE = 1000
-"""One body in so many is large."""
+"""One in this many bodies is large."""
 
 _SHARED = 9999
-"""The index of an event that several messages bring: no list has so many."""
+"""The index of an event that several messages share. It is larger than any real list index."""
 
 SIZES = (64 * KIB, MIB, 3 * MIB, 8 * MIB - 999, 8 * MIB + 1, 12 * MIB + 999, 16 * MIB - 999, 17 * MIB)
-"""About the limits of an event's fields, a message, a dead letter and a request."""
+"""Sizes near the limits of an event field, a message, a dead letter and a request."""
 
 
 @dataclass(frozen=True)
 class Body:
-    """A body: ``good`` are the ids of events in it with which nothing is wrong, ``kind`` is for people."""
+    """A generated body. ``good`` has the ids of its valid events, and ``kind`` is a label for reports."""
 
     kind: str
     data: bytes
@@ -37,7 +37,7 @@ class Body:
 
     @property
     def events(self) -> int:
-        """How many events it has, each with a fate of its own; what is no list of objects counts as one."""
+        """The number of separately processed events. Anything but a list of objects counts as one."""
         text = self.data.removeprefix(b"\xef\xbb\xbf").decode("utf-8", "surrogateescape")
         try:
             found = json.loads(text, parse_int=str, parse_float=str, parse_constant=str)
@@ -48,13 +48,13 @@ class Body:
 
 
 class Bodies:
-    """Makes bodies: the same ones for the same ``seed``."""
+    """Generates bodies deterministically from ``seed``."""
 
     def __init__(self, seed: int):
         self.seed = seed
 
     def rng(self, number: int, what: str) -> Random:
-        """Return a source of chance for ``what`` of one message."""
+        """Return a random generator for the part ``what`` of one message."""
         return Random(f"{self.seed}/{number}/{what}")
 
     def good_event(self, number: int, index: int = 0) -> Event:
@@ -74,7 +74,7 @@ class Bodies:
         return Body("good", json.dumps(self.good_event(number)).encode(), (mark_of(number, 0),))
 
     def _again(self, _rng: Random, number: int) -> Body:
-        """Return an event that other messages bring too, byte for byte: it is to count once."""
+        """Return an event that other messages repeat exactly. It must be stored once."""
         shared = number - number % 100
         return Body("again", json.dumps(self.good_event(shared, _SHARED)).encode(), (mark_of(shared, _SHARED),))
 
@@ -88,7 +88,7 @@ class Bodies:
                 parts.append(json.dumps(one).encode())
             else:
                 wrong = mutated(rng, one)
-                # A list that holds anything but objects is refused whole.
+                # A list that contains a non-object is rejected entirely.
                 parts.append(
                     encoded(rng, wrong if isinstance(wrong, dict) and b"@" not in repr(wrong).encode() else {})
                 )

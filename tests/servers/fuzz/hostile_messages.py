@@ -1,4 +1,4 @@
-"""Messages for the broker that no client library would send: properties and headers of every kind."""
+"""Generates AMQP messages with unusual and malformed properties and headers."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from tests.support.hostile import (
 USER_ID, APP_ID, CLUSTER_ID, MORE_FLAGS = 0x0010, 0x0008, 0x0004, 0x0001
 
 _ROOM = 120_000
-"""Bytes of headers that the broker takes: all properties are one frame."""
+"""The maximum size of the headers in bytes. All properties must fit in one frame."""
 
 _TIMES = (0, 1, 1_795_521_600, 253_402_300_799, 253_402_300_800, 2**31, 2**62, 2**63 - 1, 2**63, 2**64 - 1)
 _WHOLE = (0, 1, -1, 2**31 - 1, -(2**62), 2**63 - 1, -(2**63), 1_795_521_600_000)
@@ -64,10 +64,10 @@ _ENCODINGS = (b"utf-8", b"gzip", b"deflate", b"binary", b"", b"\xff", b"utf-16",
 
 @dataclass(frozen=True)
 class Message:
-    """A message and what may become of it.
+    """A message and its acceptable outcomes.
 
-    ``refusable``: the broker may refuse it, and close the channel or the connection. ``passing``: it
-    may expire before anybody takes it.
+    ``refusable``: the broker may reject it and close the channel or connection.
+    ``passing``: it may expire before it is consumed.
     """
 
     number: int
@@ -79,7 +79,7 @@ class Message:
 
 
 def value(rng: Random, depth: int = 0) -> bytes:
-    """Return a value of a table, of any type that the broker knows, with its letter."""
+    """Return a random AMQP table value with its type tag."""
     simple: dict[bytes, bytes] = {
         b"t": bytes((rng.randrange(256),)),
         b"b": rng.randbytes(1),
@@ -107,7 +107,7 @@ def value(rng: Random, depth: int = 0) -> bytes:
 
 
 def headers(rng: Random) -> bytes:
-    """Return headers, as the broker takes them."""
+    """Return random headers that the broker accepts."""
     pairs = [pair(rng.choice(_NAMES), value(rng)) for _ in range(rng.choice((0, 1, 2, 5, 40)))]
     if rng.random() < 0.05:
         pairs.append(pair(b"deep", nested(rng.choice((30, 33, 300, 3000)))))
@@ -129,7 +129,7 @@ def _deaths(rng: Random) -> bytes:
 
 
 class Messages:
-    """Makes messages: the same ones for the same ``seed``."""
+    """Generates messages deterministically from ``seed``."""
 
     def __init__(self, seed: int):
         self._bodies = Bodies(seed)
@@ -157,7 +157,7 @@ def _key(rng: Random) -> str:
 
 
 def _properties(rng: Random) -> dict[int, bytes]:
-    """Return properties that the broker takes, some of them."""
+    """Return a random subset of properties that the broker accepts."""
     texts = (b"", b"1", b"x" * 255, b"\xff" * 255, b"amq.rabbitmq.reply-to", b"\0")
     every = {
         CONTENT_TYPE: short(rng.choice(_TYPES)),
@@ -168,7 +168,7 @@ def _properties(rng: Random) -> dict[int, bytes]:
         CORRELATION: short(rng.choice(texts)),
         REPLY_TO: short(rng.choice(texts[:4])),
         EXPIRATION: short(rng.choice((b"86400000", b"4294967295"))),
-        # Of one message only: with the same body it would be a redelivery.
+        # The id must be unique, or the same body would count as a redelivery.
         MESSAGE_ID: short(b"%x" % rng.getrandbits(64) + rng.choice((b"", b"\xff", b"\xc3\xa9", b"x" * 200, b"\0"))),
         TIMESTAMP: struct.pack(">Q", rng.choice(_TIMES)),
         TYPE: short(rng.choice(texts)),

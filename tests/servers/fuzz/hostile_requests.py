@@ -1,4 +1,4 @@
-"""Requests that no client library would send, as they stand on the wire."""
+"""Generates unusual and malformed HTTP requests as raw bytes."""
 
 from __future__ import annotations
 
@@ -131,9 +131,10 @@ _LINES = (
 
 @dataclass(frozen=True)
 class Request:
-    """A request. ``ends``: nothing more comes, and the server is told so at the end of ``data``.
+    """A raw request.
 
-    ``taken`` are the ids of events that must be accepted; None when that is not known.
+    ``ends``: the client closes its side after sending ``data``.
+    ``taken``: the ids of the events that must be accepted, or None if unknown.
     """
 
     number: int
@@ -144,18 +145,18 @@ class Request:
 
     @property
     def is_head(self) -> bool:
-        """Whether its answer has no body."""
+        """Whether the response has no body."""
         return self.data.startswith(b"HEAD ")
 
     @property
     def has_head(self) -> bool:
-        """Whether it is so much of a request that there is something to answer."""
+        """Whether the request is complete enough to require a response."""
         return b"\r\n\r\n" in self.data.lstrip(b"\r\n") or b"\n\n" in self.data
 
 
 @dataclass(frozen=True)
 class Draft:
-    """A request that is not on the wire yet."""
+    """A request before serialisation."""
 
     method: str
     path: str
@@ -164,22 +165,22 @@ class Draft:
     version: str = "HTTP/1.1"
 
     def having(self, *more: tuple[str, bytes]) -> Draft:
-        """Return it with more headers."""
+        """Return the request with additional headers."""
         return replace(self, headers=(*self.headers, *more))
 
     def wire(self) -> bytes:
-        """Return it as it stands on the wire."""
+        """Serialise the request."""
         line = f"{self.method} {self.path} {self.version}".encode("latin-1", "replace")
         named = [name.encode("latin-1") + b": " + value for name, value in self.headers]
         return b"\r\n".join([line, *named, b"", b""]) + self.body
 
     def sized(self) -> bytes:
-        """Return it with the length of its body."""
+        """Return the request with a Content-Length header."""
         return self.having(("Content-Length", str(len(self.body)).encode())).wire()
 
 
 class Requests:
-    """Makes requests: the same ones for the same ``seed``. ``key`` is of a user who may send events."""
+    """Generates requests deterministically from ``seed``. ``key`` is an API key that may send events."""
 
     def __init__(self, seed: int, key: str):
         self._bodies = Bodies(seed)
@@ -193,14 +194,14 @@ class Requests:
     def draft(
         self, body: bytes = b"", method: str = "POST", path: str = EVENTS, kind: str = "application/json"
     ) -> Draft:
-        """Return a request with nothing wrong in it."""
+        """Return a well-formed request."""
         headers = [("Host", b"test"), ("X-Canopsis-Authkey", self._key)]
         if body or method == "POST":
             headers.append(("Content-Type", kind.encode("latin-1")))
         return Draft(method, path, tuple(headers), body)
 
     def _plain(self, _rng: Random, number: int) -> Request:
-        """Return a body in a request with nothing wrong in it."""
+        """Return a well-formed request with a generated body."""
         body = self._bodies.make(number)
         return Request(number, f"plain {body.kind}", self.draft(body.data).sized(), taken=_taken(body))
 
@@ -226,7 +227,7 @@ class Requests:
         return Request(number, "typed", draft.sized())
 
     def _headers(self, rng: Random, number: int) -> Request:
-        """Return a good body with headers that are none."""
+        """Return a request with a valid body and malformed headers."""
         more = [(rng.choice(_NAMES), rng.choice(_CONTENTS)) for _ in range(rng.choice((1, 2, 5, 98, 200)))]
         if rng.random() < 0.2:
             more.append(("X-Folded", b"a\r\n b"))
@@ -234,7 +235,7 @@ class Requests:
         return Request(number, "headers", draft.sized(), ends=True)
 
     def _lengths(self, rng: Random, number: int) -> Request:
-        """Return a good body whose length is told wrong, twice, or in two ways."""
+        """Return a request whose length is wrong, repeated, or declared in two ways."""
         body = self._bodies.good(rng, number).data
         size = str(len(body)).encode()
         wrong = (b"-1", b"+" + size, b"0x10", b"", b"many", b"1" * 30, size + b", " + size, b"0", b" " + size, b"\xb2")
@@ -284,7 +285,7 @@ class Requests:
         return Request(number, "broken chunks", draft.wire(), ends=True)
 
     def _cut(self, rng: Random, number: int) -> Request:
-        """Return a request that ends somewhere."""
+        """Return a truncated request."""
         data = self.draft(self._bodies.good(rng, number).data).sized()
         return Request(number, "cut", data[: rng.randrange(len(data))], ends=True)
 
@@ -297,7 +298,7 @@ class Requests:
         return Request(number, "noise", data, ends=True)
 
     def _reading(self, rng: Random, number: int) -> Request:
-        """Return a question with parameters of every kind."""
+        """Return a read request with random parameters."""
         pairs = [f"{rng.choice(_PARAMETERS)}={rng.choice(_TEXTS)}" for _ in range(rng.choice((0, 1, 1, 2, 6)))]
         path = rng.choice(_ROUTES) + ("?" + "&".join(pairs) if pairs else "")
         return Request(number, "reading", self.draft(method="GET", path=path).wire())

@@ -1,4 +1,4 @@
-"""What goes wrong with an event: its values and keys, the text of its JSON, its bytes."""
+"""Mutations of an event's values, keys, JSON text and bytes."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ VALUES: tuple[Any, ...] = (
     [{"metric": "m", "value": 1, "min": [], "crit": {}}, {"metric": "m"}, 5, None],
     *(f"@token{number}@" for number in range(len(_TOKENS))),
 )
-"""What stands where another value should. None is a good id that another event may get too."""
+"""Replacement values. They include no valid id that two events could share."""
 
 KEYS = (
     *("event_type", "connector", "connector_name", "component", "resource", "source_type", "state", "state_type"),
@@ -77,7 +77,7 @@ _ENCODINGS = (
 
 
 def mutated(rng: Random, event: dict[str, Any]) -> Any:
-    """Return ``event`` with one to three things wrong in it."""
+    """Return ``event`` with one to three mutations."""
     found: Any = deepcopy(event)
     for _ in range(rng.choice((1, 1, 1, 2, 3))):
         if not isinstance(found, dict) or not found:
@@ -108,7 +108,7 @@ def _rename(rng: Random, event: dict[str, Any]) -> Any:
 
 
 def _inside(rng: Random, event: dict[str, Any]) -> Any:
-    """Change a value of a list or an object within."""
+    """Change a value in a nested list or object."""
     inner = [value for value in event.values() if isinstance(value, (list, dict)) and value]
     if not inner:
         return _replace(rng, event)
@@ -136,7 +136,7 @@ _CHANGES: tuple[Callable[[Random, dict[str, Any]], Any], ...] = (
 
 
 def encoded(rng: Random, value: Any) -> bytes:
-    """Return ``value`` as JSON, in one of the ways in which JSON is written."""
+    """Serialise ``value`` as JSON with random formatting."""
     if rng.random() < 0.5:
         text = json.dumps(value).encode()
     else:
@@ -145,7 +145,7 @@ def encoded(rng: Random, value: Any) -> bytes:
 
 
 def mistyped(rng: Random, event: dict[str, Any]) -> bytes:
-    """Return what is nearly the JSON of ``event``: another encoding, other punctuation, too deep, twice."""
+    """Return corrupted JSON for ``event``: wrong encoding or punctuation, excessive nesting, or duplication."""
     text = json.dumps(event, ensure_ascii=False)
     chosen = rng.randrange(9)
     if chosen == 0:
@@ -164,7 +164,7 @@ def mistyped(rng: Random, event: dict[str, Any]) -> bytes:
 
 
 def torn(rng: Random, data: bytes) -> bytes:
-    """Return ``data`` with bytes changed, lost, doubled or put in."""
+    """Return ``data`` with bytes changed, removed, duplicated or inserted."""
     found = bytearray(data)
     for _ in range(rng.choice((1, 1, 2, 5, 20))):
         at = rng.randrange(len(found) + 1)

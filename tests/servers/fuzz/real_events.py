@@ -1,4 +1,4 @@
-"""Events as real sources send them. All names are of a small stock: new entities are no leak, and cost memory."""
+"""Realistic events. Names come from a small set, because memory for new entities would look like a leak."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _RESOURCES = ("disk /", "disk /var", "load", "http", "eth0", "C:\\", "mémoire",
 
 
 def mark_of(number: int, index: int) -> str:
-    """Return what an event is found by: its id, the end of its output, and a field of its own."""
+    """Return the marker that identifies an event. It appears in the id, the output and an extra field."""
     return f"mark-{number:06}-{index}"
 
 

@@ -1,21 +1,21 @@
-"""How many hostile messages and requests are sent, and which ones."""
+"""Settings for the size and seed of a fuzzing run."""
 
 import os
 
 TOTAL = int(os.environ.get("CANOPSIS_TEST_HOSTILE", "3000"))
-"""So many of each kind."""
+"""The number of inputs of each kind."""
 
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "2015"))
-"""The same seed brings the same messages, byte for byte."""
+"""The same seed generates identical messages."""
 
 FIRST = int(os.environ.get("CANOPSIS_TEST_FIRST", "0"))
-"""The number of the first one: what a long run found is found again by a short one."""
+"""The index of the first input. Set it to reproduce a failure of a long run quickly."""
 
 BLOCK = max(1, min(500, TOTAL // 12))
-"""So many are sent before what became of them is looked at."""
+"""The number of inputs sent between checks of the results."""
 
 TOLD = 10 * BLOCK
-"""After so many it is told how far the run is."""
+"""The number of inputs between progress reports."""
 
 PATIENCE = 180.0
-"""Seconds in which a block is to be stored or put aside, on a host that is very busy."""
+"""Seconds allowed for a block to be stored or dead-lettered, even on a very busy host."""

@@ -1,4 +1,4 @@
-"""The processes of a site under attack: that each lives on, and what memory it has."""
+"""Monitors the memory of a site's processes during fuzzing."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from statistics import fmean
 MIB = 1 << 20
 
 WARM_UP, WARM = 0.25, 2000
-"""The part of a run in which memory may grow: code is loaded, names become known, buffers get their size.
+"""The warm-up, during which memory may grow as code is loaded and caches fill.
 
-A quarter, and so many messages, but no more than two thirds.
+It covers at least this fraction of the run and this many messages, but at most two thirds of the run.
 """
 
 FLAT = 1.2
-"""How much more memory, on average, a process may have in the second half of what follows than in the first."""
+"""The maximum ratio of mean memory between the second and first half of the run, after the warm-up."""
 
 
 def resident(pid: int) -> int:
@@ -38,12 +38,12 @@ class Watch:
     samples: list[tuple[int, dict[str, int]]] = field(default_factory=list)
 
     def sample(self, done: int):
-        """Take note of the memory of all after ``done`` messages."""
+        """Record the memory of every process after ``done`` messages."""
         self.samples.append((done, {name: resident(pid) for name, pid in self.pids.items()}))
 
     @property
     def seconds(self) -> float:
-        """How long it took so far."""
+        """The elapsed time."""
         return time.monotonic() - self.begun
 
     def growth(self, name: str) -> float:

@@ -1,4 +1,4 @@
-"""A client that sends bytes as they are, and reads an answer to its last byte."""
+"""An HTTP client that sends raw bytes and reads the complete response."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ _PATIENCE = 60.0
 
 
 class NoAnswerError(Exception):
-    """What came is no whole answer."""
+    """The response is incomplete or malformed."""
 
 
 @dataclass(frozen=True)
 class Answer:
-    """An answer; ``status`` 0 is a connection that was closed without a word."""
+    """An HTTP response. ``status`` is 0 if the connection was closed without one."""
 
     status: int
     headers: dict[str, str] = field(default_factory=dict)
@@ -27,19 +27,19 @@ class Answer:
 
     @property
     def json(self) -> Any:
-        """What it says."""
+        """The body, parsed as JSON."""
         return json.loads(self.data)
 
 
 def ask(port: int, request: Request) -> Answer:
-    """Send ``request`` and return the answer to it. Raises NoAnswerError."""
+    """Send ``request`` and return the response. Raises NoAnswerError."""
     with socket.create_connection((HOST, port), timeout=_PATIENCE) as raw:
         try:
             raw.sendall(request.data)
             if request.ends:
                 raw.shutdown(socket.SHUT_WR)
         except OSError:
-            pass  # it was answered before it was read whole
+            pass  # the server responded before reading the entire request
         return _Reader(raw).answer(request.is_head)
 
 
@@ -49,7 +49,7 @@ class _Reader:
         self._data = b""
 
     def answer(self, is_head: bool) -> Answer:
-        """Return the final answer; those that only say that one may go on are passed over."""
+        """Return the final response, skipping 1xx responses."""
         found = self._one(is_head)
         while 100 <= found.status < 200:
             found = self._one(is_head)

@@ -14,7 +14,7 @@ from tests.support.servers import free_port
 
 @pytest.fixture
 def host():
-    """A prefix with a supervisord.conf and no program yet; nothing of it is left running."""
+    """A prefix with a supervisord.conf and no programs. Its processes are stopped after the test."""
     folder = Path(tempfile.mkdtemp(prefix="host-"))
     host = Host(Prefix(folder))
     host.write("supervisord.conf", SUPERVISORD)

@@ -24,7 +24,7 @@ KEY = "a-key-of-the-test-that-is-long"
 
 @dataclass
 class Site:
-    """The commands of a site and what they need."""
+    """Runs CLI commands against a site."""
 
     host: Host
     web_port: int
@@ -101,14 +101,14 @@ def purge(rabbitmq: RabbitMQ):
 
 
 def add_user(mongodb: MongoDB):
-    """Make the user of the database, once."""
+    """Create the database user if it does not exist."""
     with opened(StoreSettings(hosts=((HOST, mongodb.port),))) as db:
         add_database_user(db, USER, PASSWORD)
         drop(db.client[mongodb.full_name(DATABASE)])
 
 
 def prepare(site: Site):
-    """Migrate, make the user of the key, start everything and wait until it works."""
+    """Migrate the database, create the API user, start all services and wait until they are ready."""
     site.run("main", "migrate")
     key = site.host.write("key", f"{KEY}\n")
     site.run("main", "user", "ensure", "admin", "--role", "admin", "--authkey-file", str(key))

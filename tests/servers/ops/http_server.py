@@ -1,4 +1,4 @@
-"""Small servers of a test: one that speaks HTTP as it is told, one that says anything."""
+"""Test servers: an HTTP server with a custom handler, and a TCP server that sends fixed bytes."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def serving(handle: Handle) -> Iterator[int]:
         do_POST = do_GET  # noqa: N815 - the name is http.server's
 
         def log_message(self, *_: object):
-            """Say nothing."""
+            """Suppress the request log."""
 
     server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
     thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})

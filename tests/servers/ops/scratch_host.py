@@ -1,4 +1,4 @@
-"""A host in a scratch prefix: a real supervisord over small programs that stand where the large ones would."""
+"""A host in a temporary prefix, where a real supervisord runs small stand-ins for the services."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ LISTEN = "import socket, signal; s = socket.create_server(('127.0.0.1', {port}))
 
 @dataclass
 class Host:
-    """A scratch prefix with what its commands said."""
+    """A temporary prefix and the output of its commands."""
 
     prefix: Prefix
     said: list[str] = field(default_factory=list)
@@ -89,7 +89,7 @@ class Host:
         return found
 
     def settle(self):
-        """Wait until what supervisord calls RUNNING, from its fork on, is the program: before, nothing tells so."""
+        """Wait until each RUNNING program has called exec. supervisord reports that state from the fork on."""
         until(lambda: not self._forked(), 20)
 
     def _forked(self) -> list[int]:
@@ -104,12 +104,12 @@ class Host:
         return [keeper.pid for keeper in daemon.keepers(self.prefix)]
 
     def kill_supervisord(self):
-        """Kill supervisord and what would bring it back."""
+        """Kill supervisord and its keeper."""
         self.settle()
         assert processes.end([*self.keepers(), self.supervisord()], signal.SIGKILL, 10) == []
 
     def begin(self, *argv: str) -> subprocess.Popen[str]:
-        """Begin a command of ours as an operator does."""
+        """Start a Canopsis command without waiting for it."""
         module, *rest = argv
         run = f"import sys; from canopsis.cli.{module} import main; sys.exit(main())"
         return subprocess.Popen(
@@ -122,7 +122,7 @@ class Host:
         )
 
     def command(self, *argv: str, timeout: float = 300) -> subprocess.CompletedProcess[str]:
-        """Run a command of ours to its end."""
+        """Run a Canopsis command to completion."""
         with self.begin(*argv) as process:
             try:
                 output, errors = process.communicate(timeout=timeout)

@@ -38,7 +38,7 @@ class ReportingSite(PagingSite):
             self.wait(0)
 
     def sum_up(self, dies_after=None):
-        """Run the report engine until it rests. Given a step's writes, ``dies_after`` returns a number, or None."""
+        """Run the report engine until it is idle. ``dies_after`` maps a step's writes to a crash position, or None."""
         while True:
             effects = self._reports.beat(self.now, StoreContext(self.db, self.now))
             parts = (*effects.write.items(), *effects.afterwards.items())

@@ -30,7 +30,10 @@ TELL = {"pattern": {"connector": {"$exists": True}}, "notifier": "webhook", "set
 
 
 class Clockwork:
-    """``dropped`` has the reason of each drop; ``woken`` counts the events of beats."""
+    """Drives the engines.
+
+    ``dropped`` has the reason of each drop, and ``woken`` counts the events of periodic tasks.
+    """
 
     more_beats: tuple[str, ...] = ()
     order = ORDER
@@ -42,7 +45,7 @@ class Clockwork:
         self.restart()
 
     def restart(self):
-        """Begin with engines that remember nothing."""
+        """Replace the engines with new instances that have no cached state."""
         self._engines = {name: registry()[name].engine({}, 1) for name in self.order}
         stages = [
             Stage(self._engines[name], "events", self.order[at + 1 : at + 2]) for at, name in enumerate(self.order)
@@ -97,7 +100,7 @@ class Clockwork:
         write.apply(self.db, outcome.write)
 
     def wait(self, seconds: float):
-        """Move the clock, and beat until nothing is left to do."""
+        """Advance the clock, and run the periodic tasks until they are idle."""
         self.now += seconds
         for _ in range(20):
             if not sum(map(self.beat, self.beats)):
@@ -129,6 +132,6 @@ class Clockwork:
         return entities.known(self.db, [entity_id]).get(entity_id)
 
     def told(self) -> list[str]:
-        """Return the words of each notification, but for those about the source."""
+        """Return the changes that each notification reports, excluding notifications about the source."""
         found = self.db[notifications.COLLECTION].find({"entity_id": {"$not": {"$regex": "poller1"}}})
         return [" ".join(each["happened"]) for each in found]

@@ -13,7 +13,7 @@ from tests.support.servers import MongoDB, emptied
 
 
 class Commands(monitoring.CommandListener):
-    """Keeps the commands that a client sends."""
+    """Records the commands that a MongoDB client sends."""
 
     def __init__(self):
         self.sent: list[dict[str, Any]] = []
@@ -22,10 +22,10 @@ class Commands(monitoring.CommandListener):
         self.sent.append(dict(event.command) | {"command": event.command_name})
 
     def succeeded(self, event: monitoring.CommandSucceededEvent):
-        """Nothing is kept of answers."""
+        """Responses are not recorded."""
 
     def failed(self, event: monitoring.CommandFailedEvent):
-        """Nothing is kept of failures."""
+        """Failures are not recorded."""
 
     def names(self) -> list[str]:
         """Return the names of the commands, without those of the connection itself."""
@@ -34,21 +34,21 @@ class Commands(monitoring.CommandListener):
 
 @pytest.fixture(scope="module")
 def mortal(tmp_path_factory):
-    """A database server to kill: the shared one would make all earlier tests' databases again at its start."""
+    """A private MongoDB that tests may kill. The shared one would have to recover the databases of earlier tests."""
     with MongoDB(tmp_path_factory.mktemp("mortal")).running() as server:
         yield server
 
 
 @pytest.fixture
 def mortal_store(mortal):
-    """An empty database of that server."""
+    """An empty database on the private MongoDB."""
     with mortal.database("mortal") as empty:
         yield emptied(empty)
 
 
 @pytest.fixture
 def watched(store, mongodb):
-    """The same database by a client whose commands are kept."""
+    """The test database, through a client that records its commands."""
     commands = Commands()
     options = {"replicaSet": "canopsis", "event_listeners": [commands], "tz_aware": True}
     with MongoClient("127.0.0.1", mongodb.port, **options) as client:
@@ -63,12 +63,12 @@ EXPLAINED = ("filter", "sort", "limit", "skip", "projection", "pipeline", "curso
 def explained(
     watched: tuple[Store, Commands], read: Callable[[Store], object]
 ) -> list[tuple[dict[str, Any], set[str]]]:
-    """Do a read; return each of its commands that reads, and the stages of the plan that the server has for it."""
+    """Run a query, and return each read command with the stages of its query plan."""
     return [(asked, set(stages(plan))) for asked, plan in plans(watched, read, "queryPlanner")]
 
 
 def examined(watched: tuple[Store, Commands], read: Callable[[Store], object]) -> list[int]:
-    """Do a read; return for each of its commands how many keys of an index the server looks at."""
+    """Run a query, and return the number of index keys that each command examines."""
     found = plans(watched, read, "executionStats")
     return [sum(values(plan, "totalKeysExamined")) for _, plan in found]
 
@@ -76,7 +76,7 @@ def examined(watched: tuple[Store, Commands], read: Callable[[Store], object]) -
 def plans(
     watched: tuple[Store, Commands], read: Callable[[Store], object], verbosity: str
 ) -> list[tuple[dict[str, Any], Any]]:
-    """Do a read; return each of its commands that reads, and what the server says of it."""
+    """Run a query, and return each read command with its explain output."""
     store, commands = watched
     commands.sent.clear()
     read(store)
@@ -88,7 +88,7 @@ def plans(
 
 
 def values(plan: Any, name: str) -> Iterator[int]:
-    """Yield the values that stand under ``name`` anywhere in a plan."""
+    """Yield every value of the key ``name`` in a query plan."""
     if isinstance(plan, dict):
         yield from ([plan[name]] if name in plan else [])
         for part in plan.values():

@@ -16,7 +16,7 @@ TO_SECOND = [{"after": "10m", "to": ["second"]}]
 
 
 def at(seconds: float) -> str:
-    """Return a time, given in seconds after the clock's start, as a rule has it."""
+    """Format a time for a rule, given in seconds after the clock's start."""
     return datetime.fromtimestamp(START + seconds, UTC).isoformat()
 
 

@@ -16,7 +16,7 @@ Connect = Callable[[], Connection]
 
 @pytest.fixture
 def link(rabbitmq):
-    """Give connections that are closed at the end."""
+    """A factory for broker connections, which are closed after the test."""
     made: list[Connection] = []
 
     def again() -> Connection:
@@ -30,12 +30,12 @@ def link(rabbitmq):
 
 @pytest.fixture(scope="session")
 def mortal(tmp_path_factory):
-    """A broker to kill: the shared one would have all earlier tests' queues to recover."""
+    """A private broker that tests may kill. The shared one would have to recover the queues of earlier tests."""
     with RabbitMQ(tmp_path_factory.mktemp("mortal")).running() as server:
         connection = connect(replace(server.settings(), write_timeout=30.0))
         declare(connection, site_topology({"dead_letters": (DEAD, "#")}, ["mortal", "published"], 1))
         connection.close()
-        # RabbitMQ 3.10 may not find a quorum queue again that is less than a second old when it is killed.
+        # RabbitMQ 3.10 can lose a quorum queue that is less than a second old when the broker is killed.
         server.stop()
         server.start()
         yield server
@@ -43,7 +43,7 @@ def mortal(tmp_path_factory):
 
 @pytest.fixture
 def engine(link, request):
-    """Return the name of an engine whose two partition queues are there and empty."""
+    """Declare two empty partition queues, and return the name of their engine."""
     name = request.node.name.replace("[", "-").strip("]")
     connection = link()
     declare(connection, site_topology({"dead_letters": (DEAD, "#")}, [name], 2))

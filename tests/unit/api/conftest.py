@@ -1,4 +1,4 @@
-"""An application over fakes."""
+"""Fixtures for the API application with fake backends."""
 
 import pytest
 
@@ -7,5 +7,5 @@ from tests.unit.api.api_fakes import Api
 
 @pytest.fixture
 def api():
-    """An application over fakes, with every web service on."""
+    """The API application with fake backends and every web service enabled."""
     return Api()

@@ -53,7 +53,7 @@ def api(prefix, monkeypatch):
 
 @pytest.fixture
 def trail(monkeypatch):
-    """The audit trail as the database would keep it."""
+    """An in-memory audit trail."""
     kept: list[Entry] = []
 
     def conclude(_db: object, entry_id: str, status: int, reason: str, facts: Mapping[str, Any]):
@@ -68,7 +68,7 @@ def trail(monkeypatch):
 
 @pytest.fixture
 def database(prefix, trail, monkeypatch):
-    """Users as the database would keep them."""
+    """An in-memory user store."""
     assert prefix.path.is_dir()
     assert trail == []
     kept: dict[str, User] = {}

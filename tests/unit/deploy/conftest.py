@@ -15,7 +15,7 @@ from tests.support.checkout import ROOT
 
 @pytest.fixture
 def folder(tmp_path, monkeypatch):
-    """The folder of a small site; the test stands in it."""
+    """The folder of a small site, which is also the working directory."""
     monkeypatch.delenv("ANSIBLE_CONFIG", raising=False)
     assert deploy.main(["init", str(tmp_path / "site")]) == 0
     monkeypatch.chdir(tmp_path / "site")

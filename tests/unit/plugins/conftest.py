@@ -1,4 +1,4 @@
-"""Plugins are found as Ansible finds them: module_utils below ansible.module_utils, modules by their file."""
+"""Fixtures that load module_utils, modules and filters the way Ansible does."""
 
 from __future__ import annotations
 

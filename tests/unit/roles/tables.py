@@ -22,7 +22,7 @@ BEGIN, END = "<!-- variables -->\n", "<!-- end of variables -->\n"
 
 
 def names() -> list[str]:
-    """Return the roles there are."""
+    """Return the names of all roles."""
     return sorted(path.name for path in ROLES.iterdir() if path.is_dir())
 
 
@@ -47,7 +47,7 @@ def table(role: str) -> str:
 
 
 def shown(name: str, defaults: dict[str, Any]) -> str:
-    """Return a default as the table shows it: expressions only as what they are."""
+    """Format a default for the table, without evaluating Jinja expressions."""
     if name not in defaults:
         return "required"
     value = defaults[name]
