@@ -39,16 +39,79 @@ CONNECTION_ERRORS = (
 )
 """The pymongo errors for an unreachable server or a timeout. The operation can be retried."""
 
-_TRANSIENT_CODES = frozenset(
-    {
-        *(6, 7, 24, 43, 46, 50, 63, 64, 89, 91, 94, 100, 109, 112, 117, 133, 134, 145, 175),
-        *(189, 202, 206, 208, 215, 216, 237, 239, 246, 262, 279, 290, 308, 314, 355, 358, 363, 365, 371),
-        *(384, 402, 407, 433, 449, 9001, 10107, 11600, 11601, 11602, 13388, 13435, 13436, 46841),
-        *(204, 205, 209, 210, 211),  # just started: it has no cluster time signing keys yet
-        *(11, 13, 18, 31, 391),  # a password or a user is being changed
-        *(261, 264, 14031),  # out of sessions, open files or disk space
-    }
-)
+_TRANSIENT_CODES = {
+    # The network failed, or a time limit passed.
+    6: "HostUnreachable",
+    7: "HostNotFound",
+    50: "MaxTimeMSExpired",
+    64: "WriteConcernTimeout",
+    89: "NetworkTimeout",
+    145: "PooledConnectionsDropped",
+    202: "NetworkInterfaceExceededTimeLimit",
+    262: "ExceededTimeLimit",
+    279: "ClientDisconnect",
+    290: "TransactionExceededLifetimeLimitSeconds",
+    384: "ConnectionError",
+    407: "PooledConnectionAcquisitionExceededTimeLimit",
+    9001: "SocketException",
+    # A server is starting or stopping, or the cluster is changing.
+    63: "StaleShardVersion",
+    91: "ShutdownInProgress",
+    94: "NotYetInitialized",
+    100: "UnsatisfiableWriteConcern",
+    109: "ConfigurationInProgress",
+    133: "FailedToSatisfyReadPreference",
+    134: "ReadConcernMajorityNotAvailableYet",
+    189: "PrimarySteppedDown",
+    216: "ElectionInProgress",
+    308: "CurrentConfigNotCommittedYet",
+    355: "InterruptedDueToStorageChange",
+    358: "InternalTransactionNotSupported",
+    371: "UserWritesBlocked",
+    10107: "NotWritablePrimary",
+    11600: "InterruptedAtShutdown",
+    11602: "InterruptedDueToReplStateChange",
+    13388: "StaleConfig",
+    13435: "NotPrimaryNoSecondaryOk",
+    13436: "NotPrimaryOrSecondary",
+    # The operation met another one, or was killed.
+    24: "LockTimeout",
+    43: "CursorNotFound",
+    46: "LockBusy",
+    112: "WriteConflict",
+    117: "ConflictingOperationInProgress",
+    175: "QueryPlanKilled",
+    206: "NoSuchSession",
+    215: "DatabaseDropPending",
+    237: "CursorKilled",
+    239: "SnapshotTooOld",
+    246: "SnapshotUnavailable",
+    314: "ObjectIsBusy",
+    363: "RetryableTransactionInProgress",
+    11601: "Interrupted",
+    46841: "ClientMarkedKilled",
+    # A server that has just started has no keys to sign the cluster time yet.
+    204: "TimeProofMismatch",
+    205: "ClusterTimeFailsRateLimiter",
+    209: "StaleClusterTime",
+    210: "CannotVerifyAndSignLogicalTime",
+    211: "KeyNotFound",
+    # A password or a user is being changed.
+    11: "UserNotFound",
+    13: "Unauthorized",
+    18: "AuthenticationFailed",
+    31: "RoleNotFound",
+    391: "ReauthenticationRequired",
+    # The server is overloaded, or out of resources.
+    208: "TooManyLocks",
+    261: "TooManyLogicalSessions",
+    264: "TooManyFilesOpen",
+    365: "TemporarilyUnavailable",
+    402: "ResourceExhausted",
+    433: "AdmissionQueueOverflow",
+    449: "RateLimitExceeded",
+    14031: "OutOfDiskSpace",
+}
 """MongoDB error codes for a server that is starting, stopping, stepping down, overloaded or denying access.
 
 None of them is caused by the document. If a transient code is missing here, the event that was being processed is
