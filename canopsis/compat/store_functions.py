@@ -13,6 +13,7 @@ from canopsis.core.subject import names_in
 from canopsis.store import alarms, notifications, rules
 from canopsis.store.alarms import changes, steps
 from canopsis.store.history import segments
+from canopsis.store.mongo import indexes
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import ClaimedNotification, Delivery, Lane, lanes, notices
@@ -28,8 +29,7 @@ def steps_made_by(db: Store, newest: str, event_ids: Collection[str]) -> list[St
 
 def drop_retired_alarm_indexes(db: Store) -> None:
     with store_errors("dropping an index"):
-        for name in set(alarms.RETIRED_INDEXES) & set(db[alarms.COLLECTION].index_information()):
-            db[alarms.COLLECTION].drop_index(name)
+        indexes.drop(db, alarms.COLLECTION, alarms.RETIRED_INDEXES)
 
 
 def hours_of_id(event_id: str, timestamp: float) -> tuple[int, ...]:

@@ -209,10 +209,8 @@ def _ensure_collections(db: Store, ttl_seconds: Mapping[str, int]) -> list[str]:
         ttl_indexes = [expiry.ttl_index(name, ttl_seconds[name])] if name in ttl_seconds else []
         for index in (*declared, *ttl_indexes):
             changes += _ensure_index(db, name, index.document, existing)
-        for retired in RETIRED_INDEXES.get(name, ()):
-            if retired in existing:
-                db[name].drop_index(retired)
-                changes.append(f"index {name}.{retired} dropped")
+        if name in RETIRED_INDEXES:
+            changes += [f"index {name}.{each} dropped" for each in indexes.drop(db, name, RETIRED_INDEXES[name])]
     return changes
 
 
@@ -221,7 +219,7 @@ def _ensure_index(db: Store, collection: str, wanted: Document, existing: Mappin
     found = existing.get(name)
     label = f"index {collection}.{name}"
     if found is not None and dict(found["key"]) != dict(wanted["key"]):
-        db[collection].drop_index(name)
+        indexes.drop(db, collection, [name])
         found = None
     if found is None:
         indexes.build(db, collection, [wanted])

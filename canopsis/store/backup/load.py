@@ -75,7 +75,7 @@ def rehearse(db: Store) -> None:
             # An index on an empty collection is built without the other members.
             collection.replace_one({"_id": _REHEARSAL}, {}, upsert=True)
             indexes.build(db, collection.name, [{"name": _REHEARSAL, "key": {_REHEARSAL: 1}}])
-            collection.drop_index(_REHEARSAL)
+            indexes.drop(db, collection.name, [_REHEARSAL])
             collection.delete_one({"_id": _REHEARSAL})
     except (StoreError, OperationFailure) as error:
         raise SiteError(

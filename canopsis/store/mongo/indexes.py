@@ -1,4 +1,4 @@
-"""Builds indexes in a way that succeeds even while a member of the replica set is down."""
+"""Builds and drops indexes. A build succeeds even while a member of the replica set is down."""
 
 from __future__ import annotations
 
@@ -10,6 +10,15 @@ from canopsis.store.mongo.client import Store
 
 _BUILD_TIMEOUT = 86400.0
 """The timeout in seconds. It is long because an index build reads the entire collection."""
+
+
+def drop(db: Store, collection: str, names: Sequence[str]) -> list[str]:
+    """Drop those of the named indexes that exist, and return their names."""
+    existing = db[collection].index_information()
+    dropped = [name for name in names if name in existing]
+    for name in dropped:
+        db[collection].drop_index(name)
+    return dropped
 
 
 def build(db: Store, collection: str, indexes: Sequence[Mapping[str, object]]) -> None:
