@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import threading
+import time
 import uuid
 from collections.abc import Iterator, Mapping
 from http import HTTPStatus
@@ -51,7 +51,7 @@ def _report(api: Api, method: str, path: str, body: bytes | None = None, query: 
         response = api.call(method, path, body, query=query, content_type=_BYTES)
         if response.status != HTTPStatus.SERVICE_UNAVAILABLE or not left:
             break
-        threading.Event().wait(response.retry_after)
+        time.sleep(response.retry_after)  # noqa: TID251 - the server asks for this pause
     if response.good:
         found: Report = response.json()["data"][0]
         return found

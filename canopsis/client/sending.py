@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import random
-import threading
 import time
 import uuid
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -123,7 +122,8 @@ class Sender:
         if pause > left or not may_retry:
             return False
         # Add jitter, so that cron jobs that were rejected together do not all retry together.
-        threading.Event().wait(min(pause * random.uniform(1.0, 1.5), left))  # noqa: S311 - not cryptographic
+        pause *= random.uniform(1.0, 1.5)  # noqa: S311 - not cryptographic
+        time.sleep(min(pause, left))  # noqa: TID251 - a pause between retries
         return True
 
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import io
 import json
-import threading
 import time
 from collections.abc import Callable, Iterable
 from http import HTTPStatus
@@ -111,7 +110,7 @@ def play_storm(api: Api, report: Report, pause: float) -> None:
     sent = 0
     for wave in story.storm():
         if sent:
-            threading.Event().wait(pause)
+            time.sleep(pause)  # noqa: TID251 - paces the storm for a person who watches
         _send(api, wave)
         sent += len(wave)
         report(f"the switch {company.STORM_SWITCH} is down: {sent} failing")
@@ -152,9 +151,9 @@ def _purge(db: Store, record: demo.DemoRecord) -> None:
     alarm_ids = demo.find_alarm_ids(db, record)
     # A worker logs the deletion of an entity a moment after it is gone, so always purge at least twice.
     demo.purge(db, record, alarm_ids)
-    threading.Event().wait(_QUIET_SECONDS)
+    time.sleep(_QUIET_SECONDS)  # noqa: TID251 - engines do not report their last write
     while demo.purge(db, record, alarm_ids):
-        threading.Event().wait(_QUIET_SECONDS)
+        time.sleep(_QUIET_SECONDS)  # noqa: TID251 - engines do not report their last write
 
 
 def _delete(api: Api, path: str) -> None:

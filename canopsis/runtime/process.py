@@ -9,6 +9,7 @@ import signal
 import socket
 import sys
 import threading
+import time
 from collections.abc import Mapping
 
 from canopsis import log_format, malloc_tuning
@@ -194,7 +195,7 @@ def _tune_garbage_collector() -> None:
 def _await_signal(stop: threading.Event) -> None:
     signal.sigwait(_STOPPING)
     stop.set()
-    if not threading.Event().wait(DRAIN_SECONDS):
-        _LOG.warning("not finished within %s s: unacknowledged messages return to the queues", DRAIN_SECONDS)
-        logging.shutdown()
-        os._exit(0)
+    time.sleep(DRAIN_SECONDS)  # noqa: TID251 - a grace period; a normal exit ends this daemon thread first
+    _LOG.warning("not finished within %s s: unacknowledged messages return to the queues", DRAIN_SECONDS)
+    logging.shutdown()
+    os._exit(0)

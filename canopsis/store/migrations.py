@@ -239,7 +239,7 @@ def _lock(db: Store, wait: float) -> Iterator[None]:
     while not leases.take(db, _LOCK, holder, _LEASE_SECONDS):
         if time.monotonic() > deadline:
             raise StoreError(f"another process has been migrating {db.name} for {wait:g} s")
-        done.wait(0.2)
+        time.sleep(0.2)  # noqa: TID251 - polls a lease of another process
     keeper = threading.Thread(target=_renew_lock, args=(db, holder, done), name="migration-lock", daemon=True)
     keeper.start()
     try:

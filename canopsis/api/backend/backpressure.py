@@ -42,7 +42,7 @@ class Backpressure:
         try:
             until = time.monotonic() + min(MAX_DELAY, size / BYTES_PER_SECOND)
             while time.monotonic() < until and self._behind.get("", _POLL_INTERVAL):
-                threading.Event().wait(_POLL_INTERVAL)
+                time.sleep(_POLL_INTERVAL)  # noqa: TID251 - polls the backlog, to slow the sender down
         finally:
             self._slots.release()
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 import errno
 import select
 import socket
-import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from concurrent import futures
@@ -101,7 +100,7 @@ class Worker(ThreadWorker):  # type: ignore[misc]
     def accept(self, listener: socket.socket) -> None:
         """Accept a connection. It is passed to a thread only when its first bytes arrive."""
         if self.nr_conns > SHARED.fewest_connections() and self._may_sleep():
-            threading.Event().wait(ACCEPT_DELAY)
+            time.sleep(ACCEPT_DELAY)  # noqa: TID251 - lets a worker with fewer connections accept first
         try:
             sock, client = listener.accept()
         except OSError as error:

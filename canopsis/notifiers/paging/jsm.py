@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import threading
+import time
 from functools import partial
 from html import escape
 from http import HTTPStatus
@@ -73,7 +73,7 @@ def _require_not_discarded(request_id: str, settings: JsmSettings) -> None:
     """
     impatient = msgspec.structs.replace(settings, timeout=min(settings.timeout, _STATUS_TIMEOUT))
     for delay in STATUS_DELAYS:
-        threading.Event().wait(delay)
+        time.sleep(delay)  # noqa: TID251 - polls, because JSM does not call back
         try:
             response = _request(impatient, "GET", f"/requests/{quote(request_id, safe='')}")
         except DeliveryError:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import threading
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -167,7 +166,7 @@ class TestAway:
 
     def test_retries_resend_the_same_events_with_jitter(self, monkeypatch):
         waited: list[float] = []
-        monkeypatch.setattr(threading.Event, "wait", lambda _self, timeout: waited.append(timeout))
+        monkeypatch.setattr(sending.time, "sleep", waited.append)
         send, api = sender(self.away(3, retry_after=4.0), patience=60)
         assert send.send([{"n": 1}])[0].error == ""
         assert len(set(waited)) == 3
@@ -177,7 +176,7 @@ class TestAway:
     def test_retries_stop_at_the_time_limit(self, monkeypatch):
         clock = iter(range(0, 1000, 5))
         monkeypatch.setattr(sending.time, "monotonic", lambda: float(next(clock)))
-        monkeypatch.setattr(threading.Event, "wait", lambda _self, _timeout: None)
+        monkeypatch.setattr(sending.time, "sleep", lambda _seconds: None)
         send, api = sender(self.away(1000), patience=20)
         with pytest.raises(SiteError, match=r"event \w{32} and 1 more may or may not be stored"):
             send.send([{}, {}])
