@@ -4,6 +4,7 @@ import socket
 from types import SimpleNamespace
 
 from gunicorn.config import Config
+from gunicorn.http import wsgi
 
 from canopsis.api.server.connection import Connection
 from canopsis.api.server.posts import PostReader
@@ -33,3 +34,21 @@ def test_an_incomplete_or_pipelined_post_is_left_to_a_thread_even_if_its_head_is
     reader = new_reader()
     assert read(reader, HEAD + b"one") is not None
     assert [read(reader, data) for data in (HEAD[:-2], HEAD + b"on", HEAD + b"one" + HEAD)] == [None] * 3
+
+
+def test_gunicorn_still_has_the_undocumented_request_fields_that_posts_replace():
+    # Assigning a field that gunicorn has renamed would raise no error.
+    request = read(new_reader(), HEAD + b"one").request
+    assert {"_expected_100_continue", "peer_addr", "remote_addr", "body"} <= vars(request).keys()
+
+
+def test_gunicorn_sends_100_continue_only_while_its_private_flag_is_set():
+    head = HEAD.replace(b"Host: a", b"Host: a\r\nExpect: 100-continue")
+    request = read(new_reader(), head + b"one").request
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        wsgi.create(request, ours, ("192.0.2.1", 1), ("192.0.2.2", 80), Config())
+        request._expected_100_continue = False
+        wsgi.create(request, ours, ("192.0.2.1", 1), ("192.0.2.2", 80), Config())
+        ours.close()
+        assert theirs.recv(1024) == b"HTTP/1.1 100 Continue\r\n\r\n"
