@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import reprlib
 from collections.abc import Mapping, Sequence
+from typing import Self
 
 
 class CanopsisError(Exception):
@@ -11,13 +12,78 @@ class CanopsisError(Exception):
 
 
 class InputError(CanopsisError):
-    """Invalid input from a user or a client. ``field`` is a path such as ``perf_data_array[2].value``."""
+    """Invalid input from a user or a client. Its message reads ``FIELD: PROBLEM. ADVICE.``, unless ``text`` is given.
 
-    def __init__(self, field: str, value: object, allowed: str, text: str = "") -> None:
+    Attributes:
+        field: A path such as ``perf_data_array[2].value``.
+        value: The rejected value, shortened.
+        allowed: The valid values, as a noun phrase.
+        problem: What is wrong, such as ``{value} is in the future``. The placeholder lets a secret be masked later.
+        advice: What to do. The default is "Use", followed by ``allowed``.
+    """
+
+    def __init__(
+        self, field: str, value: object, allowed: str, text: str = "", *, problem: str = "", advice: str = ""
+    ) -> None:
         self.field = field
         self.value = shorten(value)
         self.allowed = allowed
-        super().__init__(text or f"{field}: {self.value} is refused; allowed: {allowed}")
+        self.problem = problem or ("a value is required" if value is None else "{value} is not valid")
+        self.advice = advice or f"Use {allowed}"
+        super().__init__(text or self._message())
+
+    @classmethod
+    def missing(cls, field: str, value: object, allowed: str) -> Self:
+        """Build the error for a required value that is absent or empty."""
+        return cls(field, value, allowed, problem="a value is required", advice=f"Provide {allowed}")
+
+    @classmethod
+    def unknown(cls, field: str, value: object, choices: str) -> Self:
+        """Build the error for a value that is not among the listed choices."""
+        return cls(field, value, choices, advice=f"Use one of: {choices}")
+
+    @classmethod
+    def not_found(cls, field: str, value: object, allowed: str) -> Self:
+        """Build the error for a reference to something that does not exist."""
+        return cls(field, value, allowed, problem="{value} was not found")
+
+    @classmethod
+    def duplicate(cls, field: str, value: object, allowed: str) -> Self:
+        """Build the error for a value that must be unique."""
+        return cls(field, value, allowed, problem="{value} is already used")
+
+    @classmethod
+    def conflict(cls, field: str, value: object, allowed: str, other: str) -> Self:
+        """Build the error for a field that is set together with another that excludes it."""
+        return cls(field, value, allowed, problem=f"it cannot be combined with {other}", advice="Remove one of them")
+
+    @classmethod
+    def over_limit(cls, field: str, amount: object, allowed: str) -> Self:
+        """Build the error for an amount, such as ``600 events``, that is too large."""
+        return cls(field, amount, allowed, problem=f"{amount} is over the limit")
+
+    @classmethod
+    def malformed(cls, field: str, reason: str, allowed: str) -> Self:
+        """Build the error for content that a parser rejected. The parser's reason takes the place of the value."""
+        return cls(field, reason, allowed, problem="parsing failed with the error {value}")
+
+    @classmethod
+    def unreadable(cls, field: str, path: str, allowed: str, error: Exception) -> Self:
+        """Build the error for a file that cannot be read."""
+        problem = f"{{value}} cannot be read ({getattr(error, 'strerror', None) or error})"
+        return cls(field, path, allowed, problem=problem, advice="Check the path, the file and its permissions")
+
+    def at(self, field: str, *, mask: str = "") -> InputError:
+        """Return the same error under another path. ``mask`` replaces a secret value, which the message then omits."""
+        problem = self.problem.replace("{value}", "the value") if mask else self.problem
+        moved = InputError(field, None, self.allowed, problem=problem, advice=self.advice)
+        moved.value = shorten(mask) if mask else self.value
+        moved.args = (moved._message(),)
+        return moved
+
+    def _message(self) -> str:
+        full_stop = "" if self.advice.endswith((".", "?")) else "."
+        return f"{self.field}: {self.problem.replace('{value}', self.value)}. {self.advice}{full_stop}"
 
 
 class InvalidEvent(InputError):  # noqa: N818 - public name
@@ -33,15 +99,14 @@ class InvalidRule(InputError):  # noqa: N818 - public name
 
     def __init__(self, rule: str, field: str, value: object, allowed: str) -> None:
         self.rule = rule
-        super().__init__(
-            field, value, allowed, f"rule {rule}: {field}: {shorten(value)} is refused; allowed: {allowed}"
-        )
+        super().__init__(field, value, allowed)
+        self.args = (f"rule {rule}: {self}",)
 
     @classmethod
     def of(cls, rule: str, error: InputError) -> InvalidRule:
         """Wrap an input error so that its message names the rule."""
         made = cls(rule, error.field, None, error.allowed)
-        made.value = error.value
+        made.value, made.problem, made.advice = error.value, error.problem, error.advice
         made.args = (f"rule {rule}: {error}",)
         return made
 

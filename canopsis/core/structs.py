@@ -10,6 +10,7 @@ import msgspec
 from msgspec import inspect
 
 from canopsis.core.schedules.dates import as_iso
+from canopsis.errors import InputError
 
 S = TypeVar("S", bound=msgspec.Struct)
 _TextReader = Callable[[str, inspect.Type], object]
@@ -25,6 +26,16 @@ _INTEGER = re.compile(r"[+-]?[0-9]{1,18}")
 _DECIMAL = re.compile(r"[+-]?[0-9]{1,18}\.[0-9]{1,18}")
 _ZERO_FRACTION = re.compile(r"(?<=[0-9])\.0+$")
 _BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+_EXPECTED = re.compile(r"Expected `([^`]+)`(.*?)(?:, got .*)?", re.DOTALL)
+_TYPE_NAMES = {
+    "str": "a string",
+    "int": "a whole number",
+    "float": "a number",
+    "bool": "true or false",
+    "array": "a list",
+    "object": "an object",
+    "datetime": "a date and time",
+}
 
 
 def prepare(*types: type[msgspec.Struct]) -> None:
@@ -97,10 +108,8 @@ def _parse_date(text: str, wanted: inspect.Type) -> object:
     return as_iso(text) if isinstance(wanted, inspect.DateTimeType) else None
 
 
-def describe_validation_error(
-    error: msgspec.ValidationError, document: object, struct: type[msgspec.Struct]
-) -> tuple[str, object, str]:
-    """Return the field path (empty for the root), the given value and the allowed values for a validation error.
+def to_input_error(error: msgspec.ValidationError, document: object, struct: type[msgspec.Struct]) -> InputError:
+    """Return a validation error with its field path (empty for the root), the given value and the allowed values.
 
     msgspec provides these details only in its message, so the message is parsed.
     """
@@ -112,11 +121,26 @@ def describe_validation_error(
     if field_error and field_error[1] == "contains unknown":
         # The user chose this name, so a dot or a bracket in it is not a path separator.
         value = _value_at(document, [*STEPS.findall(parent_path), (field_error[2], "")])
-        return path.removeprefix("."), value, "the fields " + ", ".join(_names(struct, parent_path))
-    declared = str(_extra(struct, path).get("allowed", ""))
-    allowed = declared or ", ".join(choices(struct, path)) or what[:1].lower() + what[1:]
-    value = HIDDEN if _extra(struct, path).get("secret") else _value_at(document, STEPS.findall(path))
-    return path.lstrip("."), value, allowed
+        field, names = path.removeprefix("."), ", ".join(_names(struct, parent_path))
+        advice = f"Remove it, or use one of: {names}" if names else "Remove it"
+        return InputError(field, value, f"the fields {names}", problem="there is no such field", advice=advice)
+    field, extra = path.lstrip("."), _extra(struct, path)
+    value = _value_at(document, STEPS.findall(path))
+    if extra.get("allowed"):
+        found = InputError(field, value, str(extra["allowed"]))
+    elif literals := choices(struct, path):
+        found = InputError.unknown(field, value, ", ".join(literals))
+    else:
+        advice = "Add this field" if field_error else advice_for(what)
+        found = InputError(field, value, what[:1].lower() + what[1:], advice=advice)
+    return found.at(field, mask=HIDDEN) if extra.get("secret") else found
+
+
+def advice_for(complaint: str) -> str:
+    """Turn a complaint of msgspec, such as "Expected `int` >= 1", into what the user should do."""
+    if expected := _EXPECTED.fullmatch(complaint):
+        return "Use " + " or ".join(_TYPE_NAMES.get(name, name) for name in expected[1].split(" | ")) + expected[2]
+    return "Use a time such as 2026-06-01T08:00:00Z" if "RFC3339" in complaint else f"Correct it ({complaint})"
 
 
 def _value_at(document: object, steps: Sequence[tuple[str, str]]) -> object:

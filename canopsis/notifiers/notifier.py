@@ -15,8 +15,8 @@ import msgspec
 from canopsis import extensions
 from canopsis.core.notifications.ack_links import mask_tokens
 from canopsis.core.notifications.message import FiledTicket, Message
-from canopsis.core.structs import describe_validation_error, prepare
-from canopsis.errors import DeliveryError, InputError, shorten
+from canopsis.core.structs import prepare, to_input_error
+from canopsis.errors import DeliveryError, InputError
 from canopsis.outbound import http_client
 from canopsis.outbound.http_client import host_of
 
@@ -106,12 +106,11 @@ class Notifier:
             found = msgspec.convert(given, self.settings)
             found.check()
         except msgspec.ValidationError as error:
-            name, value, allowed = describe_validation_error(error, given, self.settings)
-            raise self._invalid_setting(name, shorten(value), allowed) from None
+            raise self._invalid_setting(to_input_error(error, given, self.settings)) from None
         except InputError as error:
             is_masked_secret = masked and error.field in self._secrets() and given.get(error.field) == MASK
             if not is_masked_secret:
-                raise self._invalid_setting(error.field, error.value, error.allowed) from None
+                raise self._invalid_setting(error) from None
         return found
 
     def shown(self, given: Mapping[str, Any]) -> dict[str, Any]:
@@ -130,14 +129,10 @@ class Notifier:
             found[name] = unmasked(given[name], shown.get(name), stored.get(name), f"settings.{name}")
         return found
 
-    def _invalid_setting(self, name: str, shown: str, allowed: str) -> InputError:
-        """Build the InputError for an invalid setting. The value is masked if the setting is a secret."""
-        field = f"settings.{name}" if name else "settings"
-        if name.partition(".")[0].partition("[")[0] in self._secrets():
-            return InputError(field, MASK, allowed)
-        error = InputError(field, None, allowed, f"{field}: {shown} is refused; allowed: {allowed}")
-        error.value = shown
-        return error
+    def _invalid_setting(self, error: InputError) -> InputError:
+        """Return the error under the path ``settings``. The value is masked if the setting is a secret."""
+        is_secret = error.field.partition(".")[0].partition("[")[0] in self._secrets()
+        return error.at(f"settings.{error.field}" if error.field else "settings", mask=MASK if is_secret else "")
 
     def _secrets(self) -> dict[str, bool]:
         """Map the name of each secret setting to whether it is a URL."""

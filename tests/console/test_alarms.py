@@ -59,7 +59,7 @@ def test_rows_stand_still_while_alarms_come_change_and_go(admin, site, group):
 
 def test_a_search_with_a_wrong_value_is_told_and_the_site_is_well(admin):
     admin.open("acked=alice")
-    expect(admin.page.get_by_role("alert")).to_contain_text("acked: 'alice' is refused")
+    expect(admin.page.get_by_role("alert")).to_contain_text("acked: 'alice' is not valid")
     expect(admin.page.locator(".badge")).not_to_contain_text("disconnected")
     admin.open("search=host01")
     admin.await_live()

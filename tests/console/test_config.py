@@ -50,7 +50,7 @@ def test_what_is_wrong_or_outdated_is_not_applied(admin, site):
     page = admin.page
     admin.open("screen=config")
     show, apply = (page.get_by_role("button", name=name, exact=True) for name in ("Show the plan", "Apply"))
-    for text, words in (("a: [", "is not valid YAML"), (FILE.replace("drop", "dorp"), "type: 'dorp' is refused")):
+    for text, words in (("a: [", "is not valid YAML"), (FILE.replace("drop", "dorp"), "type: 'dorp' is not valid")):
         page.get_by_label("Or paste").fill(text)
         show.click()
         expect(page.get_by_text(words)).to_be_visible()

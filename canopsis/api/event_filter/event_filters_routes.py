@@ -88,4 +88,4 @@ def _event(raw: Document, where: str, now: float) -> Event:
     try:
         return normalise(raw, now)
     except InvalidEvent as error:
-        raise InputError(f"{where}.{error.field}", error.value, error.allowed) from None
+        raise error.at(f"{where}.{error.field}") from None

@@ -14,7 +14,7 @@ from werkzeug.exceptions import ClientDisconnected, RequestEntityTooLarge
 from werkzeug.wrappers import Request
 
 from canopsis.api.limits import Lease
-from canopsis.core.structs import convert_with_dates, describe_validation_error, prepare
+from canopsis.core.structs import convert_with_dates, prepare, to_input_error
 from canopsis.errors import InputError, RequestError
 
 MAX_BODY = 16 << 20
@@ -240,8 +240,8 @@ def read_struct(found: Mapping[str, object], kind: type[Struct]) -> Struct:
     try:
         return convert_with_dates(found, kind)
     except msgspec.ValidationError as error:
-        name, value, allowed = describe_validation_error(error, found, kind)
-        raise InputError(name or "body", value, allowed) from error
+        invalid = to_input_error(error, found, kind)
+        raise invalid.at(invalid.field or "body") from error
 
 
 def _unsupported(name: str, value: str, allowed: Collection[str]) -> RequestError:

@@ -78,10 +78,7 @@ def edit_of(given: Mapping[str, object], action: Action = "set", place: str = ""
 
 def error_at_position(place: str, error: InputError, field: str = "") -> InputError:
     """Return a copy of an input error that names its position in a file and, optionally, the file's field name."""
-    where = ", ".join(filter(None, (place, field or error.field)))
-    made = InputError(where, None, error.allowed, f"{where}: {error.value} is refused; allowed: {error.allowed}")
-    made.value = error.value
-    return made
+    return error.at(", ".join(filter(None, (place, field or error.field))))
 
 
 def host_named(text: str) -> str:

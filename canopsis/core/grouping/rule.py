@@ -109,7 +109,7 @@ def _compile(rule: GroupingRule, _tables: Tables) -> CompiledGroupingRule:
     try:
         is_cause = patterns.compile(rule.cause) if rule.cause else None
     except InputError as error:
-        raise InputError(error.field.replace("pattern", "cause", 1), error.value, error.allowed) from None
+        raise error.at(error.field.replace("pattern", "cause", 1)) from None
     fields = patterns.fields_in(rule.cause) | {name.partition(".")[0] for name in rule.same}
     readers = tuple(map(patterns.reader, rule.same))
     return CompiledGroupingRule(seconds_of(rule.within, "within", 1), is_cause, readers, frozenset(fields))

@@ -12,7 +12,7 @@ from canopsis.core.events.event import COMPUTED
 from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.mappers.jsonpath import ABSENT, Path, is_path
 from canopsis.core.rules.template import Template
-from canopsis.core.structs import describe_validation_error, prepare
+from canopsis.core.structs import prepare, to_input_error
 from canopsis.core.subject import SOURCE_NAMES
 from canopsis.errors import InputError, RuleFailure, shorten
 
@@ -156,8 +156,8 @@ def _lookup_getter(definition: Mapping[str, Any], where: str) -> Getter:
     try:
         lookup = msgspec.convert(definition, Lookup)
     except msgspec.ValidationError as error:
-        field, value, allowed = describe_validation_error(error, definition, Lookup)
-        raise InputError(f"{where}.{field}", value, allowed) from None
+        invalid = to_input_error(error, definition, Lookup)
+        raise invalid.at(f"{where}.{invalid.field}") from None
     texts = [lookup.source] if isinstance(lookup.source, str) else lookup.source
     found = _first_non_empty([_text_getter(text, f"{where}.from") for text in texts])
 

@@ -13,7 +13,7 @@ import msgspec
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.schedules.dates import as_iso
 from canopsis.core.schedules.schedule import Schedule, with_zone
-from canopsis.core.structs import convert_leniently, describe_validation_error, prepare
+from canopsis.core.structs import convert_leniently, prepare, to_input_error
 from canopsis.errors import InputError, InvalidRule
 
 MAX_DESCRIPTION = 1000
@@ -160,10 +160,10 @@ def parse(struct: type[D], document: object, where: str = "") -> D:
         rule = convert_leniently(_in_zone(struct, document), struct)
         rule.check()
     except msgspec.ValidationError as error:
-        field, value, allowed = describe_validation_error(error, document, struct)
-        raise InvalidRule(
-            name, field or "rule", value, _TIME_HINT if field.rpartition(".")[2] in _TIME_FIELDS else allowed
-        ) from None
+        invalid = to_input_error(error, document, struct)
+        if invalid.field.rpartition(".")[2] in _TIME_FIELDS:
+            invalid.allowed, invalid.advice = _TIME_HINT, f"Use {_TIME_HINT}"
+        raise InvalidRule.of(name, invalid.at(invalid.field or "rule")) from None
     except InputError as error:
         raise InvalidRule.of(name, error) from None
     return rule

@@ -182,7 +182,7 @@ def test_status_of_a_killed_program_is_told_until_it_is_back(host):
 
 def test_an_unknown_service_names_the_nearest(host):
     host.program("mongodb")
-    with pytest.raises(InputError, match=r"service: 'mongo' is refused.*did you mean mongodb\?"):
+    with pytest.raises(InputError, match=r"service: 'mongo' is not valid.*did you mean mongodb\?"):
         services.status(host.prefix, "mongo")
 
 

@@ -179,7 +179,7 @@ def test_a_rule_that_this_release_cannot_use_is_marked_until_it_is_corrected(sto
     assert migrations.ensure(store) == []
     assert [(each.kind, each.id) for each in rules.unusable(store)] == [(FILTER, "ahead"), ("role", "odd")]
     found = rules.get(store, FILTER, "ahead")
-    assert found["unusable"].startswith("pattern.component.$regex: '^web(?!test)' is refused")
+    assert found["unusable"].startswith("pattern.component.$regex: '^web(?!test)' is not valid")
     assert rules.without_metadata(found) == rule("ahead", pattern=ahead)
     assert "unusable" not in put(store, "ahead")
     store[rules.COLLECTION].update_one({"id": "odd"}, {"$set": {"rule.rights": ["alarms:act"]}})

@@ -94,17 +94,17 @@ class TestUser:
 
     def test_a_secret_file_that_is_not_there(self, database, capsys):
         assert user.main(["ensure", "bob", "--password-file", "/nowhere"]) == 2
-        assert "--password-file: '/nowhere' is refused; allowed: a readable text file" in capsys.readouterr().err
+        assert "--password-file: '/nowhere' is not valid. Use a readable text file" in capsys.readouterr().err
         assert database == {}
 
     def test_a_short_password(self, database, tmp_path, capsys):
         assert user.main(["ensure", "bob", "--password-file", secret(tmp_path, "short")]) == 2
-        assert "password: '5 characters' is refused" in capsys.readouterr().err
+        assert "password: '5 characters' is not valid" in capsys.readouterr().err
         assert database == {}
 
     @pytest.mark.parametrize("key", ["short", "k" * 257, "k" * 20 + " x", "é" * 20, "k" * 20 + "\x7f"])
     def test_poor_keys(self, key):
-        with pytest.raises(InputError, match=r"authkey: .* allowed: 16 to 256"):
+        with pytest.raises(InputError, match=r"authkey: .* Use 16 to 256"):
             user.with_key(User(name="bob"), "main", key)
 
     @pytest.mark.parametrize("name", ["", " bob", "bob ", "a\nb", "x" * 65])
@@ -148,10 +148,10 @@ class TestUser:
     @pytest.mark.parametrize("verb", ["logout", "enable", "disable"])
     def test_a_user_that_is_not_there(self, database, verb, capsys):
         assert user.main([verb, "bob"]) == 2
-        assert "NAME: 'bob' is refused; allowed: (no users yet)" in capsys.readouterr().err
+        assert "NAME: 'bob' is not valid. Use (no users yet)" in capsys.readouterr().err
         database["alice"] = User(name="alice")
         user.main([verb, "bob"])
-        assert "allowed: alice" in capsys.readouterr().err
+        assert "Use alice" in capsys.readouterr().err
 
     def test_list(self, database, capsys):
         database["bob"] = User(name="bob", roles=["operator"], password="hash", authkeys=[AuthKey("main", "abc")])
@@ -219,10 +219,10 @@ class TestKey:
     @pytest.mark.parametrize(
         ("argv", "refusal"),
         [
-            (["bob", "--for", "soon"], "--for: 'soon' is refused; allowed: a time from 1m"),
-            (["bob", "--role", "king"], "--role: 'king' is refused; allowed: reader, operator, admin"),
-            (["bob", "--state-scale", "mine"], "state_scale: 'mine' is refused; allowed: nagios, severity, canopsis4"),
-            (["eve"], "NAME: 'eve' is refused; allowed: bob"),
+            (["bob", "--for", "soon"], "--for: 'soon' is not valid. Use a time from 1m"),
+            (["bob", "--role", "king"], "--role: 'king' is not valid. Use reader, operator, admin"),
+            (["bob", "--state-scale", "mine"], "state_scale: 'mine' is not valid. Use nagios, severity, canopsis4"),
+            (["eve"], "NAME: 'eve' is not valid. Use bob"),
         ],
     )
     def test_what_is_refused(self, database, argv, refusal, capsys):

@@ -46,11 +46,11 @@ class TestApi:
         assert [asked.body for asked in api.asked] == [b'{"a": "b"}', b"[1]", b"[2]"]
 
     def test_a_refusal_is_printed_and_told(self, api, capsys):
-        api.refuse(400, "state: 7 is refused", field="state")
+        api.refuse(400, "state: 7 is not valid", field="state")
         assert run_api("POST", "/api/v1/events", "--data", "{}") == 1
         out, err = capsys.readouterr()
         assert json.loads(out)["field"] == "state"
-        assert err == "error: 400 Refused: state: 7 is refused\n"
+        assert err == "error: 400 Refused: state: 7 is not valid\n"
 
     def test_what_is_not_json_is_printed_as_it_is(self, api, capsys):
         api.respond = lambda _asked: ApiResponse(200, "OK", b"plain text", "text/plain")
@@ -65,12 +65,12 @@ class TestApi:
     def test_a_file_that_is_not_there(self, api, capsys):
         api.answer([])
         assert run_api("POST", "/x", "--data", "@/nowhere") == 2
-        assert "--data: '@/nowhere' is refused; allowed: @ followed by a readable file" in capsys.readouterr().err
+        assert "--data: '@/nowhere' is not valid. Use @ followed by a readable file" in capsys.readouterr().err
         assert api.asked == []
 
     def test_a_path_without_a_slash(self, api, capsys):
         assert run_api("GET", "status") == 2
-        assert "PATH: 'status' is refused; allowed: a path that begins with /" in capsys.readouterr().err
+        assert "PATH: 'status' is not valid. Use a path that begins with /" in capsys.readouterr().err
         assert api.asked == []
 
     def test_a_method_that_is_none(self):
@@ -220,9 +220,9 @@ class TestAlarms:
         assert json.loads(capsys.readouterr().out) == [ALARM]
 
     def test_a_refusal(self, api, capsys):
-        api.refuse(400, "sort: 'x' is refused")
+        api.refuse(400, "sort: 'x' is not valid")
         assert alarms.main(["--sort", "x"]) == 1
-        assert capsys.readouterr().err == "error: cannot list alarms: 400 Refused: sort: 'x' is refused\n"
+        assert capsys.readouterr().err == "error: cannot list alarms: 400 Refused: sort: 'x' is not valid\n"
 
     @pytest.mark.parametrize(
         ("text", "states"), [("ok", "0"), ("Warning, 3", "1,3"), ("UNKNOWN", "3"), ("0,1,2,3", "0,1,2,3")]
@@ -232,7 +232,7 @@ class TestAlarms:
 
     @pytest.mark.parametrize("text", ["bad", "4", "1,", "critical;ok"])
     def test_states_that_are_none(self, text):
-        with pytest.raises(InputError, match=r"--state: .* allowed: ok, warning, critical, unknown, or 0 to 3"):
+        with pytest.raises(InputError, match=r"--state: .* Use ok, warning, critical, unknown, or 0 to 3"):
             alarms.states(text)
 
     @pytest.mark.parametrize(

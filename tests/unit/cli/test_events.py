@@ -36,7 +36,7 @@ def sent(api: FakeApi) -> list[dict[str, Any]]:
 
 def refuse_state_7(asked: Asked) -> ApiResponse:
     """Answer as the API does for a list of which some are good."""
-    refused = {"status": "refused", "detail": "state: 7 is refused; allowed: 0..3", "field": "state"}
+    refused = {"status": "refused", "detail": "state: 7 is not valid. Use 0..3", "field": "state"}
     accepted = {"status": "accepted", "warnings": ["tags: 5 is left out"]}
     data = [
         {"index": index, "event_id": event["event_id"]} | (refused if event.get("state") == 7 else accepted)
@@ -145,7 +145,7 @@ class TestInput:
 
     def test_a_file_that_is_not_there(self, taking, capsys):
         assert send_event.main(["/nowhere.json"]) == 2
-        assert "FILE: '/nowhere.json' is refused; allowed: a readable file" in capsys.readouterr().err
+        assert "FILE: '/nowhere.json' is not valid. Use a readable file" in capsys.readouterr().err
         assert taking.asked == []
 
     def test_bytes_that_are_not_utf8(self, taking, monkeypatch):
@@ -173,7 +173,7 @@ class TestResults:
         assert err.splitlines() == [
             "warning: event 0: tags: 5 is left out",
             "error: event 1: refused: line 2: not a JSON object, nor an array of them",
-            "error: event 2: refused: state: 7 is refused; allowed: 0..3",
+            "error: event 2: refused: state: 7 is not valid. Use 0..3",
             "warning: event 3: tags: 5 is left out",
             "2 accepted, 2 refused",
         ]
@@ -198,7 +198,7 @@ class TestResults:
                 "index": 1,
                 "status": "refused",
                 "event_id": "two",
-                "error": "state: 7 is refused; allowed: 0..3",
+                "error": "state: 7 is not valid. Use 0..3",
                 "field": "state",
                 "warnings": [],
             },
@@ -311,9 +311,9 @@ class TestCheck:
         assert told["event_id"] == sent(taking)[0]["event_id"]
 
     def test_a_refusal_is_told(self, api, capsys):
-        api.refuse(400, "component: '' is refused")
+        api.refuse(400, "component: '' is not valid")
         assert run_check(PLUGIN, "--component", "", "--exit-code") == 1
-        assert "error: refused: 400 Refused: component: '' is refused" in capsys.readouterr().err
+        assert "error: refused: 400 Refused: component: '' is not valid" in capsys.readouterr().err
 
     def test_options_of_the_plugin_stay_its_own(self, taking):
         code = "import sys; print(' '.join(sys.argv[1:]))"

@@ -115,10 +115,10 @@ def test_a_site_that_is_not_well_is_left_alone(fake, monkeypatch, capsys):
     [
         (
             ("--strikes", "disks"),
-            "--strikes: 'disks' is refused; allowed: engines, webserver, broker, database, freeze",
+            "--strikes: 'disks' is not valid. Use engines, webserver, broker, database, freeze",
         ),
         (("--strikes", ""), "needs at least one fault"),
-        (("--events", "4000"), "--events: 4000 is refused; allowed: at most 40 for each of 12 entities"),
+        (("--events", "4000"), "--events: 4000 is not valid. Use at most 40 for each of 12 entities"),
     ],
 )
 def test_what_makes_no_sense_is_refused(fake, arguments, text, capsys):

@@ -132,7 +132,7 @@ def test_only_the_end_of_a_log_in_whole_lines_and_no_link(make, prefix):
 def test_no_file_is_overwritten_and_no_half_one_stays(tmp_path, monkeypatch, capsys):
     (tmp_path / "mine").write_text("mine")
     assert support_bundle.main([str(tmp_path / "mine")]) == 2
-    assert "allowed: a new file" in capsys.readouterr().err
+    assert "Use a new file" in capsys.readouterr().err
     assert (tmp_path / "mine").read_text() == "mine"
 
     def fail(*_given):

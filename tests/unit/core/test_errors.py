@@ -22,7 +22,7 @@ def nested(depth: int) -> list[object]:
 def test_an_input_error_names_field_value_and_what_is_allowed():
     error = InvalidEvent("state", 7, "0, 1, 2 or 3")
     assert (error.field, error.value, error.allowed) == ("state", "7", "0, 1, 2 or 3")
-    assert str(error) == "state: 7 is refused; allowed: 0, 1, 2 or 3"
+    assert str(error) == "state: 7 is not valid. Use 0, 1, 2 or 3."
 
 
 @pytest.mark.parametrize("kind", [InvalidEvent, InvalidPattern])

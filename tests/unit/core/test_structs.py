@@ -10,7 +10,8 @@ import msgspec
 import pytest
 
 from canopsis.core.event_filter.rule import FilterRule
-from canopsis.core.structs import choices, describe_validation_error
+from canopsis.core.structs import choices, to_input_error
+from canopsis.errors import shorten
 
 _THREADS = """
 import sys, threading
@@ -101,9 +102,9 @@ class Whole(msgspec.Struct, forbid_unknown_fields=True):
 def test_what_is_wrong_is_named(document, field, value, allowed):
     with pytest.raises(msgspec.ValidationError) as caught:
         msgspec.convert(document, Whole)
-    found = describe_validation_error(caught.value, document, Whole)
-    assert (found[0], found[1]) == (field, value)
-    assert found[2].startswith(allowed)
+    found = to_input_error(caught.value, document, Whole)
+    assert (found.field, found.value) == (field, shorten(value))
+    assert found.allowed.startswith(allowed)
 
 
 @pytest.mark.parametrize(
@@ -128,6 +129,6 @@ def test_an_unknown_field_is_named_as_it_was_written(name):
     sent = {"id": "r", name: "paris"}
     with pytest.raises(msgspec.ValidationError) as caught:
         msgspec.convert(sent, FilterRule)
-    field, value, allowed = describe_validation_error(caught.value, sent, FilterRule)
-    assert (field, value) == (name, "paris")
-    assert "pattern" in allowed
+    found = to_input_error(caught.value, sent, FilterRule)
+    assert (found.field, found.value) == (name, "'paris'")
+    assert "pattern" in found.allowed

@@ -94,7 +94,7 @@ def test_while_the_rules_cannot_be_read_nothing_passes():
 def test_a_rule_that_cannot_be_used_is_left_out_and_logged(caplog):
     ctx = FakeContext(rules_of={"event-filter": [rule("bad", kind="nope"), rule("good")]})
     assert [drop.rule for drop in EventFilter(4).process(Batch([event("noise")]), ctx).drop] == ["good"]
-    assert "rule bad: type: 'nope' is refused" in caplog.text
+    assert "rule bad: type: 'nope' is not valid" in caplog.text
 
 
 def test_rules_survive_a_lost_partition():

@@ -91,9 +91,9 @@ def test_the_notes_list_what_changes_its_meaning():
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        ("a = x;1 & y;2 | z;3", "f.conf, line 1: a: 'x;1 & y;2 | z;3' is refused; allowed: one kind of operator"),
+        ("a = x;1 & y;2 | z;3", "f.conf, line 1: a: 'x;1 & y;2 | z;3' is not valid. Use one kind of operator"),
         ("\na = x;1 + y;2", "f.conf, line 2"),
-        ("a = b", "f.conf, line 1: member of a: 'b' is refused; allowed: a node that the file defines"),
+        ("a = b", "f.conf, line 1: member of a: 'b' is not valid. Use a node that the file defines"),
         ("define host {", "NAME = MEMBERS"),
         ("# only a comment", "at least one node"),
         ('{"hosts": []}', "the result of Zabbix's service.get"),
@@ -108,8 +108,8 @@ def test_a_file_that_cannot_be_read_names_the_place(content, message):
 @pytest.mark.parametrize(
     ("line", "note"),
     [
-        ("a = y;1", "f.conf, line 2: Left out: node: 'a' is refused"),
-        ("display 1;b;B", "f.conf, line 2: Left out: display: 'b' is refused"),
+        ("a = y;1", "f.conf, line 2: Left out: node: 'a' is not valid"),
+        ("display 1;b;B", "f.conf, line 2: Left out: display: 'b' is not valid"),
         ("state_overrides a!gone;1|2-1", "f.conf, line 2: Left out: state_overrides: 'gone;1|2-1'"),
         ("b = x;1 & y;2 | z;3", "f.conf, line 2: Left out: b: "),
         ("b = ;http", "f.b: Left out: "),

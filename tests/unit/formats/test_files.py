@@ -90,7 +90,7 @@ def test_a_sheet_is_a_table_by_its_first_column():
 
 
 def test_the_sum_of_a_column_is_no_key_of_a_table():
-    with pytest.raises(InputError, match="CSV line 3: 'Total' is refused"):
+    with pytest.raises(InputError, match="CSV line 3: 'Total' is not valid"):
         spreadsheets.table(["host,disks\n", "web1,2\n", "Total,2\n"])
 
 

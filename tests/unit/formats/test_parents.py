@@ -165,7 +165,7 @@ def test_what_is_left_out_is_told(text, said):
         ('const Zone = "lab"', "only Icinga can resolve"),
         ("apply Service for (disk in host.vars.disks) {", "only Icinga can resolve"),
         ("define host { host_name a }", "line 1: .*on a line of its own"),
-        (define(host_name="a") + "_PASSWORD secret", "line 4: .?_PASSWORD.? is refused"),
+        (define(host_name="a") + "_PASSWORD secret", "line 4: .?_PASSWORD.? is not valid"),
         (define(parents="b"), "line 1, host_name: .*register 0"),
         (dependency(host_name="null"), "line 1, host_name"),
         (define(name="t", use="t", host_name="a"), "line 1, use: .*do not use themselves"),

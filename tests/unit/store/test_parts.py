@@ -63,7 +63,7 @@ def test_sort_order(sort, order):
 
 @pytest.mark.parametrize("sort", ["", "-", "password", "--created", "$where", "created.x"])
 def test_sorting_only_by_known_names(sort):
-    with pytest.raises(InputError, match=r"sort: .* allowed: created, id, state"):
+    with pytest.raises(InputError, match=r"sort: .* Use created, id, state"):
         sort_order(sort, LISTING)
 
 

@@ -108,7 +108,7 @@ def test_what_cannot_be_mapped_is_refused_beside_the_rest(api, stored, counts):
     assert answer.json["data"][2]["allowed"].endswith("matches: m")
     assert len(api.broker.events) == 1
     (count,) = counts
-    reason = "component: '' is refused"
+    reason = "component: '' is not valid"
     assert {name: (each.matched, each.failed, each.reason[: len(reason)]) for name, each in count.items()} == {
         ("mapper", "m"): (3, 2, reason)
     }

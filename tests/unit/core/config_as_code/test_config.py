@@ -42,8 +42,8 @@ def test_an_item_loses_what_the_site_adds_and_what_has_no_value():
 @pytest.mark.parametrize(
     ("document", "words"),
     [
-        ("text", "a.yml: 'text' is refused"),
-        ({"id": 7, "password": "s3cret"}, "a.yml: id: 7 is refused.*in quotes"),
+        ("text", "a.yml: 'text' is not valid"),
+        ({"id": 7, "password": "s3cret"}, "a.yml: id: 7 is not valid.*in quotes"),
         ({"id": "a", "kind": ["table"]}, "a.yml: item a: kind.*view"),
     ],
 )

@@ -65,7 +65,7 @@ def test_a_bad_edit_is_refused_by_its_field(given, field):
 
 def test_an_error_gets_its_place_in_the_file():
     error = error_at_position("line 3", InputError("team", "x", "y"), "column Équipe")
-    assert (str(error), error.value) == ("line 3, column Équipe: 'x' is refused; allowed: y", "'x'")
+    assert (str(error), error.value) == ("line 3, column Équipe: 'x' is not valid. Use y.", "'x'")
 
 
 @pytest.mark.parametrize("name", ["web1", "component:odd", "resource:a/b"])

@@ -144,9 +144,9 @@ def test_each_item_of_a_list_becomes_an_event():
     assert become(mapper({"output": "{{ item }}"}, each="$.alerts"), {"host": "h", "alerts": ["x"]}) == [
         {"output": "x"}
     ]
-    refused = "allowed: a list, because the mapper's each points here"
-    assert become(mapper(each="$.none"))[0] == f"$.none: None is refused; {refused}"
-    assert become(mapper(each="$.host"))[0] == f"$.host: 'web1' is refused; {refused}"
+    refused = "Use a list, because the mapper's each points here."
+    assert become(mapper(each="$.none"))[0] == f"$.none: a value is required. {refused}"
+    assert become(mapper(each="$.host"))[0] == f"$.host: 'web1' is not valid. {refused}"
 
 
 def test_json_in_a_text_is_read_and_what_is_none_stays_a_text():
@@ -176,12 +176,12 @@ def test_what_no_mapper_matches_is_refused_and_names_those_there_are():
     (found,) = (
         str(each.found) for each in map_payload(ready(mapper(), mapper(id="n", sources=["x"])), [5], "one", NOW)
     )
-    assert found == "[0]: 5 is refused; allowed: a payload that a mapper for 'one' matches: m"
+    assert found == "[0]: 5 is not valid. Use a payload that a mapper for 'one' matches: m."
     (found,) = (str(each.found) for each in map_payload(RuleSet(), {"a": 1}, "one", NOW))
-    assert found.endswith("nothing: there is no mapper for 'one'; PUT one to /api/v1/mappers/ID")
+    assert found.endswith("nothing: there is no mapper for 'one'; PUT one to /api/v1/mappers/ID.")
     many = ready(*(mapper(id=f"m{number:02}") for number in range(MAX_LISTED_MAPPERS + 2)))
     (found,) = (str(each.found) for each in map_payload(many, {}, "one", NOW))
-    assert found.endswith("m19 and 2 more")
+    assert found.endswith("m19 and 2 more.")
 
 
 REFUSED = [
@@ -193,13 +193,13 @@ REFUSED = [
     (mapper({"output": "$.a["}), "fields.output", "a path such as"),
     (mapper({"output": ["{{ x"]}), "fields.output[0]", "a template"),
     (mapper({"output": {"a": {"from": "$..x"}}}), "fields.output.a.from", "a path such as"),
-    (mapper({"output": {"from": "$.a", "nope": 1}}), "fields.output.nope", "the fields from, map, default, as"),
+    (mapper({"output": {"from": "$.a", "nope": 1}}), "fields.output.nope", "use one of: from, map, default, as"),
     (mapper({"output": {"from": []}}), "fields.output.from", "length >= 1"),
     (mapper({"output": {"from": "$.a", "as": "date"}}), "fields.output.as", "number, time"),
     (mapper({"output": [[[[[[[[[[["deep"]]]]]]]]]]]}), "fields.output[0][0][0][0][0][0][0][0][0][0][0]", "at most 10"),
     (mapper(each="alerts"), "each", "a path such as"),
     (mapper(decode=["Message"]), "decode[0]", "a path such as"),
-    (mapper(tests=[{"events": []}]), "tests[0].payload", "missing"),
+    (mapper(tests=[{"events": []}]), "tests[0].payload", "a value is required"),
 ]
 
 
@@ -242,7 +242,7 @@ def test_tests_that_hold():
         (
             trial(payload={}, events=[{}]),
             "refused",
-            "found 'payload' (payload: {} is refused; allowed: a match of pattern",
+            "found 'payload' (payload: {} is not valid. Use a match of pattern",
         ),
     ],
 )

@@ -66,9 +66,7 @@ def test_several_names_mean_any_of_them():
 
 
 def test_too_many_wildcards_are_refused():
-    with pytest.raises(
-        InputError, match="component: 'a\\*b\\*c\\*d\\*' is refused; allowed: a name with at most 3 \\*"
-    ):
+    with pytest.raises(InputError, match=r"component: 'a\*b\*c\*d\*' is not valid\. Use a name with at most 3 \*"):
         search.like(component="a*b*c*d*")
 
 

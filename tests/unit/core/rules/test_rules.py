@@ -74,16 +74,14 @@ def test_a_refused_rule_names_rule_field_and_what_is_allowed(document, field, al
 
 
 def test_a_table_is_checked_as_deep_as_it_goes():
-    with pytest.raises(
-        InvalidRule, match=r"rule t: rows: \{'web': 5\} is refused; allowed: expected `object`, got `int`"
-    ):
+    with pytest.raises(InvalidRule, match=r"rule t: rows: \{'web': 5\} is not valid\. Use an object"):
         parse(Table, {"id": "t", "rows": {"web": 5}})
 
 
 def test_a_value_that_is_refused_stands_in_the_error():
     with pytest.raises(InvalidRule) as caught:
         parse(FilterRule, enrich(type="set", field=7, value=1), "file.yml")
-    assert str(caught.value) == "rule r: actions[0].field: 7 is refused; allowed: expected `str`, got `int`"
+    assert str(caught.value) == "rule r: actions[0].field: 7 is not valid. Use a string."
     with pytest.raises(InvalidRule, match=r"rule file\.yml: "):
         parse(FilterRule, [], "file.yml")
 
@@ -137,7 +135,7 @@ def test_what_a_rule_says_of_itself_is_held_against_it_before_it_is_saved_and_no
         each.demand_good(good)
     kind.demand_good(bad, proven=False)
     KIND.demand_good(bad)
-    with pytest.raises(InvalidRule, match="rule r: description: 'no' is refused; allowed: proven"):
+    with pytest.raises(InvalidRule, match=r"rule r: description: 'no' is not valid\. Use proven"):
         kind.demand_good(bad)
     assert len(build_rule_set(kind, [rule()], {}).rules) == 1
 

@@ -85,7 +85,7 @@ def test_members(service, found):
 
 
 def test_an_unknown_service():
-    with pytest.raises(InputError, match=r"allowed: amqp2engines, mongodb, webserver; did you mean webserver\?"):
+    with pytest.raises(InputError, match=r"Use amqp2engines, mongodb, webserver; did you mean webserver\?"):
         programs.members("webservr", NAMES)
 
 
