@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import Annotated
 
@@ -10,6 +11,8 @@ import msgspec
 from canopsis.errors import InputError
 from canopsis.formats.business_services import icinga, zabbix
 from canopsis.formats.business_services.conversion import LEFT_OUT, Conversion
+
+_FENCE_OR_COMMENT = re.compile(r"^[ \t]*(?:```|~~~|// )[^\r\n]*", re.MULTILINE)
 
 
 class SourceFile(msgspec.Struct, forbid_unknown_fields=True):
@@ -27,7 +30,8 @@ def convert(files: Sequence[SourceFile]) -> Conversion:
     found = Conversion()
     processes = []
     for file in files:
-        text = file.content.lstrip("\ufeff")
+        # A file from a wiki can have Markdown fences and comments. Their line ends stay, for the numbers in notes.
+        text = _FENCE_OR_COMMENT.sub("", file.content.lstrip("\ufeff"))
         if text.lstrip().startswith(("{", "[")):
             with found.skipping(file.name):
                 zabbix.read(file.name, text, found)
