@@ -20,13 +20,19 @@ FACILITIES = (
     *("ntp", "audit", "alert", "clock", *(f"local{number}" for number in range(8))),
 )
 
-_DEFAULT_PRIORITY = 13
-_MAX_PRIORITY = len(FACILITIES) * len(SEVERITIES) - 1
+_PRIORITIES = {
+    f"<{number:0{digits}}": divmod(number, len(SEVERITIES))
+    for number in range(len(FACILITIES) * len(SEVERITIES))
+    for digits in (1, 2, 3)
+}
+"""The facility and the level for the text before a line's first ``>``. This is faster than a regular expression."""
+
+_DEFAULT_PRIORITY = _PRIORITIES["<13"]
 _MAX_HOST = 255
 
 _StructuredData = dict[str, dict[str, str]]
 
-_PRIORITY = re.compile(r"<([0-9]{1,3})>")
+_COLOUR_CODE = re.compile(r"\x1b\[[0-9;]*[mK]")
 _RFC5424 = re.compile(
     r"1 (?:-|([0-9]{4}-\S{1,40})) (?:-|(\S{1,255})) (?!(?:CEF|LEEF):[0-9])"
     r"(?:-|(\S{1,128})) (?:-|(\S{1,128})) (?:-|(\S{1,128}))(?: |$)"
@@ -39,10 +45,18 @@ _ESCAPE = re.compile(r'\\(["\\\]])')
 def parse(line: bytes, received: float, zone: ZoneInfo) -> Message:
     """Split a syslog line into fields, leaving missing ones empty. ``zone`` applies to times without an offset."""
     raw = decode_text(line[:MAX_LINE]).rstrip("\r\n\0")
-    priority, rest = _DEFAULT_PRIORITY, raw.removeprefix("\ufeff")
-    if (found := _PRIORITY.match(rest)) and int(found[1]) <= _MAX_PRIORITY:
-        priority, rest = int(found[1]), rest[found.end() :]
-    facility, level = divmod(priority, len(SEVERITIES))
+    start, bracket, rest = raw.partition(">")
+    if bracket and start not in _PRIORITIES:
+        # A line that is copied from a terminal or a web page can have invisible characters before its priority.
+        start, bracket, rest = _COLOUR_CODE.sub("", raw).lstrip("\ufeff\xa0\t ").partition(">")
+    priority = _PRIORITIES.get(start) if bracket else None
+    if priority is None:
+        priority, rest = _DEFAULT_PRIORITY, raw.removeprefix("\ufeff")
+    facility, level = priority
+    # A web page replaces every space. Beside normal spaces, a no-break space belongs to the text, as in French.
+    if " " not in rest:
+        rest = rest.replace("\xa0", " ")
+
     if fields := _RFC5424.match(rest):
         header, msgid, data = _read_rfc5424(fields, received, zone)
     else:

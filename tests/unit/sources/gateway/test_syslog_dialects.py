@@ -116,3 +116,19 @@ def test_fortigate_names_its_host_and_time_in_pairs(separator):
 )
 def test_named_values_are_read_from_the_text(text, pairs):
     assert parsed(f"<14>Jun  9 22:14:15 fw1 {text}")["pairs"] == pairs
+
+
+LINE = "<10>Jun  9 22:14:15 nas1 raid[7]: disk 2 failed"
+
+
+@pytest.mark.parametrize(
+    "text", [f"\xa0{LINE}", f" \t{LINE}", f"\x1b[1;31m{LINE}\x1b[0m", f"\ufeff{LINE}", LINE.replace(" ", "\xa0")]
+)
+def test_invisible_characters_do_not_hide_the_priority_or_the_header(text):
+    found = parsed(text)
+    assert (found["severity"], found["host"], found["message"]) == ("critical", "nas1", "disk 2 failed")
+    assert found["raw"] == text
+
+
+def test_the_text_of_a_regular_line_keeps_its_no_break_spaces():
+    assert parsed(f"{LINE}\xa0!")["message"] == "disk 2 failed\xa0!"
