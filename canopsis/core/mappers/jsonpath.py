@@ -81,9 +81,9 @@ def _follow(value: Any, steps: Sequence[Selector]) -> object:  # noqa: ANN401 - 
 
 
 def _has_step(value: Any, step: Selector) -> bool:  # noqa: ANN401 - any JSON value
-    if isinstance(value, list):
-        return isinstance(step, int) and -len(value) <= step < len(value)
-    return isinstance(value, dict) and step in value
+    if isinstance(value, dict):
+        return step in value
+    return isinstance(value, list) and isinstance(step, int) and -len(value) <= step < len(value)
 
 
 def _replaced(value: Any, steps: Sequence[Selector], change: Callable[[object], object]) -> object:  # noqa: ANN401 - JSON

@@ -101,7 +101,8 @@ def _compile(rule: Mapper, _tables: Tables) -> CompiledMapper:
             payload = path.replaced(payload, _decode_json)
         items = [payload] if each is None else each.find(payload, payload)
         if isinstance(items, list):
-            yield from (_build_event(MappingInput(payload, item, groups), writes) for item in items)
+            for item in items:
+                yield _build_event(MappingInput(payload, item, groups), writes)
         else:
             yield InvalidEvent(
                 rule.each, None if items is ABSENT else items, "a list, because the mapper's each points here"

@@ -56,16 +56,19 @@ class Reader:
         return tag, Reader(self._data, start, self.position)
 
     def sequence(self) -> Reader:
-        return self.nested()[1]
+        _, start = self._next(SEQUENCE)
+        return Reader(self._data, start, self.position)
 
     def octets(self) -> bytes:
         return self.value(OCTETS)[1]
 
     def integer(self) -> int:
-        return integer_of(self.value(INTEGER)[1], signed=True)
+        _, start = self._next(INTEGER)
+        return integer_of(self._data[start : self.position], signed=True)
 
     def oid(self) -> str:
-        return oid_of(self.value(OID)[1])
+        _, start = self._next(OID)
+        return oid_of(self._data[start : self.position])
 
 
 def integer_of(content: bytes, *, signed: bool) -> int:

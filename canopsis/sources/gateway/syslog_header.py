@@ -11,7 +11,7 @@ from functools import lru_cache
 _MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 
 _NAME = r"[A-Za-z0-9][\w.-]{0,254}+"
-_XR_NODE = r"[A-Za-z0-9-]{1,10}(?:/\w{1,10}){1,4}:"
+_XR_NODE = r"[A-Za-z0-9-]{1,10}+(?:/\w{1,10}){1,4}:"
 """A card of IOS XR, such as ``RP/0/RP0/CPU0:``."""
 
 _MNEMONIC = r"%[A-Z][\w-]{0,100}-[0-7]-\w{1,100}"
@@ -20,10 +20,10 @@ _MNEMONIC = r"%[A-Z][\w-]{0,100}-[0-7]-\w{1,100}"
 _STAMP = re.compile(
     rf"""
     \ ?(?::\ ?|1\ (?=[0-9]{{4}}-))?                 # the empty name of NX-OS and ASA, or LEEF's version
-    (?:(?P<counter>[0-9]{{1,10}}):\ +)?             # Cisco's line counter,
+    (?:(?P<counter>[0-9]{{1,10}}+):\ +)?             # Cisco's line counter,
     (?:(?P<origin>{_NAME})(?::\ +|\ (?={_XR_NODE})))?  # its host name,
     (?:[0-9]{{1,10}}:\ )?                           # its sequence number,
-    (?:\*[\w-]{{1,64}}:\ |{_XR_NODE}\ ?)?           # the task of a wireless controller, or a card,
+    (?:\*[\w-]{{1,64}}+:\ |{_XR_NODE}\ ?)?           # the task of a wireless controller, or a card,
     [*.]?                                           # and the mark of an unset clock
     (?:
         (?:(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)\ |(?P<early_year>[0-9]{{4}})\ )?
@@ -46,7 +46,7 @@ _STAMP = re.compile(
 )
 _OFFSET = re.compile(r"(?:UTC|GMT)?(?:([+-])([0-9]{1,2}):?([0-5][0-9])?)?")
 _COUNTER = re.compile(rf" ?[0-9]{{1,10}}: +(?:(?P<origin>{_NAME}): +(?=[0-9]+: +%|%))?(?:[0-9]{{1,10}}: +)?")
-_CISCO_TAG = re.compile(rf"(?:[^\s\[]{{1,128}}\[(?P<pid>[0-9]+)\]: |%\$ \S+ %\$ )?(?P<app>{_MNEMONIC}) ?:(?: |$)")
+_CISCO_TAG = re.compile(rf"(?:[^\s\[]{{1,128}}+\[(?P<pid>[0-9]+)\]: |%\$ \S+ %\$ )?(?P<app>{_MNEMONIC}) ?:(?: |$)")
 _MERAKI = re.compile(rf"(?:1 )?([0-9]{{10}})\.[0-9]{{1,9}} ({_NAME}) (\w{{1,64}})(?: |$)")
 
 _BARE_HOST = re.compile(rf" ?({_NAME}) ?:? +(?=%(?:ASA|FTD|FWSM|PIX)-|(?:CEF|LEEF):[0-9])")
@@ -82,7 +82,7 @@ def read_header(line: str, received: float, zone: tzinfo) -> Header:
     if stamp := _STAMP.match(line):
         _take_stamp(header, stamp, received, zone)
         # A colon after the time means that the text follows directly.
-        if not header.host and not stamp["colon"]:
+        if not header.host and not header.follows_colon:
             _take_host(header)
     elif counter := _COUNTER.match(line):
         _take_origin(header, counter)
@@ -100,12 +100,11 @@ def take_device_header(header: Header, received: float, zone: tzinfo) -> None:
     text = header.text
     if "%" not in text and not text[:1].isdecimal():
         return
-    if meraki := _MERAKI.match(text):
-        header.time = datetime.fromtimestamp(int(meraki[1]), UTC).isoformat()
-        header.host, header.app, header.text = meraki[2], meraki[3], text[meraki.end() :]
-        return
-
-    if not text.startswith("%"):
+    if text[0] != "%":
+        if meraki := _MERAKI.match(text):
+            header.time = datetime.fromtimestamp(int(meraki[1]), UTC).isoformat()
+            header.host, header.app, header.text = meraki[2], meraki[3], text[meraki.end() :]
+            return
         stamp = _STAMP.match(text)
         if stamp and (stamp["counter"] or _CISCO_TAG.match(text, stamp.end())):
             _take_stamp(header, stamp, received, zone)
@@ -156,6 +155,7 @@ def _starts_sentence(word: str, rest: str) -> bool:
     return not next_word[0].isupper() or is_same_case
 
 
+@lru_cache(64)
 def fixed_zone(name: str) -> tzinfo | None:
     """Return the zone for ``UTC``, ``GMT`` or an offset such as ``+0530``. Other names are ambiguous."""
     found = _OFFSET.fullmatch(name) if name else None
