@@ -35,7 +35,7 @@ class Posting:
     batches: int = FOR_EVER
 
     def during(self, work: Callable[[], object]) -> dict[str, Any]:
-        """Post while the work runs. Return the sent events, the failures, and the longest wait for acceptance.
+        """Post while the work runs. Return the event count, the failures, and the longest wait for acceptance.
 
         An unlimited load stops when the work ends. Raises AssertionError if no host accepts a batch within 90 seconds.
         """
