@@ -14,7 +14,7 @@ from tests.console.console_site import WITH_SENDER, check, running
 from tests.support.inbox import Inbox
 from tests.support.servers import HOST, eventually, free_port
 
-# What a browser leaves of the screen of a small phone.
+# The browser viewport of a small phone.
 PHONE = {"viewport": {"width": 390, "height": 664}, "has_touch": True, "is_mobile": True}
 DB_TEAM = ["contact:some-operator", "dba@example.org"]
 SETTINGS = "/api/v1/notification-settings/default"

@@ -1,4 +1,4 @@
-"""Facts and marks in the alarm list: columns, filters, groups and counters."""
+"""Entity fields and status badges in the alarm list: columns, filters, groups and counters."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ STORED = "stored"
 
 @pytest.fixture
 def name(site):
-    """The tag of the alarms of a test, and the id of its window; they end with it."""
+    """A unique tag for the test's alarms, also used as its window id. Both are cleaned up afterwards."""
     found = f"f{uuid.uuid4().hex[:8]}"
     window = {"id": found, "hosts": [f"{found}-3"], "reason": "Firmware update", "stop": END.isoformat()}
     assert site.web.post(WINDOWS, window).status == 201

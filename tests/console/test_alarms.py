@@ -1,4 +1,4 @@
-"""The alarms as an operator works with them."""
+"""The alarm list: live updates, search, keyboard shortcuts and actions."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ MOST_KEYS = 60
 
 @pytest.fixture
 def group(site):
-    """A name that the alarms of a test have in common; they end with it."""
+    """A unique prefix for the test's host names. Their alarms are cleaned up afterwards."""
     name = f"g{uuid.uuid4().hex[:8]}"
     yield name
     found = site.web.get(f"/api/v1/alarms?limit=1000&search={name}").json["data"]
@@ -33,7 +33,7 @@ def group(site):
 
 
 def open_alarms(site: ConsoleSite, group: str, count: int):
-    """Have so many alarms open."""
+    """Open the given number of alarms."""
     site.send(*(check(f"{group}-{number:02}", 2) for number in range(count)))
     eventually(lambda: site.alarms(f"&search={group}") == count)
 
@@ -50,7 +50,7 @@ def test_rows_stand_still_while_alarms_come_change_and_go(admin, site, group):
     news = admin.page.get_by_role("button", name="1 new, 1 gone")
     expect(news).to_be_visible()
     assert admin.page.locator(".row").evaluate_all("rows => rows.map(row => row.id)") == before
-    # Rows wait, counters do not.
+    # Counters update immediately, although new rows are held back.
     expect(admin.page.get_by_role("group", name="States").get_by_role("button", name="Critical")).to_contain_text("2")
     admin.press("n")
     expect(admin.row(f"{group}-new")).to_be_visible()

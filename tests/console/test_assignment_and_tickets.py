@@ -1,4 +1,4 @@
-"""Alarms are assigned in the console, found by their assignee, and made tickets of."""
+"""Assigning alarms, filtering by assignee, and creating tickets in the console."""
 
 import time
 import uuid

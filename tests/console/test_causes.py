@@ -1,4 +1,4 @@
-"""Alarms of one cause are one line, by the real engines."""
+"""The console shows alarms with a common root cause as one row. The engines are real."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ NOTICES = """window.notices = [];
 window.Notification = class { static permission = "granted"; static async requestPermission() {}
   constructor(title) { notices.push(title.trim()); } };"""
 BEHIND = 12
-"""Alarms behind the switch of a small storm."""
+"""The number of alarms grouped under the switch in a small storm."""
 
 
 def host(name: str, state: int, **facts: Any) -> dict[str, Any]:
@@ -38,7 +38,7 @@ def alarms_of(site: ConsoleSite, query: str) -> list[dict[str, Any]]:
 
 
 def await_lines(site: ConsoleSite, name: str, *sizes: int):
-    """Wait until the alarms of a test are lines with so many followers each."""
+    """Wait until the test's alarms form groups of the given sizes."""
 
     def found() -> list[int]:
         lines = alarms_of(site, f"search={name}&fold=true")
@@ -49,7 +49,7 @@ def await_lines(site: ConsoleSite, name: str, *sizes: int):
 
 @pytest.fixture
 def name(site):
-    """What the hosts of a test begin with; their alarms end with it."""
+    """A unique prefix for the test's host names. Their alarms are cleaned up afterwards."""
     found = f"c{uuid.uuid4().hex[:8]}"
     yield found
     if left := alarms_of(site, f"search={found}"):
@@ -157,7 +157,7 @@ def test_an_alarm_storm_triggers_one_desktop_notification(browser, site, session
         page.get_by_text("Display", exact=True).click()
         page.get_by_label("Notify me of new alarms").click()
         expect(page.get_by_label("Notify me of new alarms")).to_be_checked()
-        # However long the engines take, they are done before the page has waited for them.
+        # Pause the page's clock, so that the engines finish grouping before its delay expires.
         page.clock.pause_at(page.evaluate("Date.now()") / 1000 + 5)
         site.send(*followers(name)[:6])
         site.send(host(f"{name}-sw", 2), *followers(name)[6:])
@@ -331,7 +331,7 @@ def test_the_handover_report_counts_by_cause_and_names_who_is_on_call(admin, sit
     try:
         admin.open(f"search={storm}")
         admin.await_live()
-        # The switch is back, and its line stands for what still fails.
+        # The switch has recovered, and its row represents the alarms that are still active.
         site.send(host(f"{storm}-sw", 0))
         expect(admin.row(f"{storm}-sw").first).to_contain_text("OK again")
         admin.page.get_by_text("Display", exact=True).click()

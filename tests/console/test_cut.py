@@ -1,4 +1,4 @@
-"""Servers that go away while somebody looks: the page says so, and is whole again without being loaded."""
+"""The console reports a server outage, and recovers without a reload."""
 
 import uuid
 

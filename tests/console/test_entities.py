@@ -1,4 +1,4 @@
-"""What is known of a host: the list, the form, comments, import and export."""
+"""The entity screens: list, form, comments, import and export."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""Limits that are near, from the database to the status screen."""
+"""Capacity forecasts on the status screen."""
 
 from datetime import UTC, datetime, timedelta
 

@@ -1,4 +1,4 @@
-"""The lists that are made from what the API says of itself: forms, trials, actions."""
+"""The list screens that are generated from the API description: forms, dry runs and actions."""
 
 import json
 

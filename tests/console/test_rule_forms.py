@@ -1,4 +1,4 @@
-"""Rules in the console: forms that ask for what a rule of a kind has, and lose nothing of it."""
+"""Rule forms show the fields of each rule kind, and preserve all values on save."""
 
 import re
 
@@ -48,7 +48,7 @@ RULES = [
     },
     *(
         {"id": f"again{place}", "type": "drop", "pattern": {"a": 1}, "rrule": "FREQ=MONTHLY;BYDAY=-1SU"}
-        # Clocks in Paris show this start for the second time.
+        # This local time occurs twice in Paris, and this is its second occurrence.
         | {"start": "2026-10-25T01:30:00Z", "stop": "2026-10-25T05:00:00Z"}
         | {"exceptions": ["2026-12-24/2027-01-02", "2027-01-31T02:30"], **zone}
         for place, zone in enumerate([{}, {"timezone": "Europe/Paris"}, {"timezone": "Factory"}])
@@ -63,7 +63,7 @@ UNTOUCHED = """async ([path, id]) => {
   const rule = await api.getOne(`${path}/${id}`);
   return draft.valuesOf(schema, draft.draftsOf(schema, rule));
 }"""
-"""What a form would send of a stored rule that nobody has changed."""
+"""JavaScript that returns what the form would submit for an unedited rule."""
 
 
 def test_saving_a_rule_through_its_form_preserves_every_field(admin, site):

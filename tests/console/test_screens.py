@@ -1,4 +1,4 @@
-"""Every screen: it is shown without an error, in every theme anybody can read and use it, and a picture is kept."""
+"""Every screen loads without errors and is accessible in every theme. A screenshot of each is saved."""
 
 import pytest
 from playwright.sync_api import expect
@@ -8,7 +8,7 @@ from tests.console.browser import SCREENS, THEMES, visiting
 
 @pytest.fixture(scope="module")
 def visitor(browser, site, session):
-    """One person for all screens."""
+    """One browser session for all screens."""
     with visiting(browser, site, storage_state=session) as found:
         yield found
 

@@ -1,4 +1,4 @@
-"""A source that has stopped sending: the page does not look like a quiet night."""
+"""The console warns when a source has stopped sending."""
 
 import time
 

@@ -1,4 +1,4 @@
-"""A browser has six connections to a site: its tabs share one stream, and no call waits for ever."""
+"""Browsers allow six connections per site, so tabs share one stream and requests time out."""
 
 import threading
 import uuid

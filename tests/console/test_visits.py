@@ -1,4 +1,4 @@
-"""Those who are not at a desk, do not read English, see little, or come for the first time."""
+"""The console on phones and wall boards, in French, with customised views, and on a first visit."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.support.web import PASSWORD
 
 
 def add_newcomer(site: ConsoleSite) -> str:
-    """Make a user who sees nothing but hosts of their own, none yet; return what those begin with."""
+    """Create a user whose scope matches no host yet, and return the host prefix of that scope."""
     name = f"new{uuid.uuid4().hex[:8]}"
     role = {"id": name, "rights": ["alarms:*", "events:*", "audit:read"], "perimeter": [f"{name}*"]}
     assert site.web.post("/api/v1/roles", role, "admin").status == 201

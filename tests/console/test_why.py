@@ -1,4 +1,4 @@
-"""Who is told, in the console: the form of a notification rule, its trial, and the alarm's page."""
+"""Notification rules in the console: the form, the dry run, and the history on the alarm page."""
 
 import itertools
 import time
@@ -101,7 +101,7 @@ def test_stored_rules_can_be_dry_run_for_another_time(admin, site, alarm):
 
 
 def told(site, alarm):
-    """Store what the sender would have: one message is delivered, one has failed."""
+    """Store one delivered and one failed notification, as the sender would."""
     rule = {"pattern": {"component": alarm["component"]}, "to": ["rota:why-ops", "why-chat"], "escalate": STEPS}
     assert site.web.call("PUT", RULE, body=rule).status == 201
     now, name, to = time.time(), alarm["_id"], ["why-phone", "why-chat"]

@@ -59,7 +59,7 @@ def test_each_acknowledgement_is_written_to_the_other_side_once(browser, tmp_pat
             record_property("seconds to Icinga", seconds_until(is_acknowledged_there))
             act("ackremove")
             eventually(lambda: not is_acknowledged_there())
-            # This check is behind any echo in the stream.
+            # This check follows any echo in the stream.
             icinga.result(*DISK, 1)
             eventually(lambda: listed("alarms?connector=icinga")[0]["state"] == 1)
 

@@ -1,4 +1,4 @@
-"""The floors of the house: pyproject.toml says which room may import which."""
+"""Checks the import contracts between layers that pyproject.toml defines."""
 
 from tests.support.checkout import run
 

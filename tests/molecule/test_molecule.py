@@ -1,4 +1,4 @@
-"""Playbooks over fresh container hosts: each scenario of molecule/ from its hosts' creation to their end."""
+"""Runs each Molecule scenario against fresh container hosts."""
 
 import os
 import subprocess
@@ -8,7 +8,7 @@ import pytest
 from tests.support.checkout import ROOT
 
 SHORT = ("preflight", "cluster3")
-"""Those that `all` runs; each of the others takes minutes too, and runs when the stage is named."""
+"""The scenarios that `all` runs. The others run only when this stage is named."""
 
 SCENARIOS = sorted(path.parent.name for path in ROOT.glob("molecule/*/molecule.yml"))
 HAS_IMAGE = os.geteuid() == 0 or "CANOPSIS_TEST_IMAGE" in os.environ

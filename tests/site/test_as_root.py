@@ -1,4 +1,4 @@
-"""The first command as root: the site belongs to a user of its own, and nothing of it runs as root."""
+"""A site built by root belongs to a dedicated user, and none of its processes runs as root."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="a site of root is bui
 
 
 def owner(pid: int) -> str:
-    """Return whose process it is; that of the site's user for one that has ended since it was found."""
+    """Return the owner of a process, or the site's user if the process has exited."""
     try:
         return pwd.getpwuid(Path(f"/proc/{pid}").stat().st_uid).pw_name
     except FileNotFoundError:

@@ -1,4 +1,4 @@
-"""Parts of a real site break; the first command that the doctor names must mend it."""
+"""Breaks parts of a real site. The first command that the doctor suggests must repair it."""
 
 import json
 import os
@@ -13,13 +13,13 @@ pytestmark = pytest.mark.long
 
 
 def findings(site):
-    """Return what the doctor finds, but for the warnings that other tests have left."""
+    """Return the doctor's findings, except warnings that other tests may have caused."""
     found = json.loads(site.command("canopsis", "doctor", "--json").out)["findings"]
     return [each for each in found if each["severity"] != "warning" or "mode" in each["what"]]
 
 
 def mend(site, wanted):
-    """Wait until the doctor's first finding names ``wanted``, run that, and wait until all is well."""
+    """Wait until the first finding suggests ``wanted``, run that command, and wait until the site is healthy."""
 
     def first():
         return next((each for each in findings(site)[:1] if each["command"] == wanted), None)

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.long
 
 ENGINES = ("engine-cleaner", "engine-sender", "engine-worker")
 MARKS = ("libexec/mongod", "beam.smp", "libexec/collectd", "engine run", "gunicorn", "supervisord")
-"""What the command line of each kind of process has in it."""
+"""A substring that identifies the command line of each kind of process."""
 
 
 @pytest.mark.parametrize("program", ENGINES)
@@ -59,7 +59,7 @@ def test_the_site_recovers_from_a_killed_supervisord_under_load(site):
     with under_load(site) as load:
         old = int(site.prefix.pid_file.read_text())
         os.kill(old, signal.SIGKILL)
-        # What the old one left is stopped first, each program in the time that its file gives it.
+        # The orphaned programs are stopped first, each within its configured timeout.
         eventually(lambda: pid_of_supervisord(site) not in (0, old), 240, "another supervisord")
         for _ in range(2):
             site.good("hypcontrol", "start")

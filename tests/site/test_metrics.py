@@ -1,4 +1,4 @@
-"""Real input from the first minute: this host's CPU and memory, and the engines' own figures."""
+"""A new site collects this host's CPU and memory metrics, and the engines' own metrics."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.site.local_site import LocalSite, eventually
 
 HOST = socket.gethostname()
 FRESH = 120.0
-"""Seconds that a point may be old."""
+"""The maximum age of a point, in seconds."""
 
 ENGINES = ("cleaner_events", "event_filter", "context", "alarm", "perfdata", "eventstore", "collectdgw", "dead_letters")
 OWN = {"cps_evt_per_sec", "cps_sec_per_evt", "cps_queue_depth", "cps_in", "cps_forwarded", "cps_dropped", "cps_dead"}
@@ -27,7 +27,7 @@ def points(site: LocalSite, entity: str, metric: str) -> list[list[float]]:
 
 
 def newest(site: LocalSite, entity: str, metric: str) -> list[float] | None:
-    """Return the last point of a metric, None while there is none that is fresh: a test before may have stopped it."""
+    """Return the latest point of a metric, or None if it is stale because an earlier test interrupted collection."""
     found = points(site, entity, metric)[-1:]
     return found[0] if found and found[0][0] > time.time() - FRESH else None
 

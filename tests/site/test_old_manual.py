@@ -1,4 +1,4 @@
-"""What release 7970308 documented and no local site can run. test_update.py runs the other lines."""
+"""Checks the commands and variables of release 7970308 that a local site cannot run. See also test_update.py."""
 
 import re
 import shlex

@@ -1,4 +1,4 @@
-"""The broker, then the database, away under load: engines wait, the API says when to try again, all recover alone."""
+"""Broker and database outages under load: engines wait, the API sends Retry-After, and the site recovers."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.site.steady_load import RATE, under_load
 pytestmark = pytest.mark.long
 
 OUTAGE = float(os.environ.get("CANOPSIS_TEST_OUTAGE", "10"))
-"""Seconds that a server is away."""
+"""The duration of an outage in seconds."""
 
 SERVERS = ("rabbitmq-server", "mongodb")
 
@@ -39,9 +39,9 @@ def test_engines_survive_a_prolonged_server_outage_under_load(site, server):
 
 
 def check_refusal(site: LocalSite, server: str):
-    """Fail unless the API says 503 and when to try again, for what it needs the server for."""
+    """Assert that a request that needs the server gets a 503 with Retry-After."""
     if server == "mongodb":
-        # Keys of users are in the database too: without it nobody is let in.
+        # API keys are stored in the database, so authentication fails too.
         answer = site.ask("GET", "alarms")
     else:
         event = {"connector": "test", "connector_name": "away", "component": uuid.uuid4().hex, "state": 0}

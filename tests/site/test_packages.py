@@ -1,4 +1,4 @@
-"""The build system, really run: packages come whole or not at all, cost nothing when current, go without a trace."""
+"""The real build system: packages install atomically, are skipped when current, and are removed completely."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ NOWHERE = {"PIP_INDEX_URL": "http://127.0.0.1:9/simple", "PIP_CONFIG_FILE": "/de
 
 @pytest.fixture(scope="module")
 def bundle(scratch, checkout):
-    """Everything, fetched once from the real sources; or what whoever works on these tests keeps."""
+    """A bundle of all packages, fetched once from the real sources unless an existing one is configured."""
     if given := os.environ.get(GIVEN, ""):
         return Path(given)
     archive = scratch / "bundle.tar"
@@ -57,7 +57,7 @@ def folder(scratch, bundle):
 
 @pytest.fixture(scope="module")
 def full(scratch, checkout, bundle):
-    """A prefix with every package, laid from the bundle with the network cut off where this user can cut it."""
+    """A prefix with every package installed from the bundle, without network access if this user can disable it."""
     cut = ("unshare", "-n") if ROOT else ()
     builder = Builder(checkout, scratch / "full", bundle, cut, NOWHERE)
     builder.do("install", *ALL)
@@ -87,7 +87,7 @@ def test_every_package_runs_from_its_install_path(full):
 
 @pytest.mark.parametrize(("kernel", "kept"), [("6.12.57+deb13-amd64", 0), ("6.19.0", 1), ("7.0.0-30-generic", 1)])
 def test_mongod_gets_the_rseq_setting_that_its_kernel_needs(full, tmp_path, kernel, kept):
-    """Since Linux 6.19 it refuses to start unless glibc keeps restartable sequences; before, that makes it slow."""
+    """From Linux 6.19, mongod starts only with glibc's restartable sequences. On older kernels, they slow it down."""
     programs = {"bin/uname": f"echo {kernel}", "libexec/mongod": 'echo "$GLIBC_TUNABLES"'}
     for name, text in programs.items():
         program = tmp_path / name
@@ -132,7 +132,7 @@ def test_list_says_what_is_installed(full):
 
 
 def test_the_package_record_lists_every_installed_file(full):
-    """``.files`` and what lies in opt/ and bin/ are the same set."""
+    """``.files`` lists exactly the contents of opt/ and bin/."""
     recorded: set[str] = set()
     for name in ALL:
         lines = (full.prefix / f"var/lib/packages/{name}.files").read_text().splitlines()
@@ -177,7 +177,7 @@ def test_the_broker_runs_and_leaves_nothing_behind(full, tmp_path):
 
 
 def test_remove_leaves_no_trace(small):
-    """What was there before is what is there after, whatever else lies in the prefix."""
+    """The prefix returns to its earlier state, including unrelated files."""
     small.prefix.mkdir()
     (small.prefix / "etc").mkdir()
     (small.prefix / "etc" / "mine").write_text("kept")
@@ -190,7 +190,6 @@ def test_remove_leaves_no_trace(small):
 
 
 def test_remove_refuses_a_package_that_another_one_depends_on(small):
-    """A package that another installed one requires stays, with a word about why."""
     small.do("install", "collectd")
     before = tree(small.prefix)
     removal = Builder(small.checkout, small.prefix)
@@ -199,7 +198,7 @@ def test_remove_refuses_a_package_that_another_one_depends_on(small):
 
 
 def test_an_update_can_be_rolled_back_and_applied_again(small):
-    """The version before stays; ``update --back`` uses it until the next ``update``."""
+    """``update --back`` activates the previous version until the next ``update``."""
     small.do("install", *SMALL)
     first = small.current("collectd")
     change(small.checkout, "collectd")
@@ -229,7 +228,6 @@ def test_a_recipe_that_builds_the_same_files_keeps_the_release_in_use(small):
 
 
 def test_only_the_current_and_previous_versions_are_kept(small):
-    """Old versions do not pile up."""
     for _ in range(3):
         small.do("install", "collectd-libs")
         change(small.checkout, "collectd-libs")
@@ -246,7 +244,7 @@ def test_a_rollback_without_a_previous_version_is_an_error(small):
 
 
 def test_build_prepares_a_version_without_activating_it(small):
-    """``build`` lays a version that only ``install`` switches to."""
+    """Only ``install`` activates the version that ``build`` prepares."""
     small.do("install", *SMALL)
     first = small.current("collectd")
     change(small.checkout, "collectd")
@@ -257,9 +255,9 @@ def test_build_prepares_a_version_without_activating_it(small):
 
 
 def test_a_changed_checkout_is_an_update_of_canopsis(small):
-    """The version of canopsis follows its source: from a bundle too, the checkout beside the script is what runs.
+    """The canopsis package is built from the checkout beside the script, even when a bundle is used.
 
-    A package of the site's own comes along into each version.
+    The site's custom packages are installed into each version.
     """
     make_own_wheel(small.prefix / "etc/packages")
     module = small.checkout / "canopsis" / "errors.py"
@@ -277,7 +275,7 @@ def test_a_changed_checkout_is_an_update_of_canopsis(small):
 
 
 def test_a_missing_file_is_repaired(small):
-    """Running install again puts back what somebody took away, and leaves what is whole."""
+    """A second install restores deleted files and skips intact packages."""
     small.do("install", *SMALL)
     wanted = tree(small.prefix)
     (small.prefix / "opt/collectd/current/share/collectd/types.db").unlink()
@@ -319,7 +317,7 @@ def test_a_damaged_file_is_refused_and_named(small, tmp_path):
 
 @pytest.mark.parametrize("verb", ["install", "build", "update"])
 def test_one_damaged_file_prevents_installing_any_package_of_the_run(small, tmp_path, verb):
-    """The last package of a run is damaged, or lacks a file: none is laid, the first neither."""
+    """If the last package is damaged or incomplete, the earlier ones are not installed either."""
     assert small.source is not None
     damaged, name = _spoil(small.source, tmp_path / "damaged", "kombu-*.whl")
     first = Builder(small.checkout, small.prefix, damaged)
@@ -357,7 +355,7 @@ def test_mongodb_is_not_updated_if_the_new_version_cannot_read_its_data(small):
 
 @pytest.mark.parametrize("share", [0.0, 0.3, 0.9])
 def test_a_truncated_bundle_changes_nothing(small, bundle, tmp_path, share):
-    """An archive that did not arrive whole is refused before anything is laid."""
+    """A truncated archive is rejected before anything is installed."""
     part = tmp_path / "part.tar"
     with bundle.open("rb") as source:
         part.write_bytes(source.read(int(bundle.stat().st_size * share)))
@@ -377,7 +375,7 @@ def test_a_missing_source_is_named(small, tmp_path):
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL, signal.SIGINT])
 def test_a_killed_run_is_repaired_by_the_next(small, number):
-    """Killed at any moment: whatever is in use is whole, and the next run ends as an undisturbed one."""
+    """After a kill at any moment, the active versions are complete and the next run finishes normally."""
     packages = SMALL
     started = time.monotonic()
     small.do("install", *packages)
@@ -398,7 +396,7 @@ def test_a_killed_run_is_repaired_by_the_next(small, number):
 
 
 def test_a_killed_update_keeps_the_previous_version_active(small):
-    """While a new version is being laid the old one stays in use."""
+    """The old version stays active while the new one is installed."""
     small.do("install", "erlang")
     first = small.current("erlang")
     change(small.checkout, "erlang")
@@ -410,7 +408,7 @@ def test_a_killed_update_keeps_the_previous_version_active(small):
 
 
 def test_a_killed_virtual_environment_is_made_again(small):
-    """Canopsis is built in place: half an environment is never in use, and goes with the next run."""
+    """Canopsis is built in place. A partial environment is never activated, and the next run removes it."""
     small.do("install", "collectd-libs")
     assert small.killed_while_building("canopsis", "install", "canopsis")
     assert small.current("canopsis") == ""
@@ -419,7 +417,7 @@ def test_a_killed_virtual_environment_is_made_again(small):
 
 
 def test_a_full_disk_changes_nothing(small):
-    """No room: the run fails, the version before stays, and the space is given back."""
+    """The run fails, keeps the previous version, and frees the space that it used."""
     limited: tuple[str, ...] = ("bash", "-c", 'ulimit -f 4000; trap "" XFSZ; exec "$@"', "limited")
     if ROOT:
         small.prefix.mkdir()
@@ -447,7 +445,7 @@ def test_an_ordinary_user_needs_no_root(small, scratch):
 
 
 def test_fetched_files_are_used_again(small):
-    """A kept file is not fetched again; a damaged one is."""
+    """A cached file is fetched again only if it is damaged."""
     online = Builder(small.checkout, small.prefix)
     online.do("fetch", "collectd")
     assert "fetched" not in online.do("fetch", "collectd")
@@ -495,7 +493,7 @@ def served(tmp_path):
 
 
 def test_a_package_can_be_installed_from_an_archive(small, served, tmp_path):
-    """By URL or by path, with a link to a program of the host; fetched once; gone without a trace."""
+    """The archive is given by URL or path, links to a host program, is fetched once, and can be removed completely."""
     url, digest = served
     online = Builder(small.checkout, small.prefix)
     for number, source in enumerate((url, str(tmp_path / "thing.txt"))):
@@ -508,7 +506,7 @@ def test_a_package_can_be_installed_from_an_archive(small, served, tmp_path):
 
 
 def test_an_archive_with_another_checksum_is_refused(small, served):
-    """What arrived is not what was meant: nothing is laid, nothing is kept."""
+    """The archive is neither installed nor cached."""
     url, digest = served
     online = Builder(small.checkout, small.prefix)
     _thing(online, url, digest[::-1])
@@ -527,7 +525,7 @@ def test_a_program_the_host_lacks_is_named(small, served):
 
 
 def test_concurrent_runs_build_each_package_once(small):
-    """Whoever comes second waits, and finds the work done."""
+    """Later runs wait for the first, and find the work done."""
     command = small.command("install", *SMALL, "erlang")
     runs = [subprocess.Popen(command, stdout=subprocess.PIPE, text=True) for _ in range(3)]
     outputs = [run.communicate(timeout=120)[0] for run in runs]
@@ -548,7 +546,6 @@ def test_concurrent_runs_build_each_package_once(small):
     ],
 )
 def test_invalid_usage_exits_with_code_2_and_an_explanation(tmp_path, args, words):
-    """Wrong usage: exit code 2, what is wrong, and nothing is made."""
     command: list[str | Path] = [CHECKOUT / "build-install.sh", "--prefix", tmp_path / "none", *args]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     assert done.returncode == 2, done.stderr
@@ -556,7 +553,7 @@ def test_invalid_usage_exits_with_code_2_and_an_explanation(tmp_path, args, word
 
 
 def test_all_missing_host_prerequisites_are_reported_together(scratch, checkout):
-    """A taken port with its process, a missing Python, no apt sources: in one answer, before anything is built."""
+    """A port in use, a missing Python and missing apt sources are reported before anything is built."""
     place = scratch / "lacking"
     place.mkdir()
     tools = place / "bin"
@@ -585,7 +582,7 @@ def _no_sources(folder: Path) -> Path:
 
 
 def _as_user(folder: Path) -> tuple[str, ...]:
-    """Return what runs a command without root's rights in ``folder``: as root the first command makes a user."""
+    """Return a command prefix that drops root's rights in ``folder``. As root, the build would create a user."""
     if not ROOT:
         return ()
     folder.chmod(0o755)

@@ -1,4 +1,4 @@
-"""`canopsis prove` over a whole site: its model and the engines agree under fire, and it leaves the site well."""
+"""`canopsis prove` on a real site: the engines match the model despite injected faults, and the site recovers."""
 
 import json
 

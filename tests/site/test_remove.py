@@ -1,4 +1,4 @@
-"""``build-install.sh remove`` over the bones of a site: what goes, what stays, and what it leaves alone."""
+"""Which files ``build-install.sh remove`` deletes and keeps, tested on a stub site."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ PORT_BASE = 21440
 
 @pytest.fixture
 def fake(checkout, tmp_path):
-    """The bones of a site that does not run."""
+    """A stub site with files but no processes."""
     prefix = tmp_path / "site"
     for path in (
         "var/lib/mongodb/data",
@@ -33,7 +33,7 @@ def fake(checkout, tmp_path):
 
 
 def test_remove_requires_confirmation(fake):
-    """Without a terminal to ask on, ``remove`` wants to be told."""
+    """Without a terminal to prompt on, ``remove`` requires an explicit option."""
     before = tree(fake.prefix)
     assert "confirm with --yes, or use --keep-data" in fake.fails("remove")
     assert tree(fake.prefix) == before
@@ -42,14 +42,14 @@ def test_remove_requires_confirmation(fake):
 
 
 def test_keep_data_preserves_the_databases_and_secrets(fake):
-    """``--keep-data`` leaves the databases, what opens them, their ports, and packages of the site's own."""
+    """``--keep-data`` keeps the databases, their credentials and ports, and the site's custom packages."""
     fake.do("remove", "--keep-data")
     files = {str(path.relative_to(fake.prefix)) for path in fake.prefix.rglob("*") if path.is_file()}
     assert files == {"var/lib/mongodb/data", "var/lib/site.info", "etc/secrets.yml", "etc/packages/ours.whl"}
 
 
 class TestMounted:
-    """A mount point cannot be deleted: told before anything is, not after half of it."""
+    """A mount point cannot be deleted, so it is reported before anything is removed."""
 
     def test_remove_refuses_while_a_disk_is_mounted_inside_the_prefix(self, fake, tmp_path):
         disk, before = mounted(fake, tmp_path, "var/lib/mongodb"), tree(fake.prefix)
@@ -69,13 +69,13 @@ class TestMounted:
         assert tree(fake.prefix) == before
 
     def test_a_disk_mounted_at_or_beside_the_prefix_does_not_block_removal(self, fake, tmp_path):
-        """Of the prefix itself, and of a neighbour whose name begins like it."""
+        """Covers a mount on the prefix itself, and one on a sibling whose name starts the same."""
         mounted(fake, tmp_path, "", "../site-2/var").do("remove", "--yes")
         assert not fake.prefix.exists()
 
 
 def mounted(fake: Builder, tmp_path: Path, *paths: str) -> Builder:
-    """Return ``fake`` on a host whose findmnt tells of disks at ``paths`` of the prefix."""
+    """Return ``fake`` with a findmnt that reports disks at ``paths`` in the prefix."""
     tool = tmp_path / "tools/findmnt"
     tool.parent.mkdir()
     targets = "".join(f"{os.path.normpath(fake.prefix / path)}\\n" for path in paths)
@@ -109,6 +109,6 @@ def test_an_unrelated_folder_is_neither_built_in_nor_removed(fake, tmp_path):
 
 
 def test_the_port_base_of_an_existing_site_cannot_change(fake):
-    """The databases know their address: another base is refused before anything is done."""
+    """The databases store their address, so another port base is rejected before any change."""
     moved = Builder(fake.checkout, fake.prefix, env={"CANOPSIS_PORT_BASE": "21460"})
     assert f"this site's ports start at {PORT_BASE}" in moved.fails(code=2)

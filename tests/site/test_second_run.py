@@ -1,4 +1,4 @@
-"""The first command again: it changes nothing, restarts nothing, and tells again what to do next."""
+"""Running build-install.sh again changes nothing, restarts nothing, and prints the next steps again."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def test_a_second_run_changes_and_restarts_nothing(site):
 
 
 def fingerprints(site: LocalSite) -> dict[str, tuple[int, int]]:
-    """Return mode and time of change of every file that configures the site."""
+    """Return the mode and modification time of every configuration file."""
     files = [site.prefix.supervisord_conf, *site.prefix.path.joinpath("etc").rglob("*")]
     return {str(file): (file.stat().st_mode, file.stat().st_mtime_ns) for file in files if file.is_file()}
 
@@ -42,7 +42,7 @@ def log_of(site: LocalSite) -> str:
 
 
 def at_boot(site: LocalSite) -> str:
-    """Return what is said of the next boot: root has it arranged where there is a systemd."""
+    """Return the expected message about starting at boot, which root sets up if systemd is present."""
     start = f"{site.prefix.path}/bin/hypcontrol start"
     if os.geteuid() != 0:
         return f"(crontab -l 2>/dev/null; echo '@reboot {start}') | crontab -\n"

@@ -1,4 +1,4 @@
-"""The commands of an operator on a site that runs, twice in a row too."""
+"""The operator commands on a running site, including repeated calls."""
 
 from __future__ import annotations
 
@@ -103,7 +103,7 @@ def test_status_json_includes_the_engines_and_the_web_server(site):
     found = site.good_json("canopsis", "status", "--json")
     assert json.dumps(found).count("engine") > 0
     assert "webserver" in json.dumps(found)
-    # Whoever was not heard of for ten seconds counts as gone: a busy disk can take as long.
+    # A process counts as down after ten seconds without a heartbeat, which a busy disk can cause.
     eventually(lambda: site.command("canopsis", "status").code == 0, 60, "the status is good")
 
 

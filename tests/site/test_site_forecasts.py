@@ -1,4 +1,4 @@
-"""A host of a real site foresees a full disk: the status, the metric and an alarm say so, and then end."""
+"""A disk-full forecast appears in the status, a metric and an alarm, and clears afterwards."""
 
 import shutil
 import time

@@ -1,4 +1,4 @@
-"""The tour of the first command: a real check opens an alarm of this host, brings it to OK, and it is resolved."""
+"""The getting-started steps: a real check opens an alarm for this host, recovers, and the alarm is resolved."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _kombu: Any = kombu  # it has no types
 
 
 class Subscriber:
-    """A program of somebody else's that listens to what becomes of alarms."""
+    """A third-party AMQP subscriber to alarm changes."""
 
     def __init__(self, channel: Any):
         exchange = _kombu.Exchange(ALERTS, type="topic", durable=True, passive=True)

@@ -53,7 +53,7 @@ FILTERS = [
     {"_id": "ahead", "priority": 1, "type": "drop", "pattern": {"component": {"$regex": "^web(?!test)"}}},
 ]
 MOVING = (" last_used:", " last_login:", " counts ", " rev:", " written_by:", " wake_at:")
-"""What changes when the site is used, or an alarm gets a timer."""
+"""Fields that change when the site is used or an alarm gets a timer."""
 
 HOURS_LATER = """
 import pathlib, sys, time
@@ -64,7 +64,7 @@ from canopsis.store import client, write
 with client.opened(settings.storage(prefix.Prefix(pathlib.Path(sys.argv[1])), "engines")) as db:
     write.apply(db, Perfdata(8).beat(time.time() + 7200, StoreContext(db)).write)
 """
-"""Has the earlier release compact its metrics now."""
+"""A script that makes the earlier release compact its metrics now."""
 
 
 class OldSite(LocalSite):
@@ -184,7 +184,7 @@ def old(request, checkouts):
 
 @contextmanager
 def sending(site):
-    """Send events as an old user meanwhile; give the status that each id was answered with."""
+    """Send events as an existing user during the block, and yield the response status by event id."""
     answered, stop = {}, threading.Event()
 
     def send():
@@ -214,7 +214,7 @@ def test_the_site_has_documents_of_every_kind(old):
 def test_an_update_that_is_interrupted_or_refused_leaves_the_site_as_it_was(old):
     before = old.in_use()
     old.interrupt(at="  ready     canopsis")
-    # All is built by now, and must be looked at all the same.
+    # Preflight must run even though everything is already built.
     assert "preflight_disk" in old.install("new", *old.given(preflight_disk_gb=1_000_000), code=1)
     with old.stopped():
         assert old.in_use() == before
@@ -263,7 +263,7 @@ def test_features_specific_to_the_old_release_survive_the_update(old):
 
 
 def _of_the_first(old):
-    """Check its rules, names and variables, and its MongoDB."""
+    """Check the first release's rules, names, variables and MongoDB."""
     assert "mongodb stays at 6.0" in old.screen
     assert "cannot use ahead" in old.screen
     assert "cannot use ahead" in old.good("canopsis", "status")
@@ -277,7 +277,7 @@ def _of_the_first(old):
 
 
 def _of_the_second(old):
-    """A run repairs what the first release did to data of MongoDB 8, and has the variables of the run before."""
+    """Check that a run repairs MongoDB 8 data touched by the first release, and keeps the previous run's variables."""
     old.program.call("GET", "me", headers=old.session)
     old.documents = old.program.documents()
     old.install(FIRST, "install", "mongodb")
@@ -291,7 +291,7 @@ def _of_the_second(old):
 
 
 def _of_the_third(old):
-    """Its groups, rotas and comments are still in force."""
+    """Check that the third release's groups, rotas and comments still apply."""
     [follower] = old.listed("alarms", component="before-paged", resource="follower")
     assert follower["cause"]["name"] == "before-paged/cause"
     assert "before" in old.good("canopsis", "on-call")

@@ -1,4 +1,4 @@
-"""The code keeps to its types: Python's under mypy --strict, the console's under tsc. Tests need none."""
+"""Type-checks the Python source with mypy --strict and the console with tsc. Tests are not checked."""
 
 from tests.support.checkout import run
 

@@ -1,4 +1,4 @@
-"""Three web hosts and a directory: who it knows logs in over each of them, and it may be away."""
+"""LDAP login on three web hosts, and local login while LDAP is unavailable."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def password(secrets: dict[str, Any]) -> str:
 
 
 def login(host: Any, name: str, person: str, password: str) -> dict[str, Any]:
-    """Return what the web host ``name`` answers to a login; ``host`` is where it is asked from."""
+    """Log in to the web host ``name`` from ``host``, and return the response."""
     done = host.run(f"python3 - {name} {person} {shlex.quote(password)} <<'END'\n{LOGIN}END\n")
     assert done.rc == 0, done.stderr
     found: dict[str, Any] = json.loads(done.stdout)

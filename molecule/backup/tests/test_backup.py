@@ -97,7 +97,7 @@ def test_a_rejected_restore_stops_no_service(hosts: dict[str, Any], secret: str)
     add_to_version(1)
     plays.succeed(*NEWER.backing_up())
     add_to_version(-1)
-    # No later time can be restored across a change of the version.
+    # A point-in-time restore cannot cross a change of the schema version.
     plays.succeed(*QUIET.backing_up())
     before = [site.pids(host, "engine run") for host in hosts.values()]
     assert "install that release or a newer one" in plays.refuse(*NEWER.restoring())

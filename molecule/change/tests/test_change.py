@@ -1,4 +1,4 @@
-"""The life of one host: a dry run, a deployment, small changes that restart only what they touch, and its end."""
+"""One host's lifecycle: dry run, deployment, small changes with minimal restarts, and uninstall."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ CHAIN = [
 ]
 LETTERS = {"name": "dead_letters", "process": "letters"}
 BLANK = Path(os.environ["MOLECULE_EPHEMERAL_DIRECTORY"]) / "blank.txt"
-"""What was on the host before the site."""
+"""The listing of the host's files before deployment."""
 
 
 def chain(*engines: dict[str, Any]) -> tuple[str, str]:

@@ -1,4 +1,4 @@
-"""Three hosts that encrypt: nothing answers in the clear, the authority is replaced, TLS is switched off and on."""
+"""TLS on three hosts: no plaintext access, CA rotation, and switching TLS off and on."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ CLEAR = {
     "database": "import pymongo; print(pymongo.MongoClient('site2', directConnection=True, "
     "serverSelectionTimeoutMS=3000).admin.command('hello'))",
 }
-"""What a client does that does not encrypt."""
+"""A plaintext client script for each server."""
 OLD = "/tmp/authority-before.pem"  # noqa: S108  on a test host
 
 
 def handshake(host: Any, name: str, port: int, authorities: str = site.AUTHORITIES) -> str:
-    """Return what OpenSSL says of the certificate that ``port`` of the host ``name`` shows."""
+    """Return OpenSSL's verification result for the certificate on ``port`` of the host ``name``."""
     command = f"openssl s_client -connect {name}:{port} -verify_hostname {name} -CAfile {authorities} </dev/null"
     lines = str(host.run(command).stdout).splitlines()
     return next((line.partition(": ")[2] for line in lines if line.startswith("Verify return code")), "no handshake")
@@ -47,7 +47,7 @@ def test_every_server_certificate_verifies_against_the_site_ca(hosts: dict[str, 
 @pytest.mark.parametrize("server", CLEAR)
 def test_no_server_accepts_plaintext_connections(hosts: dict[str, Any], server: str) -> None:
     done = hosts["site1"].run(f"timeout 20 {site.PYTHON} - <<'END'\n{CLEAR[server]}\nEND\n")
-    # An alert of TLS (record type 21), an end, or an error: no answer.
+    # A TLS alert (record type 21), a closed connection or an error all mean that the request was not served.
     assert done.rc != 0 or done.stdout.startswith(("b''", "b'\\x15")), done.stdout
 
 
@@ -80,7 +80,7 @@ def test_a_ca_rotation_step_out_of_order_is_rejected(hosts: dict[str, Any]) -> N
 
 
 def posted_meanwhile(hosts: dict[str, Any], key: str, run: str, work: Callable[[], object]) -> None:
-    """Do the work while events are posted through all hosts in turn: none waits for a minute, each becomes visible."""
+    """Run the work under event load. Every event must be accepted within a minute, and stored."""
     posting = Posting(hosts["site1"], run, key, ALL, every=0.5)
     said = posting.during(work)
     sys.stdout.write(f"while {run}: {said}\n")
@@ -112,7 +112,7 @@ def test_certificates_no_longer_verify_against_the_old_ca(hosts: dict[str, Any],
 
 
 def by_command(host: Any, path: str) -> int:
-    """Return the total of a list as the site's own command sees it, whatever the API speaks."""
+    """Return the total of a list through the site's CLI, which works with and without TLS."""
     return int(json.loads(site.as_user(host, f"{site.PREFIX}/bin/canopsis api GET '/api/v1/{path}'"))["total"])
 
 

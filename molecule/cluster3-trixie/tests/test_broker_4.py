@@ -1,4 +1,4 @@
-"""RabbitMQ 4 cannot mirror classic queues: no policy asks for it, and who does is refused before any change."""
+"""RabbitMQ 4 cannot mirror classic queues, so no policy requests it and preflight rejects the setting."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""The floor of 20 GB on real file systems: what is free, and what the data path holds already.
+"""The 20 GB disk minimum on real file systems, counting free space and existing data.
 
-Each host has its site on a file system of its own. The tests build on each other, in their order.
+Each host has a separate file system for its site. The tests depend on each other and run in order.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ def findings(output: str, data: str = DATA) -> set[str]:
 
 
 def refusal(playbook: str, *options: str, data: str = DATA, of: Path | None = None) -> str:
-    """Return the one line about a disk with which a playbook is refused before any change."""
+    """Return the disk finding with which preflight stops a playbook."""
     done = plays.play(playbook, *FLOOR, *options, of=of)
     assert done.returncode != 0, done.stdout
     assert "Nothing was changed." in done.stdout, done.stdout
@@ -46,7 +46,7 @@ def refusal(playbook: str, *options: str, data: str = DATA, of: Path | None = No
 
 
 def lacking(line: str, *words: str) -> list[str]:
-    """Return the words that a line of the table should have and has not."""
+    """Return the expected words that are missing from a table line."""
     return [word for word in words if f" {word} " not in f" {line} "]
 
 
@@ -104,7 +104,7 @@ def alone(tmp_path: Path) -> Path:
 def test_a_node_that_holds_15_gb_with_6_gb_free_passes(
     hosts: dict[str, Any], inits: dict[str, int], alone: Path
 ) -> None:
-    """Its data is on a disk of its own, which was empty and root's before."""
+    """The data is on a separate disk, which starts empty and owned by root."""
     host, options = hosts["site3"], (*FLOOR, *MOVED)
     outside.mount(inits["site3"], SIZE, "/srv")
     plays.succeed("site.yml", *options, of=alone)
@@ -132,7 +132,7 @@ def test_a_node_with_less_than_a_quarter_of_the_disk_minimum_free_is_rejected(
 def test_deployment_works_with_a_disk_already_mounted_at_the_data_path(
     hosts: dict[str, Any], inits: dict[str, int], tmp_path: Path
 ) -> None:
-    """The prefix is there before the user is, and is root's."""
+    """The prefix exists before the site's user does, and belongs to root."""
     host, alone = hosts["site1"], plays.other_inventory(tmp_path, ["site1"])
     outside.mount(inits["site1"], SIZE, DATA)
     assert host.file(DATA).user == "root"

@@ -1,4 +1,4 @@
-"""The doctor names what is wrong on any host and what mends it; a support bundle has every host and no secret."""
+"""The doctor playbook reports problems and fixes for any host. Support bundles cover all hosts and omit secrets."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ class Doctor:
     output: str = ""
 
     def faults(self) -> list[Finding]:
-        """Return the findings but for warnings, which a busy machine may have at any time."""
+        """Return the findings except warnings, which a busy machine can cause at any time."""
         self.report.unlink(missing_ok=True)
         done = plays.play(DOCTOR, "-e", f"doctor_report={self.report}")
         self.output = " ".join(done.stdout.split())
@@ -49,11 +49,11 @@ class Doctor:
         return faults
 
     def finds_nothing(self) -> None:
-        """Return once the site is well."""
+        """Wait until the site is healthy."""
         site.eventually(self.faults, [], SETTLED)
 
     def obey(self, finding: Finding) -> None:
-        """Run the command of a finding where it says, as the site's user."""
+        """Run a finding's suggested command on its hosts, as the site's user."""
         for name in finding["hosts"]:
             site.as_user(self.hosts[name], f"PATH={site.PREFIX}/bin:$PATH sh -c {shlex.quote(finding['command'])}")
 
@@ -80,7 +80,7 @@ def unpacked(folder: Path) -> dict[str, dict[str, str]]:
 
 
 def shown(secrets: Mapping[str, str], text: str) -> list[str]:
-    """Return the names of the secrets of which ``text`` has a line, plain or encoded."""
+    """Return the names of the secrets that appear in ``text``, plain or encoded."""
     lines = [(name, line) for name, value in secrets.items() for line in value.split()]
     forms = [(name, (line, quote(line, safe=""), base64.b64encode(line.encode()).decode())) for name, line in lines]
     return sorted({name for name, ways in forms if any(each in text for each in ways)})
@@ -94,7 +94,7 @@ def test_a_bundle_has_status_logs_and_configuration_of_every_host_and_no_secret(
     hosts: dict[str, Any], secrets: dict[str, Any], tmp_path: Path
 ) -> None:
     hidden = site.secrets_of(secrets)
-    # As a careless program would: without the word "password" before it, only its value gives it away.
+    # Log the secret without the word "password", so that only its value identifies it.
     spilled = f"spilled {hidden['mongodb_engines_password']} and {hidden['rabbitmq_erlang_cookie']} here"
     for host in hosts.values():
         site.as_user(host, f"tee {site.PREFIX}/var/log/careless.log <<'END'\n{spilled}\nEND\n")
@@ -143,7 +143,7 @@ def test_doctor_advises_restarting_a_broker_after_a_cluster_partition(doctor: Do
 def test_a_lost_host_is_reported_first_and_the_other_hosts_still_produce_bundles(
     doctor: Doctor, tmp_path: Path
 ) -> None:
-    # The first of the inventory: nothing may depend on it.
+    # Use the first host of the inventory, to show that nothing depends on it.
     with mishaps.lost("site1", doctor.hosts["site1"]):
         site.service(doctor.hosts["site3"], "collectd", "stop")
         faults = doctor.faults()

@@ -1,4 +1,4 @@
-"""A server or a host dies while events are posted through the others: each becomes visible, none twice."""
+"""Events posted during the failure of a server or host are each stored exactly once."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ EVENTS = 10_000
 SECONDS = 15
 FROZEN = 40
 CUT_OFF = 100
-"""Longer than the poster retries, so the other two hosts must accept the events while the third is still away."""
+"""Longer than the poster retries, so the other two hosts must accept events while the third is unreachable."""
 DOUBLED = """
 sum(
     len(steps) - len(set(steps))
@@ -37,7 +37,7 @@ def kill(host: Any, program: str) -> None:
 
 
 def freeze(host: Any) -> None:
-    """Have the whole site on a host hang for FROZEN seconds, holding its connections."""
+    """Suspend all of the site's processes on a host for FROZEN seconds, with their connections open."""
     host.check_output("pkill -STOP -u canopsis")
     threading.Event().wait(FROZEN)
     host.check_output("pkill -CONT -u canopsis")
@@ -45,7 +45,7 @@ def freeze(host: Any) -> None:
 
 @dataclass(frozen=True)
 class Case:
-    """The scenario's hosts with what the tests ask them by."""
+    """The scenario's hosts, with the credentials that the tests need."""
 
     hosts: dict[str, Any]
     inits: dict[str, int]
@@ -66,7 +66,7 @@ class Case:
         return next(member.partition(":")[0] for member, state in states.items() if state == "PRIMARY")
 
     def stands(self, run: str, victim: str, strike: Callable[[], None]) -> None:
-        """Strike while events are posted through the other hosts: each becomes visible, none changes an alarm twice."""
+        """Inject a failure under event load, and check that each event is stored and applied exactly once."""
         through = [name for name in ALL if name != victim]
         seen = self.hosts[through[0]]
         posting = Posting(seen, run, self.key, through, SECONDS / BATCHES, BATCHES)
@@ -85,7 +85,7 @@ class Case:
 
 @pytest.fixture
 def case(hosts: dict[str, Any], inits: dict[str, int], secrets: dict[str, Any]) -> Case:
-    """Return the hosts as a case."""
+    """Return the scenario's hosts and credentials."""
     return Case(hosts, inits, secrets["webserver_admin_authkey"], secrets["mongodb_admin_password"])
 
 

@@ -1,4 +1,4 @@
-"""Hosts of two Debian releases are one site, but their brokers are not one cluster."""
+"""A site can mix two Debian releases, but a RabbitMQ cluster cannot."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Three hosts whose way out is cut become a site, from a bundle that the controller fetched; a bad bundle is refused.
+"""Three hosts without outside network access are deployed from a bundle. A damaged bundle is rejected.
 
-The tests build on each other, in their order.
+The tests depend on each other and run in order.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def test_the_mirror_is_reachable_at_first(hosts: dict[str, Any]) -> None:
 
 
 def test_the_test_hosts_are_isolated_from_outside_networks(isolated: dict[str, Any], inits: dict[str, int]) -> None:
-    """Where there are no name servers either, hosts know each other by their own files."""
+    """DNS is blocked too, so the hosts resolve each other through local files."""
     addresses = {name: site.address(host) for name, host in isolated.items()}
     for name, host in isolated.items():
         others = {other: address for other, address in addresses.items() if other != name}
@@ -59,7 +59,7 @@ def one(folder: Path, pattern: str) -> Path:
 
 
 def spoil(pattern: str) -> Callable[[Path], str]:
-    """Return what changes one byte in the middle of a file, and names the file."""
+    """Return a function that corrupts one byte of a file and returns the file's name."""
 
     def change(folder: Path) -> str:
         file = one(folder, pattern)
@@ -74,7 +74,7 @@ def spoil(pattern: str) -> Callable[[Path], str]:
 
 
 def lose(pattern: str) -> Callable[[Path], str]:
-    """Return what takes a file away, and names it."""
+    """Return a function that deletes a file and returns its name."""
 
     def change(folder: Path) -> str:
         file = one(folder, pattern)
@@ -85,7 +85,7 @@ def lose(pattern: str) -> Callable[[Path], str]:
 
 
 def belong_elsewhere(folder: Path) -> str:
-    """Have the bundle be one of another release, and say so."""
+    """Mark the bundle as built for another release, and return the expected error."""
     for path in folder.glob("*.sources"):
         name, _, kind = path.name.partition(".")
         path.rename(folder / f"{name}.{kind.replace('debian-12', 'debian-99')}")
@@ -94,7 +94,7 @@ def belong_elsewhere(folder: Path) -> str:
 
 @pytest.fixture
 def bad(request: pytest.FixtureRequest, secrets: dict[str, Any], tmp_path: Path) -> tuple[Path, str]:
-    """Return a bundle with which something is wrong, and what a host has to say of it."""
+    """Return a damaged bundle and the expected error message."""
     folder, bundle = tmp_path / "unpacked", tmp_path / "bundle.tar"
     folder.mkdir()
     subprocess.run(["tar", "-xf", secrets["canopsis_bundle"], "-C", folder], check=True)
@@ -120,7 +120,7 @@ def test_a_bad_bundle_is_refused_and_nothing_is_installed(isolated: dict[str, An
         assert site.fingerprint(host)["processes"] == {}
 
 
-# --- a good one ---------------------------------------------------------------------------------
+# --- a valid bundle -----------------------------------------------------------------------------
 
 
 def test_isolated_hosts_deploy_into_a_healthy_site(isolated: dict[str, Any]) -> None:

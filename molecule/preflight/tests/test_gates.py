@@ -1,4 +1,4 @@
-"""Each gate of preflight, passed and failed through the whole site.yml; on a fail no host has changed."""
+"""Each preflight check passes or fails as expected, and a failure changes nothing on the host."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What was lost on a host of three comes back by site.yml alone, and the other hosts stay as they are."""
+"""Running site.yml repairs one damaged host of three without changing the others."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ SECRETS = ("etc/mongodb.key", "var/lib/rabbitmq/.erlang.cookie")
 
 @pytest.fixture(autouse=True)
 def whole(hosts: dict[str, Any], secret: str) -> None:
-    """Each test begins and ends with a whole site."""
+    """Check that the site is healthy before and after each test."""
     for host in hosts.values():
         assert site.broker_hosts(host) == ALL
         site.eventually(lambda: sorted(site.members(host, secret).values()), WELL)  # noqa: B023 - called at once
@@ -26,7 +26,7 @@ def others(hosts: dict[str, Any], lost: str) -> dict[str, dict[str, str]]:
 
 
 def shared_secrets(hosts: dict[str, Any]) -> set[str]:
-    """Return the digests of what all hosts share; one digest each when they agree."""
+    """Return the digests of the shared secrets. Each has a single digest if all hosts agree."""
     return {host.file(f"{site.PREFIX}/{name}").sha256sum for host in hosts.values() for name in SECRETS}
 
 

@@ -1,4 +1,4 @@
-"""The role collectd: what it measures arrives at the broker."""
+"""The collectd role sends measurements to the broker."""
 
 from __future__ import annotations
 

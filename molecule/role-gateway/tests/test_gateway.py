@@ -1,4 +1,4 @@
-"""The role gateway: it listens without root, and keeps what it receives until the site is there."""
+"""The gateway role listens without root, and spools messages until the site is reachable."""
 
 from __future__ import annotations
 

@@ -24,7 +24,7 @@ UNAUTHORIZED, WRONG_PASSWORD = "refused: 13", "refused: 18"
 
 
 def ask(host: Any, name: str, secret: str, code: str) -> Any:
-    """Return the value of an expression with ``client``, logged in as ``name``; why not when it is refused."""
+    """Evaluate an expression with ``client`` logged in as ``name``. Return its value, or the reason for denial."""
     done = host.run(f"{site.PYTHON} - %s %s %s <<'END'\n{SCRIPT}END\n", name, secret, code)
     assert done.rc == 0, done.stderr
     return json.loads(done.stdout)

@@ -1,4 +1,4 @@
-"""The role smoke: says that a site works, and of one that does not, what and where to look."""
+"""The smoke role passes on a working site, and explains where to look on a broken one."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SERVICE = f"{site.AS_USER} {site.PREFIX}/bin/service amqp2engines"
 
 
 def alarms(host: Any) -> list[dict[str, Any]]:
-    """Return the alarms that trying the site left."""
+    """Return the alarms that the smoke test created."""
     found: list[dict[str, Any]] = json.loads(host.check_output(ALARMS))
     return found
 

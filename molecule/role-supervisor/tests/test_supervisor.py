@@ -32,7 +32,7 @@ def test_systemd_starts_and_stops_the_site(host: Any) -> None:
 
 
 def by_root(host: Any, verb: str) -> Any:
-    """Run a function of build-install.sh, as the build by root does when the site stands."""
+    """Run a function of build-install.sh as root, as the last step of a build does."""
     parts = "\n".join((site.ROOT / name).read_text() for name in BUILD)
     laid = f"mkdir -p /root/{UNIT.rpartition('/')[0]} && cat >/root/{UNIT} <<'END-OF-UNIT'"
     script = f"{parts}\nHERE=/root PREFIX={site.PREFIX}\n{laid}\n{(site.ROOT / UNIT).read_text()}END-OF-UNIT\n{verb}\n"
@@ -40,7 +40,7 @@ def by_root(host: Any, verb: str) -> Any:
 
 
 def test_a_build_by_root_has_systemd_start_the_site_too(host: Any) -> None:
-    """The same unit as the role's: it is taken away, and put back."""
+    """The build script removes and reinstalls the same unit that the role installs."""
     before = host.file("/etc/systemd/system/canopsis.service").content_string
     done = by_root(host, "forget_boot")
     assert "Removed /etc/systemd/system/canopsis.service" in done.stdout, done.stderr

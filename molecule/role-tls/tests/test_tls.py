@@ -1,4 +1,4 @@
-"""The role tls: an authority on the controller, a certificate on the host, and a server that shows it."""
+"""The tls role creates a CA on the controller and a host certificate, which the server then presents."""
 
 from __future__ import annotations
 

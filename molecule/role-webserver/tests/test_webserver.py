@@ -1,4 +1,4 @@
-"""The role webserver: an API for those whom it knows."""
+"""The webserver role deploys an API that requires authentication."""
 
 from __future__ import annotations
 

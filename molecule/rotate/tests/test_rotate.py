@@ -1,4 +1,4 @@
-"""Three hosts that encrypt get new secrets under load: with a host lost, with the run killed, from another vault."""
+"""Secret rotation on three TLS hosts under load, with a lost host, killed runs and an external vault."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ PLAYBOOK = "playbooks/rotate-secrets.yml"
 MAIN = "import sys; from canopsis.cli.deploy import main; sys.exit(main())"
 OLD = "/var/tmp/authority-before.pem"  # noqa: S108  on a test host
 BEFORE, STEP = 40, 75
-"""The command shows about so many tasks before its first step, and at least so many in each."""
+"""The approximate number of tasks before the first rotation step, and the minimum number in each step."""
 
 
 def command(*options: str) -> list[str]:
@@ -52,7 +52,7 @@ def stored() -> dict[str, str]:
 
 
 def accepted(hosts: dict[str, Any], name: str, values: Mapping[str, str]) -> set[str]:
-    """Return the names of the ``values`` that the host ``name`` takes."""
+    """Return the names of the secrets in ``values`` that the host ``name`` accepts."""
     script = Path(__file__).with_name("accepted.py").read_text()
     hosts[name].run_expect([0], f"cat > /tmp/values.json <<'END'\n{json.dumps(values)}\nEND\n")
     found = site.as_user(hosts[name], f"{site.PYTHON} - /tmp/values.json {name} <<'END-OF-IT'\n{script}\nEND-OF-IT\n")
@@ -60,13 +60,13 @@ def accepted(hosts: dict[str, Any], name: str, values: Mapping[str, str]) -> set
 
 
 def verified(host: Any, authorities: str) -> list[bool]:
-    """Return for each server of the site whether its certificate ends at one of ``authorities``."""
+    """Return, for each server, whether its certificate chains to one of ``authorities``."""
     line = "openssl s_client -verify_return_error -connect {}:{} -CAfile {} </dev/null"
     return [host.run(line.format(name, port, authorities)).rc == 0 for name in ALL for port in PORTS]
 
 
 def moved(hosts: dict[str, Any], old: Mapping[str, str], new: Mapping[str, str]) -> None:
-    """Assert that the site is whole, takes ``new``, refuses ``old``, and has no second account left."""
+    """Assert that the site is healthy, accepts ``new``, rejects ``old``, and has no temporary account left."""
     for name in ALL:
         assert accepted(hosts, name, stored()) == set(stored())
         assert accepted(hosts, name, {secret: old[secret] for secret in new}) == set()
@@ -78,7 +78,7 @@ def moved(hosts: dict[str, Any], old: Mapping[str, str], new: Mapping[str, str])
 
 
 def all_moved(hosts: dict[str, Any], old: Mapping[str, str], made: Mapping[str, str]) -> None:
-    """Assert the same of every secret and the authority; ``made`` is the file as the first attempt left it."""
+    """Assert that every secret and the CA were rotated. ``made`` is the secrets file after the first attempt."""
     assert stored() == {name: made[name] for name in old}
     moved(hosts, old, stored())
     assert all(verified(hosts["site1"], site.AUTHORITIES))
@@ -88,7 +88,7 @@ def all_moved(hosts: dict[str, Any], old: Mapping[str, str], made: Mapping[str, 
 
 
 def longest_without_answer(host: Any, over: threading.Event) -> float:
-    """Ask for alarms with the host's own key until it is over; return the longest time of refusals, in seconds."""
+    """Poll for alarms with the host's key until stopped, and return the longest run of failures in seconds."""
     longest, since = 0.0, None
     while not over.wait(5):
         began = time.monotonic()
@@ -101,7 +101,7 @@ def longest_without_answer(host: Any, over: threading.Event) -> float:
 
 
 def under_load(hosts: dict[str, Any], run: str, every: float, work: Callable[[], object]) -> None:
-    """Do the work while site1 posts with a key of its own and asks; every event that was confirmed must arrive."""
+    """Run the work while site1 posts events and polls. Every confirmed event must be stored."""
     host, over, run = hosts["site1"], threading.Event(), f"{run}-{int(time.time())}"
     host.run_expect([0], f"cp {site.AUTHORITIES} {OLD}")
     key = json.loads(site.as_user(host, f"{site.PREFIX}/bin/canopsis key make admin --name {run} --json"))["authkey"]
@@ -131,7 +131,7 @@ def test_a_rotation_killed_five_times_still_completes(hosts: dict[str, Any]) -> 
     chance, old, made = random.Random(seed), stored(), {}  # noqa: S311  no secret
 
     def work() -> None:
-        # A run repeats the step that it finds; those that get through it first are killed in the next.
+        # Each run repeats the recorded step. Some runs finish that step and are killed in the next one.
         for number, passed in enumerate((0, 1, 0, 1, 0)):
             run = mishaps.watch(command(), BEFORE + passed * STEP + chance.randrange(1, STEP - 10), mishaps.kill)
             sys.stdout.write(f"seed {seed}: killed in {run.struck}\n")
@@ -150,7 +150,7 @@ def test_a_rotation_can_be_resumed_after_losing_a_host_under_load(hosts: dict[st
     old, made, outputs = stored(), {}, []
 
     def work() -> None:
-        # It misses the new cookie, and has the key file and the accounts of the first step.
+        # The lost host lacks the new cookie, but has the keyfile and accounts of the first step.
         run = mishaps.watch(command("-vvv"), "Look for the data of a node", lambda _: mishaps.switch_off("site3"))
         try:
             assert run.code != 0

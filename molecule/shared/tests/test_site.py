@@ -1,4 +1,4 @@
-"""Whatever its shape, a deployed site is whole."""
+"""Health checks that every deployed site must pass, whatever its topology."""
 
 from __future__ import annotations
 

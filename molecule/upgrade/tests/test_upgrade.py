@@ -1,6 +1,6 @@
-"""A site of the first release on Debian 12 arrives at today's servers on Debian 13, while all that can go wrong does.
+"""Upgrades a first-release site on Debian 12 to the current servers on Debian 13, with injected failures.
 
-CANOPSIS_TEST_SEED repeats the random points of an earlier run.
+Set CANOPSIS_TEST_SEED to repeat the random failure points of an earlier run.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ PLAN = "Show the plan"
 EVERY = 0.1
 """500 events a second."""
 QUIET = 1.0
-"""50 events a second, while runs are killed: each begins anew, which two cores cannot do beside 500."""
+"""50 events a second, used while runs are killed. Two cores cannot handle repeated runs at 500 events a second."""
 LONGEST_REFUSAL = 10
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED") or random.randrange(10**6))  # noqa: S311 - no secret
 COMPATIBILITY = "client.admin.command('getParameter', 1, featureCompatibilityVersion=1)['featureCompatibilityVersion']"
@@ -48,7 +48,7 @@ WAITING = 500
 
 @dataclass(frozen=True)
 class Story:
-    """The scenario's hosts, with what the tests ask them by."""
+    """The scenario's hosts, with the credentials that the tests need."""
 
     hosts: dict[str, Any]
     key: str
@@ -91,7 +91,7 @@ class Story:
         return plays.succeed(playbook, *bundle, *self.options, *more)
 
     def refuses_mongod(self, bundle: tuple[str, ...], version: str) -> str:
-        """Return the refusal of an operator's own mongod, of which the plan only asks the version."""
+        """Return the error for a self-managed mongod. The plan reads only its version."""
         mongod = "/usr/local/bin/their-mongod"
         for name in ALL:
             self.hosts[name].check_output(f"echo '#!/bin/echo db version v{version}' >{mongod} && chmod 755 {mongod}")
@@ -111,7 +111,7 @@ class Story:
 
 @pytest.fixture
 def story(hosts: dict[str, Any], secrets: dict[str, Any], tmp_path: Path) -> Story:
-    """Return the hosts as a story."""
+    """Return the scenario's hosts and credentials."""
     options = (*CONFIRMED, "-e", f"backup_folder={tmp_path}/backups")
     return Story(hosts, secrets["webserver_admin_authkey"], secrets["mongodb_admin_password"], options)
 
@@ -233,7 +233,7 @@ def test_losing_a_host_during_the_broker_migration_blocks_ordinary_deployments(
 
 
 def test_the_broker_migration_can_be_killed_and_rerun(story: Story, trixie: tuple[str, ...]) -> None:
-    # What is done is not shown again: a later run has fewer tasks.
+    # Completed tasks are skipped, so a later run has fewer tasks.
     story.killed(UPGRADE, trixie, range(1, 13), after="Stop if a host has dropped out of the run")
 
 
@@ -267,7 +267,7 @@ def test_a_second_run_changes_nothing(story: Story, trixie: tuple[str, ...]) -> 
 
 def test_the_site_is_healthy(story: Story) -> None:
     host = story.hosts["site1"]
-    # The site rightly misses the senders of the earlier tests.
+    # The site correctly reports the sources of earlier tests as silent.
     for source in site.ask(host, "entities?type=connector")["data"]:
         if source["_id"].endswith("/poster"):
             path = f"/api/v1/entities/{quote(source['_id'], safe='')}"
@@ -289,7 +289,7 @@ def test_the_upgraded_site_survives_losing_the_host_of_the_primary(story: Story)
 
 
 def most_away(story: Story, over: threading.Event, found: dict[str, int]) -> None:
-    """Count, until it is over, the most members of each tier that take no connection at once."""
+    """Poll until stopped, and return the peak number of unreachable members in each tier."""
     ports = {"mongodb": 27017, "rabbitmq": 5672, "webserver": 8082}
     probe = "for h in {}; do (exec 3<>/dev/tcp/$h/{}) 2>/dev/null || echo $h; done"
     while not over.wait(0.5):
@@ -317,7 +317,7 @@ def test_all_packages_can_be_updated_and_rolled_back_under_load(
         finally:
             over.set()
 
-    # A web server that restarts takes no connection, and the sender asks the next. No other failure may happen.
+    # A restarting web server refuses connections, and the sender tries the next one. No other failure is allowed.
     assert story.under_load("update", work) <= {"ConnectionRefusedError"}
     assert away == {"mongodb": 1, "rabbitmq": 1, "webserver": 1}
     assert not [package for package in packages if story.in_use(package) == before[package]]

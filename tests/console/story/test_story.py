@@ -1,4 +1,4 @@
-"""An operator's weekend on a whole site, once in peace and once with engines that keep dying."""
+"""Plays an operator's weekend on a full site, once undisturbed and once with repeated engine crashes."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.support.config_site import assert_export_makes_the_same_site
 from tests.support.receiver import Receiver
 
 KILLS = {"batch": 28, "beat": 15, "delivery": 7}
-"""Fifty in all. Beats and deliveries have few points, so chance alone would spare them."""
+"""Fifty kills in total. Periodic tasks and deliveries have few crash points, so a uniform sample would miss them."""
 
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "2015"))
 
@@ -49,7 +49,7 @@ def spread(count: int, points: list[Point], chance: random.Random) -> list[Point
 
 @pytest.fixture(scope="module")
 def peace(browser, server_pool, tmp_path_factory):
-    """The end of the story without kills, and the points that its engines passed."""
+    """The final state of a run without kills, and the crash points that its engines passed."""
     with told(browser, server_pool, tmp_path_factory.mktemp("story"), {work: [] for work in KILLS}) as telling:
         return telling.end(), {work: telling.site.points(work) for work in KILLS}
 

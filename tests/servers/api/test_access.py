@@ -1,4 +1,4 @@
-"""What somebody with a perimeter sees: the same in every list, in metrics, in events and by id; and the audit trail."""
+"""A user's scope applies equally to lists, metrics, events and lookups by id. Changes are audited."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ PLACES = [Place(*(part.replace("%2F", "/") for part in names)) for names in prod
 
 @pytest.fixture(scope="module", autouse=True)
 def stored(site_db):
-    """An alarm, an entity, an event and a metric at each place."""
+    """An alarm, an event and a metric for each test entity."""
     now = time.time()
     for number, place in enumerate(PLACES):
         facts = {"component": place.component, "resource": place.resource, "source_type": "resource"}
@@ -73,7 +73,7 @@ def with_people(site_db, request):
 
 @pytest.fixture(scope="module", name="client")
 def with_client(rabbitmq, mongodb, site_db, people):  # noqa: ARG001 - it caches roles, so they must exist first
-    """A client of the application itself: no server between, for many questions."""
+    """An in-process client, which is faster than a server for many requests."""
     settings = WebSettings(secret="a secret of the test")
     app = create_app(settings, replace(mongodb.settings(), database=site_db.name), rabbitmq.settings())
     with app.test_client() as client:

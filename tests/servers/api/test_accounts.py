@@ -1,4 +1,4 @@
-"""Users, keys, sessions and views over the API: who may give what, what is shown, and what ends."""
+"""Managing users, API keys, sessions and views through the API."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ from tests.support.servers import eventually
 from tests.support.web import PASSWORD, Answer, Web
 
 DELEGATE = Role(id="delegate", rights=["users:*", "roles:*", "alarms:read", "views:*"])
-"""Who looks after users, and sees alarms."""
+"""A role that manages users and reads alarms."""
 
 
 @pytest.fixture(scope="module", autouse=True)
 def roles(site_db):
-    """Be there before the web server, which remembers for a few seconds which roles there were."""
+    """Create the roles before the web server starts, because it caches them for a few seconds."""
     rules.put(site_db, RuleUpdate(KIND.name, document_of(DELEGATE)))
 
 
@@ -34,7 +34,7 @@ def with_a_delegate(web):
 
 
 def call(web: Web, method: str, path: str, body: object = None, *, key: str = "", cookie: str = "") -> Answer:
-    """Ask by a key, by the cookie of a session, or else as an administrator."""
+    """Call the API with a key, with a session cookie, or by default as an administrator."""
     headers = {"Cookie": cookie, "X-Requested-With": "test"} if cookie else {"X-Canopsis-Authkey": key} if key else {}
     return web.call(method, f"/api/v1/{path}", None if headers else "admin", body, headers=headers)
 
@@ -145,7 +145,7 @@ def test_a_user_cannot_grant_rights_that_they_do_not_have(web, delegate):
 
 
 class TestKeys:
-    """Keys of one's own, and those of others."""
+    """Creating and revoking API keys."""
 
     def test_an_api_key_is_shown_once_and_works_until_revoked(self, web):
         make(web, "kim", roles=["operator"])
@@ -185,7 +185,7 @@ class TestKeys:
 
 
 class TestSessions:
-    """Who is logged in, and the end of it."""
+    """Listing and ending sessions."""
 
     def test_a_user_can_list_and_end_their_own_sessions(self, web):
         make(web, "sue", roles=["reader"], password=PASSWORD)

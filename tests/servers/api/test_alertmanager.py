@@ -1,4 +1,4 @@
-"""A real Alertmanager sends to us, and ``amtool`` reads from us as from one."""
+"""A real Alertmanager sends alerts to Canopsis, and ``amtool`` queries the compatible API."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ class Alertmanager(Server):
             return False
 
     def call(self, method: str, path: str, body: object = None) -> int:
-        """Send a request; return the status of its answer."""
+        """Send a request and return the response status."""
         connection = http.client.HTTPConnection(HOST, self.port, timeout=10)
         connection.request(method, path, json.dumps(body), {"Content-Type": "application/json"})
         status = connection.getresponse().status
@@ -128,7 +128,7 @@ def test_an_unknown_source_kind_returns_404_and_suggests_valid_kinds(web):
 
 
 def amtool(web: Web, folder: Path, *words: str) -> Any:
-    """Return what ``amtool`` says of the web server, as JSON."""
+    """Run ``amtool`` against the web server, and return its parsed JSON output."""
     configuration = folder / "http.yml"
     configuration.write_text(f"authorization: {{credentials: {key_of('operator')}}}\n")
     command = [str(locate("alertmanager", "bin/amtool")), f"--http.config.file={configuration}"]

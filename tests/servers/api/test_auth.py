@@ -25,7 +25,7 @@ from tests.support.web import PASSWORD, ROLES, WORKERS, Answer, Web, key_of
 
 GUARDED = [endpoint for resource in RESOURCES for endpoint in resource.endpoints if endpoint.role is not None]
 MANY = 12
-"""Requests that reach both processes, as good as surely."""
+"""Enough requests to reach both worker processes almost certainly."""
 
 
 def name_of(endpoint: Endpoint) -> str:
@@ -83,14 +83,14 @@ def test_each_role_is_denied_exactly_the_endpoints_it_has_no_right_to(web, tap, 
 
 
 class TestKeys:
-    """Keys are looked up, remembered for a few seconds, and can be taken away."""
+    """API keys are cached for a few seconds and can be revoked."""
 
     def test_a_new_key_works_at_once(self, web, site_db):
         key = add_user(site_db, "new", roles=["reader"])
         assert {with_key(web, key) for _ in range(MANY)} == {200}
 
     def test_changes_to_an_api_key_take_effect_once_the_cache_expires(self, web, site_db):
-        """Both processes remember an answer for some seconds: all changes are waited for at once."""
+        """Both workers cache keys for some seconds, so the test makes all changes first and waits once."""
         gone = {
             name: add_user(site_db, name, roles=["reader"]) for name in ("disabled", "deleted", "without", "rotated")
         }
@@ -126,7 +126,7 @@ class TestKeys:
 
 
 class TestSessions:
-    """A session is in the database: every process knows it, and knows when it is over."""
+    """Sessions are stored in the database, so every worker sees them start and end."""
 
     def test_a_session_is_valid_in_every_worker_process(self, web):
         headers = cookie_of(login(web))
@@ -243,7 +243,7 @@ class TestPasswords:
     def test_the_allowance_of_five_failed_logins_is_shared_by_all_workers(self, web):
         with ThreadPoolExecutor(4) as pool:
             answers = list(pool.map(lambda _: login(web, "target", "wrong", "192.0.2.2").status, range(16)))
-        # Where the machine is so busy that seconds go by, one more is heard after a second, two, four.
+        # On a slow machine, the backoff allows one more attempt after one, two and four seconds.
         assert 5 <= answers.count(401) < 5 * WORKERS
         assert set(answers) <= {401, 429, 503}
 

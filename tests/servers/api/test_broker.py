@@ -1,4 +1,4 @@
-"""The web server's way to the broker: confirmed, shared by threads, made anew, and content with few rights."""
+"""The web server's broker client: confirms, thread safety, reconnection and minimal permissions."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from tests.support.web import TAP, rights_of
 
 KEY = "shell.t.check.component.web1"
 WRITES = rights_of("webserver")["write"]
-"""What the user of the web server may write to; it configures and reads nothing."""
+"""The exchanges that the web server's user may publish to. It has no configure or read permission."""
 
 
 _ALLOW = (
@@ -36,7 +36,7 @@ def message(body: bytes = b"{}", exchange: str = EVENTS, key: str = KEY) -> Publ
 
 @pytest.fixture
 def broker(rabbitmq):
-    """A broker as a process of the web server has it."""
+    """A broker client like that of a web server process."""
     found = AmqpBroker(rabbitmq.settings())
     yield found
     found.close()
@@ -52,7 +52,7 @@ def restricted(rabbitmq):
 
 
 def own_connection(broker: AmqpBroker) -> Connection:
-    """Return the connection that it publishes on."""
+    """Return the client's publishing connection."""
     assert broker._link is not None
     return broker._link.connection
 
@@ -69,7 +69,7 @@ def test_publishing_an_empty_batch_succeeds(broker, tap):
 
 def test_a_large_batch_is_published_in_order(broker, tap):
     many = [message(str(number).encode()) for number in range(3000)]
-    # A slow disk may need longer for them than the API waits; what came of that try is not looked at.
+    # On a slow disk this can exceed the API's timeout, so discard the messages of a failed attempt and retry.
     eventually(lambda: tap.messages() is not None and broker.publish(many) is None)
     assert [int(body) for _, body in tap.messages()] == list(range(3000))
 

@@ -1,4 +1,4 @@
-"""Small posts of events: a burst waits, and the fast path answers as the application does."""
+"""Bursts of small event posts are queued, and the fast path responds exactly like the Flask application."""
 
 import http.client
 import json

@@ -1,4 +1,4 @@
-"""In at one end, out at the other: HTTP, engines, database, HTTP."""
+"""End-to-end tests: events enter over HTTP, pass the engines and the database, and are read over HTTP."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def engines(web, rabbitmq, mongodb, site_db):
 
 
 def is_whole(found: dict[str, Any]) -> bool:
-    """Tell whether both processes work and every partition has a reader."""
+    """Return whether both processes are running and every partition has a consumer."""
     alive = {each["process"] for each in found["engines"] if each["alive"]}
     return alive == {"cleaner", "worker"} and {0, 1} == {each["partition"] for each in found["partitions"]}
 
@@ -79,7 +79,7 @@ def alarm_of(web: Web, component: str, show: str = "all") -> dict[str, Any]:
 
 
 def once_there(web: Web, path: str) -> Any:
-    """Return what a list holds, once it holds anything."""
+    """Wait until a list is not empty, and return its items."""
     eventually(lambda: web.get(f"/api/v1/{path}").json["data"])
     return web.get(f"/api/v1/{path}").json["data"]
 
@@ -142,7 +142,7 @@ def test_an_alarm_that_is_snoozed_comes_back(web, component):
 
 
 def task_of(web: Web, task_id: str) -> dict[str, Any]:
-    """Return a task once it is over."""
+    """Wait for a bulk task to finish, and return it."""
     path = f"/api/v1/alarms/actions/{task_id}"
     eventually(lambda: not web.get(path).json["data"][0]["pending"])
     (found,) = web.get(path).json["data"]
@@ -184,7 +184,7 @@ def test_a_resent_bulk_action_keeps_its_original_selection_of_alarms(web, compon
     asked = {"action": "ack", "filter": {"component": component, "acked": False}, "task_id": component}
     assert web.post("/api/v1/alarms/actions", asked).status == 202
     assert task_of(web, component)["applied"] == 1
-    # Acknowledged, it is not among those that the filter finds now.
+    # The alarm is acknowledged now, so the filter no longer matches it.
     assert web.post("/api/v1/alarms/actions", asked).json["data"][0]["total"] == 1
     assert task_of(web, component)["applied"] == 1
     other = web.post("/api/v1/alarms/actions", asked | {"action": "ackremove"})
@@ -220,7 +220,7 @@ def test_a_duplicate_event_id_is_processed_once(web, component):
 def test_a_posted_check_appears_in_entities_events_and_metrics(web, component):
     [event_id] = send(web, check(component, 0, perf_data="load=0.5 '/var log'=3MB;5;6"))
     entity = f"resource:{component}/disk"
-    # Collections are written side by side: that one is there says nothing of another.
+    # Collections are written concurrently, so each needs its own wait.
     eventually(lambda: web.get(f"/api/v1/metrics?entity_id={entity}").json["total"] == 2)
     [(_, value)] = once_there(web, f"metrics/{entity}//var%20log")
     assert value == 3.0
@@ -245,7 +245,7 @@ def test_a_dead_letter_is_seen_and_replayed(web, rabbitmq, component):
     assert letter["engine"] == "cleaner_events"
     assert letter["reason"]
     assert web.call("POST", f"/api/v1/dead-letters/{letter['_id']}/replay").status == 202
-    # The same fault again: it counts on the same letter, which is not done with.
+    # The replay fails in the same way, which increments the same dead letter and leaves it unhandled.
     eventually(
         lambda: [(each["count"], each.get("replays"), "replayed" in each) for each in letters()] == [(2, 1, False)]
     )
@@ -270,7 +270,7 @@ def mapper(**fields: Any) -> dict[str, Any]:
 
 
 def door(web: Web, is_open: bool) -> int:
-    """Send the payload of a door; return the status of the answer."""
+    """Post a door sensor's payload, and return the response status."""
     return web.post(SEND, {"door": "hall", "open": is_open}).status
 
 
@@ -285,7 +285,7 @@ def test_a_mapper_turns_a_payload_into_an_alarm_once_its_tests_pass(web):
     assert web.get(path).status == 404
     made = web.call("PUT", path, "admin", mapper())
     assert (made.status, made.json["data"][0]["tests"][0]["name"]) == (201, "open")
-    # A process that looked just before finds it a second later.
+    # A worker that has just cached the mappers sees the new one a second later.
     eventually(lambda: door(web, True) == 202)
     eventually(lambda: alarm_of(web, "hall")["state"] == 2)
     alarm = alarm_of(web, "hall")

@@ -392,7 +392,7 @@ def test_the_examples_of_the_manual_can_be_applied(web, tmp_path, monkeypatch):
 
 
 def play(web, folder: Path, *options: str, **variables: object) -> str:
-    """Run the role's task as site.yml does, with a prefix whose Python is ours; return all that Ansible says."""
+    """Run the role's task as site.yml does, using the test's Python, and return Ansible's output."""
     python = web.prefix / "opt/canopsis/current/bin/python"
     python.parent.mkdir(parents=True, exist_ok=True)
     python.write_text(f'#!/bin/sh\nPYTHONPATH={ROOT} exec {sys.executable} "$@"\n')

@@ -46,7 +46,7 @@ LETTERS: dict[str, dict[str, Any]] = {
 
 @pytest.fixture(scope="module")
 def rightful(tmp_path_factory, rabbitmq, mongodb, site_db):
-    """A web server whose broker user has the rights of a site's."""
+    """A web server whose broker user has only the deployed permissions."""
     assert site_db.name
     rabbitmq.ctl("add_user", USER, USER)
     rabbitmq.ctl("set_permissions", "-p", rabbitmq.vhost, USER, *rights_of("webserver").values())
@@ -77,7 +77,7 @@ def test_every_dead_letter_can_be_shown_replayed_edited_and_discarded(rightful, 
 
 
 def test_a_dead_letter_that_fails_again_during_its_replay_is_not_marked_as_handled(rightful, tap, site_db):
-    """Its replay was refused as quickly as it was published."""
+    """The replayed message is rejected again immediately after it is published."""
     letter = LETTER | {"_id": "a5-again", "received": datetime.now(UTC)}
     site_db["dead_letters"].insert_one(letter)
     assert rightful.call("POST", "/api/v1/dead-letters/a5-again/replay").status == 202

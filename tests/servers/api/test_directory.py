@@ -1,4 +1,4 @@
-"""How a directory is asked: encrypted, checked, by whichever of its servers answers."""
+"""LDAP connections: TLS, certificate checks, failover and Active Directory."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ def slapd(tmp_path_factory):
 
 
 def settings(slapd: Slapd, *servers: str, **more: Any) -> LdapSettings:
-    """Return how to ask ``servers``, the one with TLS unless some are named."""
+    """Return LDAP settings for ``servers``, by default the TLS server."""
     facts = {"ca_file": str(slapd.folder / "ca.pem"), "bind_dn": SEARCHER, "bind_password": PASSWORD}
     places = {"base": PEOPLE, "group_base": GROUPS}
     return LdapSettings(servers=servers or (f"ldaps://{HOST}:{slapd.tls_port}",), **facts | places | more)
 
 
 def knows(found: LdapSettings) -> bool:
-    """Tell whether the directory lets the search account in."""
+    """Return whether the search account can bind."""
     with Directory(found).bound(found.bind_dn, found.bind_password) as reader:
         return reader is not None
 
@@ -59,7 +59,7 @@ def test_another_server_is_asked_when_one_does_not_answer(slapd):
 
 
 def people(found: LdapSettings, database: MongoDatabase) -> Ldap:
-    """Return the way to log in that has these settings."""
+    """Return an LDAP login provider with these settings."""
     return Ldap(found, Accounts(database, found))
 
 
@@ -87,7 +87,7 @@ def test_ldap_login_works_without_a_search_account(slapd, database):
 
 @pytest.fixture
 def windows(slapd, database):
-    """The way to log in at an Active Directory, where kim is in Domain Users by her account alone."""
+    """An Active Directory login provider. Kim is in Domain Users only through her primary group."""
     slapd.add_windows_person("kim", principal="kim.example@mail.example")
     own = {"name": "sAMAccountName", "roles": (("Domain Users", "operator"),)}
     yield people(settings(slapd, **own), database)

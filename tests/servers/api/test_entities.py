@@ -1,4 +1,4 @@
-"""What is known of a host, over the API and by the command, with a real database."""
+"""Editing, importing and exporting entities through the API and the CLI, with a real database."""
 
 from __future__ import annotations
 
@@ -149,7 +149,7 @@ def test_import_action_update_needs_an_existing_entity_set_creates_it_and_delete
 
 
 def test_a_legacy_entity_path_resolves_to_the_current_entity_id(api):
-    """An id has no connector here: two pollers that check one disk speak of one entity."""
+    """Entity ids have no connector, so two pollers that check the same disk refer to one entity."""
     from_events(api, "web1", "disk")
     [old] = api.client.get("/context/resource", headers={"X-Canopsis-Authkey": key_of("reader")}).json["data"]
     assert old["_id"] == "/resource/nagios/n1/web1/disk"

@@ -1,4 +1,4 @@
-"""A site that is broken on purpose: ``/status`` names it, ``/readyz`` says whether requests can be taken."""
+"""Breaks parts of a site, and checks what ``/status`` and ``/readyz`` report."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ class Engines:
             self.running[name].wait(60)
 
     def end(self):
-        """End all of them."""
+        """Stop all engine processes."""
         for process in self.running.values():
             process.send_signal(signal.SIGCONT)
             process.terminate()
@@ -72,13 +72,13 @@ def rabbitmq(tmp_path_factory):
 
 
 def permit(broker: RabbitMQ, what: str):
-    """Let the engines do ``what``."""
+    """Set the engines' broker permissions to ``what``."""
     broker.ctl("set_permissions", "-p", "canopsis", "engines", what, what, what)
 
 
 @pytest.fixture
 def engines(web, rabbitmq, mongodb, site_db):
-    """A whole site in which all is well. The web server does not know the chain but from the engines."""
+    """A healthy site. The web server learns the chain only from the engines."""
     assert site_db.name
     write_files(web.prefix, rabbitmq, mongodb, {"amqp2engines.conf": SHORT_CHAIN, "amqp.conf": _AMQP})
     site_db.leases.delete_many({})
@@ -99,12 +99,12 @@ def status(web: Web) -> dict[str, Any]:
 
 
 def problems(web: Web) -> dict[str, tuple[str, str]]:
-    """Return severity and what is wrong, by place."""
+    """Return the severity and text of each problem, by location."""
     return {each["where"]: (each["severity"], each["what"]) for each in status(web)["problems"]}
 
 
 def await_told(web: Web, is_it: Callable[[dict[str, tuple[str, str]]], bool]):
-    """Wait until the problems are as ``is_it`` wants them."""
+    """Wait until the reported problems satisfy ``is_it``."""
     eventually(lambda: is_it(problems(web)))
 
 
@@ -196,7 +196,7 @@ def test_the_status_reports_a_broker_resource_alarm(web, rabbitmq, engines, full
             severity, what = found.get(where, ("", ""))
             return severity == "down" and what.startswith("takes no messages: ")
 
-        # Each process of the web server asks the broker for itself: the next one asked may not have done so yet.
+        # Each web worker checks the broker separately, so the next one may not have noticed yet.
         await_told(web, is_full)
         eventually(lambda: ready(web) == (503, ["rabbitmq-server takes no messages"]))
         eventually(lambda: web.get("/api/v1/readyz", None).json.get("servers") == ["rabbitmq-server"])

@@ -1,4 +1,4 @@
-"""Events over HTTP: what is good arrives on the exchange, what is bad is named, nothing is a 5xx."""
+"""Event intake over HTTP: valid events are published, and invalid input gets a 4xx that names the field."""
 
 from __future__ import annotations
 
@@ -186,7 +186,7 @@ def test_a_list_of_events_is_published_in_order(web, tap):
 
 def test_every_event_of_a_large_list_is_published(web, tap):
     sent = [event(event_id=f"e{n}", output="x" * 3000) for n in range(4000)]
-    # A slow disk may need longer for it than the API waits; what came of that try is not looked at.
+    # On a slow disk this can exceed the API's timeout, so discard the messages of a failed attempt and retry.
     eventually(lambda: tap.events() is not None and web.post(EVENTS, sent).status == 202)
     assert [each["event_id"] for each in tap.events()] == [f"e{n}" for n in range(4000)]
 
@@ -224,7 +224,7 @@ def test_a_body_over_16_mib_in_chunks_is_a_413(web):
                 raw.sendall(chunk)
             raw.sendall(b"0\r\n\r\n")
         except OSError:
-            pass  # it answered before it had read all
+            pass  # the server responded before reading the entire body
         assert b" 413 " in raw.recv(200)
 
 

@@ -1,4 +1,4 @@
-"""What issuers of OpenID Connect really send, and what comes of it."""
+"""OpenID Connect login with the variations that real providers send."""
 
 from __future__ import annotations
 
@@ -35,14 +35,14 @@ def running_issuer():
 
 
 def way(issuer: Issuer, database: MongoDatabase, **more: Any) -> OpenIdConnect:
-    """Return the way to log in at an issuer."""
+    """Return a login provider for the issuer."""
     facts = {"issuer": issuer.url, "client_id": CLIENT, "client_secret": SECRET, "roles": (("ops", "admin"),)}
     settings = OidcSettings(**facts | more)
     return OpenIdConnect(settings, Accounts(database, settings))
 
 
 def login(issuer: Issuer, found: OpenIdConnect) -> User:
-    """Go to the page of the issuer, and come back."""
+    """Log in at the issuer and complete the callback."""
     page, kept = found.leave(CALLBACK, "a state")
     _, headers, _ = issuer.answer("/realm/login", dict(parse_qsl(urlsplit(page).query)), {})
     return found.arrive(CALLBACK, dict(parse_qsl(urlsplit(headers["Location"]).query)), kept)
@@ -56,7 +56,7 @@ def refusal(issuer: Issuer, found: OpenIdConnect) -> tuple[int, str]:
 
 
 class TestKeys:
-    """The set of keys that an issuer shows."""
+    """Handling of the issuer's published signing keys."""
 
     def test_signing_keys_of_an_unknown_type_or_curve_are_ignored(self, issuer, database):
         issuer.key_set = {"keys": [*UNKNOWN, *issuer.shown_key()["keys"]]}
@@ -89,7 +89,7 @@ def test_the_client_secret_is_sent_by_a_method_that_the_issuer_supports(issuer, 
 
 
 class TestEntraId:
-    """It leaves the groups out for who is in more than 200."""
+    """Entra ID omits the groups claim for users in more than 200 groups, which it calls a group overage."""
 
     @pytest.fixture(autouse=True, params=[{"_claim_names": {"groups": "src1"}}, {"hasgroups": True}], ids=str)
     def _many_groups(self, issuer, request):
@@ -108,7 +108,7 @@ class TestEntraId:
 
 
 class TestGoogle:
-    """It has neither ``preferred_username`` nor ``groups``."""
+    """Google sends neither ``preferred_username`` nor ``groups``."""
 
     ANN = "ann@example.org"
 

@@ -39,7 +39,7 @@ def connections(web: Web, *sent: bytes) -> Iterator[list[socket.socket]]:
 
 
 def until_end(raw: socket.socket) -> bytes:
-    """Return all that comes until the other side closes."""
+    """Read until the server closes the connection."""
     found = b""
     with contextlib.suppress(ConnectionResetError):
         while part := raw.recv(65536):

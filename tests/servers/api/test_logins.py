@@ -1,4 +1,4 @@
-"""Logins from outside, over a real directory, a CAS server and an issuer of OpenID Connect, on three web hosts."""
+"""External logins through LDAP, CAS and OpenID Connect, on three web servers."""
 
 from __future__ import annotations
 
@@ -94,7 +94,7 @@ def hosts(tmp_path_factory, mongodb, site_db, conf):
 
 @pytest.fixture(autouse=True)
 def servers(cas, issuer, site_db):
-    """The servers run, tell the truth, and nobody from outside has an account; closing the stack ends the servers."""
+    """Running login servers with valid responses and no external accounts yet. Closing the stack stops them."""
     site_db.users.delete_many({"source": {"$ne": "local"}})
     issuer.lies, issuer.signs_with = {}, None
     issuer.person = Issuer().person
@@ -180,7 +180,7 @@ class TestDirectory:
 
 
 def problems(web: Web) -> set[str]:
-    """Return where something is wrong, as the site says it."""
+    """Return the locations of the problems in the site's status."""
     return {each["where"] for each in web.get("/api/v1/status").json["data"][0]["problems"]}
 
 
@@ -269,7 +269,7 @@ def test_logging_out_at_the_cas_server_ends_the_local_session(hosts):
 
 
 class TestIssuer:
-    """What an ID token has to prove."""
+    """Validation of ID tokens."""
 
     @pytest.mark.parametrize(
         "lie",

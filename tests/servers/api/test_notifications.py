@@ -1,4 +1,4 @@
-"""Notification rules over the real web server: secrets come in and do not come out, and stay when a rule is changed."""
+"""Notification secrets are stored, masked in responses, and preserved when a rule is edited."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ def site(database, db):
 
 
 def apply(site, items, **more):
-    """Return the changes, which must all be good."""
+    """Apply the items, which must succeed, and return the changes."""
     [plan] = site.data("POST", "/config/apply", {"items": items} | more, "admin")
     assert [each for each in plan["changes"] if each["action"] == "refuse"] == []
     return [f"{each['action']} {each['id']}" for each in plan["changes"]]

@@ -1,4 +1,4 @@
-"""Broker or database away: 503 in time, nothing claimed, and all well again by itself."""
+"""During a broker or database outage the API returns 503 promptly, and it recovers by itself."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.own_server("rabbitmq", "mongodb")
 
 EVENTS = "/api/v1/events"
 IN_TIME = 25.0
-"""Seconds within which the answer must be there, whatever is away."""
+"""The maximum response time in seconds, even during an outage."""
 
 
 def event(event_id: str) -> dict[str, Any]:
@@ -45,12 +45,12 @@ def assert_away(answer: Answer, server: str):
 
 @pytest.fixture
 def broker_away(web, rabbitmq, tap):
-    """The broker, which comes back at the end of the test whatever happens."""
+    """The broker, which is always running again after the test."""
     assert tap.messages() == []
-    # A worker that found the broker away answers so for a second more, and the test before may have ended on the other.
+    # A worker caches a broker outage for a second, and the previous test may have checked only the other worker.
     eventually(lambda: {a.status for a in busy(lambda n: web.post(EVENTS, event(f"settle{n}")), 20)} == {202})
     tap.messages()
-    # RabbitMQ writes down what was declared within two seconds; a queue killed earlier is forgotten.
+    # RabbitMQ persists declarations within two seconds, and loses a queue if it is killed sooner.
     rabbitmq.ctl("eval", "mnesia:sync_log().")
     yield rabbitmq
     if not rabbitmq.pids():
@@ -59,7 +59,7 @@ def broker_away(web, rabbitmq, tap):
 
 @pytest.fixture
 def database_away(web, rabbitmq, mongodb):
-    """The database, which comes back at the end of the test whatever happens."""
+    """The database, which is always running again after the test."""
     web.forget_outages(rabbitmq, mongodb)
     yield mongodb
     if not mongodb.pids():
@@ -67,7 +67,7 @@ def database_away(web, rabbitmq, mongodb):
 
 
 def busy(ask: Callable[[int], Answer], count: int = 40) -> list[Answer]:
-    """Return the answers to many requests at once, each in time."""
+    """Send many requests concurrently, and return the responses. Each must arrive in time."""
     with ThreadPoolExecutor(20) as pool:
         return list(pool.map(lambda number: in_time(lambda: ask(number)), range(count)))
 
@@ -87,7 +87,7 @@ def test_event_intake_recovers_after_the_broker_is_killed_and_restarted(web, tap
     assert status["healthy"] is False
     broker_away.start()
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
-    # Whoever reads without acknowledging safely gets "before" again; what was answered 503 never comes.
+    # "before" may be redelivered if its ack was lost. Events that got a 503 must never arrive.
     assert {each["event_id"] for each in tap.events()} - {"before"} == {"after"}
     eventually(lambda: web.get("/api/v1/readyz", None).status == 200)
 
@@ -98,7 +98,7 @@ def test_a_broker_restart_between_requests_loses_no_event(web, tap, broker_away)
         assert answer.status == 202
     broker_away.kill()
     broker_away.start()
-    # One after the other: many that connect anew at once may take longer than the API waits for one.
+    # Send sequentially, because many simultaneous reconnects can exceed the API's timeout.
     for number in range(40):
         assert web.post(EVENTS, event(f"b{number}")).status == 202
     found = {each["event_id"] for each in tap.events()}
@@ -136,7 +136,7 @@ def test_events_sent_to_a_frozen_broker_keep_the_ids_given_in_the_error_response
         found.update(each["event_id"] for each in tap.events())
         return bool(found & set(told))
 
-    # The broker takes what lay in the connections: some of what was not confirmed counts all the same.
+    # The broker now reads its buffered connections, so some unconfirmed events arrive after all.
     eventually(came)
     assert found - {"after"} <= set(told)
     again = [event(event_id) for event_id in told]
@@ -172,7 +172,7 @@ def test_the_api_recovers_after_the_database_is_killed_and_restarted(web, tap, d
     assert_away(in_time(lambda: web.post("/api/v1/login", login, None)), "mongodb")
     eventually(lambda: in_time(lambda: web.get("/api/v1/readyz", None)).json["servers"] == ["mongodb"])
     assert web.get("/api/v1/readyz", None).status == 503
-    # One of the two processes remembers who asks; the other may never have been asked.
+    # Only one of the two workers may have the caller's key cached.
     eventually(lambda: in_time(lambda: web.get("/api/v1/status")).status == 200)
     assert web.get("/api/v1/healthz", None).status == 200
     database_away.start()

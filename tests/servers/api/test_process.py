@@ -25,7 +25,10 @@ _ESTABLISHED = "01"
 
 @pytest.fixture(scope="module")
 def web(tmp_path_factory, rabbitmq, mongodb, site_db):
-    """Its processes give way for longer: on a busy machine the other one needs more than a millisecond to wake."""
+    """A web server whose workers yield for longer.
+
+    On a busy machine, the other one needs over a millisecond to wake.
+    """
     assert site_db.name
     conf = tmp_path_factory.mktemp("web") / "conf.py"
     conf.write_text(
@@ -40,7 +43,7 @@ def event(event_id: str) -> dict[str, object]:
 
 
 def all_workers(web: Web) -> set[int]:
-    """Return the process ids of gunicorn's workers once all are there: the first answers before the second is."""
+    """Wait for all gunicorn workers and return their pids. The first one serves before the second has started."""
     eventually(lambda: len(workers(web)) == WORKERS)
     return workers(web)
 
@@ -60,7 +63,7 @@ def held(web: Web, worker: int) -> int:
 
 
 class Sender:
-    """Sends events one after the other until told to stop; keeps what was answered."""
+    """Sends events sequentially until stopped, and records the responses."""
 
     def __init__(self, web: Web):
         self.accepted: list[str] = []
@@ -111,7 +114,7 @@ def test_a_process_with_fewer_connections_gets_the_next_ones(web):
     idle, busy = all_workers(web)
     with ExitStack() as stack:
         for each in (idle, busy):
-            # What the other one answers alone shows that it is there.
+            # A response while this worker is frozen proves that the other one is serving.
             os.kill(each, signal.SIGSTOP)
             stack.callback(os.kill, each, signal.SIGCONT)
             eventually(web.is_alive)
@@ -147,7 +150,7 @@ def test_a_request_in_progress_completes_before_shutdown(web, tap):
     assert web.process is not None
     with socket.create_connection((HOST, web.port), timeout=20) as raw:
         raw.sendall(head.encode() + body[:10])
-        # The worker reads the body now; it is told to go in the middle of it.
+        # The worker is now reading the body, and gets the stop signal in the middle of it.
         eventually(lambda: web.get("/api/v1/healthz", None).status == 200)
         web.process.send_signal(signal.SIGHUP)
         raw.sendall(body[10:])
@@ -171,7 +174,7 @@ def test_a_stopping_server_refuses_new_connections_and_serves_the_waiting_one(tm
         for each in waiting:
             each.sendall(ask)
         web.process.send_signal(signal.SIGTERM)
-        # The worker must wake to its end, however late the master tells it.
+        # Signal the worker directly, so that it sees SIGTERM on waking even if the master is slow.
         os.kill(worker, signal.SIGTERM)
         os.kill(worker, signal.SIGCONT)
         eventually(lambda: is_refused(web.port))

@@ -1,4 +1,4 @@
-"""A real Prometheus reads the figures of the web server, and takes the rules that are shipped."""
+"""A real Prometheus scrapes the web server and loads the shipped alert rules."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.support.servers import HOST, Server, eventually, locate
 from tests.support.web import key_of
 
 ASKED = 12
-"""Requests of which some reach each process of the web server."""
+"""Enough requests to reach every worker process."""
 
 RULES = ROOT / "docs" / "prometheus" / "rules.yml"
 
@@ -53,7 +53,7 @@ class Prometheus(Server):
             return False
 
     def get(self, path: str) -> tuple[int, bytes]:
-        """Return the status and the body of an answer."""
+        """Return the status and body of a response."""
         connection = http.client.HTTPConnection(HOST, self.port, timeout=10)
         connection.request("GET", path)
         answer = connection.getresponse()
@@ -62,20 +62,20 @@ class Prometheus(Server):
         return found
 
     def ask(self, expression: str) -> list[dict[str, Any]]:
-        """Return what an expression comes to now."""
+        """Evaluate a PromQL expression."""
         _, body = self.get(f"/api/v1/query?query={quote(expression)}")
         found: list[dict[str, Any]] = json.loads(body)["data"]["result"]
         return found
 
     def rules(self) -> list[dict[str, Any]]:
-        """Return the rules, and what came of them."""
+        """Return the rules with their evaluation state."""
         groups = json.loads(self.get("/api/v1/rules")[1])["data"]["groups"]
         return [rule for group in groups for rule in group["rules"]]
 
 
 @pytest.fixture
 def prometheus(web, tmp_path):
-    """A Prometheus of the web server."""
+    """A Prometheus that scrapes the web server."""
     with Prometheus(tmp_path / "prometheus", web=web.port).running() as server:
         yield server
 
@@ -103,7 +103,7 @@ def test_each_worker_exports_the_response_counts_of_all_workers(web):
     wanted = answered() + ASKED
     for _ in range(ASKED):
         web.get("/api/v1/healthz", None)
-    # An answer is counted a moment after it was sent.
+    # A response is counted shortly after it is sent.
     eventually(lambda: answered() >= wanted)
     assert min(answered() for _ in range(ASKED)) >= wanted
 

@@ -1,4 +1,4 @@
-"""What a client may do to the connection itself; and what stands in the logs."""
+"""Malformed HTTP, dropped connections, and keeping API keys out of the logs."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ GOOD = json.dumps({"connector": "c", "connector_name": "n", "component": "web1",
 
 
 def talk(web: Web, data: bytes, close: bool = False) -> bytes:
-    """Send ``data`` as it is; return what comes back."""
+    """Send raw bytes and return the response."""
     with socket.create_connection((HOST, web.port), timeout=20) as raw:
         raw.sendall(data)
         if close:

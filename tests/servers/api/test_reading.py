@@ -1,4 +1,4 @@
-"""What the database knows, over HTTP: filters, order, pages, points, letters, status."""
+"""The read endpoints: filters, sorting, pagination, metrics, dead letters and status."""
 
 from __future__ import annotations
 
@@ -137,7 +137,7 @@ class TestAlarms:
             parameters = offered[f"/api/v1/{path}"]["get"]["parameters"]
             [names] = [each["schema"]["enum"] for each in parameters if each["name"] == "sort"]
             for name in names:
-                # Some orders are those of an entity alone, some of resolved alarms.
+                # Some sort orders apply only to one entity's events or to resolved alarms.
                 more = {"events": "&entity_id=component:web1", "alarms": "&show=resolved" * ("resolved" in name)}
                 assert web.get(f"/api/v1/{path}?sort={name}{more.get(path, '')}").status == 200, (path, name)
 

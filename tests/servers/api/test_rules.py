@@ -1,4 +1,4 @@
-"""Rules over the real web server: made, changed by who saw the newest, tried, deleted; a worker would see each."""
+"""Creating, updating, dry-running and deleting rules through a real web server."""
 
 from __future__ import annotations
 

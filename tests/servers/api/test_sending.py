@@ -1,4 +1,4 @@
-"""An operator sends an alarm to a receiver: what the dispatcher is to hear, and what is refused."""
+"""Sending an alarm to a receiver manually: the request to the dispatcher, and the rejected cases."""
 
 from __future__ import annotations
 

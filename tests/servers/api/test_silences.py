@@ -1,4 +1,4 @@
-"""Alertmanager's silences as maintenance windows, over a real database and with the clock handed in."""
+"""Alertmanager silences as maintenance windows, with a real database and a fake clock."""
 
 from __future__ import annotations
 

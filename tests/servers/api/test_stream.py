@@ -1,4 +1,4 @@
-"""The live stream as a client sees it, by a process of its own over a real database."""
+"""The live alarm stream, served by its own process from a real database."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from tests.support.servers import HOST, MongoDB, eventually
 from tests.support.web import Web, key_of
 
 THREADS = MAX_STREAMS_PER_USER + SPARE_THREADS + 10
-"""Of the process: ten streams more than one user may have."""
+"""The server's thread count, which allows ten streams more than the per-user limit."""
 
 
 @dataclass(frozen=True)
@@ -37,7 +37,7 @@ class Message:
 
 
 class Stream:
-    """A client that listens."""
+    """A client of the event stream."""
 
     def __init__(self, server: Web, path: str = "", role: str = "reader", position: str = ""):
         self._connection = http.client.HTTPConnection(HOST, server.port, timeout=60)
@@ -69,11 +69,11 @@ class Stream:
         return found
 
     def told(self, alarm_id: str) -> list[Message]:
-        """Read up to the message that tells of an alarm."""
+        """Read up to the message about an alarm."""
         return self.until(lambda each: alarm_id in shown(each) or alarm_id in each.data.get("gone", ()))
 
     def close(self):
-        """Go away without a word."""
+        """Close the connection abruptly."""
         self.answer.close()
         self._connection.close()
 
@@ -85,7 +85,7 @@ def shown(message: Message) -> dict[str, Any]:
 
 @pytest.fixture(scope="module", name="mongodb")
 def own_mongodb(tmp_path_factory):
-    """A server of its own: a stream looks back, and others dropped their alarms a moment ago in that of the run."""
+    """A private MongoDB. A stream replays recent changes, which on the shared one include other tests' deletions."""
     with MongoDB(tmp_path_factory.mktemp("mongodb")).running() as found:
         yield found
 
@@ -125,7 +125,7 @@ def add_role(db: Store, name: str, *perimeter: str):
 
 
 def opened_now(server: Web, role: str) -> int:
-    """Return what a client is answered that goes at once."""
+    """Open a stream, close it immediately, and return the response status."""
     with closing(Stream(server, role=role)) as stream:
         return stream.status
 

@@ -1,4 +1,4 @@
-"""A copy of a database that is being written to shows one moment, and comes back byte for byte."""
+"""A dump taken during writes is consistent, and restores byte for byte."""
 
 import random
 from dataclasses import replace

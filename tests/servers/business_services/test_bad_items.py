@@ -1,4 +1,4 @@
-"""One damaged item stops only itself, in each periodic task."""
+"""In each periodic task, a damaged item does not block the other items."""
 
 from canopsis.engines.eventstore import EventStore
 from canopsis.engines.perfdata import Perfdata

@@ -1,4 +1,4 @@
-"""One bad event, one bad document: it becomes a dead letter, and everything around it goes on."""
+"""A bad event or document becomes a dead letter without blocking the rest of its batch."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A database that answers, and cannot now: what it is asked for an event is not the event's fault."""
+"""Transient database errors are retried instead of being blamed on the event."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ from canopsis.store.mongo.operations import Delete, Insert, Upsert
 from tests.support.servers import MongoDB
 
 KEY_NOT_FOUND, INTERRUPTED = 211, 11601
-"""What a mongod with passwords says a moment after its start; what one says whose operation was ended."""
+"""The error codes of an authenticated mongod just after startup, and of an interrupted operation."""
 
 
 @pytest.fixture(scope="module")
 def failing(tmp_path_factory):
-    """A database that can be told to fail."""
+    """A database with fail points enabled."""
     server = MongoDB(tmp_path_factory.mktemp("failing"), parameters=("enableTestCommands=1",))
     with server.running(), server.database("failing") as db:
         yield db
 
 
 def fail(db: Store, code: int, times: int, *commands: str):
-    """Have the next ``times`` of ``commands`` answered with ``code``."""
+    """Make the next ``times`` calls of ``commands`` fail with ``code``."""
     data = {"failCommands": list(commands), "errorCode": code}
     db.client.admin.command({"configureFailPoint": "failCommand", "mode": {"times": times}, "data": data})
 

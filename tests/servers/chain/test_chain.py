@@ -1,4 +1,4 @@
-"""The whole chain over real servers, in every grouping: what goes in comes out, where it belongs."""
+"""The engine chain on real servers, with each way of grouping engines into processes."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def test_events_become_alarms_entities_metrics_and_alerts(site, feed, alerts, gr
 
 @GROUPINGS
 def test_event_counters_balance_from_one_engine_to_the_next(site, feed, grouping):
-    # No beats: their own events would keep the counters moving.
+    # Suppress periodic tasks, because their events would keep changing the counters.
     site.configure(grouping(default_chain(partitions=4, beat_interval=3600)))
     rules.put(site.db, RuleUpdate(FILTER, {"id": "no-noise", "type": "drop", "pattern": {"component": "noise"}}))
     site.start()

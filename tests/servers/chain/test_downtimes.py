@@ -1,4 +1,4 @@
-"""The event type downtime: its window is written once, whatever is repeated, and alarms follow it."""
+"""A downtime event creates one maintenance window, even if it is redelivered, and alarms follow that window."""
 
 from __future__ import annotations
 

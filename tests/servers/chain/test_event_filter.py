@@ -1,4 +1,4 @@
-"""Rules of the event filter over a whole chain: in force within two seconds, counted, and order kept when one moves."""
+"""Event filter rules in a running chain: propagation time, counters, and ordering across partitions."""
 
 from __future__ import annotations
 

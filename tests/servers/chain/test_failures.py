@@ -1,4 +1,4 @@
-"""What the chain promises when its parts die: every event once, no step twice, in order, and no hand needed."""
+"""When engines or servers crash, the chain recovers by itself and processes every event once and in order."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ LOST = "waiting for the broker"
 
 
 class Load:
-    """Flips alarms without end, in a thread: about 200 events a second, numbered by entity in their output.
+    """A background thread that flips alarm states at about 200 events a second.
 
-    ``prefix`` stands before the names of the entities.
+    Each event's output has a sequence number per entity. Entity names start with ``prefix``.
     """
 
     def __init__(self, site, prefix: str = ""):
@@ -56,7 +56,7 @@ class Load:
         self._thread.start()
 
     def await_turns(self, more: int):
-        """Wait until so many more turns are sent."""
+        """Wait until the given number of further rounds has been sent."""
         goal = self.turns + more
         eventually(lambda: self.turns >= goal, 200)
 
@@ -222,7 +222,7 @@ def test_a_binding_that_somebody_deleted_is_made_again(site, feed):
     connection = connect(site.broker.settings(), "by hand")
     connection.channel().queue_unbind("Engine_cleaner_events", EVENTS, "#")
     connection.close()
-    # It sends again until a queue takes it.
+    # The feed retries until a queue accepts the message.
     feed.events([check("back", 2)])
     site.await_count(1, component="back")
 

@@ -1,4 +1,4 @@
-"""Whatever a message holds, the chain goes on, and the message is answered for."""
+"""Malformed messages never stop the chain, and each one is accounted for."""
 
 from __future__ import annotations
 
@@ -150,7 +150,7 @@ def test_a_forged_x_death_header_on_an_expiring_message_crashes_no_engine(site, 
     for door in ("Engine_cleaner_events", "Engine_collectdgw"):
         for item in forged:
             send(site.broker.settings(), "", [expiring(b"forged", door, pair(b"x-death", b"A" + long(item)))])
-    # A node has one supervisor for what all its queues give up: those of the partitions still do.
+    # All queues of a node share one dead-lettering supervisor. Check that it still works for the partition queues.
     send(site.broker.settings(), "", [expiring(b"partition", "Engine_event_filter.00")])
     feed.events([check("after", 0, event_id="after")])
     site.start()

@@ -1,4 +1,4 @@
-"""From an event to a webhook: told once, in order, and in the end, whatever dies or is away meanwhile."""
+"""Events lead to webhook notifications once and in order, despite crashes and outages."""
 
 from __future__ import annotations
 
@@ -130,7 +130,7 @@ def test_a_delivery_in_flight_when_its_sender_dies_is_sent_by_the_next_sender(si
     save(site, receiver.url, settings={"timeout": 30})
     site.start()
     feed.events([check("web", 2), check("web", 2, event_id="again", output="still")])
-    # One that dies between its claim and its request would leave the silence to the next one.
+    # If the sender died between its claim and its request, the next sender would get the hanging response.
     eventually(lambda: not receiver.statuses)
     site.chain.processes["sender"].kill()
     site.chain.add("sender")

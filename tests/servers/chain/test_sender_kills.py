@@ -49,7 +49,7 @@ class Arrival:
 
 
 class Moody(Receiver):
-    """Takes the webhooks of all lanes, each in its own bad way; ``taken`` is what it accepted."""
+    """A webhook server that misbehaves differently for each lane. ``taken`` lists the accepted requests."""
 
     def __init__(self, clock: Clock):
         super().__init__()
@@ -83,7 +83,10 @@ class Moody(Receiver):
 
 
 class Alarms:
-    """Writes what the worker would: alarms with their news, or with a notification. ``owed`` is what must arrive."""
+    """Writes alarms with change feed entries or notifications, as a worker would.
+
+    ``owed`` has the expected messages.
+    """
 
     def __init__(self, db: Store, clock: Clock, bulk: int):
         self.owed: dict[str, set[Said]] = {lane: set() for lane in LANES}
@@ -106,7 +109,7 @@ class Alarms:
         self._tell(new, "opened")
 
     def end(self):
-        """Resolve those whose message is in the outbox, sent or not: nobody is told of one that ends sooner."""
+        """Resolve the alarms that have a message in the outbox. An alarm that resolves sooner notifies nobody."""
         told = {alarm_id for alarm_id, _ in notifications.notified_pairs(self._db, self._open)}
         change = {"$set": {"open": False, "state": 0, "status": 0, "resolved": self._clock.now()}}
         self._db[alarms.COLLECTION].update_many({"_id": {"$in": sorted(told)}}, change)
@@ -135,7 +138,7 @@ class Trial:
     senders: subprocess.Popen[str]
 
     def live(self, kind: str, number: int) -> str:
-        """Have a sender work; return the point at which it died, nothing if it got done."""
+        """Run a sender, and return its crash point, or nothing if it finished."""
         assert self.senders.stdin and self.senders.stdout
         self.senders.stdin.write(f"{kind} {number}\n")
         self.senders.stdin.flush()
@@ -145,13 +148,17 @@ class Trial:
         return answer.strip()
 
     def play(self, kills: int, bulk: int) -> Counter[str]:
-        """Kill so many senders, with ``bulk`` new alarms for the good receiver before each; return where they died."""
+        """Kill senders repeatedly, adding ``bulk`` alarms for the healthy receiver each time.
+
+        Return the crash points.
+        """
         chance, source, deaths = random.Random(SEED), Alarms(self.db, self.clock, bulk), Counter[str]()
         while deaths.total() < kills:
             source.end()
             source.begin()
             kind = KINDS[deaths.total() % len(KINDS)]
-            # About as many points as the new messages have: the outbox is seldom empty, and grows only slowly.
+            # This is about the number of crash points of the new messages, so the outbox is rarely empty and grows
+            # slowly.
             most = {"dispatch": 12, "fold": 4}.get(kind, 10 * bulk)
             deaths.update(filter(None, [self.live(kind, chance.randint(1, most))]))
         for _ in range(2):
@@ -166,7 +173,7 @@ class Trial:
     def _check_limit(self):
         taken = self.receiver.taken["limited"]
         last = {said: each for each in taken for said in each.said}
-        # Without what a crash repeated: that may have been read only after the clock had jumped.
+        # Exclude requests that a crash repeated, because they may have been read after the clock jumped.
         times = [each.at for each in taken if last[each.said[0]] is each]
         assert all(later - first >= 60 for first, later in zip(times, times[LIMIT:], strict=False))
         assert any(len(each.said) > 1 for each in taken)
@@ -202,14 +209,14 @@ def trial(store, mongodb, tmp_path: Path) -> Iterator[Trial]:
 def test_a_kill_loses_nothing_and_repeats_at_most_one_request_of_each_receiver(trial):
     kills = trial.play(kills=len(KINDS), bulk=1).total()
     for lane, taken in trial.receiver.taken.items():
-        # On a busy machine, the short timeout also strikes requests that the silent one takes.
+        # On a busy machine, the short timeout also hits requests that the silent receiver accepts.
         assert lane == "silent" or len(taken) - len({each.key for each in taken}) <= kills
 
 
 @pytest.mark.long
 @pytest.mark.timeout(3600)
 def test_200_kills_lose_nothing_and_repeat_less_than_one_message_in_a_hundred(trial):
-    # A kill repeats what is under way, one or two messages: the share depends on how many pass between kills.
+    # Each kill repeats the one or two messages in flight, so the ratio depends on the traffic between kills.
     deaths = trial.play(kills=200, bulk=120)
     taken = [each for lane in trial.receiver.taken.values() for each in lane]
     counts = Counter(said for each in taken for said in each.said)

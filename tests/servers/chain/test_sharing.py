@@ -1,4 +1,4 @@
-"""Leases, beats, reads and compaction over real servers: what instances agree on."""
+"""How engine instances share partitions, periodic tasks and stored state, on real servers."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ class TestLeases:
 
 
 class Counting(AlarmEngine):
-    """An engine that counts its beats, and publishes an event at each."""
+    """An engine that counts its periodic runs, and publishes an event in each."""
 
     name = "alarm"
 

@@ -1,4 +1,4 @@
-"""From an event to a ticket, its number back on the alarm, and its end with the alarm: through real engines."""
+"""Real engines create a ticket for an alarm, record its number, and close it when the alarm resolves."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Late checks, repeats, ids of others and alarms that change for years, over real servers."""
+"""Late checks, duplicates, event id collisions and long-lived alarms, on real servers."""
 
 from __future__ import annotations
 
@@ -48,7 +48,8 @@ def alarms_of(site, component: str) -> list[dict[str, Any]]:
 
 def test_out_of_order_checks_are_ignored_even_after_a_restart(site, feed):
     site.start()
-    # One that is well; one whose alarm was written long before its newest check; one whose alarm is over.
+    # Three entities: a healthy one, one whose alarm was stored long before its latest check, and one that has
+    # recovered.
     feed.events([check("well", 0, timestamp=NOW), check("ill", 2, timestamp=NOW - 900)])
     feed.events([check("ill", 2, timestamp=NOW), check("over", 2, timestamp=NOW - 900)])
     feed.events([check("over", 0, timestamp=NOW - 800)])
@@ -129,7 +130,7 @@ class TestLongLived:
 
     @pytest.fixture
     def old(self, site):
-        """The alarm, changed in batches of all sizes, by workers that come and go."""
+        """The alarm, after changes in batches of various sizes by several successive workers."""
         store, engine, begin, turn = (
             RetryingStore(site.db, threading.Event(), Health()),
             AlarmEngine(AlarmOptions(), 4),

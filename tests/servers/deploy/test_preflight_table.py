@@ -1,4 +1,4 @@
-"""Preflight through Ansible itself: whatever host cannot be reached stands in the table, beside the others."""
+"""The preflight table includes unreachable hosts. Runs Ansible itself."""
 
 import os
 import subprocess

@@ -1,4 +1,4 @@
-"""The brokers' modules over real brokers: formed, wiped, expelled, recovered; nothing confirmed is lost to a kill."""
+"""The RabbitMQ modules on real brokers: clustering, rejoining, removal and recovery without message loss."""
 
 from __future__ import annotations
 
@@ -59,9 +59,9 @@ def tools() -> str:
 
 @dataclass
 class Broker(RabbitMQ):
-    """One node; all nodes share the cookie in their common folder, and the port mapper.
+    """One RabbitMQ node. All nodes share an Erlang cookie and an epmd.
 
-    It has the management API where it has a port for that.
+    The management API is enabled if the node has a port for it.
     """
 
     management: int = 0
@@ -85,7 +85,7 @@ class Broker(RabbitMQ):
         return replace(super().settings(), user="admin", password=PASSWORD, write_timeout=30.0)
 
     def wipe(self):
-        """Take away everything that the node knew."""
+        """Delete the node's data."""
         shutil.rmtree(self.folder / "data")
 
 
@@ -118,7 +118,7 @@ class Brokers:
         return [broker.node for broker in self.all]
 
     def settings(self, *without: Broker, queue_type: str = "quorum") -> AmqpSettings:
-        """Return how to reach the brokers that are not named."""
+        """Return connection settings for all brokers except the given ones."""
         hosts = tuple((HOST, broker.port) for broker in self.all if broker not in without)
         return replace(self.all[0].settings(), hosts=hosts, queue_type=queue_type)
 
@@ -156,14 +156,14 @@ class Brokers:
 
 @pytest.fixture(scope="module")
 def brokers(tmp_path_factory):
-    """Three blank brokers that run and know nothing of each other; the module speaks to them from here."""
+    """Three running, unclustered brokers that the module can reach from this process."""
     with running(Brokers(tmp_path_factory.mktemp("cluster"))) as made:
         yield made
 
 
 @contextmanager
 def running(made: Brokers) -> Iterator[Brokers]:
-    """Have brokers run, and their tools work from here."""
+    """Run the brokers, with the environment that their CLI tools need."""
     before = dict(os.environ)
     try:
         start_together(made.all)
@@ -185,7 +185,7 @@ def start_together(brokers: list[Broker]):
 
 
 def start_as_supervised(broker: Broker):
-    """Start a broker, and again when it gives up: 3.10 may, when another boots at the same moment."""
+    """Start a broker, and restart it if it exits. RabbitMQ 3.10 can exit when another node boots at the same time."""
     for _ in range(SUPERVISED_STARTS - 1):
         try:
             return broker.start()
@@ -206,7 +206,7 @@ def fill(brokers: Brokers, queue: str):
 
 
 def waiting(brokers: Brokers, queue: str) -> int:
-    """Return how many messages ``queue`` has; -1 while it cannot say."""
+    """Return the number of messages in ``queue``, or -1 while it is unavailable."""
     stopped = [broker for broker in brokers.all if broker.process is None]
     try:
         connection = connect(brokers.settings(*stopped))
@@ -274,7 +274,7 @@ def test_a_crashed_quorum_queue_replica_is_restarted(brokers):
 
 
 def give_up(broker: Broker, queue: str, seconds: int):
-    """Stop the replica of a queue on one broker again and again meanwhile, as one does that always fails."""
+    """Keep stopping a queue's replica on one broker during the block, to simulate a crash loop."""
     stop = f"[begin catch ra:stop_server(quorum_queues, {{'canopsis_{queue}', node()}}), timer:sleep(5) end"
     broker.ctl("eval", f"spawn(fun() -> {stop} || _ <- lists:seq(1, {seconds * 200})] end).")
 
@@ -410,7 +410,7 @@ def test_the_first_broker_is_wiped_and_joins_again(brokers):
 
 
 def but_revived(steps: Sequence[str]) -> list[str]:
-    """Return steps without those that wake replicas: whether RabbitMQ has ended one by then is a matter of moments."""
+    """Return the steps except those that restart replicas, because these depend on timing."""
     return [step for step in steps if not step.startswith("revive ")]
 
 
@@ -439,7 +439,7 @@ def test_brokers_that_all_died_come_back_together(brokers):
 
 
 def seen(brokers: Brokers, broker: Broker) -> dict[str, Any]:
-    """Return what the role learns of a broker that may not come up."""
+    """Return the report that the role gathers from a broker that may be unable to boot."""
     data = str(broker.folder / "data")
     found: dict[str, Any] = brokers.have(broker, state="seen", data=data, timeout=0)["seen"]
     return found
@@ -453,11 +453,12 @@ def test_the_last_broker_to_stop_can_be_forced_to_boot_alone(brokers):
     third.kill()
     reports = {broker.node: seen(brokers, broker) for broker in brokers.all}
     assert [report["running"] for report in reports.values()] == [False] * 3
-    # The host of the last one never comes back.
+    # The host of the last broker to stop is lost permanently.
     chosen = choose_force_boot_node({node: report for node, report in reports.items() if node != third.node})
     assert chosen == second.node
     second.ctl("force_boot")
-    # One after the other: forced is the next start alone, and that must not be the one that 3.10 gives up.
+    # Start them sequentially. force_boot applies only to the next start, which must not fail as concurrent starts can
+    # on 3.10.
     for broker in (second, first):
         broker.start()
     with pytest.raises(MODULE.RefusedError, match=r"rabbit3@localhost did not come up.*playbooks/recover\.yml"):

@@ -1,4 +1,4 @@
-"""The replica set's module over real servers with a keyfile: formed, kept, grown, taken up after interruptions."""
+"""The replica set module on real servers with a keyfile: forming, growing, shrinking and resuming."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ PASSWORD, CHANGED = "first", "second"
 
 
 def next_port(used: set[int]) -> int:
-    """Return a port of the tests' own range that nobody has."""
+    """Return an unused port from the tests' range."""
     for port in PORTS:
         with socket.socket() as probe:
             if port not in used and probe.connect_ex((HOST, port)) != 0:
@@ -53,7 +53,7 @@ class Mongod(MongoDB):
 
     @property
     def address(self) -> str:
-        """By which the others know it."""
+        """The member's address in the replica set."""
         return f"{HOST}:{self.port}"
 
     def answers(self) -> bool:
@@ -61,7 +61,7 @@ class Mongod(MongoDB):
             return probe.connect_ex((HOST, self.port)) == 0
 
     def wipe(self):
-        """Lose everything and come back blank."""
+        """Delete the member's data and restart it."""
         self.kill()
         shutil.rmtree(self.folder / "data")
         self.start()
@@ -78,7 +78,7 @@ class Site:
     engines: str = PASSWORD
 
     def grow(self, count: int) -> list[Mongod]:
-        """Start ``count`` blank hosts more."""
+        """Start ``count`` more empty hosts."""
         new = [Mongod(self.folder / f"m{len(self.hosts) + number}", next_port(USED)) for number in range(count)]
         for host in new:
             host.launch()
@@ -186,7 +186,7 @@ def test_a_replica_set_is_formed_idempotently_and_can_grow_and_shrink(site):
     assert site.run(on=[three]) == []
     assert site.config() == before
 
-    # A password that was changed in the inventory; the old one of the administrator is not guessed.
+    # Change a password in the inventory. The module does not guess the administrator's old password.
     site.engines = CHANGED
     assert site.run(check_mode=True) == ["set password of user engines"]
     assert site.run() == ["set password of user engines"]
@@ -265,7 +265,7 @@ def test_an_election_during_an_action_is_waited_for(site, monkeypatch):
         leader = spoken.primary()
         spoken.admin(leader).command("replSetStepDown", 5, secondaryCatchUpPeriodSecs=4)
         eventually(lambda: spoken._find_primary() not in ("", leader))
-        # Who stepped down may not be elected for 5 s, and without a candidate the next primary may not step down.
+        # A member that stepped down is unelectable for 5 s, and the next primary cannot step down without a candidate.
         spoken.admin(leader).command("replSetFreeze", 0)
         leaders.append(leader)
         spoken.close()
@@ -323,7 +323,7 @@ def test_a_primary_that_has_just_lost_its_majority_is_waited_for(site):
 
 def test_an_interrupted_replica_set_setup_is_resumed(site):
     one, two, three = (host.address for host in site.grow(3))
-    # Initiated on the host that is last in turn, and nothing more.
+    # Simulate a run that stopped right after initiating the set on the last host.
     spoken = site.spoken(three)
     config = {"_id": "canopsis", "members": [{"_id": 0, "host": three}]}
     spoken.client(three).admin.command("replSetInitiate", config)

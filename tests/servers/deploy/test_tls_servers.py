@@ -36,7 +36,7 @@ PEM = load("filter", "canopsis").pem_part
 
 
 def written(role: str, template: str, prefix: Path, port: int) -> str:
-    """Return what a template of a role becomes with TLS, for a server of one host."""
+    """Render a role template with TLS enabled, for a single host."""
     loader = DataLoader()
     loader.set_basedir(str(ROOT))
     defaults = loader.load_from_file(str(ROOT / "roles" / role / "defaults" / "main.yml"), trusted_as_template=True)
@@ -53,7 +53,7 @@ def written(role: str, template: str, prefix: Path, port: int) -> str:
 
 
 def lay(prefix: Path, names: list[str]) -> Path:
-    """Make a certificate with ``names`` and lay it in ``prefix`` as the role does; return the trusted authorities."""
+    """Install a certificate for ``names`` in ``prefix`` as the role does, and return the CA file."""
     made, laid = prefix / "made", prefix / "etc" / "ssl"
     params = {name: option.get("default") for name, option in MODULE.ARGUMENTS.items()}
     params |= {"folder": str(made), "hosts": {"n1": names}}
@@ -69,7 +69,7 @@ def lay(prefix: Path, names: list[str]) -> Path:
 
 @dataclass
 class Mongod(MongoDB):
-    """A database as the role has it encrypt."""
+    """A MongoDB with the role's TLS configuration."""
 
     def command(self) -> list[str]:
         if not (self.folder / "etc").exists():
@@ -79,7 +79,7 @@ class Mongod(MongoDB):
         return [*super().command(), "--config", str(self.folder / "mongod.conf")]
 
     def settings(self) -> StoreSettings:
-        """Return how to reach it over TLS."""
+        """Return the TLS connection settings."""
         return replace(super().settings(), tls=True, ca_file=str(self.folder / "etc" / "ssl" / "ca.pem"))
 
     def answers(self) -> bool:
@@ -100,7 +100,7 @@ class Mongod(MongoDB):
 
 @dataclass
 class Broker(RabbitMQ):
-    """A broker as the role has it encrypt."""
+    """A RabbitMQ with the role's TLS configuration."""
 
     def environment(self) -> dict[str, str]:
         environment = super().environment()
@@ -115,7 +115,7 @@ class Broker(RabbitMQ):
         return {name: value for name, value in environment.items() if name != "RABBITMQ_NODE_PORT"}
 
     def settings(self) -> AmqpSettings:
-        """Return how to reach it over TLS."""
+        """Return the TLS connection settings."""
         return replace(super().settings(), tls=True, ca_file=str(self.folder / "etc" / "ssl" / "ca.pem"))
 
 
@@ -133,18 +133,18 @@ def broker(tmp_path_factory):
 
 @pytest.fixture
 def stranger(tmp_path):
-    """Another authority than that of the servers."""
+    """A CA that did not sign the servers' certificates."""
     return str(lay(tmp_path / "stranger", ["n1", HOST]))
 
 
 def asked(settings: StoreSettings):
-    """Ask the database for anything. Raises StoreError."""
+    """Send a request to the database. Raises StoreError."""
     with store_errors("asking"), opened(settings) as db:
         db.command("ping")
 
 
 def old_protocol(port: int):
-    """Shake hands in TLS 1.1. Raises OSError when the server does not."""
+    """Attempt a TLS 1.1 handshake. Raises OSError if the server rejects it."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
     context.set_ciphers("ALL:@SECLEVEL=0")

@@ -133,7 +133,7 @@ def test_a_site_can_be_made_from_an_empty_folder(deploy, tmp_path, sample):
 
 
 def test_the_roles_find_the_source_files_in_an_installed_wheel(deploy, share, tmp_path):
-    """What role environment computes in a play of an installed wheel, also for a user who could read a checkout."""
+    """The environment role must use the wheel's sources, even if the user can read a checkout."""
     assert deploy("init", ".", "--inventory", "local", cwd=tmp_path).returncode == 0
     shown = "[environment_source, environment_bring, environment_build]"
     play = share / "playbooks" / "show.yml"

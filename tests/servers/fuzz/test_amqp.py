@@ -1,6 +1,6 @@
-"""Hostile messages straight into ``canopsis.events``: each is answered for, and nobody dies or grows of it.
+"""Fuzzes ``canopsis.events``. Every message must be accounted for, with no crash or memory growth.
 
-``CANOPSIS_TEST_HOSTILE`` says how many, ``CANOPSIS_TEST_SEED`` which ones.
+``CANOPSIS_TEST_HOSTILE`` sets the number of messages, and ``CANOPSIS_TEST_SEED`` the seed.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ pytestmark = pytest.mark.long
 
 @dataclass
 class Sender:
-    """Sends messages; those that the broker may refuse one by one, with a new connection after each refusal."""
+    """Publishes messages. Those that the broker may reject are sent singly, with a reconnect after each rejection."""
 
     site: object
     refused: int = 0
@@ -52,7 +52,7 @@ class Sender:
             publisher.send_raw(EVENTS, message.raw)
             publisher.flush(60)
         except (TransportError, UnicodeDecodeError):
-            # py-amqp cannot read a refusal that quotes what is not UTF-8.
+            # py-amqp cannot decode an error that quotes invalid UTF-8.
             self.refused += 1
             self.close()
             self._publisher = None
@@ -68,17 +68,17 @@ class Sender:
 
 @dataclass
 class Account:
-    """What was sent, and what it must add up to."""
+    """A tally of the sent messages and their expected outcomes."""
 
     events: int = 0
-    """Events of messages that cannot pass away."""
+    """The number of events in messages that cannot expire."""
     good: Counter[str] = field(default_factory=Counter)
-    """How often each event that is good was sent, by its id."""
+    """How often each valid event was sent, by id."""
     passing: set[str] = field(default_factory=set)
     kinds: Counter[str] = field(default_factory=Counter)
 
     def add(self, message: Message):
-        """Take note of a message that the broker confirmed."""
+        """Record a message that the broker confirmed."""
         self.kinds[message.kind] += 1
         if message.passing:
             self.passing.update(message.body.good)
@@ -88,7 +88,7 @@ class Account:
 
     @property
     def repeats(self) -> int:
-        """How many good events came again."""
+        """The number of duplicate valid events."""
         return self.good.total() - len(self.good)
 
 
@@ -117,7 +117,7 @@ def await_outcome(site, account: Account, which: str):
 
     def missing() -> int:
         answered = site.stored() + site.letters()
-        # Looked for after: one that is stored in between is missed for a moment, and never counted too early.
+        # Query this last, so that an event stored in between is briefly missed instead of counted too early.
         passed = len(site.have(sorted(account.passing - account.good.keys())))
         return account.events - account.repeats + passed - answered
 
@@ -126,7 +126,7 @@ def await_outcome(site, account: Account, which: str):
 
 
 def tell(site, account: Account, sender: Sender, watch: Watch, progress: Callable[[str], None]):
-    """Say what became of all messages, and of the memory of all processes."""
+    """Print the outcomes of the run and the memory use of each process."""
     progress(f"amqp: {TOTAL} messages of seed {SEED} in {watch.seconds:.0f} s: {dict(account.kinds)}")
     passed = len(account.passing - site.have(sorted(account.passing)))
     stored, letters, repeats = site.stored(), site.letters(), account.repeats

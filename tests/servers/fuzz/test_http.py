@@ -1,6 +1,6 @@
-"""Hostile requests to the web server: each has a whole answer, and what was accepted is stored.
+"""Fuzzes the web server. Every request must get a complete response, and accepted events must be stored.
 
-``CANOPSIS_TEST_HOSTILE`` says how many, ``CANOPSIS_TEST_SEED`` which ones.
+``CANOPSIS_TEST_HOSTILE`` sets the number of requests, and ``CANOPSIS_TEST_SEED`` the seed.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ from tests.support.web import key_of
 pytestmark = pytest.mark.long
 
 CLIENTS = 4
-"""Requests at once: fewer than what one user may have, for who has too many hears 503."""
+"""The number of concurrent requests. It is below the per-user limit, beyond which the server returns 503."""
 
 
 @dataclass
 class Account:
-    """What came of the requests."""
+    """A tally of the responses."""
 
     statuses: Counter[int] = field(default_factory=Counter)
     kinds: Counter[str] = field(default_factory=Counter)
@@ -38,7 +38,7 @@ class Account:
     wrong: list[str] = field(default_factory=list)
 
     def add(self, request: Request, answer: Answer):
-        """Take note of an answer."""
+        """Record a response."""
         self.statuses[answer.status] += 1
         self.kinds[request.kind] += 1
         accepted = ids_in(answer)
@@ -49,14 +49,14 @@ class Account:
 
 
 def ids_in(answer: Answer) -> list[str]:
-    """Return the ids of the events that an answer says are accepted."""
+    """Return the ids of the accepted events in a response."""
     if answer.status not in (202, 207):
         return []
     return [each["event_id"] for each in answer.json["data"] if each.get("status", "accepted") == "accepted"]
 
 
 def fault(request: Request, answer: Answer, accepted: list[str]) -> str:
-    """Return what is wrong with an answer, or an empty text."""
+    """Describe the defect of a response, or return an empty string."""
     if not answer.status:
         return "closed without an answer" if request.has_head else ""
     if answer.status >= 500:
@@ -91,7 +91,7 @@ def test_fuzzed_requests_all_get_valid_responses_without_crashes_or_memory_growt
 
 
 def answered(site, request: Request) -> tuple[Request, Answer]:
-    """Send a request; a broken answer fails the test."""
+    """Send a request. A malformed response fails the test."""
     try:
         return request, ask(site.web.port, request)
     except (NoAnswerError, OSError) as error:
@@ -109,7 +109,7 @@ def await_stored(site, account: Account):
 
 
 def tell(site, account: Account, watch: Watch, progress: Callable[[str], None]):
-    """Say what became of all requests, and of the memory of all processes."""
+    """Print the outcomes of the run and the memory use of each process."""
     statuses = {status or "closed": count for status, count in sorted(account.statuses.items())}
     progress(f"http: {TOTAL} requests of seed {SEED} in {watch.seconds:.0f} s: {statuses}")
     progress(f"http: {len(account.known)} events accepted, {site.stored()} stored; {dict(account.kinds)}")

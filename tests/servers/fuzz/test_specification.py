@@ -1,6 +1,7 @@
-"""Whatever the specification allows or forbids, every answer is one that it tells, and none is a fault of ours.
+"""Generates valid and invalid requests from the OpenAPI document. Every response must conform to it.
 
-``CANOPSIS_TEST_CASES`` says how many requests are made up for each call, beside those at the edges of its schema.
+Server errors fail the test. ``CANOPSIS_TEST_CASES`` sets the number of random requests per operation, in addition to
+the boundary cases.
 """
 
 import json
@@ -21,7 +22,7 @@ CASES = int(os.environ.get("CANOPSIS_TEST_CASES", "3"))
 
 _CONFIG = Path(__file__).with_name("schemathesis.toml")
 _SCHEME = "authkey"
-"""The way to say who one is that is tried with each call; the others have tests of their own."""
+"""The authentication scheme used for every call. The other schemes have their own tests."""
 
 _TOLD = re.compile(r"\(in [\d.]+s\)| generated|Seed")
 

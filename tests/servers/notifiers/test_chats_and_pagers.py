@@ -1,4 +1,4 @@
-"""Chats and paging services, against servers that hold them to the documented protocols."""
+"""Chat and paging notifiers, against fake servers that enforce the documented protocols."""
 
 from __future__ import annotations
 

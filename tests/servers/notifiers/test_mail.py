@@ -1,4 +1,4 @@
-"""Mail to a real SMTP server: what arrives, how it is encrypted, and what is worth another attempt."""
+"""The mail notifier against a real SMTP server: content, encryption and retries."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ ALERT = {"alarm_id": "a1", "component": "web", "output": "no answer: é", "state
 
 
 class Box:
-    """What a mail server does with what comes: ``said`` is what it answers to a receiver, or to ``DATA``."""
+    """An SMTP handler that stores mail. ``said`` has scripted replies by recipient, or for ``DATA``."""
 
     def __init__(self):
         self.mails: list[EmailMessage] = []

@@ -1,4 +1,4 @@
-"""SMS by gateways on loopback that speak as Kannel and Twilio do, and by one that takes JSON."""
+"""The SMS notifier against fake Kannel, Twilio and JSON gateways on loopback."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Each ticket system by its protocol: one ticket an alarm, its comments and its end."""
+"""Each ticket notifier creates one ticket per alarm, comments on it, and closes it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Webhooks to a real HTTP server: what is sent, what comes back, and what is worth another attempt."""
+"""The webhook notifier against a real HTTP server: payloads, responses and retries."""
 
 from __future__ import annotations
 

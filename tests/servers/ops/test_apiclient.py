@@ -1,4 +1,4 @@
-"""The way to the API over real sockets: what answers, what does not, what answers nonsense."""
+"""The API client over real sockets, with working, unreachable and misbehaving servers."""
 
 from __future__ import annotations
 
@@ -194,7 +194,7 @@ def test_a_missing_ca_file_is_reported_with_its_setting(away):
 
 
 class TestProbes:
-    """Whether a server that runs is ready."""
+    """Readiness probes of running servers."""
 
     def web(self, port: int) -> probes.Probe:
         probe = probes.probe_of(

@@ -1,4 +1,4 @@
-"""Every command over a real chain: an event goes in, an alarm comes out, an operator looks at it."""
+"""The CLI commands against a running site with real engines."""
 
 from __future__ import annotations
 
@@ -166,7 +166,7 @@ def test_a_killed_supervisord_is_recovered_without_a_second_copy(full_site):
 
 @contextmanager
 def key_of_commands(site: Site, key: str) -> Iterator[Path]:
-    """Have another key in client.conf for a while; give that file."""
+    """Temporarily replace the key in client.conf, and yield the file's path."""
     path = site.host.prefix.etc("client.conf")
     good = path.read_text()
     path.write_text(good.replace(KEY, key))
@@ -177,7 +177,7 @@ def key_of_commands(site: Site, key: str) -> Iterator[Path]:
 
 
 def have_user(site: Site, **wanted: str) -> dict[str, object]:
-    """Have a user as the roles do; return what the module says."""
+    """Create or update a user as the roles do, and return the module's result."""
     words = [sys.executable, "-c", _MODULE, json.dumps({"prefix": str(site.host.prefix.path), **wanted})]
     environment = os.environ | {"PYTHONPATH": f"{ROOT}:{ROOT / 'plugins/modules'}"}
     done = subprocess.run(words, env=environment, cwd=ROOT, capture_output=True, text=True, check=False, timeout=60)

@@ -1,4 +1,4 @@
-"""Several commands at once, and things that die in the middle of one: never two copies, never a traceback."""
+"""Concurrent commands, and crashes during a command, never cause duplicate processes or tracebacks."""
 
 from __future__ import annotations
 
@@ -118,7 +118,7 @@ def test_concurrent_recoveries_from_a_killed_supervisord_duplicate_no_process(si
 def slow(host):
     """A host whose database answers only once the file ``gate`` is there."""
     gate, port = host.prefix.path / "gate", free_port()
-    # Not by supervisord itself: that it runs shows that the command has asked for it.
+    # Without autostart, a running program proves that the command has started it.
     host.program("mongodb", LATE.format(gate=str(gate), port=port), autostart=False)
     host.write("etc/mongodb.conf", f"port = {port}\n")
     host.write("etc/hypcontrol.conf", "[backend]\nservices = mongodb\n")
@@ -210,7 +210,7 @@ def test_the_host_can_be_started_after_all_its_processes_are_killed(site):
 
 @pytest.fixture
 def leaving(host):
-    """A host whose supervisord ends, held up by a program that ends once the file ``gate`` is there."""
+    """A host whose supervisord is shutting down, delayed by a program that exits once the file ``gate`` exists."""
     host.program("collectd", RELUCTANT.format(gate=str(host.prefix.path / "gate")), stopwaitsecs=60)
     services.start(host.prefix, "collectd", host.say)
     assert until((host.prefix.path / "ready").exists, 60)
@@ -222,7 +222,7 @@ def leaving(host):
 
 
 class TestLeaving:
-    """A supervisord that ends refuses every question: commands say so, or wait for its end."""
+    """A stopping supervisord rejects every request. Commands report that, or wait for it to exit."""
 
     def test_status_reports_that_supervisord_is_shutting_down(self, leaving):
         done = leaving.command("service", "collectd", "status")
@@ -249,7 +249,7 @@ class TestLeaving:
 
 
 def released(host: Host, verb: str) -> tuple[int, str]:
-    """Give a command to a host that leaves; let it go once the command waits. Return its exit code and errors."""
+    """Start a command during shutdown, and let the shutdown finish once it waits. Return its exit code and stderr."""
     with host.begin("service", "collectd", verb) as process:
         assert process.stdout.readline().startswith("waiting for supervisord (pid ")
         assert process.poll() is None
@@ -261,7 +261,7 @@ def released(host: Host, verb: str) -> tuple[int, str]:
 
 @pytest.fixture
 def frozen(host, monkeypatch):
-    """A host whose supervisord holds its socket and says nothing; nobody waits long for it."""
+    """A host whose supervisord is frozen, with short timeouts."""
     host.program("collectd")
     services.start(host.prefix, "collectd", host.say)
     pid = host.supervisord()
@@ -275,7 +275,7 @@ def frozen(host, monkeypatch):
 
 
 class TestFrozen:
-    """A supervisord that hangs is told; nothing is started beside it, nothing of it is stopped behind its back."""
+    """A frozen supervisord is reported. No second one is started, and its programs are not stopped."""
 
     def test_querying_a_frozen_supervisord_times_out(self, frozen):
         with pytest.raises(SiteError, match=r"supervisord does not answer on .*timed out"):

@@ -54,9 +54,9 @@ signal.pause()
 
 
 def stamped(host: Host) -> Path:
-    """Give every program of ``host`` a code that notes its begin and its end; return the notes.
+    """Make every program of ``host`` log its start and exit, and return the log's path.
 
-    Each counts as running after a second only, or a section would not wait for the one before.
+    A program counts as running only after a second, so that each section has to wait for the previous one.
     """
     log = host.prefix.path / "notes"
     for name in SERVICES:

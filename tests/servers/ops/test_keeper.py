@@ -1,4 +1,4 @@
-"""A supervisord that is killed comes back by itself, with all it ran; one that was stopped stays away."""
+"""The keeper restarts a killed supervisord with its programs, but not one that was stopped deliberately."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ KILLED = "supervisord was killed"
 
 
 def kill(host: Host) -> int:
-    """Kill supervisord alone; return which it was."""
+    """Kill only supervisord, and return its pid."""
     pid = host.supervisord()
     assert processes.end([pid], signal.SIGKILL, 10) == []
     return pid
 
 
 def back(host: Host, old: int) -> bool:
-    """Whether another supervisord runs everything, once."""
+    """Return whether a new supervisord runs exactly one copy of each program."""
     if not daemon.answers(host.prefix) or host.supervisord() == old:
         return False
     pids = host.pids()
@@ -33,7 +33,7 @@ def back(host: Host, old: int) -> bool:
 
 
 def is_done(host: Host) -> bool:
-    """Whether whoever brought supervisord back has seen that it is."""
+    """Return whether the restart of supervisord has finished."""
     with (host.prefix.run / "service.lock").open("a") as lock:
         return daemon._try_lock(lock)
 
@@ -50,7 +50,7 @@ def test_supervisord_is_restarted_each_time_it_is_killed(kept):
     keepers = kept.keepers()
     for _ in range(2):
         before, old = kept.pids(), kill(kept)
-        # The pause of one that did not live long, and the end of what it left.
+        # Allow for the restart delay after a short-lived run, and for stopping the orphans.
         eventually(lambda old=old: back(kept, old), keeper.PAUSE + 90)
         assert not {pid for pids in before.values() for pid in pids} & {
             pid for pids in kept.pids().values() for pid in pids

@@ -1,4 +1,4 @@
-"""Commands as a person or a pipe uses them: on a terminal, fed line by line, with readers that go away."""
+"""CLI commands on a terminal, with line-by-line input, and with closed pipes."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ ALARM = {
 
 
 class FakeApi:
-    """Counts what it is asked; answers alarms, and takes events."""
+    """A fake API that records requests, lists alarms and accepts events."""
 
     def __init__(self):
         self.paths: list[str] = []
@@ -247,9 +247,9 @@ class TestFeeding:
 
 
 def test_root_permanently_drops_privileges_to_the_site_owner(tmp_path):
-    """In a child: a site of somebody else is entered as its owner, and there is no way back."""
+    """Runs in a child process, because dropping privileges cannot be undone."""
     if os.geteuid() != 0:
-        # Only root can become somebody; anybody else is sent away.
+        # Only root can switch user. Anyone else is rejected.
         with pytest.raises(Exception, match="belongs to root: run this as root"):
             become_owner(Prefix(Path("/")))
         return

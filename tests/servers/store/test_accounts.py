@@ -1,4 +1,4 @@
-"""Users as they are changed: one after the other, the last administrator never; their keys, views and sessions."""
+"""Storage of users, keys, views and sessions, including concurrent updates and the last administrator."""
 
 from __future__ import annotations
 

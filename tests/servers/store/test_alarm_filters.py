@@ -1,4 +1,4 @@
-"""Alarms are found by the facts of their entities and by their marks: in the database as in a stream."""
+"""Filters on entity fields and alarm status give the same results in the database and in a stream."""
 
 import pytest
 

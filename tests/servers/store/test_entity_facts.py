@@ -1,4 +1,7 @@
-"""What is known of an entity reaches its alarms and the rules. Numbers are those of Canopsis 4's acceptance cases."""
+"""Entity fields propagate to alarms and can be matched by rules.
+
+Several tests correspond to Canopsis 4's acceptance cases 40, 41, 43, 44, 46 and 47.
+"""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The event log over a real MongoDB: what is found in it and how, while it is put into shape."""
+"""Queries on the event log in a real MongoDB, also during compaction and merging."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from canopsis.store.mongo.write import apply
 from tests.servers.store.conftest import explained, plans, values
 
 NOW = time.time() // 3600 * 3600 - 1800
-"""Half past the hour before: the database drops what is older than a site keeps it."""
+"""Half past the previous hour. It must be recent, because MongoDB deletes documents past their retention."""
 
 HOST = "component:host"
 
@@ -46,7 +46,7 @@ def log(store: Store, *batch: Event, received: float | None = None):
 
 
 def beat(store: Store, engine: Any, now: float) -> list[Effects]:
-    """Beat as often as there is something to do; return what each beat did."""
+    """Run the periodic task until it is idle, and return the effects of each run."""
     done: list[Effects] = []
     while not done or done[-1].more:
         done.append(engine.beat(now, StoreContext(store, now)))
@@ -257,7 +257,7 @@ def measured(name: str, timestamp: float, value: float, **fields: Any) -> Event:
 
 @pytest.fixture
 def series(store):
-    """Two hours of a point each minute of a host, in batches with another one's."""
+    """Two hours of one host's metrics, one point a minute, in batches shared with another host."""
     for at in range(120):
         moment = NOW - 7200 + 60 * at
         log(store, measured(f"k{at}", moment, float(at)), measured(f"o{at}", moment, -1.0, component="other"))
@@ -331,7 +331,7 @@ def test_events_of_an_earlier_release_are_migrated_while_new_ones_arrive(store):
     raw = [{"_id": {"e": HOST, "t": int((NOW - at) * 1000), "k": str(at)}, "v": {"load": float(at)}} for at in range(5)]
     store[legacy_log.METRICS].insert_many(raw)
     apply(store, {metrics.NAMES: [metrics.name(HOST, "load", "s")]})
-    log(store, old[29], event("new", NOW))  # e29 came again
+    log(store, old[29], event("new", NOW))  # e29 is redelivered
     first = EventStore().beat(NOW, StoreContext(store))
     apply(store, {"event_log": first.write["event_log"]})  # and here the process died
     beat(store, EventStore(), NOW)

@@ -1,4 +1,4 @@
-"""A folded list hides followers only behind a cause that it has: in the database as in a stream."""
+"""A grouped list hides an alarm only if its root cause is listed, both in the database and in a stream."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""Requests under a key: who comes first does it, who comes later learns of it."""
+"""The first request with an idempotency key runs, and later ones get its stored result."""
 
 from datetime import UTC, datetime, timedelta
 

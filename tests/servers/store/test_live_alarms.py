@@ -1,4 +1,4 @@
-"""What a live stream decides by itself: the same as the database would, whatever is asked."""
+"""The in-memory filter of live streams agrees with the database for random queries."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def some_alarm(chance: random.Random, number: int) -> Document:
 
 
 def some_query(chance: random.Random) -> AlarmQuery:
-    """Return a question of one to three filters, from somebody who may see all or a part."""
+    """Return a random query with one to three filters, with or without a scope."""
     component = chance.choice(NAMES)
     asked: dict[str, Any] = {
         "state": chance.sample(range(4), 2),

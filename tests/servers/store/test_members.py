@@ -1,4 +1,4 @@
-"""The entities that have some facts: the database finds those that inheritance says, and lists keep to them."""
+"""Finding entities by their own and inherited fields, and filtering lists by them."""
 
 import random
 import time

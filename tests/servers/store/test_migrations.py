@@ -1,4 +1,4 @@
-"""Migrations on a real MongoDB: twice, at once, after a death, with other times to live."""
+"""Migrations on a real MongoDB: idempotence, concurrency, crash recovery and retention changes."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from tests.support.logged import log, made
 from tests.support.servers import eventually
 
 NEXT = migrations.VERSION + 1
-"""The version of a release to come."""
+"""The schema version of a future release."""
 
 
 def expiry(db: Store, collection: str) -> int:
@@ -169,7 +169,7 @@ def test_the_lock_is_kept_while_a_step_is_slow(db, monkeypatch):
 
 
 def held_until(db: Store) -> datetime:
-    """Return when the lock ends by itself."""
+    """Return the expiry time of the migration lock."""
     found = db.leases.find_one({"_id": "migration"})
     assert found is not None
     until: datetime = found["until"]

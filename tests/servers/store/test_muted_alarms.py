@@ -1,4 +1,4 @@
-"""Windows, flapping and delays, from the stored rule through the beat to the notification."""
+"""Maintenance windows, flapping and delays, from the stored rule to the notification."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The outbox over a real database: claimed by one, in order for each alarm, settled by who made the newest attempt."""
+"""The outbox on a real database: exclusive claims, per-alarm ordering, and results from the latest attempt only."""
 
 from __future__ import annotations
 

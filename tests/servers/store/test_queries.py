@@ -57,7 +57,7 @@ def alarm(number: int, **fields: Any) -> Document:
 
 @pytest.fixture(autouse=True)
 def patient(monkeypatch):
-    """Have a count end at its limit, never at its time."""
+    """Extend the count timeout, so that only the count limit applies."""
     monkeypatch.setattr(query, "COUNT_SECONDS", 60.0)
 
 
@@ -424,10 +424,10 @@ INDEXED: dict[str, Call] = {
     "names": lambda db: metrics.names(db, metrics.MetricQuery()),
     "names of an entity": lambda db: metrics.names(db, metrics.MetricQuery(entity_id=HOST)),
 }
-"""Every read that the API or the engines do often, by what it is for."""
+"""The frequent queries of the API and the engines, by purpose."""
 
 SORTS_FEW = {"entities of a component", "children", "alarms of a component"}
-"""Those that may sort in memory: what they sort is small."""
+"""The queries that may sort in memory, because their results are small."""
 
 
 @pytest.mark.parametrize("what", sorted(INDEXED))

@@ -1,4 +1,4 @@
-"""The sender over a real outbox, by the clock of the test: retries, lanes, the limit of a minute and digests."""
+"""The sender with a real outbox and a fake clock: retries, lanes, rate limits and digests."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ AWAY = DeliveryError("503", again=True)
 
 
 class Sending:
-    """A sender whose notifiers keep what they get; ``before`` may hold a delivery up, ``error`` fails it."""
+    """A sender whose notifiers record their messages. ``before`` can delay a delivery, and ``error`` makes it fail."""
 
     def __init__(self, db: Store, monkeypatch: pytest.MonkeyPatch):
         self.db, self.now = db, NOW
@@ -53,7 +53,7 @@ class Sending:
         kinds = {"webhook": WebhookSettings, "pager": WebhookSettings, "mail": MailSettings}
         made = {kind: Notifier(kind, "", each, self._deliver, kind == "pager") for kind, each in kinds.items()}
         monkeypatch.setattr(delivery, "notifier_of", made.__getitem__)
-        # However slow the machine is, no time passes but that of the test.
+        # Only the test's clock advances, however slow the machine is.
         monkeypatch.setattr(delivery.SenderSnapshot, "age", 0.0)
         monkeypatch.setattr(delivery.SenderSnapshot, "now", property(lambda _briefing: self.now))
         self.restart()
@@ -86,7 +86,7 @@ class Sending:
         self.sender.beat(self.now, StoreContext(self.db, self.now))
 
     def after(self, seconds: float = 0.0) -> list[str]:
-        """Move the clock, have a beat and its turns; return the subjects of what they delivered."""
+        """Advance the clock, run one sender cycle, and return the subjects of the delivered messages."""
         self.now += seconds
         before = len(self.got)
         self.beat()

@@ -1,4 +1,7 @@
-"""Hosts, services, sources and heartbeats that send nothing. Numbers are those of Canopsis 4's acceptance cases."""
+"""Detection of silent hosts, services, sources and heartbeats.
+
+Several tests correspond to Canopsis 4's acceptance cases 31, 32, 34 and 35.
+"""
 
 from datetime import UTC, datetime
 

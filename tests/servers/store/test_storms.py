@@ -1,4 +1,4 @@
-"""Storms through the engines over a real database: which lines are left, and who gets which message."""
+"""Grouping and notification of alarm storms, with the engines and a real database."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class Site(Clockwork):
             self.wait(1)
 
     def lines(self) -> dict[str, int]:
-        """Return the burning alarms that follow none, each with the number of its followers."""
+        """Return the active top-level alarms, each with the number of alarms grouped under it."""
         found = self.db[alarms.COLLECTION].find({"open": True, "state": {"$gt": 0}, "cause": None})
         names = (("/".join(filter(None, (each["component"], each["resource"]))), each) for each in found)
         return {name: (each["followers"] or {}).get("alarms", 0) for name, each in names}

@@ -1,4 +1,4 @@
-"""The way back of a ticket over a real store: later messages know it, and it is announced until the broker has it."""
+"""Ticket numbers are stored for later messages, and published until the broker confirms them."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def send(db: Store, hook: TicketHook, sent: Message, to: str = "desk", notifier:
 
 
 def beat(db: Store, *, dies: bool = False) -> list[dict[str, object]]:
-    """Return the events of a beat; one that ``dies`` has published them, and no more."""
+    """Run the periodic task and return its events. With ``dies``, it stops right after publishing them."""
     effects = ticket_numbers.announced(NOW, StoreContext(db, NOW))
     for update in () if dies else effects.afterwards.get(COLLECTION, ()):
         db[COLLECTION].update_many(update.where, update.change)

@@ -1,4 +1,4 @@
-"""``canopsis why`` and the trial of notification rules: the engines, the API and the commands over one database."""
+"""``canopsis why`` and dry runs of notification rules, with the engines, the API and the CLI on one database."""
 
 from __future__ import annotations
 

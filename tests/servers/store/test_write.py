@@ -41,7 +41,7 @@ MINE = Claim(uuid4().hex, ("worker:01", "worker:02"))
 
 @pytest.fixture
 def claim(store):
-    """Two fences, taken."""
+    """A claim that holds two fences."""
     fences.take(store, MINE)
     return MINE
 
@@ -80,7 +80,7 @@ def test_a_writer_that_lost_a_fence_writes_nothing(store, claim):
 
 
 def test_a_fence_taken_during_a_transaction_blocks_only_later_writes(store, claim):
-    """It is frozen after its fence was found to be its own, and before it writes."""
+    """The takeover starts after the writer has checked its fence and before it writes."""
     apply(store, inserts(alarm(1)))
     taking: list[threading.Thread] = []
 
@@ -195,7 +195,7 @@ def test_a_batch_sends_one_command_per_kind_of_operation(watched):
     ],
 )
 def test_a_bad_document_is_not_a_store_error(store, bad, error):
-    """The caller isolates it: a StoreError would be tried again for ever."""
+    """The caller must isolate the document. A StoreError would be retried forever."""
     with pytest.raises(error) as caught:
         apply(store, {"events": [Insert({"_id": 0}), Insert(bad)]})
     assert not isinstance(caught.value, StoreError)
@@ -237,7 +237,7 @@ def test_a_frozen_server_times_out_with_a_store_error(mongodb, store):
 
 @pytest.mark.long
 def test_a_killed_server_loses_nothing_that_was_written(mortal, mortal_store):
-    """Writes go on by trying again; what apply returned for is there, and once."""
+    """Writes are retried, and every write that ``apply`` confirmed is stored."""
     written: list[int] = []
     failures: list[str] = []
     stop = threading.Event()

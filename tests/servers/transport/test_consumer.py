@@ -1,4 +1,4 @@
-"""Consuming from a real broker: batches, acknowledges, hand-over, loss."""
+"""Consuming from a real broker: batches, acks, handover and connection loss."""
 
 from __future__ import annotations
 
@@ -146,7 +146,7 @@ def test_a_released_queue_keeps_its_order_for_the_next_consumer(link, queue):
 
 
 def test_handing_over_a_busy_queue_keeps_every_message_in_order(link, queue):
-    """The next holder is active only when all we had is back: order and nothing lost, nothing twice."""
+    """The next consumer becomes active only after the unacknowledged messages are requeued."""
     fill(link(), queue, numbered(500))
     consumers = [Consumer(link(), prefetch=50) for _ in range(3)]
     for consumer in consumers:
@@ -181,7 +181,7 @@ def test_a_standby_consumer_takes_over_from_a_killed_one(link, queue):
     first.add(queue)
     second.add(queue)
     first.ack(take(first, 20)[:5])
-    # Whoever answers on the same channel has the acknowledgement.
+    # A reply on the same channel proves that the broker has processed the ack.
     first._subscriptions[queue].channel.basic_qos(0, 20, False)
     broken.drop()
     rest = take(second, 15)
@@ -224,7 +224,7 @@ def test_consuming_a_missing_queue_raises_a_transport_error(link):
 
 
 def test_the_consumer_reports_a_deleted_queue(link):
-    # A classic one: RabbitMQ 3.10 may lose all its dead-lettering with a quorum queue that has just come up.
+    # Use a classic queue. Deleting a new quorum queue can break all dead-lettering in RabbitMQ 3.10.
     queue, channel = "Engine_deleted", link().channel()
     channel.queue_declare(queue, durable=True, auto_delete=False)
     consumer = Consumer(link())

@@ -1,4 +1,4 @@
-"""Publishing to a real broker: what is confirmed is safe, what is not is said."""
+"""Publishing to a real broker: confirmed messages are durable, and failures raise errors."""
 
 from __future__ import annotations
 
@@ -189,7 +189,7 @@ def test_nothing_confirmed_is_lost_when_the_broker_is_killed(mortal):
     failures: list[str] = []
 
     def publish():
-        """Send hundreds at a time, for ever; what failed is sent again."""
+        """Keep publishing batches, and resend those that fail."""
         number = 0
         while not stop.is_set():
             connection = connect_with_retry(mortal.settings(), stop)

@@ -43,7 +43,7 @@ class TlsRabbitMQ(RabbitMQ):
         return environment
 
     def tls_settings(self) -> AmqpSettings:
-        """Return how to reach the broker over TLS."""
+        """Return the TLS connection settings."""
         return replace(
             self.settings(),
             hosts=((HOST, self.tls_port),),
@@ -85,7 +85,7 @@ def test_messages_of_every_size_round_trip_over_tls(broker):
 
 
 def test_heartbeats_and_traffic_can_share_one_tls_connection(broker):
-    """Two threads on one TLS connection: reads and writes never meet in OpenSSL."""
+    """Two threads share the connection, and must never call OpenSSL concurrently."""
     connection = connect(broker.tls_settings())
     declare(connection, site_topology({"dead_letters": (DEAD, "#")}, ["tls"], 1))
     publisher = ConfirmingPublisher(connection)

@@ -1,4 +1,4 @@
-"""Declaring on a real broker, and what its queues do with messages that cannot be taken."""
+"""Declaring queues on a real broker, and dead-lettering messages that cannot be processed."""
 
 from __future__ import annotations
 
@@ -97,7 +97,7 @@ def test_an_intake_queue_has_a_single_active_consumer(link, number):
     eventually(lambda: got.extend(each.body for each in first.gather(100, 0.2)) or len(got) == 20)
     assert got == [b"%d" % each for each in range(20)]
     assert second.gather(100, 0.5) == [], "the second stands by"
-    links[0].drop()  # dies with all of them in hand
+    links[0].drop()  # disconnects with all messages unacknowledged
     send(20, 30)
     came: list[Delivery] = []
     eventually(lambda: came.extend(second.gather(100, 0.2)) or len(came) == 30)
@@ -125,7 +125,7 @@ def test_two_readers_share_the_dead_letters(link):
 
 @pytest.mark.own_server("rabbitmq")
 def test_an_outdated_queue_can_be_recreated_without_losing_messages(rabbitmq, link):
-    """As docs/upgrade.md says, under a source that goes on sending."""
+    """Follows docs/upgrade.md while a source keeps publishing."""
     older, (queue,) = link(), [each for each in SITE.queues if each.name == "Engine_collectdgw"]
     channel = older.channel()
     channel.queue_delete(queue.name)
@@ -135,12 +135,12 @@ def test_an_outdated_queue_can_be_recreated_without_losing_messages(rabbitmq, li
     publisher = ConfirmingPublisher(source)
     try:
         rabbitmq.ctl("set_vm_memory_high_watermark", "0")
-        # It is set a moment later, and only what is published after that is blocked.
+        # The alarm is raised with a delay, and blocks only later publishes.
         eventually(lambda: "memory" in rabbitmq.ctl("eval", "rabbit_alarm:get_alarms()."))
         publisher.send("amq.topic", "collectd", b"while it was renewed", mandatory=False)
         publisher.push()
         eventually(lambda: source.serve(0.1) or source.blocked)
-        # A new queue tells its figures a moment later.
+        # A new queue reports its statistics with a delay.
         listing = ("list_queues", "-p", rabbitmq.vhost, "--silent", "name", "messages", "consumers")
         eventually(lambda: "Engine_collectdgw\t0\t0" in rabbitmq.ctl(*listing).splitlines())
         rabbitmq.ctl("delete_queue", "-p", rabbitmq.vhost, queue.name)

@@ -1,4 +1,4 @@
-"""What is queued for a tool, and what is not."""
+"""Which actions and maintenance windows are queued for write-back to a monitoring tool."""
 
 from datetime import UTC, datetime
 

@@ -1,4 +1,4 @@
-"""Long lists are read whole, also when a page ends early."""
+"""Pagination reads the entire list, even if a page ends early."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from canopsis.errors import SiteError
 
 
 class Listing:
-    """Seven documents, in pages of these sizes as long as they are given, each at its place."""
+    """A fake API that serves seven documents in pages of the given sizes."""
 
     def __init__(self, *sizes: int, status: int = 200):
         self.sizes, self.status, self.calls = list(sizes), status, 0

@@ -1,4 +1,4 @@
-"""Plugins run for real: states, bad exits, deadlines, floods."""
+"""Running real check plugins: states, abnormal exits, timeouts and excessive output."""
 
 from __future__ import annotations
 

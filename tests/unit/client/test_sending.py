@@ -1,4 +1,4 @@
-"""Events sent in requests that are answered one by one; every event gets its own result."""
+"""The client sends events in batches, and returns a result for each event."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from canopsis.errors import SiteError
 
 
 class FakeApi:
-    """Answers as the API does: a result for each event, or the list of those it refuses when it takes none."""
+    """A fake API that returns a result per event, or the list of errors if it accepts none."""
 
     def __init__(self, answer: Callable[[list[dict[str, Any]]], ApiResponse]):
         self.answer = answer
@@ -140,7 +140,7 @@ def test_one_event_that_is_too_large_is_refused():
 
 
 class TestAway:
-    """A broker that is away: 503."""
+    """The API returns 503 while the broker is unavailable."""
 
     @staticmethod
     def away(times: int, retry_after: float = 0.0) -> Callable[[list[dict[str, Any]]], ApiResponse]:

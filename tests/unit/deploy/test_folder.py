@@ -1,4 +1,4 @@
-"""``canopsis-deploy init``: a folder of the operator's own, renewed without losing what they wrote."""
+"""``canopsis-deploy init`` creates a site folder, and refreshes it without losing the operator's edits."""
 
 from __future__ import annotations
 

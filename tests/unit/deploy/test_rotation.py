@@ -1,4 +1,4 @@
-"""``rotate-secrets`` keeps both values until the playbook is through. A script stands in for the playbook."""
+"""``rotate-secrets`` keeps the old and new values until the playbook finishes. A script replaces the playbook."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def file(tmp_path):
 
 
 def vault(file: Path, *options: str) -> Vault:
-    """Return how to open ``file``."""
+    """Return the vault that decrypts ``file``."""
     return Vault(Site(file.with_name("ansible.cfg")), options)
 
 

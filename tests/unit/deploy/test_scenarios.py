@@ -68,7 +68,7 @@ def making() -> ModuleType:
 
 
 def inventory(common: str = "", **hosts: dict[str, Any] | None) -> dict[str, Any]:
-    """Return an inventory with ``hosts`` in one tier, and the release of all."""
+    """Return an inventory with ``hosts`` in one tier, and an optional default release."""
     variables = {"vars": {"test_release": common}} if common else {}
     return {"canopsis": {"children": {"mongodb": {"hosts": hosts}}, **variables}}
 

@@ -1,4 +1,4 @@
-"""``canopsis-deploy secrets``: makes what is missing, keeps what is there, lists what is wrong; vaults stay shut."""
+"""``canopsis-deploy secrets`` generates missing secrets, keeps existing ones, and leaves vaults encrypted."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def declared():
 
 @pytest.fixture(autouse=True)
 def asked_once(declared, monkeypatch):
-    """Each command would ask for the same again, for a second."""
+    """Cache the role specs, which each command would take a second to read again."""
     monkeypatch.setattr(Specs, "read", lambda _site, _home: declared)
 
 

@@ -1,4 +1,4 @@
-"""One verb a playbook: the command is shown as it can be typed, and its exit code is the true one."""
+"""Each playbook is a subcommand, which prints its Ansible command line and passes on the exit code."""
 
 import re
 import shlex

@@ -1,4 +1,4 @@
-"""A full disk is named first, once, with the place to make room."""
+"""A full disk is reported first and only once, with the path where space is needed."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""What is wrong with a site, out of what its programs, its broker and its API say."""
+"""The health report, built from program states, broker queues and the API status."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where a site lives, whose it is, and waiting for it."""
+"""Locating the site's prefix, switching to its owner, and polling with ``until``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Each of our inventories, broken by one change as an operator would, is refused by a message of its own."""
+"""Each typical mistake in a sample inventory is rejected with a distinct message."""
 
 from __future__ import annotations
 
@@ -35,12 +35,12 @@ def gives_to(host: str, **variables: Any) -> Change:
 
 
 def has(group: str, *hosts: str) -> Change:
-    """Have a group below canopsis with just these hosts."""
+    """Set the hosts of a group below canopsis."""
     return lambda folder: rewrite(folder, lambda tiers: tiers | {group: {"hosts": dict.fromkeys(hosts)}})
 
 
 def lacks(*groups: str, **variables: Any) -> Change:
-    """Have no such groups; what a site without them needs is given with it."""
+    """Remove the groups, and set the variables that a site without them needs."""
 
     def change(folder: Path):
         rewrite(folder, lambda tiers: {name: tier for name, tier in tiers.items() if name not in groups})
@@ -50,12 +50,12 @@ def lacks(*groups: str, **variables: Any) -> Change:
 
 
 def renamed(group: str, name: str) -> Change:
-    """Have a group under another name."""
+    """Rename a group."""
     return lambda folder: rewrite(folder, lambda tiers: {name if key == group else key: tiers[key] for key in tiers})
 
 
 def chain(engine: str, **said: Any) -> Change:
-    """Have the default chain with one engine saying something else."""
+    """Use the default chain with one engine's settings changed."""
     return gives(engines_chain=[each | (said if each["name"] == engine else {}) for each in DEFAULT_CHAIN])
 
 
@@ -75,7 +75,7 @@ def write(path: Path, variables: Mapping[str, Any]):
 
 
 def rewrite(folder: Path, change: Callable[[Tree], Tree]):
-    """Write hosts.yml anew with other tiers below canopsis."""
+    """Rewrite hosts.yml with different tiers below canopsis."""
     tiers = yaml.safe_load((folder / "hosts.yml").read_text())["canopsis"]["children"]
     write(folder / "hosts.yml", {"canopsis": {"children": change(tiers)}})
 
@@ -166,7 +166,7 @@ BROKEN: dict[str, tuple[str, Change, tuple[str, str, str]]] = {
         gives_to("broker2", rabbitmq_nodename="broker2"),
         ("'broker2'", "a name and a host", "rabbitmq_nodename"),
     ),
-    # the clusters of others
+    # external clusters
     "broker of two owners": (
         "small",
         gives(canopsis_amqp_url="amqp://queues:5672/canopsis"),
@@ -354,7 +354,7 @@ def refusals(filters: Filters, folder: Path, case: str) -> set[str]:
 
 @pytest.fixture(scope="module")
 def said(filters, tmp_path_factory):
-    """What each broken inventory is refused with."""
+    """The error lines for each broken inventory."""
     return {case: refusals(filters, tmp_path_factory.mktemp("broken"), case) for case in BROKEN}
 
 

@@ -14,7 +14,7 @@ ModuleOf = Callable[[str], ModuleType]
 
 
 class Host:
-    """An Ansible module on a host that has some apt-cache, or none."""
+    """A fake Ansible module on a host with or without apt-cache."""
 
     def __init__(self, prefix: Path, policy: str | None, roles: tuple[str, ...] = ("rabbitmq",)):
         self.params: dict[str, Any] = {

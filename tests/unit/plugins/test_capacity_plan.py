@@ -1,4 +1,4 @@
-"""Whether a host can carry its roles, by tables of figures."""
+"""Preflight checks of a host's disk, memory, ports and system against its roles."""
 
 from dataclasses import replace
 

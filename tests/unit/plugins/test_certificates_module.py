@@ -1,4 +1,4 @@
-"""The certificates on the controller: made, kept, renewed, changed, given; ``ssl`` says whether they are good."""
+"""Generating, renewing and rotating certificates on the controller, verified with real TLS handshakes."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ def module(module_of):
 
 @pytest.fixture
 def folder(tmp_path):
-    """Where the authority will be."""
+    """The folder for the CA and its certificates."""
     return tmp_path / "site" / "tls"
 
 
 @pytest.fixture
 def make(module, folder):
-    """Run the module for our own certificates, ``later`` than now."""
+    """A function that generates certificates, with the clock advanced by ``later``."""
 
     def run(
         hosts: dict[str, list[str]] | None = None, later: timedelta = timedelta(), *, check: bool = False, **given: Any
@@ -47,12 +47,12 @@ def make(module, folder):
 
 
 def texts(folder: Path) -> dict[str, str]:
-    """Return every file there is."""
+    """Return the content of every file, by name."""
     return {path.name: path.read_text() for path in folder.iterdir()}
 
 
 def handshake(authorities: Path, certificate: Path, name: str) -> str:
-    """Return why a client that trusts ``authorities`` refuses a server with ``certificate``, if it does."""
+    """Return the handshake error of a client that trusts ``authorities``, or an empty string on success."""
     server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     server.load_cert_chain(certificate)
     client = ssl.create_default_context(cafile=authorities)
@@ -266,12 +266,12 @@ def test_a_ca_rotation_step_in_check_mode_changes_nothing(make, folder):
         make(ca_step=step)
 
 
-# --- certificates that an operator gives
+# --- certificates supplied by the operator
 
 
 @pytest.fixture
 def give(module, make, folder):
-    """Run the module for given certificates: those that another run made, in place of a company's."""
+    """A function that runs the module with supplied certificates, which an earlier run generated."""
     make()
 
     def run(
@@ -339,7 +339,7 @@ def test_a_chain_with_an_intermediate_ca_is_accepted(give, module, tmp_path):
 
 
 def cross(root: Any, between: Any) -> x509.Certificate:
-    """Return a certificate of the authority ``between`` that ``root`` signed."""
+    """Return a certificate for the intermediate CA ``between``, signed by ``root``."""
     own = between.certificate
     builder = x509.CertificateBuilder(
         issuer_name=root.certificate.subject,

@@ -1,4 +1,4 @@
-"""Which certificates are made, what is wrong with given ones, and the order of a change of the authority."""
+"""When certificates are issued, how supplied ones are validated, and the order of a CA rotation."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ WANTED = {"n1": NAMES}
 
 
 def whys(leaf: HostCertificate | None, asked: RenewalPolicy = ASKED) -> list[str]:
-    """Return why the certificate of the one host is made."""
+    """Return the reasons for issuing the host's certificate."""
     return [step.why for step in plan(WANTED, {"n1": leaf}, "ours", asked)]
 
 
@@ -118,7 +118,7 @@ def test_a_valid_supplied_certificate_has_no_problems():
 @pytest.mark.parametrize(
     ("step", "authorities", "action"),
     [
-        # What there is: the one that signs, the one that will sign, the one that has signed.
+        # The flags say which CAs exist: the current, the next and the previous one.
         ("", (False, False, False), "create"),
         ("", (True, False, False), ""),
         ("", (True, True, False), ""),

@@ -1,4 +1,4 @@
-"""The chain with what an inventory changes of it: one engine, one process, without a copy of the whole."""
+"""Inventory overrides of single engines and processes, without redefining the entire chain."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the doctors of several hosts say, as one list."""
+"""Merging the doctor findings of several hosts into one list."""
 
 import json
 

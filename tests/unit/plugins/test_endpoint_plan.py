@@ -1,4 +1,4 @@
-"""URLs of clusters that are not ours: what they say, and why some are refused."""
+"""Parsing and validating the URLs of external clusters."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ansible.module_utils.canopsis_endpoint import parse
 
 
 def parts(*hosts: str, user: str = "", password: str = "", name: str = "", tls: bool = False) -> dict[str, object]:
-    """Return what parse says of a URL without options."""
+    """Return the expected result of ``parse`` for a URL without options."""
     return {"hosts": list(hosts), "user": user, "password": password, "name": name, "tls": tls, "options": {}}
 
 

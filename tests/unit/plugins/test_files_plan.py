@@ -1,4 +1,4 @@
-"""Configuration files: what is written, what is left alone, what is shown."""
+"""The canopsis_files module: writing, pruning and diffing configuration files."""
 
 from __future__ import annotations
 

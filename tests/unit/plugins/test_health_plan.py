@@ -1,4 +1,4 @@
-"""What is wrong with a site, by what its parts say."""
+"""Health findings, derived from the reports of each host."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ GOOD = HostReport({"healthy": True, "problems": []}, MEMBERS, CLUSTER, [QUEUE])
 
 
 def found(report: HostReport, wanted: ExpectedMembers = WANTED) -> list[tuple[str, str, str]]:
-    """Return host, check and what was found, as host a says it."""
+    """Return the host, check and text of each finding for a report from host a."""
     return [(each.host, each.check, each.found) for each in check({"a": report}, wanted)]
 
 

@@ -1,4 +1,4 @@
-"""What shows when hosts are held side by side."""
+"""Preflight checks that compare hosts with each other."""
 
 from __future__ import annotations
 

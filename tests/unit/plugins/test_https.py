@@ -1,4 +1,4 @@
-"""The site's own callers of the API over https: the probe of a host, and the smoke test. A real server answers."""
+"""The readiness probe and the smoke test against a real HTTPS server."""
 
 from __future__ import annotations
 
@@ -24,25 +24,25 @@ HOST = "127.0.0.1"
 
 
 class Healthy(BaseHTTPRequestHandler):
-    """Answers as an API that is well."""
+    """Responds like a healthy API."""
 
     def do_GET(self):
-        """Answer 200 to the address of health alone."""
+        """Respond with 200 only to the health endpoint."""
         self.send_response(200 if self.path == "/api/v1/healthz" else 404)
         self.end_headers()
         self.wfile.write(json.dumps({"data": []}).encode())
 
     def log_message(self, format: str, *args: object):
-        """Say nothing."""
+        """Suppress the request log."""
 
 
 class Quiet(ThreadingHTTPServer):
-    """A server that says nothing of handshakes that failed."""
+    """A server that does not log failed handshakes."""
 
     daemon_threads = True
 
     def handle_error(self, request: Any, client_address: Any):
-        """Say nothing."""
+        """Suppress the traceback."""
 
 
 @pytest.fixture
@@ -76,7 +76,7 @@ def serve(certificates):
 
 
 def probed(certificate: Path, port: int, tmp_path: Path) -> str:
-    """Return what the probe says of a web server that is started to show ``certificate``."""
+    """Return the probe's result for a web server that is configured with ``certificate``."""
     command = f"gunicorn --certfile {certificate} -b {HOST}:{port} app"
     probe = probes.probe_of(Prefix(tmp_path), ProgramFile("webserver", tmp_path, command))
     assert probe is not None
@@ -84,7 +84,7 @@ def probed(certificate: Path, port: int, tmp_path: Path) -> str:
 
 
 def test_the_probe_trusts_the_configured_server_certificate(serve, certificates, tmp_path):
-    # By an address that the certificate does not name: a host may listen on one that nobody else knows.
+    # The certificate does not cover this address. A host may listen on an address that only it knows.
     assert probed(certificates / "n2.pem", serve("n2"), tmp_path) == ""
 
 

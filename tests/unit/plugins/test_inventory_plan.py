@@ -1,4 +1,4 @@
-"""Inventories: the samples pass, and each broken variant is told by its own message."""
+"""Valid inventories pass, and each broken variant gets a distinct message."""
 
 from __future__ import annotations
 
@@ -55,9 +55,11 @@ def inventory(
     even: bool = False,
     **groups: list[str],
 ) -> Inventory:
-    """Return an inventory: ``every`` are variables of all hosts, ``one`` of some, ``groups`` further groups.
+    """Return an inventory. It uses the system's MongoDB, because the bundled one causes a warning.
 
-    Its MongoDB is the host's own: that which comes along is warned of.
+    ``every`` has the variables of all hosts.
+    ``one`` has the variables of single hosts.
+    ``groups`` adds further groups.
     """
     hosts = sorted({host for members in tiers.values() for host in members})
     variables = {host: {"mongodb_source": "system", **(every or {}), **(one or {}).get(host, {})} for host in hosts}
@@ -196,7 +198,7 @@ def test_each_broken_inventory_gets_its_expected_message(broken, found, needed):
 
 def test_no_two_variants_have_the_same_message():
     messages = [frozenset((each.found, each.needed) for each in check(case[1])) for case in BROKEN]
-    # The value that differs may be a secret: nothing but the variable tells the two apart.
+    # Two cases share a message, because the differing value may be a secret and is not shown.
     assert len(set(messages)) == len(BROKEN) - 1
 
 

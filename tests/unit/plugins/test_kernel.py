@@ -1,4 +1,4 @@
-"""What MongoDB wants of the kernel: by version, only what differs, never in a container."""
+"""Kernel tuning for MongoDB depends on its version, changes only what differs, and skips containers."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ def test_skipping_kernel_tuning_gives_a_reason(managed, root, container, why):
 
 @pytest.fixture
 def host(tmp_path, monkeypatch):
-    """A kernel of its own, below a folder, and root."""
+    """A fake /proc and /sys in a folder, with the test appearing to run as root."""
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     for path, value in (("proc/sys/vm/swappiness", "60\n"), (MAPS[1:], "65530\n")):
         (tmp_path / path).parent.mkdir(parents=True, exist_ok=True)

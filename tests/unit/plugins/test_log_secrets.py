@@ -1,4 +1,4 @@
-"""The helper that looks for secrets in logs finds them, and cannot pass for want of secrets."""
+"""The log scanner finds leaked secrets, and fails if it has no secret to look for."""
 
 import importlib.util
 import subprocess

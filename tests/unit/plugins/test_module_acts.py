@@ -1,4 +1,4 @@
-"""The thin layers of the modules, with servers that the tests play themselves by handed-in answers."""
+"""The actions of the Ansible modules, against fake servers with scripted responses."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def test_a_broker_that_does_not_answer_is_named(module_of):
 
 
 def test_the_broker_admin_account_is_updated_last(module_of):
-    """Once its password is another, nothing more can be asked with the one in use."""
+    """After the admin password changes, the current credentials stop working."""
     played = broker(module_of("canopsis_rabbitmq"), "seed")
     answers: dict[str, Any] = {
         "/queues?columns=name,vhost,type": [],
@@ -135,7 +135,7 @@ LEADS = {"ok": 1, "setName": "canopsis", "hosts": ["a:1"], "isWritablePrimary": 
 
 
 class Members:
-    """Plays the members: what each says by its address; what is done is noted."""
+    """Fake replica set members, with a scripted response per address. Actions are recorded."""
 
     def __init__(self, module: ModuleType, said: dict[str, dict[str, Any]], admin: bool = True):
         self.done: list[str] = []
@@ -248,14 +248,14 @@ def test_tls_is_used_when_a_ca_is_given(module_of, address, loopback):
 
 
 class Web:
-    """Plays a web host over the alarms ``alarms`` of its site."""
+    """A fake web server over the shared ``alarms``."""
 
     def __init__(self, url: str, alarms: dict[str, int], refusals: int = 0):
         self.url, self.alarms, self.refusals = url, alarms, refusals
         self.sent: list[int] = []
 
     def send(self, resource: str, state: int):
-        """Take an event, or refuse it with 503."""
+        """Accept an event, or reject it with 503."""
         if self.refusals:
             self.refusals -= 1
             raise urllib.error.HTTPError(self.url, 503, "not now", None, None)
@@ -263,7 +263,7 @@ class Web:
         self.alarms[resource] = state
 
     def states(self, resource: str) -> list[int]:
-        """Return what is known of ``resource``."""
+        """Return the alarm states of ``resource``."""
         return [self.alarms[resource]] if resource in self.alarms else []
 
 
@@ -350,14 +350,14 @@ def test_an_inaccessible_process_is_identified_by_its_owner(module_of, owner, ou
 
 
 class Supervisor:
-    """Plays supervisord: programs by state; what is asked is noted."""
+    """A fake supervisord with a state per program. Calls are recorded."""
 
     def __init__(self, states: dict[str, str], changed: frozenset[str] = frozenset()):
         self.states, self.changed = states, changed
         self.done: list[str] = []
 
     def reread(self) -> SimpleNamespace:
-        """Return what differs."""
+        """Return the configuration changes."""
         return SimpleNamespace(added=frozenset(), changed=self.changed, removed=frozenset())
 
     def programs(self) -> list[SimpleNamespace]:
@@ -365,7 +365,7 @@ class Supervisor:
         return [SimpleNamespace(name=name, state=state) for name, state in self.states.items()]
 
     def wait(self, name: str, _states: frozenset[str], _timeout: float) -> SimpleNamespace:
-        """Return the program as it came to be."""
+        """Return the program in its final state."""
         return SimpleNamespace(name=name, state="STOPPED", logs=())
 
     def __getattr__(self, verb: str) -> Callable[[str], None]:
@@ -418,7 +418,7 @@ def test_a_dry_run_shows_a_program_whose_file_is_not_written(module_of, monkeypa
 
 
 def hello(**fields: Any) -> dict[str, Any]:
-    """Return what a member says of itself."""
+    """Return a member's ``hello`` response."""
     return {"isWritablePrimary": False, "secondary": False, **fields}
 
 

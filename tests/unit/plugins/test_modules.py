@@ -1,4 +1,4 @@
-"""Every module: its documentation says what it takes; what it takes is checked; no secret can be printed."""
+"""Every Ansible module documents its arguments, validates them, and masks secrets."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def test_documentation_and_arguments_agree(module_of, name):
 
 
 def compare(documentation: dict[str, Any], specification: dict[str, Any]):
-    """Fail when the two say different things."""
+    """Assert that the documented and declared arguments match."""
     assert set(documentation) == set(specification)
     for name, option in specification.items():
         said = documentation[name]

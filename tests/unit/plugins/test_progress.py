@@ -1,4 +1,4 @@
-"""Whoever deploys sees that a long task still runs."""
+"""The progress callback reports long-running Ansible tasks."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ progress = load("callback", "canopsis_progress")
 
 @dataclass(frozen=True)
 class Thing:
-    """A host or a task of Ansible's."""
+    """A stand-in for an Ansible host or task."""
 
     name: str
 
@@ -29,13 +29,13 @@ class Thing:
 
 @dataclass(frozen=True)
 class Result:
-    """What came of a task on a host."""
+    """The result of a task on a host."""
 
     _host: Thing
 
 
 class Run:
-    """A playbook that runs, with a clock of its own."""
+    """A fake playbook run with its own clock."""
 
     def __init__(self):
         self.said: list[str] = []

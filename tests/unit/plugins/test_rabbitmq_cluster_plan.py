@@ -1,4 +1,4 @@
-"""Membership of a RabbitMQ cluster, by tables."""
+"""Planning the membership of a RabbitMQ cluster."""
 
 from __future__ import annotations
 
@@ -99,7 +99,7 @@ GROWN = [member("a"), member("b"), member("c")]
             quorum(one="a"),
             ["grow 1 quorum queues to rabbit@b (through rabbit@a)"],
         ),
-        # What a wiped node held is gone from it.
+        # A wiped node has lost its replicas.
         (
             WIPED,
             quorum(one="abc", two="abc"),
@@ -237,7 +237,7 @@ def test_a_node_with_an_unmirrored_classic_queue_cannot_be_removed():
     assert texts(plan_removal(member("a"), ["rabbit@c"], classic(Engine_x="cb"))) == [
         "expel rabbit@c (through rabbit@a)"
     ]
-    # It is lost already where its node is gone.
+    # If the node is down, its queue is already lost.
     assert plan_removal(member("a", up="ab"), ["rabbit@c"], classic(Engine_x="c")).refusal == ""
 
 
@@ -305,7 +305,7 @@ def test_force_boot_chooses_the_node_that_stopped_last(seen, node):
     assert choose_force_boot_node(seen) == node
 
 
-# --- replicas that RabbitMQ gave up --------------------------------------------------------------
+# --- stopped replicas ----------------------------------------------------------------------------
 
 HELD = {("canopsis", "one"): ALL, ("canopsis", "two"): ALL}
 SILENT = {("canopsis", "one"): ("rabbit@c",), ("canopsis", "two"): ("rabbit@a", "rabbit@c")}

@@ -1,4 +1,4 @@
-"""A host that cannot be looked at: what was said, what to do, by which variable."""
+"""Findings for hosts that cannot be inspected: the error, the remedy and the variable to set."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ansible.module_utils.canopsis_reach import MAX_MESSAGE_LENGTH, explain_fail
 
 
 def away(text: str) -> dict[str, Any]:
-    """Return what Ansible registers of a host that it does not reach."""
+    """Return Ansible's registered result for an unreachable host."""
     return {"unreachable": True, "changed": False, "msg": f"Failed to connect to the host via ssh: {text}"}
 
 

@@ -1,4 +1,4 @@
-"""What the replica set's module does to members, with servers that the tests play: retries, refusals, waits."""
+"""Retries, errors and waits of the replica set module, against fake servers."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ PARAMS: dict[str, Any] = {
 
 
 class Server:
-    """Plays every server: a command's answer is returned, or raised; each command is noted."""
+    """A fake server that records each command, and returns or raises its scripted response."""
 
     def __init__(self, **answers: list[Any]):
         self.answers = answers
@@ -44,7 +44,7 @@ class Server:
         return self
 
     def command(self, verb: str, value: Any = None, **_options: Any) -> Any:
-        """Answer; the last answer of a verb stays."""
+        """Return the command's next response. The last one repeats."""
         self.done.append((verb, value))
         given = self.answers.get(verb, [{}])
         answer = given.pop(0) if len(given) > 1 else given[0]
@@ -57,7 +57,7 @@ class Server:
 
 
 def played(said: dict[str, dict[str, Any]], **answers: list[Any]) -> tuple[ReplicaSet, Server]:
-    """Return a set whose members say ``said`` and whose servers answer ``answers``."""
+    """Return a fake replica set. ``said`` has the hello responses, and ``answers`` those of other commands."""
     site, server = ReplicaSet(dict(PARAMS)), Server(**answers)
     site.hello = lambda address: said.get(address, {})
     site.client = lambda *_who: server
@@ -79,7 +79,7 @@ def sent(server: Server) -> list[dict[str, Any]]:
 
 
 NOT_PRIMARY = (91, 189, 10058, 10107, 11600, 11602, 13435, 13436)
-"""Codes that a member answers with whose lead has gone elsewhere, or that stops."""
+"""The error codes of a member that is no longer primary or is shutting down."""
 
 
 def answered(code: int) -> Exception:

@@ -1,4 +1,4 @@
-"""Membership and users of the replica set: what was observed, what is wanted, what follows."""
+"""Planning the members and users of a replica set from its observed and desired state."""
 
 from __future__ import annotations
 

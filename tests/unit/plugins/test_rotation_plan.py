@@ -1,4 +1,4 @@
-"""A rotation of secrets: its steps, what holds in each, and what is refused."""
+"""Secret rotation: its steps, the values used in each step, and the rejected requests."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The inventories that we ship are sound, as Ansible reads them; a copy that is broken is not."""
+"""The sample inventories pass preflight when Ansible loads them, and broken copies fail."""
 
 from __future__ import annotations
 

@@ -15,7 +15,7 @@ NAMES = {"mongodb_keyfile": "keyfile", "rabbitmq_erlang_cookie": "cookie", "webs
 
 
 def zeros(count: int) -> bytes:
-    """Return the least random bytes."""
+    """A deterministic replacement for the source of random bytes."""
     return bytes(count)
 
 

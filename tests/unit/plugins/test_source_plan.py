@@ -1,4 +1,4 @@
-"""The archive of the sources: the same files, the same bytes; unpacked whole or not at all."""
+"""The source archive is reproducible, and is unpacked atomically."""
 
 from __future__ import annotations
 

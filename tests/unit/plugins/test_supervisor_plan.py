@@ -1,4 +1,4 @@
-"""What supervisord is told: only what changed restarts."""
+"""Planning supervisord actions, so that only changed programs restart."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from ansible.module_utils.canopsis_supervisor import Files, Plan, plan
 
 
 def files(added: Iterable[str] = (), changed: Iterable[str] = (), removed: Iterable[str] = ()) -> Files:
-    """Return what supervisord says of its files."""
+    """Return supervisord's view of the changed program files."""
     return Files(frozenset(added), frozenset(changed), frozenset(removed))
 
 

@@ -1,4 +1,4 @@
-"""What an upgrade does and refuses, by what the hosts run and are offered."""
+"""Planning an upgrade from the installed and available versions on each host."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What must come of events, written out by hand; and what is told when something else came of them."""
+"""The reference model of ``canopsis prove``, and the differences that it reports."""
 
 from __future__ import annotations
 
@@ -189,7 +189,7 @@ def test_an_alarm_may_resolve_only_after_its_delay(events, may):
     assert [t for t in (8, 9, 13, 14) if explain.may_resolve(alarm, t, Delays(ok=10.0, cancelled=7.0))] == may
 
 
-# --- where the site resolved
+# --- resolution timing
 
 
 def seen_of(events: Sequence[Event], resolved_before: int) -> list[Alarm]:
@@ -267,7 +267,7 @@ def test_an_overdue_snooze_is_detected():
     assert not compare.check_snoozes(NAME, slept(6.0, 3), Delays(wake=60.0), now=65.1)
 
 
-# --- what is told
+# --- reported differences
 
 EVENTS = [check(1, 2), event("comment", 2, output="one"), event("comment", 3, output="two"), check(4, 3), check(5, 0)]
 

@@ -1,4 +1,4 @@
-"""An alarm is seen with all its steps, however many the site keeps beside it."""
+"""``canopsis prove`` reads all steps of an alarm, including the archived ones."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ ALARM: dict[str, Any] = {"_id": "a 1", "open": True, "state": 1, "status": 1, "o
 
 
 class Site:
-    """Answers as the API does; two steps a part."""
+    """A fake API that returns two steps per page."""
 
     def __init__(self, steps: list[dict[str, Any]], status: int = 200):
         self.steps, self.status, self.calls = steps, status, 0

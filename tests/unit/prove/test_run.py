@@ -1,4 +1,4 @@
-"""The plan, the sending, the strikes and whole rounds, over a site in memory and processes of our own."""
+"""Planning, sending, fault injection and complete rounds, with an in-memory site and test processes."""
 
 from __future__ import annotations
 
@@ -185,7 +185,7 @@ def test_the_next_address_is_asked_where_one_does_not_answer():
     assert (len(here.posts), len(there.posts)) == (1, 2)
 
 
-# --- actions on many alarms
+# --- bulk actions
 
 BULK = BulkAction("t1", "ack", {"message": "known"}, (0, 1))
 
@@ -247,11 +247,11 @@ def test_a_bulk_action_event_takes_its_timestamp_from_the_event_log():
     assert [each["timestamp"] for each in bulk.complete([first, second], [])] == [None]
 
 
-# --- strikes
+# --- fault injection
 
 
 class FakeSupervisor:
-    """Knows programs by the process they are."""
+    """Maps program names to pids."""
 
     def __init__(self, **pids: int):
         self._pids = {name.replace("_", "-"): pid for name, pid in pids.items()}
@@ -266,7 +266,7 @@ class FakeSupervisor:
 
 @pytest.fixture
 def victim():
-    """A process with a child, which it names."""
+    """A process that starts a child and prints its pid."""
     script = "sleep 600 & echo $!; wait"
     with subprocess.Popen(
         ["/bin/sh", "-c", script], stdout=subprocess.PIPE, text=True, start_new_session=True
@@ -305,7 +305,7 @@ def test_a_program_is_frozen_and_thawed_with_all_that_it_started(victim):
 
 
 def test_frozen_programs_are_resumed_if_prove_is_killed(victim):
-    """Another process freezes it, with a guard of a second, and kills itself."""
+    """Another process freezes the program with a one-second safety timer, and then kills itself."""
     code = (
         "import os, signal; from canopsis.prove import outages; outages._THAW_AFTER = 1.0\n"
         "class S:\n"
@@ -363,11 +363,11 @@ def test_each_fault_gets_its_own_round_before_random_combinations():
     assert all(0 <= volley.lasting <= 4 for volley in later)
 
 
-# --- whole rounds
+# --- complete rounds
 
 
 class Recorded:
-    """A strike that only notes what is done."""
+    """A fault that only records its calls."""
 
     lasts = True
 

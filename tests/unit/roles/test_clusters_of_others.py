@@ -1,4 +1,4 @@
-"""What the roles write when brokers and databases are ours, and when URLs name somebody else's."""
+"""The configuration that the roles render for managed servers, and for external ones given by URL."""
 
 from __future__ import annotations
 
@@ -39,12 +39,12 @@ NO_PASSWORD = {**OWN, "groups": {}, "canopsis_amqp_url": "amqp://b1", "canopsis_
 
 
 def written(role: str, template: str, given: dict[str, Any]) -> str:
-    """Return what a template of a role becomes with its defaults and the variables ``given``."""
+    """Render a role template with the role's defaults and the variables in ``given``."""
     return rendered(role, (tables.ROLES / role / "templates" / template).read_text(), given)
 
 
 def rendered(role: str, text: str, given: dict[str, Any]) -> str:
-    """Return what ``text`` becomes with the defaults of a role and the variables ``given``."""
+    """Render ``text`` with a role's defaults and the variables in ``given``."""
     loader = DataLoader()
     loader.set_basedir(str(tables.ROLES.parent))
     defaults = loader.load_from_file(str(tables.ROLES / role / "defaults" / "main.yml"), trusted_as_template=True)
@@ -75,7 +75,7 @@ AWKWARD = [
     "[a]",
     "é",
 ]
-"""Passwords with what one file or the other gives a meaning of its own."""
+"""Passwords with characters that are special in one of the file formats."""
 
 
 @pytest.mark.parametrize("password", AWKWARD)
@@ -93,7 +93,7 @@ def test_passwords_with_special_characters_survive_templating(tmp_path, password
 def test_special_characters_in_the_collectd_password_are_escaped(password):
     text = written("collectd", "collectd.conf.j2", {**OWN, "rabbitmq_collectd_password": password})
     (value,) = re.findall(r"(?m)^ *Password (.*)$", text)
-    # What its scanner takes for a text in quotes, and how it takes the quotes away.
+    # These two patterns mirror how collectd scans and unescapes a quoted string.
     assert re.fullmatch(r'"(?:[^"\\]|\\.)*"', value)
     assert re.sub(r"\\(.)", r"\1", value[1:-1]) == password
 

@@ -1,4 +1,4 @@
-"""What the roles write with ``canopsis_tls``, and that they write nothing of it without."""
+"""The configuration that the roles render with and without ``canopsis_tls``."""
 
 from __future__ import annotations
 

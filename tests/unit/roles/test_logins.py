@@ -1,4 +1,4 @@
-"""The variables of the ways to log in, as the web server reads them."""
+"""The login provider variables, as the web server reads them."""
 
 from canopsis.api.login_settings import LdapSettings
 from canopsis.ops.config_files import settings

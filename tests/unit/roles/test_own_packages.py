@@ -16,7 +16,7 @@ pytestmark = pytest.mark.long
 
 
 def run(folder: Path, tasks: str, hosts: dict[str, bool], wheels: str) -> subprocess.CompletedProcess[str]:
-    """Run ``tasks`` of the role on names for this machine, one after the other; True is a dry run."""
+    """Run the role's ``tasks`` on aliases of this machine in turn. True selects check mode for an alias."""
     include = {"ansible.builtin.include_tasks": str(tables.ROLES / "environment/tasks" / tasks)}
     plays = [
         {"hosts": name, "gather_facts": False, "check_mode": dry, "tasks": [include]} for name, dry in hosts.items()

@@ -1,4 +1,4 @@
-"""Roles keep one contract: defaults, specs and README agree; the same verbs; nothing swallowed, no secret given."""
+"""Conventions of all roles: consistent defaults, specs and README, standard task files, and no ignored errors."""
 
 from __future__ import annotations
 

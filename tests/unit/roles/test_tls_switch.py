@@ -19,7 +19,7 @@ PLAIN, ENCRYPTED = "net:\n  port: 27017\n", "net:\n  tls:\n    mode: requireTLS\
 
 
 def run(folder: Path, configured: str, *options: str, wanted: bool) -> subprocess.CompletedProcess[str]:
-    """Run the role's look over two hosts with a database that is ``configured`` so."""
+    """Run the role's TLS check on two hosts whose database has the configuration ``configured``."""
     prefix = folder / "prefix"
     (prefix / "etc").mkdir(parents=True)
     (prefix / "etc/mongodb.conf").write_text(configured)

@@ -1,4 +1,4 @@
-"""Every problem of every file of a host."""
+"""The configuration check reports every problem in a host's files."""
 
 from __future__ import annotations
 
@@ -126,7 +126,7 @@ def test_custom_collectd_types_files_are_validated(prefix):
 
 @pytest.fixture
 def package(prefix, monkeypatch):
-    """A site's own package, installed: nothing that it names is there."""
+    """An installed custom package whose entry points do not exist."""
     info = prefix.path / "ours-1.0.dist-info"
     info.mkdir()
     (info / "METADATA").write_text("Metadata-Version: 2.1\nName: ours\nVersion: 1.0\n")

@@ -1,4 +1,4 @@
-"""The model told to people: nothing is missing, nothing secret is shown, the page is fresh."""
+"""The configuration reference is complete, up to date, and masks secrets."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One file against its model: every problem at once, each naming file, section, key and what is allowed."""
+"""INI validation reports all problems together, each with its file, section, key and allowed values."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The files as the settings of each room."""
+"""Converting the configuration files into the settings of each component."""
 
 import os
 import re

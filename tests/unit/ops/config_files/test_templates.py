@@ -1,4 +1,4 @@
-"""The templates of the roles write what the model reads: no key of one that the other does not know."""
+"""The role templates and the configuration model agree on sections and keys."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def possible(file: File, title: str) -> list[str]:
 
 
 def unknown(file: File, path: Path) -> list[str]:
-    """Return what the template writes and the model does not know."""
+    """Return the sections and keys in the template that the model does not define."""
     found: list[str] = []
     keys: set[str] = set()
     for line in lines(path):

@@ -1,4 +1,4 @@
-"""Kinds of values: what is read, what is refused, how values are shown."""
+"""Parsing, validation and formatting of configuration values."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Starting and stopping services over a supervisord that is handed in: what is asked of it, and in which order."""
+"""The calls that starting and stopping a service make to a fake supervisord, and their order."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from tests.support.ops_scratch import write
 
 @dataclass
 class FakeSupervisor:
-    """Programs that go where they are sent: by way of ``STARTING`` or ``STOPPING``, one look each."""
+    """A fake supervisord whose programs stay in ``STARTING`` or ``STOPPING`` for one poll."""
 
     found: dict[str, Program] = field(default_factory=dict)
     difference: ConfigChanges = field(default_factory=ConfigChanges)
@@ -77,7 +77,7 @@ class FakeSupervisor:
 
 @pytest.fixture
 def spoken(prefix, monkeypatch):
-    """supervisord runs; there are a few program files."""
+    """A running fake supervisord with a few program files."""
     fake = FakeSupervisor()
     for name in ("collectd", "engine-cleaner", "engine-worker"):
         write(prefix, f"supervisord.d/{name}.conf", f"[program:{name}]\ncommand=x\nstopwaitsecs=3\n")
@@ -162,7 +162,7 @@ class TestStart:
 
 
 class TestFiles:
-    """Program files that are not the ones in effect."""
+    """Program files that differ from the configuration that supervisord has loaded."""
 
     def test_start_adds_a_new_program_to_supervisord(self, prefix, spoken):
         spoken.difference = ConfigChanges(added=frozenset({"collectd", "engine-worker"}))

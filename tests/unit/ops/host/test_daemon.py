@@ -1,4 +1,4 @@
-"""supervisord found, and what is refused before it is started."""
+"""Finding the site's supervisord, and the checks before it is started."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ class TestServes:
         assert daemon.running(prefix) is None
 
     def test_a_forked_child_is_not_counted_as_a_second_supervisord(self, prefix, conf, monkeypatch):
-        # Process ids that began anew: the child's is the lower one. /proc/PID is looked at, so both are real.
+        # After pid wraparound, the child has the lower pid. Both must be real, because the code reads /proc/PID.
         command = ("supervisord", "-c", str(conf))
         with subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE) as other:
             parent, child = Process(other.pid, 1, 0, 0, command), Process(os.getpid(), other.pid, 0, 0, command)
@@ -81,7 +81,7 @@ class TestServes:
             other.communicate(b"\n")
 
     def test_an_orphaned_fork_of_supervisord_is_waited_for(self, prefix, conf, monkeypatch):
-        """It is no supervisord that hangs: it becomes a program in a moment, and is ended as one."""
+        """The fork is not a hung supervisord. It is about to exec a program, and is then stopped as an orphan."""
         child = process(os.getpid(), "supervisord", "-c", str(conf))
         looks = iter([[child], [child]])
         monkeypatch.setattr(processes, "all_processes", lambda: iter(next(looks, [])))
@@ -124,7 +124,7 @@ class TestRefused:
 class TestEnsure:
     @pytest.fixture
     def launched(self, conf, monkeypatch):
-        """Nothing runs and nothing is left behind; launches are noted, and answer from then on, each with a keeper."""
+        """Records launches on an idle host. After a launch, supervisord responds and has a keeper."""
         assert conf.is_file()
         found: list[bool] = []
         keepers: list[Process] = []

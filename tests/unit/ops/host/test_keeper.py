@@ -1,4 +1,4 @@
-"""When a killed supervisord is brought back, and when it is left alone."""
+"""The keeper restarts supervisord after a kill, but not after a clean shutdown."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ OURS = Process(NOBODY, 1, NOBODY, NOBODY, ("supervisord",))
 
 @pytest.fixture
 def starts(prefix, monkeypatch):
-    """What the next tries to start give: ``up``, or ``stopped`` (up, then ended in order), or an error."""
+    """The results of the next start attempts: ``up``, ``stopped`` (started, then shut down cleanly), or an error."""
     given: list[str] = []
 
     def ensure(_prefix: Prefix, _say: Callable[[str], None], *, everything: bool) -> bool:

@@ -100,7 +100,7 @@ def test_services():
 
 
 class TestProcesses:
-    """Processes found in /proc and ended."""
+    """Listing processes from /proc, and terminating them."""
 
     def test_ourselves(self):
         mine = subprocess.Popen(
@@ -175,7 +175,7 @@ class TestProcesses:
 
 
 class TestOrphans:
-    """Which processes count as what a dead supervisord left behind."""
+    """Finding and stopping the orphans of a dead supervisord."""
 
     @staticmethod
     def left(

@@ -1,4 +1,4 @@
-"""Verdicts about programs on their way up, their logs, and the plan of a whole host."""
+"""Readiness checks and failure messages of starting programs, and the start order of a host."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""supervisord spoken to, with a handed-in answer for each call."""
+"""The supervisord client, with a scripted response for each call."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ INFO: dict[str, Any] = {
 
 
 class FakeProxy:
-    """Stands where the XML-RPC proxy is: each method answers or raises what it was given."""
+    """A fake XML-RPC proxy whose methods return or raise the given values."""
 
     def __init__(self, answers: dict[str, Any]):
         self.answers = answers

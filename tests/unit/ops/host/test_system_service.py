@@ -1,4 +1,4 @@
-"""What is none of the site's services goes to the system's own ``service``."""
+"""Services that do not belong to the site are delegated to the system's ``service`` command."""
 
 from __future__ import annotations
 
@@ -14,12 +14,12 @@ PROGRAM = "[program:{0}]\ncommand=/bin/{0}\n"
 
 
 class Became(Exception):  # noqa: N818  no error: the process is another one from here on
-    """The process became another command."""
+    """Raised in place of an exec call."""
 
 
 @pytest.fixture
 def system(tmp_path, prefix, monkeypatch):
-    """A host with a ``service`` of its own behind that of the site; give it services."""
+    """Put a system ``service`` command after the site's on PATH, and return a function that adds services."""
     scripts, usual, own = (tmp_path / name for name in ("init.d", "sbin", "linked"))
     for folder in (scripts, usual):
         folder.mkdir()
@@ -44,7 +44,7 @@ def system(tmp_path, prefix, monkeypatch):
 
 @pytest.mark.parametrize("argv", [["ssh", "status"], ["ssh", "force-reload", "now"]])
 def test_a_system_service_is_delegated_to_the_system_command(system, tmp_path, monkeypatch, argv):
-    """With the rights of who types it: root must still be root there."""
+    """The caller's privileges are kept, so root is still root for the system command."""
     system("ssh")
     monkeypatch.setattr(service, "own_prefix", lambda: pytest.fail("rights were given up before"))
     usual = str(tmp_path / "sbin" / "service")
@@ -69,7 +69,7 @@ def test_a_canopsis_service_wins_over_a_system_service_of_the_same_name(system, 
 
 @pytest.mark.parametrize("argv", [[], ["--status-all"], ["nobody", "status"], ["../ssh", "status"]])
 def test_an_unknown_service_is_not_delegated(system, argv):
-    """It is refused with the names that there are."""
+    """The site's own command then rejects it and lists the valid names."""
     system("ssh")
     system_service.delegate_to_system(argv)
 
