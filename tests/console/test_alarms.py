@@ -38,7 +38,7 @@ def open_alarms(site: ConsoleSite, group: str, count: int):
     eventually(lambda: site.alarms(f"&search={group}") == count)
 
 
-def test_rows_stand_still_while_alarms_come_change_and_go(admin, site, group):
+def test_rows_keep_their_position_while_alarms_open_change_and_close(admin, site, group):
     open_alarms(site, group, 3)
     admin.open(f"search={group}")
     admin.await_live()
@@ -57,7 +57,7 @@ def test_rows_stand_still_while_alarms_come_change_and_go(admin, site, group):
     expect(admin.row(f"{group}-02")).to_have_count(0)
 
 
-def test_a_search_with_a_wrong_value_is_told_and_the_site_is_well(admin):
+def test_an_invalid_search_value_shows_an_error_rather_than_an_outage(admin):
     admin.open("acked=alice")
     expect(admin.page.get_by_role("alert")).to_contain_text("acked: 'alice' is not valid")
     expect(admin.page.locator(".badge")).not_to_contain_text("disconnected")
@@ -66,7 +66,7 @@ def test_a_search_with_a_wrong_value_is_told_and_the_site_is_well(admin):
     expect(admin.page.get_by_role("alert")).to_have_count(0)
 
 
-def test_a_shift_is_done_by_keys_alone(admin, site, group):
+def test_a_shift_can_be_worked_with_the_keyboard_alone(admin, site, group):
     open_alarms(site, group, SHIFT)
     admin.open(f"search={group}&sort=component")
     expect(admin.page.locator(".row").first).to_contain_text(f"{group}-00")
@@ -83,7 +83,7 @@ def test_a_shift_is_done_by_keys_alone(admin, site, group):
     eventually(lambda: site.alarms(f"&search={group}&status=4") == 5)
 
 
-def test_the_same_shift_is_done_on_a_phone(browser, site, session, group):
+def test_a_shift_can_be_worked_on_a_phone(browser, site, session, group):
     open_alarms(site, group, SHIFT)
     with visiting(browser, site, storage_state=session, **PHONE) as visitor:
         visitor.open(f"search={group}&sort=component")
@@ -107,7 +107,7 @@ def test_the_same_shift_is_done_on_a_phone(browser, site, session, group):
     eventually(lambda: site.alarms(f"&search={group}&status=4") == 5)
 
 
-def test_alarms_of_one_moment_are_in_the_order_of_the_site(admin, site, group):
+def test_alarms_with_the_same_timestamp_keep_the_order_of_the_api(admin, site, group):
     now = time.time()
     site.send(*(check(f"{group}-{number:02}", 2, timestamp=now) for number in range(9)))
     eventually(lambda: site.alarms(f"&search={group}") == 9)
@@ -129,7 +129,7 @@ def test_no_button_moves_when_another_operator_acts(admin, site, group):
     assert snooze.bounding_box() == before
 
 
-def test_what_was_done_to_all_is_taken_back(admin, site, group):
+def test_a_bulk_action_can_be_undone(admin, site, group):
     open_alarms(site, group, 5)
     admin.open(f"search={group}")
     expect(admin.page.locator(".row")).to_have_count(5)
@@ -142,7 +142,7 @@ def test_what_was_done_to_all_is_taken_back(admin, site, group):
     expect(admin.page.locator(".row .tag")).to_have_count(0)
 
 
-def test_who_is_refused_is_told_which_alarm_and_why(admin, site, group):
+def test_a_rejected_action_shows_which_alarm_failed_and_why(admin, site, group):
     open_alarms(site, group, 2)
     admin.open(f"search={group}&sort=component")
     expect(admin.page.locator(".row")).to_have_count(2)
@@ -152,7 +152,7 @@ def test_who_is_refused_is_told_which_alarm_and_why(admin, site, group):
     expect(admin.said(f"{group}-00 disk: some-admin acknowledged it already")).to_be_visible()
 
 
-def test_a_search_is_suggested_narrows_with_the_counts_and_is_in_the_address(admin, site):
+def test_search_offers_suggestions_narrows_by_facets_and_is_kept_in_the_url(admin, site):
     page = admin.page
     admin.open()
     expect(page.locator(".row").nth(1)).to_be_visible()
@@ -179,7 +179,7 @@ def test_a_search_is_suggested_narrows_with_the_counts_and_is_in_the_address(adm
     expect(page.locator(".row")).not_to_have_count(1)
 
 
-def test_a_search_leaves_out_and_takes_wildcards(admin, site, group):
+def test_search_supports_negation_and_wildcards(admin, site, group):
     open_alarms(site, group, 4)
     site.send(check(f"{group}-00", 1))
     eventually(lambda: site.alarms(f"&search={group}&state=1") == 1)
@@ -191,7 +191,7 @@ def test_a_search_leaves_out_and_takes_wildcards(admin, site, group):
     expect(search).to_have_value(f"host:{group}-* -state:warning -{group}-01 from:-1h")
 
 
-def test_keys_are_for_the_marked_row_and_not_for_a_menu_that_is_open(admin):
+def test_shortcuts_act_on_the_selected_row_and_not_on_an_open_menu(admin):
     admin.open("search=host01")
     expect(admin.row("host01")).to_be_visible()
     menu = admin.page.locator("details.menu", has_text="Wall board")
@@ -201,7 +201,7 @@ def test_keys_are_for_the_marked_row_and_not_for_a_menu_that_is_open(admin):
     expect(menu).not_to_have_attribute("open", "")
 
 
-def test_an_alarm_tells_what_happened_as_far_back_as_it_goes(admin, site, group):
+def test_alarm_details_load_the_full_history_without_duplicates(admin, site, group):
     open_alarms(site, group, 1)
     for turn in range(60):
         site.send(check(f"{group}-00", 1 + turn % 2, output=f"turn {turn}"))
@@ -234,7 +234,7 @@ def test_a_comment_and_a_ticket_are_seen_in_the_row(admin, site, group):
     expect(admin.row("# OPS-12")).to_be_visible()
 
 
-def test_the_search_reads_what_it_writes(admin):
+def test_search_filters_round_trip_through_the_search_text(admin):
     admin.open("search=host01")
     expect(admin.row("host01")).to_be_visible()
     filters = [
@@ -286,7 +286,7 @@ def test_the_console_reads_a_search_as_the_api_does(admin):
     assert found == [dict(search.read(text, search_filters(AlarmQuery))) for text in texts]
 
 
-def test_every_number_counts_the_alarms_that_wait_and_none_that_left(admin, site, group):
+def test_counts_include_pending_alarms_and_exclude_those_that_left_the_list(admin, site, group):
     page, chosen = admin.page, admin.page.get_by_role("toolbar")
     open_alarms(site, group, 1)
     admin.open(f"search={group}&acked=false")
@@ -306,7 +306,7 @@ def test_every_number_counts_the_alarms_that_wait_and_none_that_left(admin, site
     expect(chosen).to_have_count(0)
 
 
-def test_all_is_all_that_match_or_none_while_they_load(admin, site, group):
+def test_select_all_takes_every_matching_alarm_or_none_while_they_load(admin, site, group):
     open_alarms(site, group, 101)
     later = re.compile(r"/alarms\?.*after=")
     admin.page.route(later, lambda _route: None)
@@ -321,7 +321,7 @@ def test_all_is_all_that_match_or_none_while_they_load(admin, site, group):
     expect(admin.page.get_by_role("toolbar")).to_contain_text("101 selected")
 
 
-def test_two_tags_find_what_has_both(admin, site, group):
+def test_searching_for_two_tags_finds_alarms_that_have_both(admin, site, group):
     site.send(check(f"{group}-both", 2, tags=["a", group]), check(f"{group}-one", 2, tags=[group]))
     eventually(lambda: site.alarms(f"&search={group}") == 2)
     admin.open(f"search={group}")

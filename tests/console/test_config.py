@@ -46,7 +46,7 @@ def test_a_file_is_planned_applied_and_exported(admin, site):
     expect(page.get_by_text("The site already has this configuration.")).to_be_visible()
 
 
-def test_what_is_wrong_or_outdated_is_not_applied(admin, site):
+def test_an_invalid_file_or_an_outdated_plan_is_not_applied(admin, site):
     page = admin.page
     admin.open("screen=config")
     show, apply = (page.get_by_role("button", name=name, exact=True) for name in ("Show the plan", "Apply"))

@@ -29,7 +29,7 @@ def test_start_starts_supervisord_and_the_service(host):
     assert f"(pid {pid}," in outcome.text
 
 
-def test_logs_are_for_the_user_and_the_group(host):
+def test_logs_are_readable_only_by_the_owner_and_the_group(host):
     script = "import os, signal; open('var/log/own.log', 'w').close(); os.makedirs('var/log/more'); signal.pause()"
     host.program("collectd", script, directory=host.prefix.path)
     before = os.umask(0)
@@ -53,7 +53,7 @@ def test_start_twice_changes_nothing(host):
     assert (host.pids(), host.supervisord()) == before
 
 
-def test_stop_and_stop_again(host):
+def test_stopping_a_service_is_idempotent(host):
     host.program("collectd")
     services.start(host.prefix, "collectd", host.say)
     (stopped,) = services.stop(host.prefix, "collectd", host.say)
@@ -80,7 +80,7 @@ def test_restart_gives_a_new_process(host):
     assert before != after
 
 
-def test_all_engines_are_one_service(site):
+def test_the_amqp2engines_service_controls_all_engine_programs(site):
     outcomes = services.start(site.prefix, "amqp2engines", site.say)
     assert [outcome.program for outcome in outcomes] == ["engine-cleaner", "engine-worker"]
     assert {"engine-cleaner", "engine-worker"} <= site.pids().keys()
@@ -88,7 +88,7 @@ def test_all_engines_are_one_service(site):
     assert [state.ok for state in services.status(site.prefix, "amqp2engines")] == [False, True]
 
 
-def test_no_engine_is_told(host):
+def test_starting_amqp2engines_without_engine_programs_is_an_error(host):
     host.program("collectd")
     with pytest.raises(SiteError, match=r"no engine-\* program in etc/engines/"):
         services.start(host.prefix, "amqp2engines", host.say)
@@ -107,14 +107,14 @@ def test_a_failing_program_shows_the_end_of_its_log(host):
 
 
 @pytest.mark.long
-def test_a_failing_program_that_supervisord_gives_up(host):
+def test_start_reports_a_fatal_program_with_its_output(host):
     host.program("webserver", "raise SystemExit('gone for good')", startsecs=10, startretries=0)
     with pytest.raises(SiteError, match=r"FATAL.*Exited too quickly(.|\n)*gone for good"):
         services.start(host.prefix, "webserver", host.say)
 
 
 @pytest.mark.long
-def test_a_failed_program_starts_once_it_is_mended(host):
+def test_a_failed_program_starts_once_it_is_fixed(host):
     host.program("webserver", "raise SystemExit(1)", startsecs=5)
     with pytest.raises(SiteError):
         services.start(host.prefix, "webserver", host.say)
@@ -125,7 +125,7 @@ def test_a_failed_program_starts_once_it_is_mended(host):
 
 
 @pytest.mark.long
-def test_a_program_that_ends_by_itself_has_failed(host):
+def test_a_program_that_exits_during_startup_is_reported_as_failed(host):
     host.program("mongodb", "print('nothing to do')", autorestart="false")
     host.write("etc/mongodb.conf", f"port = {free_port()}\n")
     with pytest.raises(SiteError, match=r"mongodb failed to start: EXITED(.|\n)*nothing to do"):
@@ -149,7 +149,7 @@ def test_a_program_that_runs_but_does_not_answer_is_not_ready(host):
         services.start(host.prefix, "mongodb", host.say, timeout=1)
 
 
-def test_readiness_is_awaited(host):
+def test_start_waits_until_the_service_is_ready(host):
     gate, port = host.prefix.path / "gate", free_port()
     wait = f"import pathlib, select\nwhile not pathlib.Path({str(gate)!r}).exists(): select.select([], [], [], 0.02)\n"
     host.program("mongodb", wait + LISTEN.format(port=port))
@@ -171,7 +171,7 @@ def test_status_starts_nothing(site):
 
 
 @pytest.mark.long
-def test_status_of_a_killed_program_is_told_until_it_is_back(host):
+def test_status_shows_a_killed_program_as_running_once_it_is_restarted(host):
     host.program("collectd")
     services.start(host.prefix, "collectd", host.say)
     (old,) = host.pids()["collectd"]
@@ -180,7 +180,7 @@ def test_status_of_a_killed_program_is_told_until_it_is_back(host):
     assert host.pids()["collectd"] != [old]
 
 
-def test_an_unknown_service_names_the_nearest(host):
+def test_an_unknown_service_name_gets_the_closest_match_as_a_suggestion(host):
     host.program("mongodb")
     with pytest.raises(InputError, match=r"service: 'mongo' is not valid.*did you mean mongodb\?"):
         services.status(host.prefix, "mongo")
@@ -197,7 +197,7 @@ def test_a_new_program_file_is_noticed(host):
 
 
 @pytest.mark.long
-def test_a_changed_file_waits_for_a_restart(host):
+def test_a_changed_program_file_takes_effect_only_after_a_restart(host):
     host.program("collectd")
     services.start(host.prefix, "collectd", host.say)
     host.program("collectd", environment="COLOUR=blue")
@@ -209,7 +209,7 @@ def test_a_changed_file_waits_for_a_restart(host):
 
 
 @pytest.mark.long
-def test_a_removed_file_takes_its_stopped_program_away(site):
+def test_deleting_a_program_file_removes_its_stopped_program(site):
     services.start(site.prefix, "amqp2engines", site.say)
     (site.prefix.path / "etc/engines/cleaner.conf").unlink()
     services.restart(site.prefix, "amqp2engines", site.say)
@@ -218,7 +218,7 @@ def test_a_removed_file_takes_its_stopped_program_away(site):
     ] == ["engine-worker"]
 
 
-def test_a_broken_program_file_is_told(host):
+def test_an_invalid_program_file_is_reported(host):
     host.program("collectd")
     services.start(host.prefix, "collectd", host.say)
     host.program("webserver", startsecs="soon")
@@ -251,7 +251,7 @@ def test_supervisord_that_cannot_start_says_why(host):
         services.start(host.prefix, "collectd", host.say)
 
 
-def test_a_missing_supervisord_conf_is_told(host):
+def test_a_missing_supervisord_conf_is_reported(host):
     host.program("collectd")
     host.prefix.supervisord_conf.unlink()
     with pytest.raises(SiteError, match=r"supervisord\.conf is missing: site.yml writes it"):
@@ -271,7 +271,7 @@ def test_a_stale_pid_file_and_socket_do_not_matter(host):
 
 
 @pytest.mark.long
-def test_a_hanging_supervisord_is_told_not_doubled(host, monkeypatch):
+def test_a_hanging_supervisord_is_reported_and_no_second_one_is_started(host, monkeypatch):
     host.program("collectd")
     services.start(host.prefix, "collectd", host.say)
     pid = host.supervisord()
@@ -287,7 +287,7 @@ def test_a_hanging_supervisord_is_told_not_doubled(host, monkeypatch):
 class TestCommand:
     """The command itself, as a process with an exit code."""
 
-    def test_start_status_stop(self, host):
+    def test_the_service_command_starts_reports_and_stops_a_program(self, host):
         host.program("collectd")
         started = host.command("service", "collectd", "start")
         assert (started.returncode, started.stderr) == (0, "")
@@ -300,7 +300,7 @@ class TestCommand:
         assert host.command("service", "collectd", "stop").returncode == 0
         assert host.command("service", "collectd", "status").returncode == 1
 
-    def test_status_all_as_json(self, site):
+    def test_status_all_prints_every_program_as_json(self, site):
         done = host_status = site.command("service", "--status-all", "--json")
         assert done.returncode == 1
         states = json.loads(host_status.stdout)
@@ -330,7 +330,7 @@ class TestCommand:
         assert "did you mean webserver?" in unknown.stderr
 
     @pytest.mark.long
-    def test_json_of_a_start_is_clean(self, host):
+    def test_start_with_json_sends_progress_messages_to_stderr(self, host):
         host.program("webserver")
         done = host.command("service", "webserver", "start", "--json")
         (outcome,) = json.loads(done.stdout)
@@ -339,7 +339,7 @@ class TestCommand:
 
 
 @pytest.mark.long
-def test_services_hear_nothing_of_who_types_the_command(host, monkeypatch):
+def test_services_do_not_inherit_the_callers_environment(host, monkeypatch):
     """The same environment as at boot, for the keeper too."""
     ours = {"PATH", "HOME", "USER", "LOGNAME", "LANG", "PYTHONPATH", "CANOPSIS_PREFIX", "CANOPSIS_AUTOSTART"}
     for name in ("RABBITMQ_NODENAME", "ERL_FLAGS", "PYTHONHASHSEED", "LD_LIBRARY_PATH", "TMPDIR", "https_proxy", "TZ"):

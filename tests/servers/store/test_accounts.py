@@ -28,7 +28,7 @@ def view(key: str, **facts: object) -> View:
 @pytest.mark.parametrize(
     "after", [None, msgspec.structs.replace(ANN, enabled=False), msgspec.structs.replace(ANN, roles=["operator"])]
 )
-def test_the_last_administrator_stays(store, after):
+def test_the_last_administrator_cannot_be_deleted_disabled_or_demoted(store, after):
     users.save(store, ANN)
     users.save(store, User(name="was one", roles=["admin"], enabled=False))
     with pytest.raises(InputError, match="ann is the last enabled user with the role admin"):
@@ -38,7 +38,7 @@ def test_the_last_administrator_stays(store, after):
     assert users.change(store, "ann", lambda _old: after) == users.UserUpdate(ANN, after)
 
 
-def test_two_administrators_cannot_take_each_other_away(store):
+def test_two_administrators_cannot_delete_each_other_concurrently(store):
     for _ in range(10):
         users.save(store, ANN)
         users.save(store, User(name="bob", roles=["admin"]))
@@ -53,7 +53,7 @@ def test_two_administrators_cannot_take_each_other_away(store):
             assert sorted(pool.map(gone, ("ann", "bob"))) == [False, True]
 
 
-def test_keys_that_are_made_at_once_are_all_there(store):
+def test_concurrently_created_keys_are_all_stored(store):
     users.save(store, User(name="bob"))
 
     def add(number: int):
@@ -65,7 +65,7 @@ def test_keys_that_are_made_at_once_are_all_there(store):
     assert accounts.keys(store, KeyQuery(user="bob")).total == 12
 
 
-def test_a_change_of_another_revision_changes_nothing(store):
+def test_an_update_with_a_stale_revision_changes_nothing(store):
     assert users.change(store, "bob", lambda _old: User(name="bob"), 1) is None
     assert users.change(store, "bob", lambda _old: User(name="bob"), 0) is not None
     assert users.change(store, "bob", lambda _old: None, 0) is None
@@ -85,7 +85,7 @@ def test_a_user_is_shown_without_a_hash(store):
     assert [each["id"] for each in accounts.listing(store, UserQuery(enabled=False)).data] == ["bob"]
 
 
-def test_what_is_noted_of_an_account_outlives_its_changes(store):
+def test_last_use_times_survive_changes_to_the_account(store):
     keys = [AuthKey("main", "aa11"), AuthKey("wall", "bb22", until=5.0)]
     users.save(store, msgspec.structs.replace(ANN, authkeys=keys))
     users.note_login(store, "ann")
@@ -100,7 +100,7 @@ def test_what_is_noted_of_an_account_outlives_its_changes(store):
     assert found["last_login"] is not None
 
 
-def test_keys_come_in_pages(store):
+def test_the_key_list_is_paginated(store):
     users.save(store, User(name="bob", authkeys=[AuthKey(name, name) for name in "cab"]))
     first = accounts.keys(store, KeyQuery(paging=Paging(limit=2)))
     assert ([each["id"] for each in first.data], first.total, first.next) == (["a", "b"], 3, 2)
@@ -108,7 +108,7 @@ def test_keys_come_in_pages(store):
     assert ([each["id"] for each in last.data], last.next) == (["c"], None)
 
 
-def test_a_view_of_ones_own_is_nobody_elses(store):
+def test_a_private_view_is_hidden_from_other_users(store):
     assert views.put(store, view("mine"), "ann", 0) is not None
     assert views.put(store, view("ours", shared=True), "ann", None) is not None
     assert views.get(store, "mine", "bob") is None
@@ -121,7 +121,7 @@ def test_a_view_of_ones_own_is_nobody_elses(store):
     assert (changed["owner"], changed["title"], changed["rev"]) == ("ann", "Ours", 2)
 
 
-def test_the_views_of_a_user_are_so_many_and_go_with_them(store, monkeypatch):
+def test_views_are_limited_per_user_and_deleted_with_the_user(store, monkeypatch):
     monkeypatch.setattr(views, "MAX_VIEWS", 2)
     users.save(store, User(name="bob"))
     views.put(store, view("mine"), "bob", None)
@@ -133,7 +133,7 @@ def test_the_views_of_a_user_are_so_many_and_go_with_them(store, monkeypatch):
     assert [each["_id"] for each in store.views.find()] == ["ours"]
 
 
-def test_sessions_are_listed_and_end(store):
+def test_sessions_can_be_listed_and_ended(store):
     for token, user in (("t1", "ann"), ("t2", "ann"), ("t3", "bob")):
         sessions.create(store, token, user, 60, address="192.0.2.1", browser="curl")
     sessions.create(store, "over", "ann", -1)

@@ -68,7 +68,7 @@ def test_rules_are_listed_in_their_order(store):
     assert rules.listing(store, FILTER, RuleQuery(search="fir", type="drop")).total == 1
 
 
-def test_what_is_usual_has_its_place_in_the_order_too(store):
+def test_rules_with_the_default_priority_are_sorted_among_the_others(store):
     stored = rules.RuleStore(FILTER)
     for fields in ({"id": "usual"}, {"id": "first", "priority": 7}, {"id": "off", "priority": 8, "enabled": False}):
         stored.put(store, parse(FilterRule, rule("") | fields), "ann", None)
@@ -76,7 +76,7 @@ def test_what_is_usual_has_its_place_in_the_order_too(store):
     assert [each["id"] for each in stored.listing(store, RuleQuery(enabled=True)).data] == ["first", "usual"]
 
 
-def test_rules_of_an_earlier_release_take_their_place(store):
+def test_rules_of_an_earlier_release_are_listed_in_priority_order(store):
     put(store, "usual")
     put(store, "first", priority=7, enabled=False)
     rules.put(store, RuleUpdate(table.KIND.name, {"id": "t", "rows": {}}))
@@ -90,7 +90,7 @@ def test_rules_of_an_earlier_release_take_their_place(store):
     assert rules.without_metadata(rules.listing(store, table.KIND.name, RuleQuery()).data[0]) == {"id": "t", "rows": {}}
 
 
-def test_rules_are_read_when_their_version_is_another(store):
+def test_rules_are_reloaded_only_when_their_version_changes(store):
     assert rules.changed(store, KINDS, {FILTER: 0, table.KIND.name: 0}) is None
     put(store, "a")
     found = rules.changed(store, KINDS, {})
@@ -114,7 +114,7 @@ def test_times_come_back_as_they_were_stored(store):
     assert build_rule_set(KIND, found.of_kind[FILTER], {}).rules[0].schedule.next(0).start == start.timestamp()
 
 
-def test_counts_are_added_up_and_go_with_the_rule(store):
+def test_rule_counters_accumulate_and_are_deleted_with_the_rule(store):
     put(store, "a")
     rules.count(store, {})
     rules.count(store, {(FILTER, "a"): RuleCount(2, 1, 1, "no field", "e1", 1_700_000_000.0)})
@@ -127,7 +127,7 @@ def test_counts_are_added_up_and_go_with_the_rule(store):
     assert store[rules.COUNTS].count_documents({}) == 0
 
 
-def test_no_two_rules_of_the_first_form_become_one_and_their_order_stays(store):
+def test_migrated_legacy_rules_keep_distinct_ids_and_their_order(store):
     old = {"a b": -5, "a/b": -3, "a-b": 2}
     store["filter_rules"].insert_many([{"_id": name, "priority": priority} for name, priority in old.items()])
     store[migrations.META].update_one({"_id": "schema"}, {"$set": {"version": 1}})
@@ -138,14 +138,14 @@ def test_no_two_rules_of_the_first_form_become_one_and_their_order_stays(store):
 
 
 @pytest.mark.parametrize("old", [{"b": 1.2, "a": 1.5}, {"b": 2e6, "a": 3e6}, {"z": 1, "é": 1}, {"b": None, "a": -1}])
-def test_rules_keep_their_order_where_priority_or_id_cannot_stay(store, old):
+def test_migrated_rules_keep_their_order_when_their_priority_or_id_must_change(store, old):
     store["filter_rules"].insert_many([{"_id": name, "description": name, "priority": old[name]} for name in old])
     rules.migrate_filter_rules(store)
     assert [each["description"] for each in rules.listing(store, FILTER, RuleQuery()).data] == list(old)
 
 
 @pytest.mark.parametrize("again", [False, True])
-def test_rules_of_the_first_form_go_on_as_they_were(store, again):
+def test_legacy_filter_rules_behave_the_same_after_migration(store, again):
     store["filter_rules"].insert_many(
         [
             {"_id": "keep it", "priority": 1, "enabled": True, "type": "pass", "pattern": {"component": "web"}},

@@ -40,7 +40,7 @@ def test_messages_arrive_in_order(link, engine):
     assert bodies(link(), queue_name(engine, 0), 3000) == [b"%d" % number for number in range(3000)]
 
 
-def test_properties_arrive(link, engine):
+def test_message_properties_and_headers_reach_the_consumer(link, engine):
     publisher, consumer = ConfirmingPublisher(link()), Consumer(link())
     queue = queue_name(engine, 0)
     publisher.send("", queue, b"{}", message_id="m1", headers={"a": 1, "b": "é"}, content_type="text/x")
@@ -56,14 +56,14 @@ def test_properties_arrive(link, engine):
 
 
 @pytest.mark.parametrize("size", [0, 1, 131064, 131065, 1_000_000])
-def test_bodies_of_any_size(link, engine, size):
+def test_bodies_from_empty_to_one_megabyte_arrive_intact(link, engine, size):
     publisher, body = ConfirmingPublisher(link()), bytes(size)
     publisher.send("", queue_name(engine, 0), body)
     publisher.flush()
     assert bodies(link(), queue_name(engine, 0), 1) == [body]
 
 
-def test_unroutable_is_an_error_that_names_the_key(link, engine):
+def test_an_unroutable_message_raises_an_error_that_names_the_routing_key(link, engine):
     connection = link()
     publisher = ConfirmingPublisher(connection)
     publisher.send("", queue_name(engine, 0), b"1")
@@ -80,14 +80,14 @@ def test_unroutable_is_an_error_that_names_the_key(link, engine):
     assert bodies(link(), queue_name(engine, 0), 2) == [b"1", b"4"]
 
 
-def test_optional_subscribers(link, engine):  # noqa: ARG001 - declares the exchanges
+def test_a_non_mandatory_message_needs_no_subscriber(link, engine):  # noqa: ARG001 - declares the exchanges
     publisher = ConfirmingPublisher(link())
     publisher.send("canopsis.alerts", "nobody.listens", b"1", mandatory=False)
     publisher.flush()
     assert publisher.is_open
 
 
-def test_exchange_that_is_not_there(link):
+def test_publishing_to_a_missing_exchange_raises_a_transport_error(link):
     connection = link()
     publisher = ConfirmingPublisher(connection)
     publisher.send("no.such.exchange", "key", b"1")
@@ -97,7 +97,7 @@ def test_exchange_that_is_not_there(link):
     assert depth(connection, "no.such.queue") is None, "the connection still works"
 
 
-def test_refused_by_a_full_queue(link):
+def test_a_message_rejected_by_a_full_queue_raises_an_error(link):
     connection = link()
     channel = connection.channel()
     arguments = {"x-queue-type": "quorum", "x-max-length": 1, "x-overflow": "reject-publish"}
@@ -120,7 +120,7 @@ def test_refused_by_a_full_queue(link):
     assert "a queue is full" in failures[0]
 
 
-def test_names_and_bodies_that_no_broker_takes(link, engine):
+def test_oversized_keys_ids_and_bodies_raise_an_input_error(link, engine):
     publisher = ConfirmingPublisher(link())
     with pytest.raises(InputError, match="routing_key"):
         publisher.send("canopsis.events", "é" * 128, b"1")
@@ -133,7 +133,7 @@ def test_names_and_bodies_that_no_broker_takes(link, engine):
     assert bodies(link(), queue_name(engine, 0), 1) == [b"good"]
 
 
-def test_many_keys(link, engine):  # noqa: ARG001 - declares the exchanges
+def test_the_frame_cache_stays_bounded_with_many_routing_keys(link, engine):  # noqa: ARG001 - declares the exchanges
     publisher = ConfirmingPublisher(link())
     for number in range(5000):
         publisher.send("canopsis.dead", f"key.{number}", b"x")
@@ -141,7 +141,7 @@ def test_many_keys(link, engine):  # noqa: ARG001 - declares the exchanges
     assert _method_frame.cache_info().currsize <= 4096
 
 
-def test_the_window_bounds_what_is_under_way(link, engine):
+def test_the_window_limits_unconfirmed_messages(link, engine):
     publisher = ConfirmingPublisher(link(), window=100)
     for _ in range(1000):
         publisher.send("", queue_name(engine, 1), b"x")
@@ -163,7 +163,7 @@ def test_frozen_broker_ends_in_a_timeout(rabbitmq, link, engine):
 
 
 @pytest.mark.own_server("rabbitmq")
-def test_memory_alarm_is_named(rabbitmq, link, engine):
+def test_a_flush_during_a_memory_alarm_reports_that_publishers_are_blocked(rabbitmq, link, engine):
     connection = link()
     publisher = ConfirmingPublisher(connection)
     rabbitmq.ctl("set_vm_memory_high_watermark", "absolute", "10MB")

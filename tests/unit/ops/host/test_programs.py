@@ -18,7 +18,7 @@ from tests.support.ops_scratch import write
 NAMES = ("mongodb", "webserver", "webstream", "engine-cleaner", "engine-worker", "engine-worker-2")
 
 
-def test_read_all(prefix):
+def test_read_all_parses_the_command_stop_settings_and_log_of_each_program(prefix):
     write(
         prefix,
         "supervisord.d/mongodb.conf",
@@ -38,7 +38,7 @@ def test_read_all(prefix):
     assert worker.path == prefix.etc("engines/worker.conf")
 
 
-def test_several_programs_in_one_file_and_other_sections(prefix):
+def test_one_file_may_define_several_programs_among_other_sections(prefix):
     write(
         prefix,
         "engines/all.conf",
@@ -48,12 +48,12 @@ def test_several_programs_in_one_file_and_other_sections(prefix):
 
 
 @pytest.mark.parametrize(("value", "read"), [("SIGQUIT", "QUIT"), ("quit", "QUIT"), (" TERM ", "TERM")])
-def test_stop_signals(prefix, value, read):
+def test_stop_signal_names_are_normalised(prefix, value, read):
     write(prefix, "engines/a.conf", f"[program:engine-a]\ncommand=a\nstopsignal={value}\n")
     assert programs.read_all(prefix)["engine-a"].stop_signal == read
 
 
-def test_a_time_that_is_no_number_is_the_default(prefix):
+def test_a_non_numeric_stop_timeout_falls_back_to_the_default(prefix):
     write(prefix, "engines/a.conf", "[program:engine-a]\ncommand=a\nstopwaitsecs=%(ENV_WAIT)s\n")
     assert programs.read_all(prefix)["engine-a"].stop_wait == 10
 
@@ -66,7 +66,7 @@ def test_a_file_that_cannot_be_read_is_named(prefix, text):
         programs.read_all(prefix)
 
 
-def test_no_program_at_all(prefix):
+def test_read_all_is_empty_without_program_files(prefix):
     assert programs.read_all(prefix) == {}
 
 
@@ -80,21 +80,21 @@ def test_no_program_at_all(prefix):
         ("amqp2engines", ["engine-cleaner", "engine-worker", "engine-worker-2"]),
     ],
 )
-def test_members(service, found):
+def test_a_service_name_resolves_to_its_programs(service, found):
     assert programs.members(service, NAMES) == found
 
 
-def test_an_unknown_service():
+def test_an_unknown_service_is_rejected_with_a_suggestion():
     with pytest.raises(InputError, match=r"Use amqp2engines, mongodb, webserver; did you mean webserver\?"):
         programs.members("webservr", NAMES)
 
 
-def test_no_engine():
+def test_amqp2engines_without_engine_programs_is_an_error():
     with pytest.raises(SiteError, match="no engine-"):
         programs.members("amqp2engines", ["mongodb"])
 
 
-def test_services():
+def test_engine_programs_are_listed_as_one_service():
     assert programs.services(NAMES) == ["amqp2engines", "mongodb", "webserver"]
     assert programs.services([]) == []
 
@@ -102,7 +102,7 @@ def test_services():
 class TestProcesses:
     """Listing processes from /proc, and terminating them."""
 
-    def test_ourselves(self):
+    def test_the_process_list_includes_a_child_until_it_exits(self):
         mine = subprocess.Popen(
             [sys.executable, "-c", "print(flush=True); input()", "some argument"],
             stdin=subprocess.PIPE,
@@ -122,7 +122,7 @@ class TestProcesses:
             mine.communicate(b"\n")
         assert mine.pid not in {process.pid for process in processes.all_processes()}
 
-    def test_a_name_with_blanks_and_parentheses(self, tmp_path):
+    def test_a_process_name_with_spaces_and_parentheses_is_parsed(self, tmp_path):
         folder = tmp_path / "42"
         folder.mkdir()
         (folder / "stat").write_text("42 (a) b (c) S 7 40 3 0 -1")
@@ -135,7 +135,7 @@ class TestProcesses:
         assert found.environment == {"A": "1", "B": "x=y", "C": ""}
 
     @pytest.mark.parametrize("stat", ["42 (a) Z 7 40 3 0", "42 (a) X 7 40 3 0", "", "42 (a) S"])
-    def test_what_has_ended_or_is_ending_is_left_out(self, tmp_path, stat):
+    def test_dead_and_exiting_processes_are_not_listed(self, tmp_path, stat):
         folder = tmp_path / "42"
         folder.mkdir()
         (folder / "stat").write_text(stat)
@@ -150,19 +150,19 @@ class TestProcesses:
         (found,) = processes.all_processes(tmp_path)
         assert found.environment == {}
 
-    def test_ancestors(self):
+    def test_ancestors_follows_parent_pids_and_tolerates_cycles(self):
         family = [Process(pid, parent, pid, 1, ()) for pid, parent in ((1, 0), (5, 1), (9, 5), (7, 1))]
         assert processes.ancestors(9, family) == {9, 5, 1}
         assert processes.ancestors(99, family) == {99}
         assert processes.ancestors(3, [Process(3, 4, 3, 1, ()), Process(4, 3, 4, 1, ())]) == {3, 4}
 
-    def test_end(self):
+    def test_end_terminates_a_process_and_tolerates_one_that_is_gone(self):
         gone = subprocess.Popen([sys.executable, "-c", "import signal; signal.pause()"])
         assert processes.end([gone.pid], signal.SIGTERM, 10) == []
         assert gone.wait() == -signal.SIGTERM
         assert processes.end([gone.pid], signal.SIGTERM, 10) == []
 
-    def test_end_of_one_that_does_not(self):
+    def test_end_returns_the_pids_that_ignore_the_signal(self):
         code = "import signal; signal.signal(signal.SIGTERM, signal.SIG_IGN); print(flush=True); input()"
         deaf = subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         assert deaf.stdout is not None
@@ -184,21 +184,21 @@ class TestOrphans:
         environment = {orphans.SERVER_URL: f"unix://{prefix.socket}", orphans.PROCESS_NAME: name}
         return Process(pid, parent, pid if group is None else group, session, (name,), environment)
 
-    def test_only_those_of_the_prefix(self, prefix, monkeypatch):
+    def test_only_orphans_of_this_prefix_are_found(self, prefix, monkeypatch):
         mine = self.left(prefix, 10, 1, "mongodb")
         other = self.left(Prefix(prefix.path / "other"), 11, 1, "mongodb")
         foreign = Process(12, 1, 12, 12, ("mongod",), {})
         monkeypatch.setattr(processes, "all_processes", lambda: iter([mine, other, foreign]))
         assert orphans.find(prefix) == {10: mine}
 
-    def test_a_prefix_behind_a_link_is_the_same(self, prefix, monkeypatch):
+    def test_orphans_are_found_through_a_symlinked_prefix(self, prefix, monkeypatch):
         link = prefix.path.parent / "link"
         link.symlink_to(prefix.path)
         mine = self.left(prefix, 10, 1, "mongodb")
         monkeypatch.setattr(processes, "all_processes", lambda: iter([mine]))
         assert set(orphans.find(Prefix(link))) == {10}
 
-    def test_never_ourselves_nor_what_we_run_in(self, prefix, monkeypatch):
+    def test_the_current_process_and_its_ancestors_are_never_orphans(self, prefix, monkeypatch):
         monkeypatch.setattr(orphans.os, "getpid", lambda: 30)
         shell = self.left(prefix, 20, 1, "engine-worker")
         us = self.left(prefix, 30, 20, "engine-worker")
@@ -206,20 +206,20 @@ class TestOrphans:
         monkeypatch.setattr(processes, "all_processes", lambda: iter([shell, us, mine]))
         assert set(orphans.find(prefix)) == {40}
 
-    def test_heads_are_programs_not_their_helpers(self, prefix):
+    def test_main_processes_excludes_the_children_of_a_program(self, prefix):
         wrapper = self.left(prefix, 10, 1, "rabbitmq-server")
         beam = self.left(prefix, 11, 10, "rabbitmq-server", group=10)
         epmd = self.left(prefix, 12, 1, "rabbitmq-server", session=12)
         found = {process.pid: process for process in (wrapper, beam, epmd)}
         assert orphans.main_processes(found) == [wrapper]
 
-    def test_nothing_left_is_nothing_said(self, prefix, monkeypatch):
+    def test_ending_orphans_prints_nothing_when_there_are_none(self, prefix, monkeypatch):
         monkeypatch.setattr(processes, "all_processes", lambda: iter(()))
         said: list[str] = []
         assert orphans.end(prefix, {}, said.append) == []
         assert said == []
 
-    def test_order_signals_and_patience(self, prefix, monkeypatch):
+    def test_orphans_are_stopped_in_order_with_their_own_signals_and_timeouts(self, prefix, monkeypatch):
         names = ("mongodb", "webserver", "rabbitmq-server", "engine-worker")
         alive = {pid: self.left(prefix, pid, 1, name) for pid, name in enumerate(names, 10)}
         calls: list[tuple[list[str], signal.Signals, float]] = []
@@ -245,14 +245,14 @@ class TestOrphans:
             (["mongodb", "rabbitmq-server"], signal.SIGTERM, 120),
         ]
 
-    def test_only_some(self, prefix, monkeypatch):
+    def test_ending_orphans_can_be_limited_to_named_programs(self, prefix, monkeypatch):
         alive = {pid: self.left(prefix, pid, 1, name) for pid, name in ((10, "mongodb"), (11, "webserver"))}
         monkeypatch.setattr(processes, "all_processes", lambda: iter(alive.values()))
         monkeypatch.setattr(processes, "end", lambda pids, _sign, _timeout: [alive.pop(p) for p in list(pids)] and [])
         assert orphans.end(prefix, {}, print, only=["webserver"]) == ["webserver"]
         assert set(alive) == {10}
 
-    def test_one_that_survives_everything_is_named(self, prefix, monkeypatch):
+    def test_an_orphan_that_survives_sigkill_is_reported(self, prefix, monkeypatch):
         stuck = self.left(prefix, 10, 1, "mongodb")
         monkeypatch.setattr(processes, "all_processes", lambda: iter([stuck]))
         monkeypatch.setattr(processes, "end", lambda pids, _sign, _timeout: list(pids))
@@ -262,5 +262,5 @@ class TestOrphans:
     @pytest.mark.parametrize(
         ("name", "sign"), [("TERM", signal.SIGTERM), ("USR1", signal.SIGUSR1), ("%(x)s", signal.SIGTERM)]
     )
-    def test_signals(self, prefix, name, sign):
+    def test_a_stop_signal_name_maps_to_its_signal(self, prefix, name, sign):
         assert ProgramFile("x", prefix.path, stop_signal=name).signal == sign
