@@ -8,8 +8,8 @@ import re
 import socket
 import time
 from base64 import b64encode
+from functools import partial
 from hashlib import blake2b
-from urllib.parse import urlencode
 
 import msgspec
 
@@ -18,6 +18,7 @@ from canopsis.gateway.connections import open_connection
 from canopsis.gateway.readers import TIMEOUT, ReaderError, ReaderSession
 from canopsis.gateway.settings import ImapSettings
 from canopsis.ids import derived_id
+from canopsis.outbound import oauth
 from canopsis.outbound.http_client import Client, tls_context
 from canopsis.outbound.proxy import site_proxy
 from canopsis.sources.gateway import Message, mail
@@ -38,13 +39,6 @@ class MailboxState(msgspec.Struct):
     uid_validity: int | None = None
     last_uid: int = 0
     refresh_tokens: dict[str, str] = {}
-
-
-class TokenResponse(msgspec.Struct):
-    access_token: str = ""
-    refresh_token: str | None = None
-    error: str = ""
-    error_description: str = ""
 
 
 class _MailboxClient(imaplib.IMAP4_SSL):
@@ -80,23 +74,17 @@ def read(settings: ImapSettings, session: ReaderSession) -> None:
 def _fetch_token(settings: ImapSettings, state: MailboxState) -> str:
     """Return an OAuth 2 access token. If the provider replaces the refresh token, put the new one into ``state``."""
     configured = blake2b(settings.refresh_token.encode()).hexdigest()
-    form = {
-        "grant_type": "refresh_token" if settings.refresh_token else "client_credentials",
-        "refresh_token": state.refresh_tokens.get(configured, settings.refresh_token),
-        "client_id": settings.client_id,
-        "client_secret": settings.client_secret,
-        "scope": settings.scope,
-    }
-    body = urlencode({name: value for name, value in form.items() if value}).encode()
-    headers = {"Content-Type": "application/x-www-form-urlencoded"}
-    response = Client(TIMEOUT, proxy=site_proxy()).request("POST", settings.token_url, body=body, headers=headers)
-    try:
-        tokens = msgspec.json.decode(response.content, type=TokenResponse)
-    except msgspec.DecodeError:
-        tokens = TokenResponse()
+    tokens = oauth.request_tokens(
+        partial(Client(TIMEOUT, proxy=site_proxy()).request, "POST", settings.token_url),
+        client_id=settings.client_id,
+        client_secret=settings.client_secret,
+        scope=settings.scope,
+        refresh_token=state.refresh_tokens.get(configured, settings.refresh_token),
+    )
     if not tokens.access_token:
-        reason = " ".join(f"{response.status} {tokens.error} {tokens.error_description}".split())
-        raise ReaderError(f"token_url returned no token ({reason}); check client_id, client_secret and refresh_token")
+        raise ReaderError(
+            f"token_url returned no token ({tokens.reason}); check client_id, client_secret and refresh_token"
+        )
     if settings.refresh_token and tokens.refresh_token:
         state.refresh_tokens = {configured: tokens.refresh_token}
     return tokens.access_token
@@ -106,7 +94,7 @@ def _log_in(client: imaplib.IMAP4, settings: ImapSettings, token: str) -> None:
     try:
         if token:
             # After a failure, the server sends a second challenge and expects an empty response.
-            responses = iter([f"user={settings.user}\1auth=Bearer {token}\1\1".encode()])
+            responses = iter([oauth.xoauth2_response(settings.user, token).encode()])
             client.authenticate("XOAUTH2", lambda _challenge: next(responses, b""))
         elif "AUTH=PLAIN" in client.capabilities:
             # Unlike LOGIN, this allows characters outside ASCII.

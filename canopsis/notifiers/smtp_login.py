@@ -10,11 +10,11 @@ import time
 from base64 import b64encode
 from dataclasses import dataclass, field
 from typing import Annotated
-from urllib.parse import urlencode
 
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.http_call import HttpSettings, request
 from canopsis.notifiers.notifier import secret
+from canopsis.outbound import oauth
 
 MAX_TOKEN_TIMEOUT = 10.0
 """The longest timeout of an OAuth token request, in seconds. It is in addition to the SMTP timeout."""
@@ -55,26 +55,21 @@ def access_token(client: OAuthClient) -> str:
 
 
 def _request_token(client: OAuthClient) -> AccessToken:
-    form = {
-        "grant_type": "client_credentials",
-        "client_id": client.client_id,
-        "client_secret": client.client_secret,
-        "scope": client.scope,
-    }
-    headers = {"Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"}
     try:
-        response = request(client, "POST", client.token_url, urlencode(form).encode(), headers).accepted()
+        tokens = oauth.request_tokens(
+            lambda body, headers: request(client, "POST", client.token_url, body, headers).accepted(),
+            client_id=client.client_id,
+            client_secret=client.client_secret,
+            scope=client.scope,
+        )
     except DeliveryError as error:
         # As with a wrong password, the message is fine, and goes out once somebody corrects the settings.
         raise DeliveryError(f"no OAuth 2 token: {error}", again=True, after=error.after) from None
 
-    value = response.at("access_token")
-    if not isinstance(value, str) or not value:
+    if not tokens.access_token:
         # The response is not quoted, because it may hold other tokens.
         raise DeliveryError("no OAuth 2 token: the response has no access_token; check oauth_token_url", again=True)
-    expires_in = str(response.at("expires_in"))
-    lifetime = float(expires_in) if expires_in.isdecimal() else 0.0
-    return AccessToken(value, time.monotonic() + lifetime - EXPIRY_MARGIN)
+    return AccessToken(tokens.access_token, time.monotonic() + tokens.lifetime - EXPIRY_MARGIN)
 
 
 def log_in_with_oauth(smtp: smtplib.SMTP, user: str, client: OAuthClient, token: str) -> None:
@@ -83,7 +78,7 @@ def log_in_with_oauth(smtp: smtplib.SMTP, user: str, client: OAuthClient, token:
         raise smtplib.SMTPNotSupportedError("the server does not offer XOAUTH2; log in with a password instead")
     try:
         # A server that rejects the token sends the details as another challenge, and waits for an empty line.
-        _authenticate(smtp, "XOAUTH2", [f"user={user}\x01auth=Bearer {token}\x01\x01", ""])
+        _authenticate(smtp, "XOAUTH2", [oauth.xoauth2_response(user, token), ""])
     except smtplib.SMTPAuthenticationError:
         # The token may be revoked, or older than a permission that was granted since.
         _tokens.pop(client, None)
