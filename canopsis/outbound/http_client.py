@@ -3,8 +3,9 @@
 It verifies certificates, follows no redirect and ignores proxy variables. Each request opens its own connection, unless
 the caller asks for ``keep_alive``.
 
-It uses urllib3's connections rather than its pools, for two reasons. Callers must know whether a failed request was
-sent, and the overall deadline needs the socket. urllib3 is imported on first use, because most commands never need it.
+It uses urllib3's connections rather than its pools. A pool does not report whether a failed request was sent, hides the
+socket from the overall deadline, never closes an idle connection, and re-encodes URLs, which can break signed ones.
+urllib3 is imported on first use, because most commands never need it.
 """
 
 from __future__ import annotations
