@@ -9,7 +9,6 @@ from __future__ import annotations
 import fcntl
 import json
 import os
-import re
 import threading
 import time
 import uuid
@@ -20,7 +19,7 @@ from typing import Any, BinaryIO
 
 import msgspec
 
-from canopsis.atomic_files import sync_folder
+from canopsis import spool_files
 from canopsis.client.sending import Event, Sender, SendResult, with_defaults
 from canopsis.errors import SiteAwayError, SiteError
 
@@ -29,8 +28,6 @@ LOCK_TIMEOUT = 30.0
 
 COOLDOWN_SECONDS = 10.0
 """Seconds after a failure during which events are only spooled, so that each request does not wait for a timeout."""
-
-_NAME = re.compile(r"[0-9]{20}-[0-9a-f]{8}\.json")
 
 
 class Spool:
@@ -89,27 +86,15 @@ class Spool:
         return results
 
     def _files(self) -> list[Path]:
-        found = self._folder.iterdir() if self._folder.exists() else ()
-        return sorted(path for path in found if _NAME.fullmatch(path.name))
+        return spool_files.list_files(self._folder, "[0-9a-f]{8}")
 
     @contextmanager
     def _write_locked(self, events: Sequence[Event]) -> Iterator[Path]:
         """Write the events to a new spool file and yield its path. It is locked before other processes can see it."""
         self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        # Keep the names increasing even if the clock was set back.
-        number = max([time.time_ns(), *(int(last.name[:20]) + 1 for last in self._files()[-1:])])
-        path = self._folder / f"{number:020}-{uuid.uuid4().hex[:8]}.json"
-        part = path.with_suffix(".part")
-        with part.open("xb") as file:
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX)
-                file.write(json.dumps(events).encode())
-                file.flush()
-                os.fsync(file)
-                part.rename(path)
-            finally:
-                part.unlink(missing_ok=True)
-            sync_folder(self._folder)
+        path = spool_files.next_path(self._folder, uuid.uuid4().hex[:8], max(self._files(), default=None))
+        # The umask decides who may read it, because the jobs of several users may share the folder.
+        with spool_files.write_locked(path, json.dumps(events).encode(), mode=0o666):
             yield path
 
     def _resend(self, path: Path, deadline: float) -> int:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-import re
 import threading
-import time
 from collections import deque
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
+from canopsis import spool_files
 from canopsis.atomic_files import write_atomically
 
 FOLDER = "spool"
@@ -19,7 +19,6 @@ REJECTED_FOLDER = "rejected"
 
 MAX_REJECTED = 1000
 
-_NAME = re.compile(r"([0-9]{20})-([0-9]+)\.json")
 _BLOCK = 4096
 
 
@@ -34,12 +33,9 @@ class SpoolFile(NamedTuple):
 def waiting_files(folder: Path) -> list[SpoolFile]:
     """Return the files of a spool, the oldest first. Raises OSError."""
     found = []
-    for path in sorted(folder.glob("*.json")):
-        if name := _NAME.fullmatch(path.name):
-            try:
-                found.append(SpoolFile(path, int(name[2]), _on_disk(path.stat().st_size)))
-            except FileNotFoundError:  # A running gateway has just sent it.
-                continue
+    for path in spool_files.list_files(folder, "[0-9]+"):
+        with suppress(FileNotFoundError):  # A running gateway has just sent it.
+            found.append(SpoolFile(path, int(path.stem.partition("-")[2]), _on_disk(path.stat().st_size)))
     return found
 
 
@@ -58,7 +54,7 @@ class MessageSpool:
         self._max_bytes = max_bytes
         self._files = deque(waiting_files(folder))
         self._size = sum(each.size for each in self._files)
-        self._number = int(self._files[-1].path.name[:20]) if self._files else 0
+        self._newest = self._files[-1].path if self._files else None
         self._changed = threading.Condition()
 
     @property
@@ -68,10 +64,9 @@ class MessageSpool:
 
     def append(self, messages: Sequence[bytes]) -> None:
         """Store encoded messages. They survive a power cut once this has returned."""
-        self._number += 1
-        path, content = self._folder / f"{self._number:020}-{len(messages)}.json", b"[%b]" % b",".join(messages)
-        write_atomically(path, content)
-        with self._changed:
+        path = self._newest = spool_files.next_path(self._folder, str(len(messages)), self._newest)
+        content = b"[%b]" % b",".join(messages)
+        with spool_files.write_locked(path, content), self._changed:
             self._files.append(SpoolFile(path, len(messages), _on_disk(len(content))))
             self._size += self._files[-1].size
             self._changed.notify()
@@ -103,7 +98,7 @@ class MessageSpool:
         """Keep a rejected message, in a file that is sent again if an operator moves it back into the spool."""
         folder = self._folder / REJECTED_FOLDER
         folder.mkdir(mode=0o700, exist_ok=True)
-        path = folder / f"{time.time_ns():020}-1.json"
+        path = spool_files.next_path(folder, "1", None)
         write_atomically(path, b"[%b]" % message)
         for old in sorted(folder.glob("*.json"))[:-MAX_REJECTED]:
             old.unlink(missing_ok=True)
