@@ -52,13 +52,13 @@ class Boot:
             check=False,
         )
 
-    def good(self, script: str, prefix: str = "/opt/canopsis") -> str:
+    def run_ok(self, script: str, prefix: str = "/opt/canopsis") -> str:
         """Run ``script``, assert that it succeeds, and return its output."""
         done = self.run(script, prefix)
         assert (done.returncode, done.stderr) == (0, "")
         return done.stdout
 
-    def asked(self) -> list[str]:
+    def systemctl_calls(self) -> list[str]:
         """Return the systemctl commands since the last call."""
         path = self.folder / "asked"
         found = path.read_text().splitlines() if path.exists() else []
@@ -80,8 +80,8 @@ def boot(tmp_path):
 
 
 def test_systemd_starts_a_site_that_root_built(boot):
-    assert "systemd starts the site at boot" in boot.good("start_at_boot")
-    assert boot.asked() == [
+    assert "systemd starts the site at boot" in boot.run_ok("start_at_boot")
+    assert boot.systemctl_calls() == [
         "daemon-reload",
         "--quiet enable --now canopsis.service",
         "--quiet is-enabled canopsis.service",
@@ -91,36 +91,38 @@ def test_systemd_starts_a_site_that_root_built(boot):
 
 def test_systemd_unit_matches_the_role_template(boot):
     """Both use one template, so the script must supply every variable that the role does."""
-    most = int(boot.good("open_files"))
-    values = {"supervisor_prefix": "/srv/a", "supervisor_user": "canopsis", "supervisor_open_files": most}
+    max_open_files = int(boot.run_ok("open_files"))
+    values = {"supervisor_prefix": "/srv/a", "supervisor_user": "canopsis", "supervisor_open_files": max_open_files}
     template = jinja2.Template(TEMPLATE.read_text(), undefined=jinja2.StrictUndefined, keep_trailing_newline=True)
-    assert boot.good("render_unit", "/srv/a") == template.render(values)
+    assert boot.run_ok("render_unit", "/srv/a") == template.render(values)
 
 
 def test_a_second_run_changes_nothing(boot):
-    boot.good("start_at_boot")
-    boot.asked()
+    boot.run_ok("start_at_boot")
+    boot.systemctl_calls()
     before = boot.unit().stat()
-    boot.good("start_at_boot")
-    assert boot.asked() == ["--quiet is-enabled canopsis.service"]
+    boot.run_ok("start_at_boot")
+    assert boot.systemctl_calls() == ["--quiet is-enabled canopsis.service"]
     assert boot.unit().stat().st_mtime_ns == before.st_mtime_ns
 
 
 def test_a_unit_that_was_switched_off_stays_off(boot):
-    boot.good("start_at_boot")
+    boot.run_ok("start_at_boot")
     (boot.folder / "off").touch()
     boot.unit().write_text("[Unit]\nDescription=Canopsis in /opt/canopsis\n")
-    boot.asked()
-    assert "canopsis.service is disabled; to enable it: systemctl enable canopsis.service" in boot.good("start_at_boot")
-    assert boot.asked() == ["daemon-reload", "--quiet is-enabled canopsis.service"]
+    boot.systemctl_calls()
+    assert "canopsis.service is disabled; to enable it: systemctl enable canopsis.service" in boot.run_ok(
+        "start_at_boot"
+    )
+    assert boot.systemctl_calls() == ["daemon-reload", "--quiet is-enabled canopsis.service"]
 
 
 def test_start_command_is_printed_on_a_host_without_systemd(boot):
     (boot.folder / "systemd").rmdir()
-    said = boot.good("start_at_boot")
-    assert "this host has no systemd" in said
-    assert "/opt/canopsis/bin/hypcontrol start" in said
-    assert (boot.asked(), list((boot.folder / "units").iterdir())) == ([], [])
+    output = boot.run_ok("start_at_boot")
+    assert "this host has no systemd" in output
+    assert "/opt/canopsis/bin/hypcontrol start" in output
+    assert (boot.systemctl_calls(), list((boot.folder / "units").iterdir())) == ([], [])
 
 
 def test_systemd_failure_is_reported(boot):
@@ -138,8 +140,8 @@ def test_program_that_fails_under_systemd_produces_a_warning(boot):
 
 
 def test_each_prefix_has_its_own_systemd_unit(boot):
-    boot.good("start_at_boot")
-    boot.good("start_at_boot", "/srv/one+two/a-b_c")
+    boot.run_ok("start_at_boot")
+    boot.run_ok("start_at_boot", "/srv/one+two/a-b_c")
     assert sorted(path.name for path in (boot.folder / "units").iterdir()) == [
         "canopsis-srv-one_two-a--b_c.service",
         "canopsis.service",
@@ -147,39 +149,39 @@ def test_each_prefix_has_its_own_systemd_unit(boot):
 
 
 def test_remove_disables_and_deletes_the_unit(boot):
-    boot.good("start_at_boot")
-    boot.asked()
-    assert f"Removed {boot.unit()}" in boot.good("forget_boot")
-    assert boot.asked() == ["--quiet disable --now canopsis.service", "daemon-reload"]
+    boot.run_ok("start_at_boot")
+    boot.systemctl_calls()
+    assert f"Removed {boot.unit()}" in boot.run_ok("forget_boot")
+    assert boot.systemctl_calls() == ["--quiet disable --now canopsis.service", "daemon-reload"]
     assert not boot.unit().exists()
 
 
 def test_remove_keeps_the_unit_of_another_installation(boot):
     boot.unit().write_text("[Unit]\nDescription=Canopsis in /opt/other\n")
-    assert boot.good("forget_boot") == ""
+    assert boot.run_ok("forget_boot") == ""
     assert boot.unit().exists()
-    assert boot.asked() == []
+    assert boot.systemctl_calls() == []
 
 
 def test_non_root_user_is_shown_a_working_crontab_command(boot):
     (boot.folder / "crontab").write_text("5 4 * * * mine\n")
-    said = boot.good("tell_boot", "/home/a/canopsis")
-    line = said.splitlines()[1]
-    assert re.match("To start the site at boot, run this line:", said)
-    boot.good(line)
+    output = boot.run_ok("tell_boot", "/home/a/canopsis")
+    line = output.splitlines()[1]
+    assert re.match("To start the site at boot, run this line:", output)
+    boot.run_ok(line)
     assert (boot.folder / "crontab").read_text() == "5 4 * * * mine\n@reboot /home/a/canopsis/bin/hypcontrol start\n"
-    assert boot.good("tell_boot", "/home/a/canopsis") == ""
+    assert boot.run_ok("tell_boot", "/home/a/canopsis") == ""
 
 
 def test_missing_crontab_command_suggests_the_cron_package(boot):
     (boot.folder / "bin/crontab").unlink()
-    said = boot.run("PATH=$PATH:/nowhere; command() { return 1; }; tell_boot").stdout
-    assert "(crontab is in the Debian package cron)" in said
+    output = boot.run("PATH=$PATH:/nowhere; command() { return 1; }; tell_boot").stdout
+    assert "(crontab is in the Debian package cron)" in output
 
 
 def test_no_crontab_hint_is_shown_when_a_systemd_unit_exists(boot):
-    boot.good("start_at_boot")
-    assert boot.good("tell_boot") == ""
+    boot.run_ok("start_at_boot")
+    assert boot.run_ok("tell_boot") == ""
 
 
 def test_remove_warns_about_a_remaining_crontab_entry(boot):

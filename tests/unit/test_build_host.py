@@ -82,8 +82,8 @@ def test_a_download_without_a_network_says_what_to_do(tools):
 
 def test_unreachable_apt_sources_are_reported_as_unreachable(tools):
     """In this case apt exits with 0 but offers no packages."""
-    said = "Err:1 http://name:secret@127.0.0.1:1/debian bookworm InRelease"
-    put(tools, "apt-get", f'case " $* " in *" update "*) echo "{said}"; exit 0 ;; esac; exit 100')
+    output = "Err:1 http://name:secret@127.0.0.1:1/debian bookworm InRelease"
+    put(tools, "apt-get", f'case " $* " in *" update "*) echo "{output}"; exit 0 ;; esac; exit 100')
     done = bash(tools, "apt_lists")
     assert done.returncode == 1
     assert "apt cannot read this host's package sources" in done.stderr
@@ -103,10 +103,10 @@ def test_one_unreachable_apt_source_is_tolerated(tools):
 
 def test_supported_python_from_apt_is_suggested(tools):
     put(tools, "apt-cache", 'for last; do :; done\n[ "$last" = python3.12 ] && echo "Version: 3.12.4-1"\ntrue')
-    said = bash(tools, "offered_python").stdout
+    output = bash(tools, "offered_python").stdout
     sudo = "" if os.geteuid() == 0 else "sudo "
     packages = "python3.12 python3.12-venv (3.12.4-1)"
-    assert said.startswith(f"{sudo}apt-get update && {sudo}apt-get install {packages}")
+    assert output.startswith(f"{sudo}apt-get update && {sudo}apt-get install {packages}")
 
 
 def test_host_without_a_supported_python_is_pointed_to_debian_releases(tools):

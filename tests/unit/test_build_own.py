@@ -53,8 +53,10 @@ def test_custom_wheels_are_installed_with_their_dependencies(prefix):
     done = bash(prefix, LAY)
     assert (done.returncode, done.stderr) == (0, "")
     code = "import theirs; from importlib.metadata import entry_points as e; print([p.load() for p in e(name='tally')])"
-    said = subprocess.run([prefix / "stage/bin/python", "-c", code], capture_output=True, text=True, check=True).stdout
-    assert said == "[7]\n"
+    output = subprocess.run(
+        [prefix / "stage/bin/python", "-c", code], capture_output=True, text=True, check=True
+    ).stdout
+    assert output == "[7]\n"
 
 
 def test_build_succeeds_without_custom_wheels(prefix):

@@ -17,7 +17,7 @@ must_stay && echo stays || echo goes
 """
 
 
-def demand(tmp_path, package, after, outcome):
+def assert_upgrade_outcome(tmp_path, package, after, outcome):
     env = {"PATH": "/usr/bin:/bin", "HERE": str(ROOT), "PREFIX": str(tmp_path), "HOST_KIND": "debian-13-x86_64"}
     argv = ["bash", "-c", SCRIPT, "-", package, after]
     done = subprocess.run(argv, env=env, capture_output=True, text=True, check=False)
@@ -44,7 +44,7 @@ def test_broker_is_not_upgraded_along_an_unsupported_path(tmp_path, package, bef
         (records / f"{name}.info").write_text(f"version {version}\n")
     if data:
         (tmp_path / "var/lib/rabbitmq/mnesia").mkdir(parents=True)
-    demand(tmp_path, package, after, outcome)
+    assert_upgrade_outcome(tmp_path, package, after, outcome)
 
 
 @pytest.mark.parametrize(
@@ -65,4 +65,4 @@ def test_mongodb_upgrade_check_uses_the_version_of_the_data_files(tmp_path, seri
     (tmp_path / "disk/WiredTiger.turtle").write_text(f"major={engine},minor=0\n")
     blocks = (bson.encode({"_id": "featureCompatibilityVersion", "version": each}) for each in series)
     (tmp_path / "disk/collection-0-1.wt").write_bytes(b"\xff".join(blocks))
-    demand(tmp_path, "mongodb", "8.0.23", outcome)
+    assert_upgrade_outcome(tmp_path, "mongodb", "8.0.23", outcome)

@@ -13,7 +13,7 @@ from canopsis.call_batcher import BatchedFunction, CallBatcher, Task
 from canopsis.errors import InputError, StoreError, TransportError
 from canopsis.ops import wait
 
-MOST = 100
+MAX_BATCH_WEIGHT = 100
 
 
 class Server:
@@ -24,7 +24,7 @@ class Server:
         self.others = others
         self.begun = threading.Event()
         self.enough = threading.Event()
-        self.sharing: CallBatcher[int] = CallBatcher(self.serve, self.weigh, MOST)
+        self.sharing: CallBatcher[int] = CallBatcher(self.serve, self.weigh, MAX_BATCH_WEIGHT)
 
     def weigh(self, size: int) -> int:
         return size
@@ -70,7 +70,7 @@ def test_batch_size_is_limited_but_an_oversized_call_still_runs():
     server = Server()
     assert server.together(1, 60, 60, 60, 500) == [None] * 5
     assert sorted(chain(*server.turns)) == [1, 60, 60, 60, 500]
-    assert all(sum(turn[:-1]) < MOST for turn in server.turns)
+    assert all(sum(turn[:-1]) < MAX_BATCH_WEIGHT for turn in server.turns)
     assert len(server.turns) > 2
 
 

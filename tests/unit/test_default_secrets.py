@@ -41,7 +41,7 @@ def _of_file(name: str, content: bytes) -> Iterator[str]:
     if VARIABLES.match(name):
         yield from (key for key, value in _entries(_load(text)) if SECRET.search(key) and _is_literal(value))
     if SPECS.match(name):
-        yield from (key for key, said in _entries(_load(text)) if SECRET.search(key) and _has_default(said))
+        yield from (key for key, entry in _entries(_load(text)) if SECRET.search(key) and _has_default(entry))
 
 
 def _load(text: str) -> list[Any]:
@@ -73,8 +73,8 @@ def _is_literal(value: object) -> bool:
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 
-def _has_default(said: object) -> bool:
-    return isinstance(said, Mapping) and _is_literal(said.get("default"))
+def _has_default(value: object) -> bool:
+    return isinstance(value, Mapping) and _is_literal(value.get("default"))
 
 
 def test_no_secret_has_a_default():

@@ -305,21 +305,21 @@ class Api:
     def _check(self, answer: Response) -> Response:
         """Record where a response differs from the OpenAPI document."""
         if request.url_rule is not None:
-            self.violations += self._untold(request.url_rule.rule, request.method, answer)
+            self.violations += self._schema_violations(request.url_rule.rule, request.method, answer)
         return answer
 
-    def _untold(self, rule: str, method: str, answer: Response) -> list[str]:
+    def _schema_violations(self, rule: str, method: str, answer: Response) -> list[str]:
         [path] = {each.shown_path for each in self.endpoints if each.path == rule}
-        told = self.document["paths"][path].get(method.lower(), {"responses": {}})["responses"]
-        found = told.get(str(answer.status_code))
+        documented = self.document["paths"][path].get(method.lower(), {"responses": {}})["responses"]
+        found = documented.get(str(answer.status_code))
         if found is None or ("content" in found) is not bool(answer.data):
             return [f"{method} {rule} answers {answer.status_code}: not documented"]
         if not answer.data or answer.content_encoding:
             return []
         content = {answer.mimetype: found["content"].get("*/*", {"schema": {"not": {}}})} | found["content"]
         schema = content[answer.mimetype]["schema"]
-        said = answer.json if answer.is_json else answer.get_data(as_text=True)
-        errors = validator(schema, self.document).iter_errors(said)
+        body = answer.json if answer.is_json else answer.get_data(as_text=True)
+        errors = validator(schema, self.document).iter_errors(body)
         return [f"{method} {rule}: {error.json_path}: {error.message}" for error in errors]
 
     def get(self, path: str, role: str | None = "admin", **options: Any) -> TestResponse:

@@ -43,9 +43,9 @@ def host(api, monkeypatch):
     return found
 
 
-def says(api, *problems):
-    told = [dict(zip(("severity", "where", "what", "todo"), each, strict=False)) for each in problems]
-    api.answer([SITE | {"problems": told}])
+def set_api_problems(api, *problems):
+    reported = [dict(zip(("severity", "where", "what", "todo"), each, strict=False)) for each in problems]
+    api.answer([SITE | {"problems": reported}])
 
 
 def findings(capsys, code):
@@ -61,7 +61,7 @@ def test_healthy_site_has_no_findings(capsys):
 
 def test_root_cause_is_listed_first_with_its_consequences(api, host, capsys):
     host.states["rabbitmq-server"] = "STOPPED"
-    says(
+    set_api_problems(
         api,
         ("warning", "source a/b", "is silent", "check it"),
         ("degraded", "mongodb on h2:1", "does not answer", ""),
@@ -86,7 +86,9 @@ def test_root_cause_is_listed_first_with_its_consequences(api, host, capsys):
 
 def test_minor_local_fault_is_not_treated_as_the_cause_of_an_outage(api, host, capsys):
     host.states["collectd"] = "FATAL"
-    says(api, ("down", "queue q", "does not exist", "the engines create it; do: service amqp2engines restart"))
+    set_api_problems(
+        api, ("down", "queue q", "does not exist", "the engines create it; do: service amqp2engines restart")
+    )
     found = [(each["severity"], each["command"]) for each in findings(capsys, 3)]
     assert found == [("down", "service amqp2engines restart"), ("degraded", "service collectd start")]
 
@@ -131,13 +133,13 @@ def test_hung_supervisord_gets_a_kill_and_restart_suggestion(host, monkeypatch, 
 
 
 @pytest.mark.usefixtures("host")
-@pytest.mark.parametrize(("age", "told"), [(3, ("starting", "")), (300, ("degraded", "service webserver restart"))])
-def test_running_but_unresponsive_program_is_reported(prefix, monkeypatch, capsys, age, told):
+@pytest.mark.parametrize(("age", "expected"), [(3, ("starting", "")), (300, ("degraded", "service webserver restart"))])
+def test_running_but_unresponsive_program_is_reported(prefix, monkeypatch, capsys, age, expected):
     write(prefix, "supervisord.d/webstream.conf", "[program:webstream]\ncommand=x\n")
     running = [Program("webstream", "webstream", "RUNNING", start=0, now=age)]
     monkeypatch.setattr(checks.Supervisor, "programs", lambda _self: running)
     monkeypatch.setattr(checks, "probe_of", lambda *_program: lambda: "timed out")
-    assert [(each["severity"], each["command"]) for each in findings(capsys, 1)] == [told]
+    assert [(each["severity"], each["command"]) for each in findings(capsys, 1)] == [expected]
 
 
 @pytest.mark.usefixtures("host")

@@ -105,17 +105,17 @@ def test_status_shows_a_forecast_without_reporting_a_problem(prefix, disk, monke
     assert status.main([]) == 0
     assert f"limits ahead:\n  host {socket.gethostname()}: the disk of var/log is full in 9" in capsys.readouterr().out
     status.main(["--json"])
-    told = json.loads(capsys.readouterr().out)
-    assert (told["problems"], told["forecasts"][0]["state"]) == ([], "warning")
+    reported = json.loads(capsys.readouterr().out)
+    assert (reported["problems"], reported["forecasts"][0]["state"]) == ([], "warning")
 
 
 @pytest.mark.usefixtures("disk")
 def test_reported_forecasts_are_used_only_for_other_hosts(prefix):
-    told = [
+    reported = [
         {"host": host, "kind": "memory", "name": "", "left": 5, "state": "critical"}
         for host in ("elsewhere", socket.gethostname())
     ]
-    assert [each.host for each in watch.current_forecasts(prefix, {"forecasts": told}, NOW) if each.left] == [
+    assert [each.host for each in watch.current_forecasts(prefix, {"forecasts": reported}, NOW) if each.left] == [
         "elsewhere"
     ]
 
@@ -151,8 +151,8 @@ def test_keeper_records_forecasts_and_logs_a_repeated_failure_once(prefix):
     command.parent.mkdir()
     command.write_text(f'#!/bin/sh\necho "$@" >> {prefix.path}/calls\necho no API >&2\nexit 1\n')
     command.chmod(0o755)
-    said, stop, turns = [], threading.Event(), iter([False, False, True])
+    logged, stop, turns = [], threading.Event(), iter([False, False, True])
     stop.wait = lambda _seconds: next(turns)
-    keeper.measure(prefix, said.append, stop)
+    keeper.measure(prefix, logged.append, stop)
     assert (prefix.path / "calls").read_text() == "forecast --record\n" * 2
-    assert said == ["canopsis forecast --record failed: no API"]
+    assert logged == ["canopsis forecast --record failed: no API"]

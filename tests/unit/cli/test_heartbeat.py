@@ -16,7 +16,7 @@ def test_heartbeat_without_a_job_is_sent_silently(api, capfd):
 
 
 @pytest.mark.parametrize(
-    ("job", "code", "said"),
+    ("job", "code", "expected_text"),
     [
         (["true", "--password=secret"], 0, b"true ran for"),
         (["sh", "-c", "exit 23"], 23, b"sh failed after"),
@@ -25,12 +25,12 @@ def test_heartbeat_without_a_job_is_sent_silently(api, capfd):
         (["/"], 126, b"cannot run /"),
     ],
 )
-def test_the_exit_code_of_the_job_is_reported_and_kept(api, job, code, said):
+def test_the_exit_code_of_the_job_is_reported_and_kept(api, job, code, expected_text):
     api.answer([], 202)
     assert main(["backup", "--retry-for", "1", "--", *job]) == code
     [asked] = api.asked
     assert asked.query.get("exit", 0) == code
-    assert asked.body.startswith(said)
+    assert asked.body.startswith(expected_text)
     assert b"secret" not in asked.body
 
 

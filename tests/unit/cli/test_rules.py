@@ -44,7 +44,7 @@ def applied(*changes: dict[str, str]) -> ApiResponse:
     return ApiResponse(200, "", json.dumps({"data": [plan]}).encode())
 
 
-def taken(asked: Asked) -> ApiResponse:
+def accept_all(asked: Asked) -> ApiResponse:
     """Accept every submitted item."""
     return applied(*({"kind": each["kind"], "id": each["id"], "action": "create"} for each in asked.json["items"]))
 
@@ -88,7 +88,7 @@ def test_show_prints_a_rule_in_the_format_that_apply_accepts(api, capsys, tmp_pa
 
 
 def test_apply_sends_every_yaml_document(api, capsys, file):
-    api.respond = taken
+    api.respond = accept_all
     assert rules.main(["apply", str(file.parent)]) == 0
     (asked,) = api.asked
     assert (asked.method, asked.path, asked.json["partial"]) == ("POST", "/api/v1/config/apply", True)
@@ -102,7 +102,7 @@ def test_apply_sends_every_yaml_document(api, capsys, file):
 
 
 def test_apply_batches_rules_by_request_size(api, tmp_path, capsys, monkeypatch):
-    api.respond = taken
+    api.respond = accept_all
     path = tmp_path / "many.json"
     path.write_text(json.dumps([RULE | {"id": f"r{number}"} for number in range(450)]))
     assert rules.main(["apply", str(path)]) == 0
@@ -127,9 +127,9 @@ def test_apply_reports_rejected_rules_and_applies_the_rest(api, capsys, file):
         {"kind": "event-filter", "id": "listed", "action": "change"},
     )
     assert rules.main(["apply", str(file)]) == 1
-    told = capsys.readouterr()
-    assert told.out == "table hosts: unchanged\nevent-filter listed: replaced\n"
-    assert told.err == "error: event-filter r: type: no\n"
+    printed = capsys.readouterr()
+    assert printed.out == "table hosts: unchanged\nevent-filter listed: replaced\n"
+    assert printed.err == "error: event-filter r: type: no\n"
     api.refuse(413, "too large")
     assert rules.main(["apply", str(file)]) == 1
     assert "413 Refused: too large; apply one kind or one file at a time" in capsys.readouterr().err
@@ -178,8 +178,8 @@ def test_try_prints_the_effect_of_each_rule(api, capsys, file, tmp_path):
     assert (api.asked[0].path, sent["event_ids"], sent["alone"]) == ("/api/v1/event-filters/try", ["e9"], True)
     assert [each["id"] for each in sent["rules"] + sent["tables"]] == ["r", "listed", "hosts"]
     assert [each["component"] for each in sent["events"]] == ["web", "db"]
-    told = capsys.readouterr().out.splitlines()
-    assert told == [
+    printed = capsys.readouterr().out.splitlines()
+    assert printed == [
         "component:web  dropped: no field",
         "  a (enrich): pass",
         '    tags: null → ["x"]',
@@ -226,7 +226,7 @@ def test_try_requires_one_kind_of_input(api, capsys, words):
 
 
 def test_yaml_scalars_are_sent_without_implicit_conversion(api, tmp_path):
-    api.respond = taken
+    api.respond = accept_all
     (tmp_path / "t.yml").write_text("kind: table\nid: t\nrows: {007: {country: NO, opens: 12:30}}")
     assert rules.main(["apply", str(tmp_path / "t.yml")]) == 0
     assert api.asked[0].json["items"][0]["rows"] == {"007": {"country": "NO", "opens": "12:30"}}

@@ -98,8 +98,8 @@ class TestService:
     @pytest.mark.parametrize("verb", ["start", "stop"])
     def test_service_result_can_be_printed_as_json(self, host, capsys, verb):
         assert service.main(["mongodb", verb, "--json"]) == 0
-        (told,) = json.loads(capsys.readouterr().out)
-        assert (told["program"], told["changed"], told["seconds"]) == ("mongodb", verb == "start", 0.5)
+        (printed,) = json.loads(capsys.readouterr().out)
+        assert (printed["program"], printed["changed"], printed["seconds"]) == ("mongodb", verb == "start", 0.5)
         assert host.calls == [f"{verb} mongodb"]
 
     def test_failed_start_prints_the_state_and_log_and_exits_with_1(self, host, capsys):
@@ -121,8 +121,8 @@ class TestService:
         assert service.main(["--status-all"]) == code
         assert len(capsys.readouterr().out.splitlines()) == 1 + len(HOST)
         assert service.main(["--status-all", "--json"]) == code
-        told: list[dict[str, Any]] = json.loads(capsys.readouterr().out)
-        assert {each["program"]: each["ok"] for each in told} == {name: name in running for name in HOST}
+        printed: list[dict[str, Any]] = json.loads(capsys.readouterr().out)
+        assert {each["program"]: each["ok"] for each in printed} == {name: name in running for name in HOST}
 
 
 class TestHypcontrol:

@@ -43,9 +43,9 @@ class TestConfig:
         assert json.loads(capsys.readouterr().out) == {"good": True, "problems": []}
         change(prefix, "storage.conf", "events = 7d", "events = 7 months")
         assert config.main(["check", "--json"]) == 2
-        told = json.loads(capsys.readouterr().out)
-        assert told["good"] is False
-        (problem,) = told["problems"]
+        printed = json.loads(capsys.readouterr().out)
+        assert printed["good"] is False
+        (problem,) = printed["problems"]
         assert (problem["file"], problem["section"], problem["key"]) == ("etc/storage.conf", "retention", "events")
 
     def test_config_check_accepts_every_registered_engine(self, prefix):
@@ -233,11 +233,11 @@ class TestStatus:
         assert programs == PROGRAMS
         api.refuse(503, "the database does not answer now")
         assert status.main(["--json"]) == 3
-        told = json.loads(capsys.readouterr().out)
-        assert told["healthy"] is False
-        assert told["api"] is None
-        assert told["problems"] == ["the API: GET /api/v1/status: 503 Refused: the database does not answer now"]
-        assert [program["program"] for program in told["programs"]] == [p.program for p in PROGRAMS]
+        printed = json.loads(capsys.readouterr().out)
+        assert printed["healthy"] is False
+        assert printed["api"] is None
+        assert printed["problems"] == ["the API: GET /api/v1/status: 503 Refused: the database does not answer now"]
+        assert [program["program"] for program in printed["programs"]] == [p.program for p in PROGRAMS]
 
     def test_status_skips_the_api_without_a_client_config(self, api, prefix, programs):
         assert programs == PROGRAMS
@@ -255,15 +255,15 @@ class TestStatus:
 class TestEngine:
     def test_engine_run_passes_settings_and_engines_to_the_process(self, prefix, monkeypatch):
         assert prefix.path.is_dir()
-        told: list[Any] = []
+        calls: list[Any] = []
 
         def run(*given: object) -> int:
-            told.append(given)
+            calls.append(given)
             return 0
 
         monkeypatch.setattr(process, "main", run)
         assert engine.main(["run", "worker", "--instance", "2"]) == 0
-        settings, engines, broken = told[0]
+        settings, engines, broken = calls[0]
         assert (settings.process, settings.instance) == ("worker", 2)
         assert settings.chain.partitions == 4
         assert (engines, broken) == (registry(), {})
@@ -306,17 +306,17 @@ class TestMigrate:
         assert "earlier release run on first, second: stop them all" in capsys.readouterr().out
 
     def test_migrate_prints_its_changes(self, database, monkeypatch, capsys):
-        told: list[Any] = []
+        calls: list[Any] = []
 
         def ensure(db: object, retention: object, **_options: bool) -> list[str]:
-            told.append((db, retention))
+            calls.append((db, retention))
             return ["collection alarms", "index alarms.x"]
 
         monkeypatch.setattr(migrations, "ensure", ensure)
         assert migrate.main([]) == 0
         assert capsys.readouterr().out == "collection alarms\nindex alarms.x\nchanged\n"
-        assert told[0][0] is database
-        assert told[0][1].events == 7 * 86400
+        assert calls[0][0] is database
+        assert calls[0][1].events == 7 * 86400
 
     def test_migrate_reports_an_up_to_date_database_as_unchanged(self, database, monkeypatch, capsys):
         assert database == {}

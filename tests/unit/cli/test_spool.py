@@ -19,7 +19,7 @@ from canopsis.ops.wait import until
 TAKEN = ApiResponse(202, "Accepted", b"{}")
 
 
-def away(_asked):
+def raise_unavailable(_asked):
     raise SiteAwayError("no API")
 
 
@@ -38,7 +38,7 @@ def flush(folder):
 
 def keep(api, folder, *components):
     """Leave events in the spool, and have the site come back."""
-    api.respond = away
+    api.respond = raise_unavailable
     assert [send(folder, name) for name in components] == [0] * len(components)
     api.asked.clear()
     api.respond = lambda _asked: TAKEN
@@ -62,7 +62,7 @@ def sent(api, field="component"):
 )
 def test_command_retries_according_to_its_options(api, monkeypatch, first, options, requests):
     monkeypatch.setattr("canopsis.client.sending._PAUSE", 0.01)
-    api.respond = lambda asked: TAKEN if len(api.asked) > 1 else first or away(asked)
+    api.respond = lambda asked: TAKEN if len(api.asked) > 1 else first or raise_unavailable(asked)
     assert check.main([*options, "--", "true"]) == (0 if requests == 2 else 1)
     assert api.asked == [api.asked[0]] * requests
 
@@ -76,16 +76,16 @@ def test_retry_after_is_a_number_or_a_date(given, seconds):
 
 
 def test_results_keep_their_order_time_and_id(api, folder, capsys, monkeypatch):
-    api.respond, began = away, time.time()
+    api.respond, began = raise_unavailable, time.time()
     assert check.main(["--spool", str(folder), "--component", "a", "--json", "--", "false"]) == 0
-    told, ended = json.loads(capsys.readouterr().out), time.time()
-    assert (told["sent"], told["spooled"]) == (False, True)
+    printed, ended = json.loads(capsys.readouterr().out), time.time()
+    assert (printed["sent"], printed["spooled"]) == (False, True)
     monkeypatch.setattr(time, "time_ns", lambda: 5)
     assert send(folder, "b", "--timestamp", "1700000000", "--event-id", "mine") == 0
     keep(api, folder, "caf\udce9")
     assert send(folder, "d") == 0
     assert sent(api) == ["a", "b", "caf\udce9", "d"]
-    assert sent(api, "event_id")[:2] == [told["event_id"], "mine"]
+    assert sent(api, "event_id")[:2] == [printed["event_id"], "mine"]
     assert began <= sent(api, "timestamp")[0] <= ended
     assert sent(api, "timestamp")[1] == "1700000000"
     assert list(folder.iterdir()) == []
@@ -155,7 +155,7 @@ def test_unexpected_http_response_fails_and_keeps_the_event_spooled(api, folder,
 
 def test_entire_input_is_spooled_after_one_failed_attempt(api, folder, tmp_path, capsys):
     (tmp_path / "in").write_text('{"component": "a"}\n' * 3)
-    api.respond = away
+    api.respond = raise_unavailable
     assert send_event.main(["--spool", str(folder), "--batch", "1", str(tmp_path / "in")]) == 0
     assert (len(api.asked), len([*folder.iterdir()])) == (1, 3)
     assert capsys.readouterr().err.endswith("0 accepted, 0 refused, 3 spooled\n")
@@ -166,5 +166,5 @@ def test_a_spool_that_cannot_be_written_does_not_stop_the_event(api, folder, cap
     keep(api, folder)
     assert (send(folder, "a"), sent(api)) == (0, ["a"])
     assert "cannot keep events (Not a directory)" in capsys.readouterr().err
-    api.respond = away
+    api.respond = raise_unavailable
     assert send(folder, "b") == 1

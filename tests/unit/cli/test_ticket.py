@@ -19,7 +19,7 @@ def answer(api, *answers: list[dict[str, str]]):
 
 
 @pytest.mark.parametrize(
-    ("result", "code", "said"),
+    ("result", "code", "expected_text"),
     [
         ({"state": "sent", "receipt": "made OPS-7"}, 0, "desk: made OPS-7"),
         ({"reason": "503 Busy"}, 1, "desk: 503 Busy; it is tried again"),
@@ -30,11 +30,11 @@ def answer(api, *answers: list[dict[str, str]]):
         ),
     ],
 )
-def test_command_waits_for_the_result_of_its_own_notification(api, capsys, result, code, said):
+def test_command_waits_for_the_result_of_its_own_notification(api, capsys, result, code, expected_text):
     answer(api, [{"_id": "a1"}], [ACCEPTED], [ANOTHER, WAITING], [ANOTHER, WAITING | result])
     assert ticket.main(["k7qx-27ab", "desk"]) == code
     assert (api.asked[1].path, api.asked[1].json) == ("/api/v1/alarms/a1/send", {"receiver": "desk"})
-    assert said in capsys.readouterr()[code]
+    assert expected_text in capsys.readouterr()[code]
 
 
 @pytest.mark.parametrize(("seconds", "code"), [("0", 0), ("0.01", 1)])

@@ -31,18 +31,18 @@ def test_entity_exposes_the_same_pattern_fields_as_its_alarm():
 
 
 def test_unchanged_or_pinned_facts_produce_no_update():
-    said = {"team": " net", "owner": "bob", "parents": ["sw"], "infos": {"apps": ["b", "a"], "rack": 1, "none": None}}
-    news = extract_fact_update(said, OWN, {"owner", "infos.rack"})
-    assert (news.infos, news.fields, news.refused) == ({}, {}, [])
+    fields = {"team": " net", "owner": "bob", "parents": ["sw"], "infos": {"apps": ["b", "a"], "rack": 1, "none": None}}
+    update = extract_fact_update(fields, OWN, {"owner", "infos.rack"})
+    assert (update.infos, update.fields, update.refused) == ({}, {}, [])
 
 
 def test_fact_update_is_merged_into_the_entity():
-    news = extract_fact_update({"team": "", "parents": "a, b,", "infos": {"site": "lyon", "up": True}}, OWN, ())
-    assert news.added_to(OWN) == KnownEntity({"site": "lyon", "apps": ["a", "b"], "up": True}, parents=("a", "b"))
+    update = extract_fact_update({"team": "", "parents": "a, b,", "infos": {"site": "lyon", "up": True}}, OWN, ())
+    assert update.added_to(OWN) == KnownEntity({"site": "lyon", "apps": ["a", "b"], "up": True}, parents=("a", "b"))
 
 
 @pytest.mark.parametrize(
-    ("said", "field"),
+    ("fields", "field"),
     [
         ({"team": 5}, "team"),
         ({"owner": "a\nb"}, "owner"),
@@ -54,16 +54,16 @@ def test_fact_update_is_merged_into_the_entity():
         ({"infos": {"list": [1]}}, "infos.list"),
     ],
 )
-def test_invalid_fact_is_rejected_by_name(said, field):
-    news = extract_fact_update(said, OWN, ())
-    assert ([each.partition(":")[0] for each in news.refused], news.infos, news.fields) == ([field], {}, {})
+def test_invalid_fact_is_rejected_by_name(fields, field):
+    update = extract_fact_update(fields, OWN, ())
+    assert ([each.partition(":")[0] for each in update.refused], update.infos, update.fields) == ([field], {}, {})
 
 
 def test_an_entity_has_a_bounded_number_of_infos():
-    news = extract_fact_update(
+    update = extract_fact_update(
         {"infos": {f"n{each}": each for each in range(facts.MAX_INFOS)} | {"site": "lyon"}}, OWN, ()
     )
-    assert (len(news.added_to(OWN).infos), len(news.refused), news.infos["site"]) == (facts.MAX_INFOS, 2, "lyon")
+    assert (len(update.added_to(OWN).infos), len(update.refused), update.infos["site"]) == (facts.MAX_INFOS, 2, "lyon")
 
 
 def after(pauses, habit=None):

@@ -18,14 +18,14 @@ QUEUES = tuple(Queue(name, 0, 1) for name in ("in", "w.00", "w.01"))
 GOOD = HealthFacts((DATABASE, BROKER), (CLEANER, WORKER), CHAIN, QUEUES, (1, 1))
 
 
-def told(**changes: object) -> list[tuple[str, str, str]]:
+def problems_with(**changes: object) -> list[tuple[str, str, str]]:
     """Return the severity, location and text of each problem after changing some facts of a healthy site."""
     found = health.problems(replace(GOOD, **changes))
     return [(problem.severity, problem.where, problem.what) for problem in found]
 
 
-def one(**changes: object) -> tuple[str, str, str]:
-    (found,) = told(**changes)
+def only_problem(**changes: object) -> tuple[str, str, str]:
+    (found,) = problems_with(**changes)
     return found
 
 
@@ -38,7 +38,7 @@ def worker(**changes: object) -> Instance:
 
 
 def test_healthy_site_has_no_problems():
-    assert told() == []
+    assert problems_with() == []
     assert health.worst([]) == "well"
 
 
@@ -52,8 +52,8 @@ def test_worst_problem_is_listed_first_and_sets_the_site_state():
 
 
 def test_high_event_latency_is_reported_even_with_a_short_queue():
-    assert told(instances=(CLEANER, worker(waited=30.0))) == []
-    severity, where, what = one(instances=(CLEANER, worker(waited=151.4)))
+    assert problems_with(instances=(CLEANER, worker(waited=30.0))) == []
+    severity, where, what = only_problem(instances=(CLEANER, worker(waited=151.4)))
     assert (severity, where) == ("degraded", "worker:h1:1")
     assert "waited 151 s" in what
 
@@ -65,16 +65,16 @@ def test_problem_is_formatted_as_one_line():
 
 def test_unreachable_login_provider_is_reported_as_degraded():
     hosts = ("ldap1:636", "ldap2:636")
-    severity, where, what = one(logins=(Server("ldap", hosts, error="timed out"),))
+    severity, where, what = only_problem(logins=(Server("ldap", hosts, error="timed out"),))
     assert (severity, where) == ("degraded", "login by ldap")
     assert "ldap1:636, ldap2:636 does not answer: timed out" in what
-    severity, _, what = one(logins=(Server("ldap", hosts, away={"ldap2:636": "refused"}),))
+    severity, _, what = only_problem(logins=(Server("ldap", hosts, away={"ldap2:636": "refused"}),))
     assert (severity, what) == ("degraded", "ldap2:636 does not answer, others do: refused")
 
 
 class TestServers:
     def test_unreachable_database_is_reported_as_down(self):
-        found = one(servers=(replace(DATABASE, error="timed out"),))
+        found = only_problem(servers=(replace(DATABASE, error="timed out"),))
         assert found == ("down", "mongodb (h1:27017)", "does not answer the web server: timed out")
 
     def test_a_rejected_login_names_the_file_to_correct(self):
@@ -83,38 +83,38 @@ class TestServers:
         assert "[webserver] in etc/storage.conf" in problem.text()
 
     def test_blocked_broker_is_reported_as_down(self):
-        found = one(servers=(replace(BROKER, blocked="low on memory"),))
+        found = only_problem(servers=(replace(BROKER, blocked="low on memory"),))
         assert found == ("down", "rabbitmq-server (h1:5672, h2:5672)", "takes no messages: low on memory")
 
     def test_one_unreachable_broker_node_is_reported_as_degraded(self):
-        found = one(servers=(replace(BROKER, away={"h2:5672": "refused"}),))
+        found = only_problem(servers=(replace(BROKER, away={"h2:5672": "refused"}),))
         assert found == ("degraded", "rabbitmq-server on h2:5672", "does not answer: refused")
 
     @pytest.mark.parametrize(("schema", "severity"), [((0, 1), "down"), ((2, 1), "degraded")])
     def test_database_schema_mismatch_is_reported(self, schema, severity):
-        assert one(schema=schema)[:2] == (severity, "the database")
+        assert only_problem(schema=schema)[:2] == (severity, "the database")
 
 
 class TestProcesses:
     def test_process_without_instances_is_reported_as_down(self):
-        assert one(instances=(WORKER,)) == ("down", "process cleaner", "no instance is running")
+        assert only_problem(instances=(WORKER,)) == ("down", "process cleaner", "no instance is running")
 
     def test_missing_engines_are_reported_without_a_known_chain(self):
-        assert one(instances=(), chain=(), queues=()) == ("down", "engines", "no engine process is running")
-        assert told(chain=(), queues=()) == []
+        assert only_problem(instances=(), chain=(), queues=()) == ("down", "engines", "no engine process is running")
+        assert problems_with(chain=(), queues=()) == []
 
     def test_unavailable_instance_and_queue_data_adds_no_problems(self):
-        assert told(instances=None, queues=None) == []
+        assert problems_with(instances=None, queues=None) == []
 
     @pytest.mark.parametrize(("held", "severity"), [(frozenset(), "down"), (frozenset({1}), "degraded")])
     def test_unassigned_partitions_are_reported(self, held, severity):
         free = "0" if held else "0, 1"
-        found = one(instances=(CLEANER, worker(partitions=held)))
+        found = only_problem(instances=(CLEANER, worker(partitions=held)))
         assert found == (severity, "process worker", f"no process works on partitions {free}")
 
     def test_unassigned_partitions_just_after_startup_are_reported_as_starting(self):
         young = worker(partitions=frozenset(), starts=(7.0,))
-        assert one(instances=(CLEANER, young)) == (
+        assert only_problem(instances=(CLEANER, young)) == (
             "starting",
             "process worker",
             "no process works on partitions 0, 1 yet",
@@ -125,7 +125,7 @@ class TestProcesses:
             replace(each, id=each.id.replace("h1", "h3"), host="h3", age=age, partitions=frozenset())
             for each, age in ((CLEANER, 40.0), (WORKER, 41.0))
         ]
-        severity, where, what = one(instances=(CLEANER, WORKER, *gone))
+        severity, where, what = only_problem(instances=(CLEANER, WORKER, *gone))
         assert (severity, where) == ("degraded", "host h3")
         assert what == "cleaner:h3:1, worker:h3:1 stopped reporting 40 s ago without shutting down"
 
@@ -133,89 +133,89 @@ class TestProcesses:
         "state", ["waiting for the broker: ACCESS_REFUSED", "waiting for the broker: cannot subscribe"]
     )
     def test_stalled_instance_is_down_if_alone_and_degraded_otherwise(self, state):
-        assert one(instances=(cleaner(state=state), WORKER)) == ("down", "cleaner:h1:1", state)
+        assert only_problem(instances=(cleaner(state=state), WORKER)) == ("down", "cleaner:h1:1", state)
         second = cleaner(id="instance:cleaner:h2:1", host="h2", state=state)
-        assert one(instances=(CLEANER, second, WORKER)) == ("degraded", "cleaner:h2:1", state)
+        assert only_problem(instances=(CLEANER, second, WORKER)) == ("degraded", "cleaner:h2:1", state)
 
     @pytest.mark.parametrize("state", ["starting cleaner_events", "waiting for the broker: Connection refused"])
     def test_starting_instance_is_reported_as_down_after_the_grace_period(self, state):
         starting = cleaner(state=state, starts=(2.0,))
-        assert one(instances=(starting, WORKER))[0] == "starting"
-        assert one(instances=(replace(starting, starts=(60.0,)), WORKER))[0] == "down"
+        assert only_problem(instances=(starting, WORKER))[0] == "starting"
+        assert only_problem(instances=(replace(starting, starts=(60.0,)), WORKER))[0] == "down"
 
     def test_crash_looping_instance_is_reported(self):
         dying = cleaner(starts=(290.0, 200.0, 40.0), error="ValueError: year -2")
-        assert one(instances=(dying, WORKER)) == (
+        assert only_problem(instances=(dying, WORKER)) == (
             "down",
             "cleaner:h1:1",
             "keeps crashing: 3 starts in 5 minutes, last error: ValueError: year -2",
         )
         killed = replace(dying, error="")
         steady = cleaner(id="instance:cleaner:h2:1", host="h2")
-        assert one(instances=(killed, steady, WORKER)) == (
+        assert only_problem(instances=(killed, steady, WORKER)) == (
             "degraded",
             "cleaner:h1:1",
             "keeps crashing: 3 starts in 5 minutes",
         )
-        assert told(instances=(cleaner(starts=(400.0, 200.0, 40.0)), WORKER)) == []
+        assert problems_with(instances=(cleaner(starts=(400.0, 200.0, 40.0)), WORKER)) == []
 
     def test_crashed_instance_is_reported_with_its_error(self):
         ended = cleaner(ended=True, error="ValueError: x", age=60.0)
-        assert told(instances=(ended, WORKER)) == [
+        assert problems_with(instances=(ended, WORKER)) == [
             ("down", "process cleaner", "no instance is running"),
             ("down", "cleaner:h1:1", "ended: ValueError: x"),
         ]
 
     def test_stalled_instance_outside_the_chain_is_reported(self):
         other = cleaner(id="instance:old:h1:1", process="old", state="waiting for the database")
-        assert one(instances=(CLEANER, WORKER, other))[:2] == ("down", "old:h1:1")
+        assert only_problem(instances=(CLEANER, WORKER, other))[:2] == ("down", "old:h1:1")
 
     def test_failing_periodic_task_is_reported_as_degraded(self):
         failing = worker(beats={"alarm": "timed out"})
-        assert one(instances=(CLEANER, failing)) == (
+        assert only_problem(instances=(CLEANER, failing)) == (
             "degraded",
             "worker:h1:1",
             "the periodic task (beat) of alarm fails: timed out",
         )
-        assert "the beat" not in str(told(instances=(CLEANER, replace(failing, age=60.0))))
+        assert "the beat" not in str(problems_with(instances=(CLEANER, replace(failing, age=60.0))))
 
 
 class TestQueues:
     def test_missing_queue_or_exchange_is_reported_as_down(self):
-        assert one(queues=(Queue("in", None), *QUEUES[1:]))[:2] == ("down", "queue in")
+        assert only_problem(queues=(Queue("in", None), *QUEUES[1:]))[:2] == ("down", "queue in")
         broker = replace(BROKER, missing=("canopsis.dead",))
-        assert one(servers=(DATABASE, broker))[:2] == ("down", "exchange canopsis.dead")
+        assert only_problem(servers=(DATABASE, broker))[:2] == ("down", "exchange canopsis.dead")
 
     def test_queue_without_a_consumer_is_reported_as_down(self):
         unread = (Queue("in", 3), *QUEUES[1:])
-        assert one(queues=unread) == ("down", "queue in", "it has no consumer, 3 messages wait")
-        assert one(queues=unread, instances=(cleaner(starts=(3.0,)), WORKER))[0] == "starting"
+        assert only_problem(queues=unread) == ("down", "queue in", "it has no consumer, 3 messages wait")
+        assert only_problem(queues=unread, instances=(cleaner(starts=(3.0,)), WORKER))[0] == "starting"
 
     def test_empty_queue_may_lack_a_consumer_for_twenty_seconds(self):
-        assert told(queues=(Queue("in", 0, 0, unread_for=19.0), *QUEUES[1:])) == []
-        assert one(queues=(Queue("in", 0, 0, unread_for=21.0), *QUEUES[1:]))[1] == "queue in"
+        assert problems_with(queues=(Queue("in", 0, 0, unread_for=19.0), *QUEUES[1:])) == []
+        assert only_problem(queues=(Queue("in", 0, 0, unread_for=21.0), *QUEUES[1:]))[1] == "queue in"
 
     def test_missing_process_is_not_also_reported_for_its_queue(self):
-        assert one(queues=(Queue("in", 3), *QUEUES[1:]), instances=(WORKER,))[1] == "process cleaner"
+        assert only_problem(queues=(Queue("in", 3), *QUEUES[1:]), instances=(WORKER,))[1] == "process cleaner"
 
     def test_persistent_backlog_is_reported_as_degraded(self):
         long = Queue("in", 1000, 1, standing_for=60.0)
-        assert one(queues=(long, *QUEUES[1:])) == (
+        assert only_problem(queues=(long, *QUEUES[1:])) == (
             "degraded",
             "queue in",
             "1000 messages wait, and the backlog has not shrunk for 60 s",
         )
         for less in (replace(long, messages=999), replace(long, standing_for=59.0)):
-            assert told(queues=(less, *QUEUES[1:])) == []
+            assert problems_with(queues=(less, *QUEUES[1:])) == []
 
 
 def test_ten_recent_dead_letters_are_reported_as_degraded():
-    assert one(letters=DeadLetterSummary(10, "not JSON")) == (
+    assert only_problem(letters=DeadLetterSummary(10, "not JSON")) == (
         "degraded",
         "dead letters",
         "10 in 5 minutes, the newest: not JSON",
     )
-    assert told(letters=DeadLetterSummary(9, "not JSON")) == []
+    assert problems_with(letters=DeadLetterSummary(9, "not JSON")) == []
 
 
 def test_processes_are_read_from_the_stored_chain():
@@ -245,7 +245,7 @@ class TestReady:
 
 def test_unusable_rules_are_only_a_warning():
     rules = [health.UnusableRule("event-filter", f"r{number}") for number in range(health.MAX_LISTED_RULES + 2)]
-    severity, where, what = one(unusable=rules)
+    severity, where, what = only_problem(unusable=rules)
     assert (severity, where) == ("warning", "rules (event-filter)")
     assert what.endswith("r19 and 2 more")
     assert health.worst(health.problems(replace(GOOD, unusable=rules))) == "well"
@@ -254,7 +254,7 @@ def test_unusable_rules_are_only_a_warning():
 def test_silent_sources_are_only_a_warning():
     silent = [health.SilentSource("nagios", f"p{number}", 86_460.0) for number in range(health.MAX_LISTED_SOURCES + 2)]
     what = "has been silent since 1970-01-02 00:01 UTC: its problems go unseen"
-    assert one(silent=silent[:1]) == ("warning", "source nagios/p0", what)
+    assert only_problem(silent=silent[:1]) == ("warning", "source nagios/p0", what)
     found = health.problems(replace(GOOD, silent=silent))
     assert (len(found), found[-1].what, health.worst(found)) == (
         health.MAX_LISTED_SOURCES + 1,
@@ -274,12 +274,12 @@ def test_unnotified_alarms_of_many_rules_are_summarised():
 def test_items_that_a_periodic_task_skips_are_counted_and_named():
     skipped = {"reports": health.SkippedItems(3, ["report schedule a", "report schedule b"])}
     what = "the periodic task (beat) of reports skips 3 items that fail: report schedule a, report schedule b, …"
-    assert one(instances=(cleaner(skipped=skipped), WORKER)) == ("warning", "cleaner:h1:1", what)
+    assert only_problem(instances=(cleaner(skipped=skipped), WORKER)) == ("warning", "cleaner:h1:1", what)
 
 
 def test_items_whose_engine_is_not_in_the_chain_are_a_warning():
     kinds, own_chain = ["business-service", "heartbeat"], (cleaner(engines=["cleaner"]), worker(engines=["context"]))
     what = "does not run, so the items of the kind business-service have no effect"
-    assert one(instances=own_chain, kinds=kinds) == ("warning", "engine business_services", what)
-    assert told(instances=own_chain) == []
-    assert one(instances=own_chain[1:], kinds=kinds)[:2] == ("down", "process cleaner")
+    assert only_problem(instances=own_chain, kinds=kinds) == ("warning", "engine business_services", what)
+    assert problems_with(instances=own_chain) == []
+    assert only_problem(instances=own_chain[1:], kinds=kinds)[:2] == ("down", "process cleaner")

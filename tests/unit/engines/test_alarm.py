@@ -54,7 +54,7 @@ def segments(effects: Effects) -> list[Segment]:
     ]
 
 
-def told(effects: Effects) -> list[dict[str, Any]]:
+def published_alerts(effects: Effects) -> list[dict[str, Any]]:
     assert all(message.exchange == "canopsis.alerts" for message in effects.publish)
     return [json.loads(message.body) for message in effects.publish]
 
@@ -83,11 +83,11 @@ class Database:
         ctx.ids = len(self.segments) * 1000
         return ctx
 
-    def whole(self) -> dict[str, dict[str, Any]]:
+    def complete_alarms(self) -> dict[str, dict[str, Any]]:
         """Return all alarms with all their steps, including archived ones."""
-        return {name: self._whole(document) for name, document in self.documents.items()}
+        return {name: self._complete_alarm(document) for name, document in self.documents.items()}
 
-    def _whole(self, document: dict[str, Any]) -> dict[str, Any]:
+    def _complete_alarm(self, document: dict[str, Any]) -> dict[str, Any]:
         steps, older = split_counter(msgspec.convert(document["steps"], list[Step]))[1], document["older"]
         while older:
             steps, older = self.segments[older].steps + steps, self.segments[older].older
@@ -121,7 +121,7 @@ def test_first_problem_is_inserted_and_published():
     document = insert.document
     assert (document["state"], document["open"], document["rev"]) == (2, True, 1)
     assert [step["type"] for step in document["steps"]] == ["stateinc", "statusinc"]
-    assert [alert["kind"] for alert in told(effects)] == ["opened"]
+    assert [alert["kind"] for alert in published_alerts(effects)] == ["opened"]
     assert effects.publish[0].routing_key == "nagios.central.check.component.web"
 
 
@@ -140,7 +140,7 @@ def test_several_changes_of_a_batch_are_one_guarded_write():
     assert isinstance(update, Guarded)
     counter, *fresh = update.change["$set"]["steps"]
     assert (counter["value"], len(fresh), update.change["$set"]["state"]) == (2, 4, 0)
-    assert [alert["state"] for alert in told(effects)] == [1, 3, 0]
+    assert [alert["state"] for alert in published_alerts(effects)] == [1, 3, 0]
     database.apply(effects)
     later = alarms.process(Batch([check(2, 4)]), FakeContext())
     (second,) = writes(later)
@@ -160,7 +160,7 @@ def test_replayed_event_is_republished_without_a_write():
     first = alarms.process(Batch([check(2, 0)]), ctx)
     again = alarms.process(Batch([check(2, 0)]), ctx)
     assert again.write == {}
-    assert told(again) == told(first)
+    assert published_alerts(again) == published_alerts(first)
 
 
 def test_last_event_time_of_unchanged_checks_is_saved_with_the_next_write():
@@ -181,7 +181,7 @@ def test_resolved_and_opened_again_in_one_batch_are_two_alarms():
     assert {type(operation) for operation in writes(effects)} == {Guarded, Insert}
     database.apply(effects)
     assert sorted(document["open"] for document in database.documents.values()) == [False, True]
-    assert [alert["kind"] for alert in told(effects)] == ["resolved", "opened"]
+    assert [alert["kind"] for alert in published_alerts(effects)] == ["resolved", "opened"]
 
 
 def test_redelivered_resolve_is_republished():
@@ -194,7 +194,7 @@ def test_redelivered_resolve_is_republished():
     ctx.resolved = [msgspec.convert(document, Alarm) for document in database.documents.values()]
     again = engine(resolve_delay=10).process(Batch([resolve]), ctx)
     assert again.write == {}
-    assert told(again) == told(first)
+    assert published_alerts(again) == published_alerts(first)
     other = event("web", event_type="resolve", timestamp=NOW - 1000 + 21, event_id="other")
     assert engine(resolve_delay=10).process(Batch([other]), ctx).publish == []
 
@@ -320,9 +320,9 @@ def run(events: list[Event], cuts: set[int]) -> tuple[dict[str, dict[str, Any]],
     for end in [*sorted(cut for cut in cuts if cut < len(events)), len(events)]:
         effects = alarms.process(Batch(events[begin:end]), database.context())
         database.apply(effects)
-        alerts += told(effects)
+        alerts += published_alerts(effects)
         begin = end
-    return database.whole(), alerts
+    return database.complete_alarms(), alerts
 
 
 MOVING = {"rev", "last_event", "events_count", "written_by"}
@@ -352,7 +352,7 @@ def test_redelivery_after_a_crash_changes_nothing(events, crash):
     restarted = engine()
     database.apply(restarted.process(Batch(events), database.context()))
     straight, _ = run(events, {crash})
-    assert without_rev(database.whole()) == without_rev(straight)
+    assert without_rev(database.complete_alarms()) == without_rev(straight)
 
 
 def by_kind(effects: Effects) -> dict[str, int]:
@@ -418,7 +418,7 @@ def test_checks_still_apply_after_a_fast_clock_is_corrected():
         ctx = database.context()
         ctx.log = [stamped]
         effects = worker.process(Batch([check(0, 999, "right")]), ctx)
-        (alert,) = told(effects)
+        (alert,) = published_alerts(effects)
         assert (alert["state"], alert["updated"], alert["steps"][0]["t"]) == (0, NOW - 1, NOW - 1)
         assert by_kind(effects) == {}
 
@@ -443,7 +443,7 @@ def test_resent_events_do_not_change_the_alarm():
     for worker in (alarms, engine()):
         effects = worker.process(Batch(request), ctx)
         assert (effects.write, by_kind(effects)) == ({}, {"repeated": 2})
-        assert [alert["event_id"] for alert in told(effects)] == ["b"]
+        assert [alert["event_id"] for alert in published_alerts(effects)] == ["b"]
     (document,) = database.documents.values()
     assert document["state"] == 0
 
@@ -473,21 +473,21 @@ def test_duplicate_missing_from_the_event_log_is_detected_by_its_alarm_id():
 
 def test_different_check_with_a_reused_id_gets_a_derived_id():
     database, alarms = Database(), engine()
-    burns, is_out = check(2, 0, "fingerprint"), check(0, 60, "fingerprint")
-    database.apply(alarms.process(Batch([burns]), database.context()))
-    ctx = FakeContext(log=[burns])
-    effects = alarms.process(Batch([is_out]), ctx)
+    firing, recovered = check(2, 0, "fingerprint"), check(0, 60, "fingerprint")
+    database.apply(alarms.process(Batch([firing]), database.context()))
+    ctx = FakeContext(log=[firing])
+    effects = alarms.process(Batch([recovered]), ctx)
     (own,) = effects.forward
     assert own.event_id.startswith("fingerprint.")
     assert own.warnings
     assert "event_id" in own.warnings[0]
-    assert (is_out.event_id, by_kind(effects)) == ("fingerprint", {"repeated": 1})
-    (alert,) = told(effects)
+    assert (recovered.event_id, by_kind(effects)) == ("fingerprint", {"repeated": 1})
+    (alert,) = published_alerts(effects)
     assert (alert["state"], alert["event_id"], alert["steps"][0]["e"]) == (0, own.event_id, own.event_id)
     database.apply(effects)
     ctx = database.context()
-    ctx.log = [burns, own]
-    again = engine().process(Batch([is_out]), ctx)
+    ctx.log = [firing, own]
+    again = engine().process(Batch([recovered]), ctx)
     assert (again.write, [each.event_id for each in again.forward]) == ({}, [own.event_id])
 
 
@@ -496,7 +496,7 @@ def test_reused_id_and_true_duplicate_are_distinguished_within_a_batch():
     first, second, third = [each.event_id for each in effects.forward]
     assert first == third == "id"
     assert second != "id"
-    assert [alert["state"] for alert in told(effects)][:2] == [2, 0]
+    assert [alert["state"] for alert in published_alerts(effects)][:2] == [2, 0]
     (insert,) = writes(effects)
     assert isinstance(insert, Insert)
     assert (insert.document["state"], insert.document["written_by"]) == (0, ["id", second])
@@ -535,8 +535,10 @@ def test_redelivered_events_with_archived_steps_are_republished():
     ctx.segments = {segment.id: segment for segment in segments(effects)}
     again = engine().process(Batch(events), ctx)
     assert again.write == {}
-    assert [alert["steps"] for alert in told(again)] == [alert["steps"] for alert in told(effects)]
-    assert {alert["kind"] for alert in told(again)} == {"opened", "changed"}
+    assert [alert["steps"] for alert in published_alerts(again)] == [
+        alert["steps"] for alert in published_alerts(effects)
+    ]
+    assert {alert["kind"] for alert in published_alerts(again)} == {"opened", "changed"}
 
 
 def test_soft_states_open_alarms_only_when_enabled():
@@ -557,7 +559,7 @@ def test_duplicate_lookup_covers_only_entities_that_change():
 
 def test_an_event_without_an_id_is_always_new():
     effects = engine().process(Batch([check(2, 0, "x"), *(_nameless(state) for state in (1, 2))]), FakeContext())
-    assert [alert["state"] for alert in told(effects)] == [2, 1, 2]
+    assert [alert["state"] for alert in published_alerts(effects)] == [2, 1, 2]
 
 
 def _nameless(state: int) -> Event:

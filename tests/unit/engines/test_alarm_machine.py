@@ -41,7 +41,7 @@ from tests.unit.engines.engines_fakes import ANSWERS, NOW
 
 HOURS = 3 * 3600.0
 
-Told = tuple[str, int, str]
+PublishedStep = tuple[str, int, str]
 """Type, value and event id of a step."""
 
 
@@ -150,7 +150,7 @@ class Expected:
     cancelled_at_state: int = 0
     acked_at_state: int = 0
     open: bool = True
-    steps: list[Told] = field(default_factory=list)
+    steps: list[PublishedStep] = field(default_factory=list)
 
     @property
     def status(self) -> int:
@@ -264,7 +264,7 @@ class Worker(RuleBasedStateMachine):
         self.database, self.model = Database(), Model()
         self.queue: list[Event] = []
         self.sent: list[list[dict[str, Any]]] = []
-        self.told: set[tuple[str, Told]] = set()
+        self.published: set[tuple[str, PublishedStep]] = set()
         self.latest = NOW
         self.number = 0
         self.crashed = 0
@@ -359,8 +359,8 @@ class Worker(RuleBasedStateMachine):
         for message in effects.publish:
             alert = json.loads(message.body)
             assert alert["kind"] in {"opened", "changed", "resolved"}
-            told = [(step["type"], step["value"], step["e"]) for step in alert["steps"]]
-            self.told |= {(alert["alarm_id"], each) for each in told}
+            published = [(step["type"], step["value"], step["e"]) for step in alert["steps"]]
+            self.published |= {(alert["alarm_id"], each) for each in published}
         del self.queue[:count]
         self.crashed = 0
 
@@ -413,7 +413,7 @@ class Worker(RuleBasedStateMachine):
             assert steps == alarm.steps
             assert (stored["state"], stored["status"], stored["output"]) == (alarm.state, alarm.status, alarm.output)
             assert (stored["open"], bool(stored["ack"])) == (alarm.open, alarm.acked is not None)
-            assert {(name, step) for step in alarm.steps} <= self.told, "told at least once"
+            assert {(name, step) for step in alarm.steps} <= self.published, "told at least once"
 
     @invariant()
     def the_event_log_has_every_event_once_and_knows_the_late_ones(self):

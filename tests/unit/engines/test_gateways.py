@@ -20,7 +20,7 @@ from canopsis.sources.rates import FIRST
 from tests.unit.engines.engines_fakes import NOW, FakeContext, message
 
 
-def through(engine: CollectdGateway, *bodies: bytes, at: float = NOW) -> Effects:
+def process_messages(engine: CollectdGateway, *bodies: bytes, at: float = NOW) -> Effects:
     messages = [message(body, exchange="amq.topic", routing_key="collectd") for body in bodies]
     effects = engine.process(Batch(raw=messages), FakeContext(now=at))
     assert effects.incoming == len(effects.forward) + len(effects.drop) + len(effects.dead)
@@ -36,7 +36,7 @@ def counter(at: float, value: int) -> bytes:
 
 
 def test_gauge_line_is_a_perf_event():
-    (event,) = through(CollectdGateway(), load(NOW)).forward
+    (event,) = process_messages(CollectdGateway(), load(NOW)).forward
     assert isinstance(event, Perf)
     assert (event.entity_id, event.timestamp) == ("resource:h1/load", NOW)
     assert [item.value for item in event.perf_data_array] == [0.06, 0.05, 0.01]
@@ -44,31 +44,31 @@ def test_gauge_line_is_a_perf_event():
 
 def test_first_value_of_a_counter_is_dropped_and_the_second_is_a_rate():
     engine = CollectdGateway()
-    first = through(engine, counter(NOW - 10, 1000))
+    first = process_messages(engine, counter(NOW - 10, 1000))
     assert [(drop.rule, FIRST in drop.reason) for drop in first.drop] == [(NO_VALUE, True)]
-    (event,) = through(engine, counter(NOW, 1500)).forward
+    (event,) = process_messages(engine, counter(NOW, 1500)).forward
     assert [item.value for item in event.perf_data_array] == [50.0]
 
 
 def test_counters_survive_a_lost_partition_and_a_repeat():
     engine = CollectdGateway()
-    through(engine, counter(NOW - 10, 1000))
+    process_messages(engine, counter(NOW - 10, 1000))
     engine.forget(None)
-    first, again = (through(engine, counter(NOW, 1500)).forward for _ in range(2))
+    first, again = (process_messages(engine, counter(NOW, 1500)).forward for _ in range(2))
     assert first == again
     assert len(first) == 1
 
 
 def test_idle_counters_expire():
     engine = CollectdGateway()
-    through(engine, counter(NOW - 10, 1000))
+    process_messages(engine, counter(NOW - 10, 1000))
     later = NOW + 2 * EXPIRY_SECONDS
-    assert len(through(engine, counter(later, 1500), at=later).drop) == 1
+    assert len(process_messages(engine, counter(later, 1500), at=later).drop) == 1
 
 
 def test_invalid_line_is_dead_lettered_and_other_lines_are_forwarded():
     body = b"\n".join([load(NOW), b"PUTVAL nonsense", load(NOW, "h2")])
-    effects = through(CollectdGateway(), body)
+    effects = process_messages(CollectdGateway(), body)
     assert [event.component for event in effects.forward] == ["h1", "h2"]
     assert [dead.body for dead in effects.dead] == [b"PUTVAL nonsense"]
     assert effects.dead[0].origin.exchange == "amq.topic"
@@ -76,11 +76,11 @@ def test_invalid_line_is_dead_lettered_and_other_lines_are_forwarded():
 
 
 def test_broken_message_keeps_its_bytes():
-    assert through(CollectdGateway(), b"\xff\xfe").dead[0].body == b"\xff\xfe"
+    assert process_messages(CollectdGateway(), b"\xff\xfe").dead[0].body == b"\xff\xfe"
 
 
 def test_forwarded_collectd_event_is_already_normalised():
-    (event,) = through(CollectdGateway(), load(NOW)).forward
+    (event,) = process_messages(CollectdGateway(), load(NOW)).forward
     (raw,) = decode(encode(event))
     assert normalise(raw, NOW) == event
 
@@ -88,7 +88,7 @@ def test_forwarded_collectd_event_is_already_normalised():
 @given(st.lists(st.binary(max_size=80) | st.sampled_from([load(NOW), counter(NOW, 5), b'[{"host": 1}]']), max_size=4))
 def test_arbitrary_bytes_never_raise_and_are_all_counted(bodies):
     empty_lists = [body for body in bodies if b"".join(body.split()) == b"[]"]
-    assert through(CollectdGateway(), *bodies).incoming >= len(bodies) - len(empty_lists)
+    assert process_messages(CollectdGateway(), *bodies).incoming >= len(bodies) - len(empty_lists)
 
 
 def test_collectd_beat_does_nothing():
@@ -108,7 +108,7 @@ def test_every_message_is_a_dead_letter_with_the_brokers_reason():
 
 
 @pytest.mark.parametrize(
-    ("headers", "said"),
+    ("headers", "expected_text"),
     [
         (death(reason="rejected", count=3), "refused by its consumer (3 times)"),
         (death(reason="expired"), "too old"),
@@ -121,8 +121,8 @@ def test_every_message_is_a_dead_letter_with_the_brokers_reason():
         ({"x-death": ["odd"]}, "without a reason"),
     ],
 )
-def test_dead_letter_reason_is_read_from_the_broker_headers(headers, said):
-    assert said in reason_of(headers)
+def test_dead_letter_reason_is_read_from_the_broker_headers(headers, expected_text):
+    assert expected_text in reason_of(headers)
 
 
 @pytest.mark.parametrize("name", sorted(registry()))
@@ -143,11 +143,11 @@ UPS = b"PUTVAL h1/ups/ups_power N:3:4"
 def test_custom_collectd_types_extend_the_bundled_ones(tmp_path):
     own = tmp_path / "ups.db"
     own.write_text("ups_power in:GAUGE:0:U, out:GAUGE:0:U\nload value:GAUGE:U:U # ours has one value\n")
-    (letter,) = through(CollectdGateway(), UPS).dead
+    (letter,) = process_messages(CollectdGateway(), UPS).dead
     assert letter.reason.endswith("collectd_types_db")
     engine = registry()["collectdgw"].engine({"types_db": (str(own),)}, 8)
     assert isinstance(engine, CollectdGateway)
-    events = through(engine, UPS, b"PUTVAL h1/users/users N:5", b"PUTVAL h1/load/load N:1").forward
+    events = process_messages(engine, UPS, b"PUTVAL h1/users/users N:5", b"PUTVAL h1/load/load N:1").forward
     assert [[(m.metric, m.value) for m in event.perf_data_array] for event in events if isinstance(event, Perf)] == [
         [("ups_power-in", 3.0), ("ups_power-out", 4.0)],
         [("users", 5.0)],

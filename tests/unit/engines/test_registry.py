@@ -84,14 +84,14 @@ def test_unloadable_package_is_reported_without_blocking_other_engines(package):
     broken = ("none = ours:NOTHING", "lost = ours.lost:MANIFEST", "alarm = ours:MANIFEST", "count = ours:MANIFEST")
     install_points(package, "tally = ours:MANIFEST", *broken)
     write_chain(package, next="lost,none,count\n[engine:lost]\n[engine:none]\n[engine:count]")
-    said = canopsis(package, "config", "check").stderr
-    assert "[engine:lost]: the engine lost cannot be loaded; needed: ours.lost:MANIFEST of the package ours" in said
-    assert "ours:NOTHING of the package ours is a int, not a Manifest" in said
-    assert "ours:MANIFEST of the package ours is called tally: its entry point needs that name, not count" in said
-    assert "own packages [canopsis.engines] alarm (ours:MANIFEST of the package ours): it cannot be loaded" in said
-    assert len(said.splitlines()) == 4
-    told = json.loads(canopsis(package, "config", "check", "--json").stdout)["problems"]
-    (own,) = (each for each in told if each["file"] == "own packages")
+    stderr = canopsis(package, "config", "check").stderr
+    assert "[engine:lost]: the engine lost cannot be loaded; needed: ours.lost:MANIFEST of the package ours" in stderr
+    assert "ours:NOTHING of the package ours is a int, not a Manifest" in stderr
+    assert "ours:MANIFEST of the package ours is called tally: its entry point needs that name, not count" in stderr
+    assert "own packages [canopsis.engines] alarm (ours:MANIFEST of the package ours): it cannot be loaded" in stderr
+    assert len(stderr.splitlines()) == 4
+    problems = json.loads(canopsis(package, "config", "check", "--json").stdout)["problems"]
+    (own,) = (each for each in problems if each["file"] == "own packages")
     assert (own["section"], own["key"].split()[0]) == ("canopsis.engines", "alarm")
 
 

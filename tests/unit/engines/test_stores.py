@@ -180,11 +180,11 @@ class TestEventStore:
         assert [each.event_id for each in both.events] == ["a", kept.event_id]
 
     def test_decision_trail_is_stored_with_the_event(self):
-        told, quiet = event(event_id="told"), event("db", event_id="quiet")
+        decided, quiet = event(event_id="told"), event("db", event_id="quiet")
         envelope = Envelope()
         decision = Decision("event_filter", "enriched", "by-site")
-        envelope.note(told, decision)
-        (group,) = stored(EventStore().process(Batch([told, quiet], envelope=envelope), FakeContext()))
+        envelope.note(decided, decision)
+        (group,) = stored(EventStore().process(Batch([decided, quiet], envelope=envelope), FakeContext()))
         assert group.trail == {"told": [decision]}
 
     def test_duplicate_lookup_of_an_earlier_engine_is_reused(self):
@@ -195,10 +195,12 @@ class TestEventStore:
         )
         ctx = FakeContext(log=[before])
         batch = Batch([before, other, new])
-        told = AlarmEngine(AlarmOptions(), PARTITIONS).process(batch, ctx)
-        away = FakeContext(away=True)
-        (group,) = stored(EventStore().process(Batch(told.forward, envelope=told.envelope), away))
-        assert [each.event_id for each in group.events] == [told.forward[1].event_id, "b"]
+        alarm_effects = AlarmEngine(AlarmOptions(), PARTITIONS).process(batch, ctx)
+        unavailable = FakeContext(away=True)
+        (group,) = stored(
+            EventStore().process(Batch(alarm_effects.forward, envelope=alarm_effects.envelope), unavailable)
+        )
+        assert [each.event_id for each in group.events] == [alarm_effects.forward[1].event_id, "b"]
 
 
 class TestUpkeep:

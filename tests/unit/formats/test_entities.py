@@ -88,8 +88,8 @@ def test_french_spreadsheet_is_read_with_any_chunk_size(encoding):
     text += "web1;;Réseau;NON;a, b;007;42\r\n;;;;;;\r\nTotal;;;;;;42\r\n"
     data = text.encode(encoding)
     edit, skipped = files.read(data[at : at + 1] for at in range(len(data)))
-    said = {"team": "Réseau", "enabled": False, "tags": ["a", "b"], "infos.n°_de_série": "007", "infos.Baie": 42}
-    assert edit == Edit("component:web1", "set", said, "line 4")
+    expected = {"team": "Réseau", "enabled": False, "tags": ["a", "b"], "infos.n°_de_série": "007", "infos.Baie": 42}
+    assert edit == Edit("component:web1", "set", expected, "line 4")
     assert skipped.startswith("line 6: skipped, because Total is a row of sums")
 
 
@@ -112,7 +112,7 @@ def test_each_bad_row_is_named_by_line_and_column():
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected"),
     [
         ("asset,team\nweb1,web", "no host column was found. The columns seem to be: asset, team"),
         ('host,note\nweb1,"open\nweb2,x\n', "line 2: .*each quoted cell is closed"),
@@ -133,8 +133,8 @@ def test_each_bad_row_is_named_by_line_and_column():
     ],
     ids=lambda each: each[:20],
 )
-def test_a_file_that_cannot_be_read_says_why(text, said):
-    with pytest.raises(InputError, match=said):
+def test_a_file_that_cannot_be_read_says_why(text, expected):
+    with pytest.raises(InputError, match=expected):
         read(text)
 
 
@@ -174,9 +174,9 @@ def test_the_items_of_canopsis_4_become_edits():
         {"action": "rename", "name": "web3"},
     ]
     *edits, service, unknown, links = read(json.dumps({"links": [{}], "cis": cis}))
-    said = {"enabled": None, "infos.category": "shop", "infos.site": "paris", "infos.rack": 7}
+    expected = {"enabled": None, "infos.category": "shop", "infos.site": "paris", "infos.rack": 7}
     assert [(each.id, each.action, each.facts) for each in edits] == [
-        ("component:web1", "set", said),
+        ("component:web1", "set", expected),
         ("resource:web1/disk %2Fvar", "update", {}),
         ("resource:web1/load", "update", {"enabled": False}),
         ("resource:web2/ping", "delete", {}),

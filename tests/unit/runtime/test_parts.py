@@ -117,7 +117,7 @@ class TestSourceCounts:
         assert source_counters.source_of(event) == source_counters.source_of_raw(raw)
 
 
-class TestLetters:
+class TestDeadLetters:
     def one(self, dead: RejectedMessage, engine: str = "cleaner_events") -> dict[str, Any]:
         (operation,) = dead_letters.dead_letter_writes([(engine, dead)], NOW)["dead_letters"]
         document = as_stored(operation)
@@ -178,7 +178,7 @@ class TestLetters:
 NAMES = st.lists(st.text(min_size=1, max_size=8), min_size=1, max_size=6, unique=True)
 
 
-class TestSharing:
+class TestPartitionAssignment:
     @given(NAMES, st.integers(1, 40))
     def test_every_partition_has_one_holder_and_shares_are_even(self, names, partitions):
         shares = [assigned_partitions(partitions, names, name) for name in names]

@@ -25,7 +25,7 @@ def components(batch: Batch) -> list[str]:
     return [event.component for event in batch.events]
 
 
-def clumsy(*bad: str) -> FakeEngine:
+def failing_engine(*bad: str) -> FakeEngine:
     """Return an engine that raises for some components."""
 
     def act(batch: Batch, ctx: Context) -> Effects:
@@ -130,7 +130,7 @@ def test_events_are_tallied_per_engine():
 
 
 def test_poison_event_is_dead_lettered_and_others_are_forwarded():
-    engine, after = clumsy("bad"), FakeEngine("after")
+    engine, after = failing_engine("bad"), FakeEngine("after")
     outcome = run(Stage(engine, "events", ("after",)), Stage(after, "events"), events=["a", "b", "bad", "c"])
     assert components(after.batches[0]) == ["a", "b", "c"]
     ((name, dead),) = outcome.dead
@@ -143,7 +143,7 @@ def test_poison_event_is_dead_lettered_and_others_are_forwarded():
 
 
 def test_engine_cache_is_cleared_before_each_retry():
-    engine = clumsy("bad")
+    engine = failing_engine("bad")
     run(Stage(engine, "events"), events=["a", "bad"])
     assert len(engine.forgotten) == len(engine.batches) - 1
     assert set(engine.forgotten) == {None}
@@ -152,7 +152,7 @@ def test_engine_cache_is_cleared_before_each_retry():
 @given(st.lists(st.sampled_from(["a", "b", "bad", "worse"]), min_size=1, max_size=40))
 def test_only_poison_events_are_removed_from_the_batch(names):
     after = FakeEngine("after")
-    outcome = run(Stage(clumsy("bad", "worse"), "events", ("after",)), Stage(after, "events"), events=names)
+    outcome = run(Stage(failing_engine("bad", "worse"), "events", ("after",)), Stage(after, "events"), events=names)
     good = [name for name in names if name in "ab"]
     assert (components(after.batches[0]) if after.batches else []) == good
     assert sorted(json.loads(dead.body)["component"] for _, dead in outcome.dead) == sorted(
@@ -161,7 +161,7 @@ def test_only_poison_events_are_removed_from_the_batch(names):
 
 
 def test_poison_event_is_isolated_in_few_attempts():
-    engine = clumsy("bad")
+    engine = failing_engine("bad")
     names = [f"n{number}" for number in range(1000)]
     names[700] = "bad"
     run(Stage(engine, "events"), events=names)

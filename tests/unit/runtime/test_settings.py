@@ -83,7 +83,7 @@ def test_cycle_is_rejected_with_its_path():
 
 
 @pytest.mark.parametrize(
-    ("broken", "said"),
+    ("broken", "expected_text"),
     [
         (chain(engine("nobody")), r"\[engine:nobody\]: unknown engine nobody; needed: one of alarm, "),
         (
@@ -97,8 +97,8 @@ def test_cycle_is_rejected_with_its_path():
         ),
     ],
 )
-def test_invalid_chain_is_rejected_naming_the_engine(broken, said):
-    with pytest.raises(ConfigError, match=said):
+def test_invalid_chain_is_rejected_naming_the_engine(broken, expected_text):
+    with pytest.raises(ConfigError, match=expected_text):
         broken.check(REGISTRY)
 
 
@@ -117,6 +117,8 @@ def test_fan_out_reaches_every_follower():
 
 
 def test_process_settings_hide_passwords_and_round_trip_through_json():
-    told = ProcessSettings("worker", default_chain(), AmqpSettings(password="hush"), StoreSettings(password="hush"), 2)
-    assert "hush" not in repr(told)
-    assert msgspec.json.decode(msgspec.json.encode(told), type=ProcessSettings) == told
+    settings = ProcessSettings(
+        "worker", default_chain(), AmqpSettings(password="hush"), StoreSettings(password="hush"), 2
+    )
+    assert "hush" not in repr(settings)
+    assert msgspec.json.decode(msgspec.json.encode(settings), type=ProcessSettings) == settings

@@ -94,15 +94,15 @@ class TestSafeStore:
                 super().apply(db, writes, claim)
 
         servers.fail(Slow())
-        said = Health()
-        told: list[str] = []
+        health = Health()
+        states: list[str] = []
         writes: Writes = {"a": [Insert({"_id": number}) for number in range(7)], "b": [Delete(1)]}
-        store = RetryingStore(DB, threading.Event(), said)
-        assert store.write(writes, lambda: told.append(said.state)) == []
+        store = RetryingStore(DB, threading.Event(), health)
+        assert store.write(writes, lambda: states.append(health.state)) == []
         done = [each.document["_id"] for part in servers.write.applied for each in part.get("a", ())]
         assert sorted(done) == list(range(7))
-        assert all("timed out" in state for state in told), "it says so until something is done"
-        assert said.state == "running"
+        assert all("timed out" in state for state in states), "it says so until something is done"
+        assert health.state == "running"
 
     def test_stop_ends_the_wait_for_the_database(self, servers):
         servers.fail(FakeWrite(*[StoreError("away")] * 9))
@@ -234,9 +234,9 @@ class TestSafeStore:
         raw = message(b"body", headers={"a": 1})
         for dead in (RejectedMessage.of(raw, "bad", "state"), RejectedMessage.of(raw, "a bug")):
             assert safe_store().write(dead_letter_writes([("alarm", dead)], NOW), nothing) == []
-            least = servers.write.applied[-1]["dead_letters"][0].document
-            assert (least["body"], least["engine"], least["exchange"]) == (b"body", "alarm", "canopsis.events")
-            assert dead.reason in least["reason"]
+            minimal = servers.write.applied[-1]["dead_letters"][0].document
+            assert (minimal["body"], minimal["engine"], minimal["exchange"]) == (b"body", "alarm", "canopsis.events")
+            assert dead.reason in minimal["reason"]
         assert servers.pings == 0
 
     def test_isolating_a_bad_document_resumes_after_a_database_outage(self, servers):
@@ -518,7 +518,7 @@ class TestRunner:
         assert work.runner.hold(consumer, frozenset({0, 1})) is True
         assert work.runner.hold(consumer, frozenset({0, 1})) is False
         assert work.runner.hold(consumer, frozenset({1})) is True
-        assert consumer.said == ["+Engine_context.00", "+Engine_context.01", "-Engine_context.00"]
+        assert consumer.calls == ["+Engine_context.00", "+Engine_context.01", "-Engine_context.00"]
         assert work.engine.forgotten == [frozenset({0, 1}), frozenset({0})]
         assert work.runner.partitions == frozenset({1})
 
@@ -539,13 +539,13 @@ class FakeConsumer:
     """Records subscriptions."""
 
     def __init__(self):
-        self.said: list[str] = []
+        self.calls: list[str] = []
 
     def add(self, queue: str, _prefetch: int | None = None):
-        self.said.append(f"+{queue}")
+        self.calls.append(f"+{queue}")
 
     def remove(self, queue: str):
-        self.said.append(f"-{queue}")
+        self.calls.append(f"-{queue}")
 
 
 class TestContext:
@@ -591,9 +591,9 @@ threading.Event().wait()
             assert running.stdout is not None
             assert running.stdout.readline() == "up\n"
             running.terminate()
-            _, said = running.communicate(timeout=60)
+            _, stderr = running.communicate(timeout=60)
         assert running.returncode == 0
-        assert "not finished within 0.1 s: unacknowledged messages return to the queues" in said
+        assert "not finished within 0.1 s: unacknowledged messages return to the queues" in stderr
 
     def test_process_can_stop_while_waiting_for_the_database(self, monkeypatch):
         stop = threading.Event()

@@ -118,10 +118,10 @@ def test_refiring_alert_is_stamped_with_the_time_of_receipt():
     assert normalise(mapped("alertmanager", payload)[0] | who, NOW).timestamp == NOW
 
 
-def spoilt(payload: Any, odd: Any) -> Iterator[Any]:
+def mutations(payload: Any, odd: Any) -> Iterator[Any]:
     """Yield ``payload`` with ``odd`` in place of one of its values, for each of them."""
     for key, value in payload.items() if isinstance(payload, dict) else enumerate(payload):
-        for each in (odd, *(spoilt(value, odd) if isinstance(value, dict | list) else ())):
+        for each in (odd, *(mutations(value, odd) if isinstance(value, dict | list) else ())):
             copy = payload.copy()
             copy[key] = each
             yield copy
@@ -131,7 +131,7 @@ def spoilt(payload: Any, odd: Any) -> Iterator[Any]:
 @pytest.mark.parametrize("kind", sources().things)
 def test_one_value_of_an_odd_type_makes_an_event_or_is_refused(kind, odd):
     payload = json.loads((PAYLOADS / kind / "firing.json").read_text())["payload"]
-    for each in spoilt(payload, odd):
+    for each in mutations(payload, odd):
         with suppress(InputError, InvalidEvent):
             assert normalise(mapped(kind, each)[0] | {"connector": kind, "connector_name": "one"}, NOW)
 

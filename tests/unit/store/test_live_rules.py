@@ -18,7 +18,7 @@ RULE = {"id": "r", "type": "drop", "pattern": {"component": "web1"}}
 
 
 @dataclass
-class Asking:
+class FakeRuleStore:
     """A database with the rules ``documents``; ``before`` runs before it answers."""
 
     now: float = 1000.0
@@ -34,43 +34,43 @@ class Asking:
         return None if known == versions else Rules(versions, {"event-filter": self.documents, "table": []})
 
 
-def ids(live: LiveKinds, asking: Asking) -> list[str]:
-    return [each.rule.id for each in live.current(KIND, asking).rules]
+def ids(live: LiveKinds, store: FakeRuleStore) -> list[str]:
+    return [each.rule.id for each in live.current(KIND, store).rules]
 
 
 def test_rules_are_cached_until_they_change():
-    live, asking = LiveKinds(), Asking()
-    assert [ids(live, asking) for _ in range(5)] == [["r"]] * 5
-    assert asking.asked == 1
-    asking.now, asking.version, asking.documents = 1000.0 + POLL_SECONDS, 2, []
-    assert ids(live, asking) == []
-    assert asking.asked == 2
+    live, store = LiveKinds(), FakeRuleStore()
+    assert [ids(live, store) for _ in range(5)] == [["r"]] * 5
+    assert store.asked == 1
+    store.now, store.version, store.documents = 1000.0 + POLL_SECONDS, 2, []
+    assert ids(live, store) == []
+    assert store.asked == 2
 
 
 def test_other_threads_use_cached_rules_during_a_reload():
-    live, asking = LiveKinds(), Asking()
-    assert ids(live, asking) == ["r"]
+    live, store = LiveKinds(), FakeRuleStore()
+    assert ids(live, store) == ["r"]
     reading, done = threading.Event(), threading.Event()
 
     def wait():
         reading.set()
         assert done.wait(10)
 
-    slow = Asking(now=1000.0 + POLL_SECONDS, version=2, documents=[], before=wait)
+    slow = FakeRuleStore(now=1000.0 + POLL_SECONDS, version=2, documents=[], before=wait)
     thread = threading.Thread(target=ids, args=(live, slow))
     thread.start()
     assert reading.wait(10)
-    assert ids(live, Asking(now=1000.0 + POLL_SECONDS)) == ["r"]
+    assert ids(live, FakeRuleStore(now=1000.0 + POLL_SECONDS)) == ["r"]
     done.set()
     thread.join(10)
     assert ids(live, slow) == []
 
 
 def test_concurrent_callers_share_the_initial_load():
-    live, late = LiveKinds(), Asking()
+    live, late = LiveKinds(), FakeRuleStore()
     found: list[list[str]] = []
     thread = threading.Thread(target=lambda: found.append(ids(live, late)))
-    first = Asking(before=thread.start)
+    first = FakeRuleStore(before=thread.start)
     assert ids(live, first) == ["r"]
     thread.join(10)
     assert (found, late.asked) == ([["r"]], 0)
@@ -82,5 +82,5 @@ def test_failed_load_is_retried():
 
     live = LiveKinds()
     with pytest.raises(StoreError):
-        ids(live, Asking(before=fail))
-    assert ids(live, Asking()) == ["r"]
+        ids(live, FakeRuleStore(before=fail))
+    assert ids(live, FakeRuleStore()) == ["r"]

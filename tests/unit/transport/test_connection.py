@@ -65,7 +65,7 @@ class Link:
         return "channel"
 
 
-class Held:
+class ConnectionPair:
     """A connection and the far end of its socket."""
 
     def __init__(self, heartbeat: float = 0.0):
@@ -82,66 +82,66 @@ class Held:
 
 
 @pytest.fixture
-def held():
-    made = Held()
+def pair():
+    made = ConnectionPair()
     yield made
     made.close()
 
 
 @pytest.fixture
-def beating():
-    made = Held(heartbeat=0.3)
+def heartbeat_pair():
+    made = ConnectionPair(heartbeat=0.3)
     yield made
     made.close()
 
 
-def test_serve_returns_false_when_no_frames_are_pending(held):
-    assert held.connection.serve() is False
+def test_serve_returns_false_when_no_frames_are_pending(pair):
+    assert pair.connection.serve() is False
 
 
-def test_serving_waits_for_the_first_frame_only(held):
+def test_serving_waits_for_the_first_frame_only(pair):
     begin = time.monotonic()
-    assert held.connection.serve(0.2) is False
+    assert pair.connection.serve(0.2) is False
     assert 0.15 < time.monotonic() - begin < 2.0
-    threading.Timer(0.05, held.send, args=(b"a", b"b")).start()
+    threading.Timer(0.05, pair.send, args=(b"a", b"b")).start()
     begin = time.monotonic()
-    assert held.connection.serve(10.0)
+    assert pair.connection.serve(10.0)
     assert time.monotonic() - begin < 5.0
-    assert held.wire.frames == [b"a", b"b"]
+    assert pair.wire.frames == [b"a", b"b"]
 
 
-def test_buffered_frames_are_handled_without_waiting(held):
-    held.send(b"a")
-    held.wire.transport.fill(1.0)
+def test_buffered_frames_are_handled_without_waiting(pair):
+    pair.send(b"a")
+    pair.wire.transport.fill(1.0)
     begin = time.monotonic()
-    assert held.connection.serve(10.0)
+    assert pair.connection.serve(10.0)
     assert time.monotonic() - begin < 5.0
-    assert held.wire.frames == [b"a"]
+    assert pair.wire.frames == [b"a"]
 
 
-def test_partial_frame_is_buffered_until_complete(held):
-    held.wire.far.sendall(b"\x03\x00\x01\x00\x00\x00\x02a")
-    assert held.connection.serve(1.0) is False
-    held.wire.far.sendall(b"b\xce")
-    assert held.connection.serve(1.0)
-    assert held.wire.frames == [b"ab"]
+def test_partial_frame_is_buffered_until_complete(pair):
+    pair.wire.far.sendall(b"\x03\x00\x01\x00\x00\x00\x02a")
+    assert pair.connection.serve(1.0) is False
+    pair.wire.far.sendall(b"b\xce")
+    assert pair.connection.serve(1.0)
+    assert pair.wire.frames == [b"ab"]
 
 
-def test_a_closed_channel_leaves_the_connection_open(held):
-    held.wire.raised.append(NotFound("no queue"))
-    held.send(b"close", b"next")
+def test_a_closed_channel_leaves_the_connection_open(pair):
+    pair.wire.raised.append(NotFound("no queue"))
+    pair.send(b"close", b"next")
     with pytest.raises(TransportError, match="no queue"):
-        held.connection.serve(1.0)
-    assert held.connection.is_open
-    assert held.connection.serve(1.0)
-    assert held.wire.frames == [b"close", b"next"]
+        pair.connection.serve(1.0)
+    assert pair.connection.is_open
+    assert pair.connection.serve(1.0)
+    assert pair.wire.frames == [b"close", b"next"]
 
 
-def test_a_lost_socket_closes_the_connection(held):
-    held.wire.far.close()
+def test_a_lost_socket_closes_the_connection(pair):
+    pair.wire.far.close()
     with pytest.raises(TransportError, match="lost the broker"):
-        held.connection.serve(1.0)
-    assert not held.connection.is_open
+        pair.connection.serve(1.0)
+    assert not pair.connection.is_open
 
 
 @pytest.fixture
@@ -168,11 +168,11 @@ def tries(monkeypatch):
     return connect_often
 
 
-def test_the_broker_that_was_lost_is_tried_last(held, tries):
+def test_the_broker_that_was_lost_is_tried_last(pair, tries):
     assert set(tries("lost", "a", "b")) == {"lost", "a", "b"}
-    held.wire.far.close()
+    pair.wire.far.close()
     with pytest.raises(TransportError):
-        held.connection.serve(1.0)
+        pair.connection.serve(1.0)
     assert set(tries("lost", "a", "b")) == {"a", "b"}
     assert set(tries("lost", "mute")) == {"lost", "mute"}
 
@@ -187,63 +187,63 @@ def test_failed_broker_is_retried_after_the_failure_expires(tries, monkeypatch):
 
 
 @pytest.mark.parametrize("call", ["serve", "channel", "write"])
-def test_a_closed_connection_stays_closed(held, call):
-    held.connection.drop()
+def test_a_closed_connection_stays_closed(pair, call):
+    pair.connection.drop()
     arguments = (b"x",) if call == "write" else ()
     with pytest.raises(TransportError, match="closed"):
-        getattr(held.connection, call)(*arguments)
+        getattr(pair.connection, call)(*arguments)
 
 
-def test_connection_opens_a_channel(held):
-    assert held.connection.channel() == "channel"
+def test_connection_opens_a_channel(pair):
+    assert pair.connection.channel() == "channel"
 
 
-def test_a_failed_write_closes_the_connection(held):
-    held.wire.transport.sock.close()
+def test_a_failed_write_closes_the_connection(pair):
+    pair.wire.transport.sock.close()
     with pytest.raises(TransportError, match="cannot write"):
-        held.connection.write(b"x")
-    assert not held.connection.is_open
+        pair.connection.write(b"x")
+    assert not pair.connection.is_open
 
 
-def test_write_times_out_when_the_broker_stops_reading(held):
-    held.wire.transport.sock.settimeout(0.2)
+def test_write_times_out_when_the_broker_stops_reading(pair):
+    pair.wire.transport.sock.settimeout(0.2)
     with pytest.raises(TransportError, match="cannot write"):
-        held.connection.write(bytes(64 << 20))
-    assert not held.connection.is_open
+        pair.connection.write(bytes(64 << 20))
+    assert not pair.connection.is_open
 
 
-def test_missed_heartbeats_close_the_connection(beating):
-    begin, heard = time.monotonic(), beating.wire.transport.received_at
+def test_missed_heartbeats_close_the_connection(heartbeat_pair):
+    begin, last_received = time.monotonic(), heartbeat_pair.wire.transport.received_at
     with pytest.raises(TransportError, match="silent"):
         while time.monotonic() - begin < 60:
-            beating.connection.serve(0.1)
-    assert time.monotonic() - heard > 0.5
-    assert not beating.connection.is_open
+            heartbeat_pair.connection.serve(0.1)
+    assert time.monotonic() - last_received > 0.5
+    assert not heartbeat_pair.connection.is_open
 
 
-def test_unread_heartbeats_prevent_a_false_timeout(beating):
+def test_unread_heartbeats_prevent_a_false_timeout(heartbeat_pair):
     """Frames that wait in the socket are read before the heartbeat timeout is checked."""
     threading.Event().wait(1.0)
-    beating.wire.far.sendall(HEARTBEAT)
-    assert beating.connection.serve(0.0)
-    assert beating.connection.is_open
+    heartbeat_pair.wire.far.sendall(HEARTBEAT)
+    assert heartbeat_pair.connection.serve(0.0)
+    assert heartbeat_pair.connection.is_open
 
 
-def test_without_heartbeats_silence_is_allowed(held):
-    held.wire.transport.received_at -= 10**6
-    assert held.connection.serve() is False
+def test_without_heartbeats_silence_is_allowed(pair):
+    pair.wire.transport.received_at -= 10**6
+    assert pair.connection.serve() is False
 
 
-def test_heartbeats_are_sent_in_the_background(beating):
-    beating.wire.far.settimeout(5.0)
+def test_heartbeats_are_sent_in_the_background(heartbeat_pair):
+    heartbeat_pair.wire.far.settimeout(5.0)
     got = b""
     while len(got) < 3 * len(HEARTBEAT):
-        got += beating.wire.far.recv(100)
+        got += heartbeat_pair.wire.far.recv(100)
     assert got.startswith(3 * HEARTBEAT)
 
 
 def test_no_heartbeat_while_there_is_traffic():
-    busy, stop = Held(heartbeat=3.0), time.monotonic() + 1.5
+    busy, stop = ConnectionPair(heartbeat=3.0), time.monotonic() + 1.5
     busy.wire.far.settimeout(1.0)
     while time.monotonic() < stop:
         busy.connection.write(b"d")
@@ -252,51 +252,51 @@ def test_no_heartbeat_while_there_is_traffic():
     busy.close()
 
 
-def test_heartbeats_end_with_the_connection(beating):
-    thread = beating.connection._heartbeat_thread
-    beating.connection.close()
+def test_heartbeats_end_with_the_connection(heartbeat_pair):
+    thread = heartbeat_pair.connection._heartbeat_thread
+    heartbeat_pair.connection.close()
     thread.join(30)
     assert not thread.is_alive()
 
 
-def test_heartbeat_thread_exits_when_the_socket_is_closed(beating):
-    thread = beating.connection._heartbeat_thread
-    beating.wire.transport.sock.close()
+def test_heartbeat_thread_exits_when_the_socket_is_closed(heartbeat_pair):
+    thread = heartbeat_pair.connection._heartbeat_thread
+    heartbeat_pair.wire.transport.sock.close()
     thread.join(30)
     assert not thread.is_alive()
 
 
-def test_connection_tracks_blocked_and_unblocked_notifications(held):
-    assert held.connection.blocked == ""
-    held.wire.on_blocked("low on disk")
-    assert held.connection.blocked == "low on disk"
-    held.wire.on_unblocked()
-    assert held.connection.blocked == ""
-    held.wire.on_blocked("")
-    assert held.connection.blocked
+def test_connection_tracks_blocked_and_unblocked_notifications(pair):
+    assert pair.connection.blocked == ""
+    pair.wire.on_blocked("low on disk")
+    assert pair.connection.blocked == "low on disk"
+    pair.wire.on_unblocked()
+    assert pair.connection.blocked == ""
+    pair.wire.on_blocked("")
+    assert pair.connection.blocked
 
 
-def test_close_method_is_sent_only_once(held):
-    held.connection.close()
-    held.connection.close()
-    assert held.wire.methods == [(10, 50)]
-    assert not held.connection.is_open
+def test_close_method_is_sent_only_once(pair):
+    pair.connection.close()
+    pair.connection.close()
+    assert pair.wire.methods == [(10, 50)]
+    assert not pair.connection.is_open
 
 
-def test_close_sends_nothing_to_a_blocked_broker(held):
-    held.wire.on_blocked("low on memory")
-    held.connection.close()
-    assert held.wire.methods == []
+def test_close_sends_nothing_to_a_blocked_broker(pair):
+    pair.wire.on_blocked("low on memory")
+    pair.connection.close()
+    assert pair.wire.methods == []
 
 
-def test_close_tolerates_a_socket_error(held, monkeypatch):
+def test_close_tolerates_a_socket_error(pair, monkeypatch):
     def fail(*_facts: object):
         raise BrokenPipeError("gone")
 
-    monkeypatch.setattr(held.wire, "send_method", fail)
-    held.connection.close()
-    assert not held.connection.is_open
+    monkeypatch.setattr(pair.wire, "send_method", fail)
+    pair.connection.close()
+    assert not pair.connection.is_open
 
 
-def test_broker_version_is_a_tuple_of_integers(held):
-    assert held.connection.version == (3, 10, 8)
+def test_broker_version_is_a_tuple_of_integers(pair):
+    assert pair.connection.version == (3, 10, 8)

@@ -145,12 +145,14 @@ def test_dead_letters_are_confirmed_since_3_10():
     assert (arguments["x-dead-letter-strategy"], arguments["x-overflow"]) == ("at-least-once", "reject-publish")
 
 
-@pytest.mark.parametrize("door", [Queue("q", binding=("canopsis.events", "#")), Queue("q", binding=("amq.topic", "x"))])
-def test_input_queues_avoid_dead_letter_settings_that_crash_old_brokers(door):
+@pytest.mark.parametrize(
+    "input_queue", [Queue("q", binding=("canopsis.events", "#")), Queue("q", binding=("amq.topic", "x"))]
+)
+def test_input_queues_avoid_dead_letter_settings_that_crash_old_brokers(input_queue):
     for version in ((3, 8, 0), (3, 10, 8), (3, 13, 7)):
-        assert queue_arguments(door, version) == {"x-queue-type": "quorum", "x-single-active-consumer": True}
-    assert queue_arguments(door, (4, 0, 5))["x-dead-letter-strategy"] == "at-least-once"
-    assert queue_arguments(door, (4, 0, 5))["x-delivery-limit"] == topology.DELIVERY_LIMIT
+        assert queue_arguments(input_queue, version) == {"x-queue-type": "quorum", "x-single-active-consumer": True}
+    assert queue_arguments(input_queue, (4, 0, 5))["x-dead-letter-strategy"] == "at-least-once"
+    assert queue_arguments(input_queue, (4, 0, 5))["x-delivery-limit"] == topology.DELIVERY_LIMIT
 
 
 def test_dead_letter_queue_has_no_delivery_limit():
@@ -198,7 +200,7 @@ def test_a_bug_is_not_a_broker_error(bug):
         bug()
 
 
-class Tries:
+class FlakyConnect:
     """Takes the place of ``connect``: fails ``failures`` times."""
 
     def __init__(self, failures: int):
@@ -224,14 +226,14 @@ class Clock(threading.Event):
 
 
 def test_connect_retries_with_exponential_backoff_and_jitter(monkeypatch):
-    monkeypatch.setattr(connection, "connect", Tries(12))
-    clock, told = Clock(), []
+    monkeypatch.setattr(connection, "connect", FlakyConnect(12))
+    clock, failures = Clock(), []
     got: Any = connect_with_retry(
-        AmqpSettings(), clock, on_failure=lambda error, pause: told.append((str(error), pause))
+        AmqpSettings(), clock, on_failure=lambda error, pause: failures.append((str(error), pause))
     )
     assert got == "connected"
     assert len(clock.waits) == 12
-    assert [pause for _, pause in told] == clock.waits
+    assert [pause for _, pause in failures] == clock.waits
     for number, wait in enumerate(clock.waits):
         longest = min(0.2 * 2**number, 15.0)
         assert longest / 2 <= wait <= longest
@@ -240,7 +242,7 @@ def test_connect_retries_with_exponential_backoff_and_jitter(monkeypatch):
 
 def test_stop_ends_the_connect_retries(monkeypatch):
     stop = threading.Event()
-    monkeypatch.setattr(connection, "connect", Tries(10**9))
+    monkeypatch.setattr(connection, "connect", FlakyConnect(10**9))
     assert connect_with_retry(AmqpSettings(), stop, on_failure=lambda *_: stop.set()) is None
 
 

@@ -84,12 +84,12 @@ class FakeConnection:
         self.wire.ack_sinks[1](tag, multiple)
 
     def nack(self, tag: int, multiple: bool = False):
-        for tell in self.made.events["basic_nack"]:
-            tell(tag, multiple)
+        for callback in self.made.events["basic_nack"]:
+            callback(tag, multiple)
 
     def give_back(self, key: str):
-        for tell in self.made.events["basic_return"]:
-            tell(Exception("NO_ROUTE"), "", key, None)
+        for callback in self.made.events["basic_return"]:
+            callback(Exception("NO_ROUTE"), "", key, None)
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ WEB1 = {"component": "web1"}
 MARK = {"author": "ann", "message": "mine", "t": 1.0}
 
 
-def asked(api: Api, query: str) -> AlarmQuery:
+def database_query(api: Api, query: str) -> AlarmQuery:
     assert api.get(f"/api/v1/alarms?{query}").status_code == 200
     found = api.database.query
     assert isinstance(found, AlarmQuery)
@@ -21,7 +21,7 @@ def asked(api: Api, query: str) -> AlarmQuery:
 
 
 def test_list_defaults_to_the_first_page_of_open_alarms(api):
-    assert asked(api, "") == AlarmQuery(paging=Paging(0, 50))
+    assert database_query(api, "") == AlarmQuery(paging=Paging(0, 50))
 
 
 @pytest.mark.parametrize(
@@ -46,11 +46,11 @@ def test_list_defaults_to_the_first_page_of_open_alarms(api):
     ],
 )
 def test_each_filter_reaches_the_query(api, query, facts):
-    assert asked(api, query) == AlarmQuery(**{"paging": Paging(0, 50)} | facts)
+    assert database_query(api, query) == AlarmQuery(**{"paging": Paging(0, 50)} | facts)
 
 
 def test_sort_and_page_reach_the_query(api):
-    assert asked(api, "sort=state&limit=5&after=x").paging == Paging(0, 5, "state", after="x")
+    assert database_query(api, "sort=state&limit=5&after=x").paging == Paging(0, 5, "state", after="x")
 
 
 def test_the_total_counts_more_than_the_page(api):

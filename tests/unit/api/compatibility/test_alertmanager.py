@@ -28,28 +28,28 @@ def test_alert_list_continues_after_a_short_database_page(api):
 
     def listing(query: AlarmQuery) -> Page:
         name, after = following[query.paging.after]
-        return Page(3, [whole(name)], next=after)
+        return Page(3, [complete_alarm(name)], next=after)
 
     api.database.answers[alarms.listing] = listing
     assert [each["fingerprint"] for each in api.get("/api/v2/alerts").json] == ["a1", "a2", "a3"]
 
 
-def whole(name: str, **facts: Any) -> dict[str, Any]:
+def complete_alarm(name: str, **facts: Any) -> dict[str, Any]:
     return alarm(_id=name, entity_id=f"resource:web1/{name}", resource=name, **facts)
 
 
 @pytest.fixture
-def three(api):
+def three_alarms(api):
     """Two active alarms, one of them snoozed, and one that is back to OK."""
     snooze = {"author": "ann", "message": "lunch", "t": NOW, "until": NOW + 600}
-    found = [whole("a", state=2), whole("b", state=1, snooze=snooze), whole("c", state=0)]
+    found = [complete_alarm("a", state=2), complete_alarm("b", state=1, snooze=snooze), complete_alarm("c", state=0)]
     api.database.answers[alarms.listing] = lambda _query: Page(3, found)
     api.database.answers |= {current: lambda *_query: [], windows.get_all: lambda _ids: {}}
     api.database.roles["acting"] = Role(id="acting", rights=["alertmanager:read", "alarms:act"])
     api.database.users["bob"] = User(name="bob", roles=["acting"], authkeys=[AuthKey("main", sha256("key of bob"))])
 
 
-def sent(api) -> list[dict[str, Any]]:
+def published_events(api) -> list[dict[str, Any]]:
     """Return the events that were published."""
     decoded = [json.loads(message.body) for message in api.broker.published]
     return [event for each in decoded for event in (each if isinstance(each, list) else [each])]
@@ -58,7 +58,7 @@ def sent(api) -> list[dict[str, Any]]:
 SILENCE = {"matchers": [{"name": "instance", "value": "web1"}], "endsAt": "2025-06-16T15:06:40.5Z", "comment": "later"}
 
 
-@pytest.mark.usefixtures("three")
+@pytest.mark.usefixtures("three_alarms")
 class TestClients:
     def test_recovered_alarm_is_not_listed_as_an_alert(self, api):
         assert [each["labels"]["alertname"] for each in api.get("/api/v2/alerts").json] == ["a", "b"]
@@ -71,17 +71,17 @@ class TestClients:
     def test_silence_falls_back_to_snoozing_without_the_maintenance_window_right(self, api):
         answer = api.post("/api/v2/silences", SILENCE, "bob")
         assert answer.status_code == 200
-        events = [(each["event_type"], each["resource"], each["output"]) for each in sent(api)]
+        events = [(each["event_type"], each["resource"], each["output"]) for each in published_events(api)]
         assert events == [("unsnooze", "b", "later"), ("snooze", "a", "later"), ("snooze", "b", "later")]
-        assert {each["duration"] for each in sent(api) if each["event_type"] == "snooze"} == {3600 * 24}
+        assert {each["duration"] for each in published_events(api) if each["event_type"] == "snooze"} == {3600 * 24}
         snooze = SnoozeMark("bob", "later", NOW, NOW + 3600 * 24)
         assert answer.json == {"silenceID": id_of(snooze)}
 
-    @pytest.mark.parametrize(("comment", "said"), [("later", "later (ann)"), ("", "(ann)")])
-    def test_silence_records_its_creator_when_different_from_the_caller(self, api, comment, said):
+    @pytest.mark.parametrize(("comment", "expected_text"), [("later", "later (ann)"), ("", "(ann)")])
+    def test_silence_records_its_creator_when_different_from_the_caller(self, api, comment, expected_text):
         answer = api.post("/api/v2/silences", SILENCE | {"createdBy": "ann", "comment": comment}, "bob")
-        assert {each["output"] for each in sent(api)} == {said}
-        assert answer.json == {"silenceID": id_of(SnoozeMark("bob", said, NOW, NOW + 3600 * 24))}
+        assert {each["output"] for each in published_events(api)} == {expected_text}
+        assert answer.json == {"silenceID": id_of(SnoozeMark("bob", expected_text, NOW, NOW + 3600 * 24))}
 
     def test_alarms_that_were_snoozed_together_are_one_silence(self, api):
         [silence] = api.get("/api/v2/silences").json
@@ -89,10 +89,10 @@ class TestClients:
         assert api.get(f"/api/v2/silence/{silence['id']}").json == silence
         assert api.get("/api/v2/alerts").json[1]["status"]["silencedBy"] == [silence["id"]]
         assert api.call("DELETE", f"/api/v2/silence/{silence['id']}").status_code == 200
-        assert [(each["event_type"], each["resource"]) for each in sent(api)] == [("unsnooze", "b")]
+        assert [(each["event_type"], each["resource"]) for each in published_events(api)] == [("unsnooze", "b")]
 
     @pytest.mark.parametrize(
-        ("changed", "status", "said"),
+        ("changed", "status", "expected_text"),
         [
             ({"endsAt": "yesterday"}, 400, "endsAt"),
             ({"matchers": [{"name": "instance", "value": "db"}]}, 404, "no firing alarm matches"),
@@ -106,10 +106,10 @@ class TestClients:
             ({"matchers": []}, 400, "matchers"),
         ],
     )
-    def test_errors_are_returned_as_a_json_string(self, api, changed, status, said):
+    def test_errors_are_returned_as_a_json_string(self, api, changed, status, expected_text):
         answer = api.post("/api/v2/silences", SILENCE | changed, "bob")
         assert (answer.status_code, answer.mimetype) == (status, "application/json")
-        assert said in answer.json
+        assert expected_text in answer.json
 
     def test_an_error_is_a_problem_document_for_a_client_that_asks_for_one(self, api):
         accept = {"Accept": "application/json, application/problem+json"}
@@ -117,7 +117,7 @@ class TestClients:
         assert (answer.mimetype, answer.json["field"]) == ("application/problem+json", "startsAt")
 
 
-@pytest.mark.usefixtures("three")
+@pytest.mark.usefixtures("three_alarms")
 def test_standard_parameters_and_quoted_label_names_are_accepted(api):
     answer = api.get('/api/v2/alerts?muted=true&unprocessed=false&receiver=can.*&filter="alertname"="a"')
     assert answer.status_code == 200
@@ -126,7 +126,7 @@ def test_standard_parameters_and_quoted_label_names_are_accepted(api):
 
 def test_an_alarm_in_maintenance_is_suppressed_by_its_window(api):
     mark = {"window": "reboot", "type": "maintenance", "reason": "", "author": "", "until": None}
-    api.database.page = Page(1, [whole("a", maintenance=mark)])
+    api.database.page = Page(1, [complete_alarm("a", maintenance=mark)])
     [found] = api.get("/api/v2/alerts?active=false").json
     assert (found["status"]["state"], found["status"]["silencedBy"]) == ("suppressed", ["reboot"])
     assert api.get("/api/v2/alerts?silenced=false").json == []

@@ -89,7 +89,7 @@ FORMS = re.compile(
 """The calls that the console has forms for."""
 
 
-def helps(schema: Mapping[str, Any], schemas: Mapping[str, Any]) -> Iterator[str]:
+def help_texts(schema: Mapping[str, Any], schemas: Mapping[str, Any]) -> Iterator[str]:
     """Yield the help texts of a form's fields, including nested fields."""
     schema = schemas[schema["$ref"].rpartition("/")[2]] if "$ref" in schema else schema
     for field in schema.get("properties", {}).values():
@@ -97,7 +97,7 @@ def helps(schema: Mapping[str, Any], schemas: Mapping[str, Any]) -> Iterator[str
             yield from (field[name] for name in ("title", "description") if name in field)
             items = field.get("items", {})
             for inner in items.get("anyOf", [items]):
-                yield from helps(inner, schemas)
+                yield from help_texts(inner, schemas)
 
 
 @pytest.mark.parametrize("language", console.languages())
@@ -106,8 +106,8 @@ def test_every_help_text_of_a_form_is_translated(language):
     calls = [call for path, verbs in DOCUMENT["paths"].items() if FORMS.fullmatch(path) for call in verbs.values()]
     bodies = [each["schema"] for call in calls for each in call.get("requestBody", {}).get("content", {}).values()]
     settings = [msgspec.json.schema(each.settings) for each in notifiers().things.values()]
-    texts = {text for body in bodies for text in helps(body, schemas)}
-    texts |= {text for each in settings for text in helps(each, each["$defs"])}
+    texts = {text for body in bodies for text in help_texts(body, schemas)}
+    texts |= {text for each in settings for text in help_texts(each, each["$defs"])}
     assert len(texts) > 50
     assert sorted(texts - json.loads(console.read(f"languages/{language}.json").data).keys()) == []
 

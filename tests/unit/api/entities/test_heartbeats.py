@@ -23,14 +23,14 @@ def with_heartbeat():
     return api
 
 
-def called(api: Api, query: str = "", **options: Any) -> dict[str, Any]:
+def call_heartbeat(api: Api, query: str = "", **options: Any) -> dict[str, Any]:
     answer = api.call("POST", PATH + query, "operator", **options)
     assert answer.status_code == 202, answer.text
     return api.broker.events[-1]
 
 
 def test_a_bare_call_is_an_ok_check_and_is_not_audited(api):
-    found = called(api)
+    found = call_heartbeat(api)
     names = [found[name] for name in ("connector", "connector_name", "component", "resource", "state", "output")]
     assert names == ["canopsis", "heartbeat", "db1", "backup", 0, "The job ran"]
     assert api.database.trail == []
@@ -46,18 +46,18 @@ def test_a_bare_call_is_an_ok_check_and_is_not_audited(api):
     ],
 )
 def test_job_result_sets_the_state_and_output_of_the_event(api, query, state, output):
-    found = called(api, query)
+    found = call_heartbeat(api, query)
     assert (found["state"], found["output"]) == (state, output)
 
 
 @pytest.mark.parametrize("kind", ["", "application/x-www-form-urlencoded", "text/plain; charset=latin-1", "image/png"])
 def test_any_body_becomes_the_output(api, kind):
-    found = called(api, data=b"a=1 \xe9\r\n" + b"," * 700_000, content_type=kind)
+    found = call_heartbeat(api, data=b"a=1 \xe9\r\n" + b"," * 700_000, content_type=kind)
     assert (found["output"], found["long_output"][:3]) == ("a=1 \ufffd", ",,,")
 
 
 def test_a_call_carries_the_team_of_its_heartbeat(api):
-    assert called(api, "?exit=1")["team"] == "dba"
+    assert call_heartbeat(api, "?exit=1")["team"] == "dba"
 
 
 def test_invalid_exit_code_and_unknown_heartbeat_are_reported(api):
@@ -70,7 +70,7 @@ def test_invalid_exit_code_and_unknown_heartbeat_are_reported(api):
 def test_database_outage_accepts_cached_heartbeats_and_returns_503_for_others(api):
     api.call("POST", "/api/v1/heartbeats/other", "operator")
     api.database.away = "no primary"
-    assert called(api)["resource"] == "backup"
+    assert call_heartbeat(api)["resource"] == "backup"
     assert api.call("POST", "/api/v1/heartbeats/other", "operator").status_code == 503
 
 

@@ -117,17 +117,17 @@ def test_ignored_fields_produce_warnings_for_each_event(api):
     sent = [event(event_id="a"), event(event_id="b", perf_data="a=1 b=x", timestamp=[1])]
     answer = api.post(EVENTS, sent, "operator")
     assert answer.status_code == 202
-    good, mended = answer.json["data"]
+    good, repaired = answer.json["data"]
     assert "warnings" not in good
-    assert [text.partition(":")[0] for text in mended["warnings"]] == ["perf_data", "timestamp"]
+    assert [text.partition(":")[0] for text in repaired["warnings"]] == ["perf_data", "timestamp"]
     assert api.broker.events[1] == sent[1], "it goes on as it came: the engines mend it the same way"
 
 
 def test_malformed_event_id_is_replaced_with_a_warning_and_kept_as_sent_event_id(api):
     answer = api.post(EVENTS, event(event_id="a b"), "operator")
-    [told] = answer.json["data"]
-    assert told["event_id"] == "id0"
-    assert told["warnings"][0].startswith("event_id: 'a b' is replaced by a new one")
+    [reported] = answer.json["data"]
+    assert reported["event_id"] == "id0"
+    assert reported["warnings"][0].startswith("event_id: 'a b' is replaced by a new one")
     [published] = api.broker.events
     assert (published["event_id"], published["sent_event_id"]) == ("id0", "a b")
 
@@ -176,8 +176,8 @@ def test_invalid_utf8_byte_is_replaced_with_a_warning(api):
         answer = send_bytes(api, body, kind, path)
         assert answer.status_code == 202
         assert "output: 'caf\\udce9' is not UTF-8 everywhere" in answer.json["data"][0]["warnings"][0]
-        mended = normalise(decode(api.broker.published[-1].body)[0], NOW)
-        assert (mended.output, len(mended.warnings)) == ("caf\ufffd", 1)
+        repaired = normalise(decode(api.broker.published[-1].body)[0], NOW)
+        assert (repaired.output, len(repaired.warnings)) == ("caf\ufffd", 1)
 
 
 def test_byte_order_mark_is_accepted(api):
@@ -238,8 +238,8 @@ def test_unconfirmed_publish_returns_503_with_unknown_event_status(api):
     assert int(answer.headers["Retry-After"]) > 0
     assert answer.json["server"] == "rabbitmq-server"
     assert "may or may not" in answer.json["detail"]
-    told = [(each["index"], each.get("event_id"), each["status"]) for each in answer.json["data"]]
-    assert told == [(0, "id0", "unknown"), (1, "own", "unknown"), (2, None, "refused")]
+    reported = [(each["index"], each.get("event_id"), each["status"]) for each in answer.json["data"]]
+    assert reported == [(0, "id0", "unknown"), (1, "own", "unknown"), (2, None, "refused")]
 
 
 @pytest.mark.parametrize(
@@ -301,7 +301,7 @@ def test_an_unknown_parameter_of_a_write_is_refused(api):
     assert api.broker.published == []
 
 
-class TestFormOf2015:
+class TestLegacyEndpoint:
     """``POST /event``."""
 
     def test_legacy_endpoint_reads_the_event_from_a_form_field(self, api):

@@ -42,7 +42,7 @@ def group(api):
     }
 
 
-def sent(api: Api, *fields: str) -> list[Any]:
+def published_fields(api: Api, *fields: str) -> list[Any]:
     return [tuple(each.get(name) for name in fields) if fields else each["alarm_id"] for each in api.broker.events]
 
 
@@ -54,11 +54,13 @@ def test_grouped_list_reports_both_row_and_alarm_counts(api):
 
 def test_action_applies_to_followers_only_on_request(api):
     api.post("/api/v1/alarms/sw/ack")
-    assert sent(api) == ["sw"]
+    assert published_fields(api) == ["sw"]
     api.broker.published.clear()
     answer = api.post("/api/v1/alarms/sw/ack", ALL | {"message": "cable"})
-    assert sent(api, "component", "output") == [("sw", "cable"), ("a", "cable"), ("b", "cable")]
-    assert [(each["alarm_id"], each["event_id"]) for each in answer.json["data"]] == sent(api, "alarm_id", "event_id")
+    assert published_fields(api, "component", "output") == [("sw", "cable"), ("a", "cable"), ("b", "cable")]
+    assert [(each["alarm_id"], each["event_id"]) for each in answer.json["data"]] == published_fields(
+        api, "alarm_id", "event_id"
+    )
 
 
 @pytest.mark.parametrize("path", ["sw/ack", "actions"])
@@ -77,7 +79,7 @@ def acknowledge(api: Api, how: str, alarm_id: str, parameters: dict[str, Any], *
         api.post(BULK, {"action": "ack", "alarm_ids": [alarm_id], "parameters": parameters, **options})
     else:
         api.post(f"/api/v1/alarms/{alarm_id}/ack", parameters | options)
-    return sent(api)
+    return published_fields(api)
 
 
 @pytest.mark.parametrize("how", ["single", "bulk"])
@@ -99,7 +101,7 @@ def test_acknowledging_a_group_again_renews_the_cause_and_skips_acknowledged_fol
 @pytest.mark.parametrize("how", ["single", "bulk"])
 def test_an_ack_can_be_extended_until_ok_once(api, how):
     acknowledge(api, how, "c", {"until_ok": True})
-    assert sent(api, "alarm_id", "until_ok") == [("c", True)]
+    assert published_fields(api, "alarm_id", "until_ok") == [("c", True)]
     api.database.documents["c"]["ack_until_ok"] = True
     assert acknowledge(api, how, "c", {"until_ok": True}) == []
 
@@ -107,12 +109,12 @@ def test_an_ack_can_be_extended_until_ok_once(api, how):
 def test_new_followers_can_be_acknowledged_through_an_acknowledged_cause(api):
     api.database.documents["sw"]["ack"] = MARK
     assert api.post("/api/v1/alarms/sw/ack", ALL).status_code == 202
-    assert sent(api) == ["a", "b"]
+    assert published_fields(api) == ["a", "b"]
 
 
 def test_an_action_that_applies_to_no_member_is_refused(api):
     answer = api.post("/api/v1/alarms/sw/unsnooze", ALL)
-    assert (answer.status_code, sent(api)) == (409, [])
+    assert (answer.status_code, published_fields(api)) == (409, [])
     assert "it is not snoozed" in answer.json["detail"]
 
 
@@ -128,26 +130,26 @@ def test_a_retry_sends_each_follower_the_same_event(api):
 def test_bulk_task_deduplicates_members_and_fails_only_for_explicitly_listed_alarms(api):
     body = ALL | {"action": "ack", "alarm_ids": ["c", "a", "sw", "past", "none"]}
     [task] = api.post(BULK, body).json["data"]
-    assert sent(api) == ["sw", "a", "b"]
+    assert published_fields(api) == ["sw", "a", "b"]
     assert task["alarm_ids"] == ["sw", "a", "b", "past", "none"]
     assert [each["alarm_id"] for each in task["failures"]] == ["past", "none"]
-    first = sent(api, "alarm_id", "event_id")
+    first = published_fields(api, "alarm_id", "event_id")
     api.broker.published.clear()
     api.database.documents["a"]["ack"] = MARK
     api.post(BULK, body | {"task_id": task["task_id"]})
-    assert sent(api, "alarm_id", "event_id")[:3] == first
+    assert published_fields(api, "alarm_id", "event_id")[:3] == first
 
 
 def test_too_many_followers_are_refused_rather_than_some_left_out(api, monkeypatch):
     monkeypatch.setattr(members, "MAX_ALARMS_PER_ACTION", 3)
     answer = api.post("/api/v1/alarms/sw/ack", ALL)
-    assert (answer.status_code, answer.json["field"], sent(api)) == (400, "with_followers", [])
+    assert (answer.status_code, answer.json["field"], published_fields(api)) == (400, "with_followers", [])
 
 
 def test_a_cause_is_named_by_its_id_or_its_short_name(api):
     api.post("/api/v1/alarms/a/group", {"cause": "k7qx-27ab"})
     api.post(BULK, {"action": "group", "filter": {"team": "db"}, "parameters": {"cause": "K7QX-27AB"}})
-    assert sent(api, "alarm_id", "cause") == [("a", "other"), ("sw", "other")]
+    assert published_fields(api, "alarm_id", "cause") == [("a", "other"), ("sw", "other")]
 
 
 @pytest.mark.parametrize(
@@ -164,12 +166,12 @@ def test_grouping_under_an_invalid_cause_is_rejected(api, cause, status, text):
     answer = api.post("/api/v1/alarms/sw/group", {"cause": cause})
     assert (answer.status_code, text in answer.json["detail"]) == (status, True)
     assert text in api.post(BULK, {"action": "group", "alarm_ids": ["sw"], "parameters": {"cause": cause}}).text
-    assert sent(api) == []
+    assert published_fields(api) == []
 
 
 def test_lead_action_swaps_a_follower_with_its_cause(api):
     assert api.post("/api/v1/alarms/a/lead", {"message": "a loop"}, "operator").status_code == 202
-    assert sent(api, "event_type", "alarm_id", "cause", "output") == [
+    assert published_fields(api, "event_type", "alarm_id", "cause", "output") == [
         ("ungroup", "a", None, "a loop"),
         ("group", "sw", "a", "a loop"),
     ]
@@ -180,4 +182,4 @@ def test_lead_action_requires_a_follower_of_an_open_cause(api):
     for name, text in {"other": "follows no other", "past": "it is resolved", "a": "its cause is resolved"}.items():
         answer = api.post(f"/api/v1/alarms/{name}/lead")
         assert (answer.status_code, text in answer.json["detail"]) == (409, True)
-    assert sent(api) == []
+    assert published_fields(api) == []

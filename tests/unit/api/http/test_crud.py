@@ -107,10 +107,10 @@ def notes():
 
 @pytest.fixture
 def api(notes):
-    return serving(notes, NOTES)
+    return api_for(notes, NOTES)
 
 
-def serving(notes: Notes, declared: Crud[Note, NoteQuery]) -> Api:
+def api_for(notes: Notes, declared: Crud[Note, NoteQuery]) -> Api:
     resource = Resource("notes", service="notes")
     declared.declare(resource)
     api = Api((*RESOURCES, resource), services=frozenset({"notes"}))
@@ -129,19 +129,19 @@ def make(api: Api, key: str = "a b", **facts: Any) -> TestResponse:
     return answer
 
 
-def one(answer: TestResponse) -> Any:
+def only_item(answer: TestResponse) -> Any:
     [found] = answer.json["data"]
     return found
 
 
 def test_item_can_be_created_read_listed_and_deleted(api):
     made = make(api, colour="red")
-    assert one(made) == {"id": "a b", "colour": "red", "weight": 0, "place": {}, "rev": 1, "author": "some-admin"}
+    assert only_item(made) == {"id": "a b", "colour": "red", "weight": 0, "place": {}, "rev": 1, "author": "some-admin"}
     assert made.headers["Location"] == f"{PATH}/a%20b"
     shown = api.get(made.headers["Location"], "reader")
-    assert (one(shown), shown.headers["ETag"]) == (one(made), made.headers["ETag"])
+    assert (only_item(shown), shown.headers["ETag"]) == (only_item(made), made.headers["ETag"])
     assert api.get(PATH, "reader").json["total"] == 1
-    assert one(api.call("DELETE", f"{PATH}/a%20b")) == {"id": "a b", "status": "deleted"}
+    assert only_item(api.call("DELETE", f"{PATH}/a%20b")) == {"id": "a b", "status": "deleted"}
     assert api.get(f"{PATH}/a%20b").status_code == 404
 
 
@@ -155,7 +155,7 @@ def test_put_creates_or_replaces_an_item(api):
     answer = api.call("PUT", f"{PATH}/n", json={"weight": 3})
     assert (answer.status_code, answer.headers["Location"]) == (201, f"{PATH}/n")
     again = api.call("PUT", f"{PATH}/n", json={"id": "n", "colour": "red"})
-    assert (again.status_code, one(again)["rev"], one(again)["weight"]) == (200, 2, 0)
+    assert (again.status_code, only_item(again)["rev"], only_item(again)["weight"]) == (200, 2, 0)
     other = api.call("PUT", f"{PATH}/n", json={"id": "m"})
     assert (other.status_code, other.json["field"]) == (400, "id")
 
@@ -164,7 +164,7 @@ def test_patch_changes_only_the_given_fields(api):
     make(api, "n", colour="red", weight=2, place={"room": "1", "shelf": "2"})
     patch = b'{"weight": 5, "colour": null, "place": {"shelf": null, "box": "3"}}'
     answer = api.call("PATCH", f"{PATH}/n", data=patch, content_type="application/merge-patch+json")
-    found = one(answer)
+    found = only_item(answer)
     assert (found["weight"], found["colour"], found["place"]) == (5, "white", {"room": "1", "box": "3"})
     assert api.call("PATCH", f"{PATH}/n", json={"id": "m"}).json["field"] == "id"
     assert api.call("PATCH", f"{PATH}/none", json={}).status_code == 404
@@ -189,7 +189,7 @@ def test_invalid_field_is_reported_with_its_allowed_values(api, sent, field, all
 
 
 def test_custom_parser_can_reject_a_well_typed_item(notes):
-    answer = serving(notes, replace(NOTES, parse=parse)).post(PATH, {"id": "a", "colour": "octarine"})
+    answer = api_for(notes, replace(NOTES, parse=parse)).post(PATH, {"id": "a", "colour": "octarine"})
     assert (answer.status_code, answer.json["field"]) == (400, "colour")
 
 
@@ -207,7 +207,7 @@ def test_write_with_a_stale_etag_is_rejected(api, method):
     body = None if method == "DELETE" else {"weight": 2}
     late = api.call(method, f"{PATH}/n", json=body, headers={"If-Match": tag})
     assert (late.status_code, late.json["field"]) == (412, "If-Match")
-    assert one(api.get(f"{PATH}/n"))["weight"] == 1
+    assert only_item(api.get(f"{PATH}/n"))["weight"] == 1
     now = api.get(f"{PATH}/n").headers["ETag"]
     assert api.call(method, f"{PATH}/n", json=body, headers={"If-Match": now}).status_code == 200
 

@@ -14,7 +14,7 @@ EVENTS = "/api/v1/events"
 
 
 @pytest.fixture(name="api")
-def that_keeps_answers():
+def api_with_idempotency_store():
     """An application that stores responses by idempotency key."""
     api, kept = Api(), dict[str, StoredResponse]()
 

@@ -19,7 +19,7 @@ from canopsis.store.mongo.query import Listing, Query
 NOW = 1_750_000_000.0
 
 
-class Wanted(Query, frozen=True):
+class SampleQuery(Query, frozen=True):
     """A query with a parameter of each kind."""
 
     LIST = Listing("things", {"created": "created", "state": "state"}, "-created")
@@ -35,8 +35,8 @@ class Wanted(Query, frozen=True):
 
 def read(*pairs: tuple[str, str]) -> dict[str, Any]:
     """Return the values by the names of the parameters."""
-    found = arguments.read(Wanted, MultiDict(list(pairs)), NOW)
-    values = {each.name: getattr(found, field, None) for field, each in arguments.parameters_of(Wanted).items()}
+    found = arguments.read(SampleQuery, MultiDict(list(pairs)), NOW)
+    values = {each.name: getattr(found, field, None) for field, each in arguments.parameters_of(SampleQuery).items()}
     return values | {"sort": found.paging.sort, "limit": found.paging.limit, "start": found.paging.skip}
 
 
@@ -152,7 +152,7 @@ def test_authkey_is_allowed_in_any_query():
     assert read(("authkey", "secret"))["limit"] == 50
 
 
-@given(st.sampled_from(list(arguments.parameters_of(Wanted).values())), st.text(max_size=40))
+@given(st.sampled_from(list(arguments.parameters_of(SampleQuery).values())), st.text(max_size=40))
 def test_arbitrary_text_raises_only_input_error(parameter, text):
     try:
         read((parameter.name, text))

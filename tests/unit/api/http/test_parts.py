@@ -84,18 +84,18 @@ class TestBreaker:
         assert len(through) == 1
 
 
-class TestSeldom:
+class TestLogThrottle:
     """An outage is logged periodically, not once per request."""
 
     def test_log_throttle_allows_each_topic_once_per_interval(self):
         clock = [0.0]
-        seldom = LogThrottle(5.0, lambda: clock[0])
-        assert [seldom.allows("broker") for _ in range(3)] == [True, False, False]
-        assert seldom.allows("database")
+        throttle = LogThrottle(5.0, lambda: clock[0])
+        assert [throttle.allows("broker") for _ in range(3)] == [True, False, False]
+        assert throttle.allows("database")
         clock[0] = 4.9
-        assert not seldom.allows("broker")
+        assert not throttle.allows("broker")
         clock[0] = 5.0
-        assert seldom.allows("broker")
+        assert throttle.allows("broker")
 
     def test_an_outage_is_logged_with_its_reason(self, api, caplog, monkeypatch):
         monkeypatch.setattr(error_responses, "_LOG_THROTTLE", LogThrottle(1e9))

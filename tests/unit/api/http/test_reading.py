@@ -25,7 +25,7 @@ from canopsis.store.mongo.query import Page, Paging
 from tests.unit.api.api_fakes import NOW, Api
 
 
-def asked(api: Api, path: str) -> Any:
+def database_query(api: Api, path: str) -> Any:
     assert api.get(path).status_code == 200
     return api.database.query
 
@@ -43,7 +43,7 @@ def asked(api: Api, path: str) -> Any:
     ],
 )
 def test_event_filters_reach_the_database_query(api, query, facts):
-    assert asked(api, f"/api/v1/events?{query}") == EventQuery(**{"paging": Paging(0, 50)} | facts)
+    assert database_query(api, f"/api/v1/events?{query}") == EventQuery(**{"paging": Paging(0, 50)} | facts)
 
 
 @pytest.mark.parametrize(
@@ -57,7 +57,7 @@ def test_event_filters_reach_the_database_query(api, query, facts):
     ],
 )
 def test_entity_filters_reach_the_database_query(api, query, facts):
-    assert asked(api, f"/api/v1/entities?{query}") == EntityQuery(**{"paging": Paging(0, 50, "_id")} | facts)
+    assert database_query(api, f"/api/v1/entities?{query}") == EntityQuery(**{"paging": Paging(0, 50, "_id")} | facts)
 
 
 @pytest.mark.parametrize(
@@ -72,7 +72,7 @@ def test_entity_filters_reach_the_database_query(api, query, facts):
 )
 def test_dead_letter_filters_reach_the_database_query(api, query, facts):
     expected = DeadLetterQuery(**{"paging": Paging(0, 50, "-received")} | facts)
-    assert asked(api, f"/api/v1/dead-letters?{query}") == expected
+    assert database_query(api, f"/api/v1/dead-letters?{query}") == expected
 
 
 @pytest.mark.parametrize("path", ["events", "entities", "metrics", "dead-letters", "alarms", "status", "me"])
@@ -107,7 +107,7 @@ class TestMetrics:
     )
     def test_metric_time_window_reaches_the_database_query(self, api, query, window):
         api.database.points = Series("component:a", "load", None, [])
-        assert asked(api, f"/api/v1/metrics/component:a/load?{query}") == "component:a"
+        assert database_query(api, f"/api/v1/metrics/component:a/load?{query}") == "component:a"
         [_, _, _, *bounds] = api.database.asked[-1]
         facts = api.database.facts
         assert (*bounds, facts["interval"], facts["aggregate"]) == window
@@ -153,7 +153,7 @@ class TestMetrics:
     )
     def test_metric_path_supports_special_characters(self, api, path, entity, metric):
         api.database.points = Series(entity, metric, None, [])
-        asked(api, f"/api/v1/metrics/{path}")
+        database_query(api, f"/api/v1/metrics/{path}")
         assert api.database.asked[-1][1:3] == (entity, metric)
 
     def test_metric_path_is_parsed_without_a_raw_uri(self, api):
@@ -292,8 +292,8 @@ class TestDeadLetters:
         answer = api.post("/api/v1/dead-letters/d1/replay", {"body": '{"a": "é"}'})
         assert answer.status_code == 202
         assert api.broker.published[0].body == '{"a": "é"}'.encode()
-        [[_, user, mended]] = api.database.calls_of(dead_letters.mark_replayed)
-        assert (user, mended) == ("some-admin", True)
+        [[_, user, body_replaced]] = api.database.calls_of(dead_letters.mark_replayed)
+        assert (user, body_replaced) == ("some-admin", True)
 
     def test_dead_letter_can_be_discarded(self, api):
         api.database.documents["d1"] = LETTER

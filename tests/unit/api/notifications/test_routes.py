@@ -79,13 +79,13 @@ def test_a_rule_that_the_database_cannot_hold_is_refused(api):
 def test_dry_run_previews_notifications_without_sending_them(api, stored):
     stored += [rule("stored"), rule("other", pattern={"component": "db"}), rule("replaced", on=["ack"])]
     new = [rule("replaced", body="{{ output }}"), rule("bad", body="{{ nothing }}")]
-    told = api.post(f"{PATH}/try", {"alarm_ids": ["a1"], "rules": new}, "operator").json["data"]
-    assert [(each["rule"], each["on"]) for each in told] == [
+    previews = api.post(f"{PATH}/try", {"alarm_ids": ["a1"], "rules": new}, "operator").json["data"]
+    assert [(each["rule"], each["on"]) for each in previews] == [
         (name, ["opened", "resolve"]) for name in ("bad", "replaced", "stored")
     ]
-    assert "undefined value" in told[0]["failure"]
-    assert told[2]["subject"] == "[resolved] web1/disk: opened, resolve"
-    assert "Its check did not recover." in told[2]["body"]
+    assert "undefined value" in previews[0]["failure"]
+    assert previews[2]["subject"] == "[resolved] web1/disk: opened, resolve"
+    assert "Its check did not recover." in previews[2]["body"]
     alone = api.post(f"{PATH}/try", {"alarm_ids": ["a1"], "rules": new[:1], "alone": True}, "operator")
     assert [each["rule"] for each in alone.json["data"]] == ["replaced"]
     answer = api.post(f"{PATH}/try", {"alarm_ids": ["a1", "a2"]}, "operator")

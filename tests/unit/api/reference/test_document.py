@@ -149,8 +149,8 @@ def test_every_success_response_has_a_typed_data_schema(served):
 
 
 def test_openapi_document_matches_its_own_response_schema(served):
-    told = served["paths"]["/api/v1/openapi.json"]["get"]["responses"]["200"]["content"]["application/json"]
-    assert validator(told["schema"]).is_valid(served)
+    documented = served["paths"]["/api/v1/openapi.json"]["get"]["responses"]["200"]["content"]["application/json"]
+    assert validator(documented["schema"]).is_valid(served)
 
 
 @pytest.mark.parametrize("status", ["400", "414", "431", "500"])
@@ -248,8 +248,8 @@ def test_parameter_schema_accepts_values_that_the_parser_accepts(name, text):
 def test_rule_schemas_describe_each_field_and_the_rule_types_that_use_it(served):
     schemas = served["components"]["schemas"]
     for name in ("FilterRule", "NotificationRule", "Mapper", "Table", "Role", "Set", "Lookup", "Tags"):
-        told = {field: schema.get("description") for field, schema in schemas[name]["properties"].items()}
-        assert [field for field, text in told.items() if not text and field != "type"] == [], name
+        documented = {field: schema.get("description") for field, schema in schemas[name]["properties"].items()}
+        assert [field for field, text in documented.items() if not text and field != "type"] == [], name
     own = {field: schema.get("x-when") for field, schema in schemas["FilterRule"]["properties"].items()}
     assert (own["pattern"], own["actions"], own["component"]) == (
         None,

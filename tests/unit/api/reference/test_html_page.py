@@ -17,7 +17,7 @@ pytestmark = pytest.mark.full
 PAGE = "/api/docs"
 
 
-class Found(HTMLParser):
+class ParsedPage(HTMLParser):
     """The ids, the links and the tags of a page."""
 
     def __init__(self, text: str):
@@ -50,7 +50,7 @@ def test_page_shows_each_endpoint_with_a_curl_example(api, text):
 
 
 def test_every_link_resolves(api, text):
-    found = Found(text)
+    found = ParsedPage(text)
     assert len(found.ids) == len(set(found.ids))
     assert {link[1:] for link in found.links if link.startswith("#")} <= set(found.ids)
     for link in (each if each[0] == "#" else urljoin(PAGE, each) for each in found.links):
@@ -59,7 +59,7 @@ def test_every_link_resolves(api, text):
 
 
 def test_page_has_no_scripts_and_its_csp_forbids_them(api, text):
-    found = Found(text)
+    found = ParsedPage(text)
     assert not found.tags & {"script", "style", "iframe"}
     assert found.inline == []
     policy = api.get(PAGE, None).headers["Content-Security-Policy"]

@@ -48,8 +48,8 @@ def stored(api):
 
 
 def test_post_creates_a_rule(api, stored):
-    whole = rule(start="2026-05-01T00:00:00Z", description="why")
-    answer = api.post(PATH, whole)
+    document = rule(start="2026-05-01T00:00:00Z", description="why")
+    answer = api.post(PATH, document)
     assert (answer.status_code, answer.headers["Location"]) == (201, f"{PATH}/r")
     assert stored["event-filter"] == [rule(start=TIME, description="why")]
     shown = answer.json["data"][0]
@@ -88,8 +88,8 @@ def test_large_lookup_table_is_accepted(api):
     assert api.post("/api/v1/tables", {"id": "t", "rows": [1]}).json["field"] == "rows"
 
 
-class TestTrial:
-    def tried(self, api: Api, **fields: Any) -> list[Any]:
+class TestDryRun:
+    def dry_run(self, api: Api, **fields: Any) -> list[Any]:
         answer = api.post(f"{PATH}/try", fields, "operator")
         assert answer.status_code == 200, answer.json
         found: list[Any] = answer.json["data"]
@@ -99,17 +99,17 @@ class TestTrial:
         tag = {"type": "tags", "add": ["seen"]}
         stored["event-filter"] += [rule("stored", "enrich", actions=[tag], priority=1), rule("replaced")]
         new = rule("replaced", "break", priority=2)
-        (told,) = self.tried(api, rules=[new], events=[event()])
-        assert [step["rule"] for step in told["trail"]] == ["stored", "replaced"]
-        assert told["trail"][0]["changes"] == {"tags": {"from": None, "to": ["seen"]}}
-        assert (told["outcome"], told["event"]["tags"]) == ("forwarded", ["seen"])
-        (alone,) = self.tried(api, rules=[rule("only")], events=[event()], alone=True)
+        (result,) = self.dry_run(api, rules=[new], events=[event()])
+        assert [step["rule"] for step in result["trail"]] == ["stored", "replaced"]
+        assert result["trail"][0]["changes"] == {"tags": {"from": None, "to": ["seen"]}}
+        assert (result["outcome"], result["event"]["tags"]) == ("forwarded", ["seen"])
+        (alone,) = self.dry_run(api, rules=[rule("only")], events=[event()], alone=True)
         assert (alone["outcome"], alone["reason"], len(alone["trail"])) == ("dropped", "type drop", 1)
 
     def test_dry_run_uses_submitted_lookup_tables(self, api, stored):
         stored["table"].append({"id": "t", "rows": {"web1": {"team": "old"}}})
         lookup = {"type": "lookup", "table": "t", "key": "{{ component }}", "fields": {"team": "infos.team"}}
-        found = self.tried(
+        found = self.dry_run(
             api,
             rules=[rule(kind="enrich", actions=[lookup])],
             tables=[{"id": "t", "rows": {"web1": {"team": "new"}}}],
@@ -119,12 +119,16 @@ class TestTrial:
 
     def test_dry_run_accepts_the_id_of_a_stored_event(self, api, stored):
         assert stored["event-filter"] == []
-        (told,) = self.tried(api, event_ids=["e9"])
-        assert (told["outcome"], told["event"]["_id"], told["event"]["component"]) == ("forwarded", "e9", "stored")
+        (result,) = self.dry_run(api, event_ids=["e9"])
+        assert (result["outcome"], result["event"]["_id"], result["event"]["component"]) == (
+            "forwarded",
+            "e9",
+            "stored",
+        )
 
     def test_dry_run_works_without_stored_rules(self, api, stored):
         api.database.answers[rules.changed] = lambda _kinds, _known: None
-        assert self.tried(api, events=[event()])[0]["trail"] == []
+        assert self.dry_run(api, events=[event()])[0]["trail"] == []
         assert stored["event-filter"] == []
 
     @pytest.mark.usefixtures("stored")
@@ -145,6 +149,6 @@ class TestTrial:
 
     def test_dry_run_evaluates_rules_at_the_time_of_the_request(self, api, stored):
         stored["event-filter"].append(rule(start=datetime.fromtimestamp(NOW + 60, UTC)))
-        assert self.tried(api, events=[event()])[0]["outcome"] == "forwarded"
+        assert self.dry_run(api, events=[event()])[0]["outcome"] == "forwarded"
         api.now = NOW + 60
-        assert self.tried(api, events=[event()])[0]["outcome"] == "dropped"
+        assert self.dry_run(api, events=[event()])[0]["outcome"] == "dropped"

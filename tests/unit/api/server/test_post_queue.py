@@ -72,7 +72,7 @@ BEHIND, KEEPING_UP = {"state": "running", "waited": 9.0}, {"state": "running", "
 
 
 @pytest.mark.parametrize(
-    ("size", "said", "asked"),
+    ("size", "reports", "asked"),
     [
         (1 << 20, [BEHIND, BEHIND, KEEPING_UP], 3),
         (1 << 20, [KEEPING_UP | {"backlog": 1.5}, KEEPING_UP], 2),
@@ -88,8 +88,8 @@ BEHIND, KEEPING_UP = {"state": "running", "waited": 9.0}, {"state": "running", "
         "not without a database",
     ],
 )
-def test_a_bulk_load_waits_for_the_engines(monkeypatch, size, said, asked):
-    left = list(said)
+def test_a_bulk_load_waits_for_the_engines(monkeypatch, size, reports, asked):
+    left = list(reports)
 
     def instances(*_):
         if found := left.pop(0):
@@ -98,7 +98,7 @@ def test_a_bulk_load_waits_for_the_engines(monkeypatch, size, said, asked):
 
     monkeypatch.setattr("canopsis.store.coordination.leases.instances", instances)
     backpressure.Backpressure(SimpleNamespace(ask=lambda question: question(None))).wait(size)
-    assert len(said) - len(left) == asked
+    assert len(reports) - len(left) == asked
 
 
 @pytest.mark.timeout(30)

@@ -37,11 +37,11 @@ def samples(text: str) -> dict[str, Samples]:
     return found
 
 
-def scraped(api: Api) -> dict[str, Samples]:
+def scrape(api: Api) -> dict[str, Samples]:
     return samples(api.get("/metrics", "reader").text)
 
 
-class TestFigures:
+class TestMetrics:
     def test_healthy_site_exports_the_expected_metrics(self):
         api = working()
         counters = {"alarm": {"in": 9, "forwarded": 6, "dropped": 2, "dead": 1, "seconds": 0.5}}
@@ -51,7 +51,7 @@ class TestFigures:
         ]
         api.database.unsent, api.database.letters, api.broker.waiting["Engine_alarm.00"] = 7, (5, "bad"), 12
         traffic.SHARED.count(404, 0.5)
-        found = scraped(api)
+        found = scrape(api)
         assert found.keys() == LABELS.keys() - {SILENT, "canopsis_forecast_seconds"}
         assert found["canopsis_build_info"] == {(__version__,): 1}
         assert found["canopsis_server_up"] == {("mongodb",): 1, ("rabbitmq-server",): 1}
@@ -75,20 +75,20 @@ class TestFigures:
     def test_silent_source_is_exported_and_counted_as_a_warning(self):
         api = working()
         api.database.answers[entities.silent_sources] = lambda: [SilentSource("nagios", "n1", 17.0)]
-        found = scraped(api)
+        found = scrape(api)
         assert found[SILENT] == {("nagios", "n1"): 17}
         assert found["canopsis_problems"] == {("down",): 0, ("degraded",): 0, ("starting",): 0, ("warning",): 1}
 
     def test_unnotified_alarms_of_all_rules_are_summed(self):
         api = working()
-        assert scraped(api)["canopsis_alarms_unnotified"] == {(): 0}
+        assert scrape(api)["canopsis_alarms_unnotified"] == {(): 0}
         groups = [UnnotifiedAlarms("night", "gap", 3), UnnotifiedAlarms("day", "failed", 1)]
         api.database.answers[alarms.count_unnotified] = lambda: groups
-        assert scraped(api)["canopsis_alarms_unnotified"] == {(): 4}
+        assert scrape(api)["canopsis_alarms_unnotified"] == {(): 4}
 
     def test_partitions_without_a_worker_are_counted(self):
         api = working(chain=(*CHAIN[:1], Process("worker", ("Engine_alarm.00",), 4)))
-        assert scraped(api)["canopsis_partitions_unread"] == {("worker",): 3}
+        assert scrape(api)["canopsis_partitions_unread"] == {("worker",): 3}
 
     def test_metrics_from_an_unavailable_server_are_omitted(self):
         api = working()
@@ -97,17 +97,17 @@ class TestFigures:
         assert api.get("/metrics", "reader").status_code == 503, "nobody can be known by a key"
         api.database.away, api.database.users = "", key
         api.broker.away = "Connection refused"
-        found = scraped(api)
+        found = scrape(api)
         assert found["canopsis_server_up"] == {("mongodb",): 1, ("rabbitmq-server",): 0}
         assert "canopsis_queue_messages" not in found
 
     def test_open_alarms_are_counted_at_most_every_ten_seconds(self, monkeypatch):
         api = working()
-        scraped(api)
+        scrape(api)
         api.database.unsent = 3
-        assert scraped(api)["canopsis_notifications_waiting"] == {(): 0}
+        assert scrape(api)["canopsis_notifications_waiting"] == {(): 0}
         monkeypatch.setattr(readiness, "COUNTS_TTL", 0.0)
-        assert scraped(api)["canopsis_notifications_waiting"] == {(): 3}
+        assert scrape(api)["canopsis_notifications_waiting"] == {(): 3}
 
     def test_metrics_require_authentication_and_an_enabled_service(self):
         assert working().get("/metrics", None).status_code == 401

@@ -32,7 +32,7 @@ def working(**settings: Any) -> Api:
     return api
 
 
-def told(api: Api) -> list[tuple[str, str]]:
+def reported_problems(api: Api) -> list[tuple[str, str]]:
     """Return the severity and location of each problem, and check that the overall status agrees."""
     [found] = api.get("/api/v1/status", "reader").json["data"]
     assert found["healthy"] is not bool(found["problems"])
@@ -45,14 +45,14 @@ class TestStatus:
 
     def test_healthy_site_is_ready_and_reports_no_problems(self):
         api = working()
-        assert told(api) == []
+        assert reported_problems(api) == []
         assert api.get("/api/v1/status").json["data"][0]["state"] == "well"
         assert api.get("/api/v1/readyz", None).status_code == 200
 
     def test_blocked_broker_is_reported_and_fails_readiness(self):
         api = working()
         api.broker.blocked = "low on disk"
-        assert told(api) == [("down", "rabbitmq-server (127.0.0.1:1)")]
+        assert reported_problems(api) == [("down", "rabbitmq-server (127.0.0.1:1)")]
         answer = api.get("/api/v1/readyz", None)
         assert (answer.status_code, answer.json["servers"]) == (503, ["rabbitmq-server"])
         assert answer.json["reasons"] == ["rabbitmq-server takes no messages"]
@@ -62,26 +62,26 @@ class TestStatus:
         api = working()
         del api.broker.waiting["Engine_cleaner_events"]
         api.broker.missing = ("canopsis.dead",)
-        assert told(api) == [("down", "exchange canopsis.dead"), ("down", "queue Engine_cleaner_events")]
+        assert reported_problems(api) == [("down", "exchange canopsis.dead"), ("down", "queue Engine_cleaner_events")]
         assert api.get("/api/v1/readyz", None).json["reasons"] == ["the queue of new events is missing"]
 
     def test_unreachable_broker_node_and_missing_migration_are_reported(self):
         api = working()
         api.broker.silent = {"h2:5672": "Connection refused"}
         api.database.version = 0
-        assert told(api) == [("down", "the database"), ("degraded", "rabbitmq-server on h2:5672")]
+        assert reported_problems(api) == [("down", "the database"), ("degraded", "rabbitmq-server on h2:5672")]
         assert api.get("/api/v1/readyz", None).status_code == 200
 
     def test_host_without_a_chain_file_uses_the_chain_recorded_by_the_engines(self):
         api = working(chain=())
-        assert told(api) == []
+        assert reported_problems(api) == []
         api.database.noted = {"cleaner": {"queues": ["Engine_x"], "partitions": 0}}
-        assert told(api) == [("down", "queue Engine_x")]
+        assert reported_problems(api) == [("down", "queue Engine_x")]
 
     def test_stale_instance_marks_its_host_as_degraded(self):
         api = working()
         api.database.living.append(WORKING[1] | {"_id": "instance:worker:h2:1", "host": "h2", "age": 11.0})
-        assert told(api) == [("degraded", "host h2")]
+        assert reported_problems(api) == [("degraded", "host h2")]
         assert api.get("/api/v1/readyz", None).status_code == 200
 
     def test_crash_looping_process_is_reported_with_its_last_error(self):
@@ -138,18 +138,18 @@ class TestStatus:
     def test_many_recent_dead_letters_are_reported_as_degraded(self):
         api = working()
         api.database.letters = (10, "not JSON")
-        assert told(api) == [("degraded", "dead letters")]
+        assert reported_problems(api) == [("degraded", "dead letters")]
 
     def test_broker_failure_during_the_status_check_is_reported(self):
         api = working()
-        api.broker.look = api.broker.depth = _gone
-        assert told(api) == [("down", "rabbitmq-server (127.0.0.1:1)")]
+        api.broker.look = api.broker.depth = _raise_transport_error
+        assert reported_problems(api) == [("down", "rabbitmq-server (127.0.0.1:1)")]
         assert api.get("/api/v1/readyz", None).json["reasons"] == ["a server is becoming unavailable"]
 
     def test_database_failure_during_the_status_check_is_reported(self):
         api = working()
-        api.database.answers[leases.all_instances] = _away
-        assert told(api) == [("down", "mongodb (127.0.0.1:2)")]
+        api.database.answers[leases.all_instances] = _raise_store_error
+        assert reported_problems(api) == [("down", "mongodb (127.0.0.1:2)")]
 
     def test_not_ready_when_nobody_reads_new_events_for_longer_than_a_restart_takes(self):
         clock = [0.0]
@@ -174,11 +174,11 @@ class TestStatus:
         assert watch.see("q", QueueDepth(0, 1), 12.0) == Queue("q", 0, 1, 0.0, 0.0)
 
 
-def _away() -> Any:
+def _raise_store_error() -> Any:
     raise StoreError("away")
 
 
-def _gone(*_asked: object) -> Any:
+def _raise_transport_error(*_asked: object) -> Any:
     raise TransportError("gone")
 
 

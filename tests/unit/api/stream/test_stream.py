@@ -39,7 +39,7 @@ def test_web_server_redirects_to_the_stream_port(headers, place):
 
 
 @pytest.fixture(name="streaming")
-def the_process_of_the_streams():
+def stream_server():
     database = FakeDatabase()
     backend = Backend(database, FakeBroker(), lambda: 0.0, lambda: "id")
     settings = WebSettings(secret="a secret", allowed_origins=(WALL,))
@@ -57,12 +57,12 @@ def the_process_of_the_streams():
     ],
 )
 def test_cors_allows_session_cookies_from_the_same_host(streaming, origin, may_read, with_cookies):
-    told = streaming.get("/api/v1/healthz", headers={"Host": "web1:8083", "Origin": origin}).headers
-    assert (told.get("Access-Control-Allow-Origin") == origin) is may_read
-    assert (told.get("Access-Control-Allow-Credentials") == "true") is with_cookies
+    headers = streaming.get("/api/v1/healthz", headers={"Host": "web1:8083", "Origin": origin}).headers
+    assert (headers.get("Access-Control-Allow-Origin") == origin) is may_read
+    assert (headers.get("Access-Control-Allow-Credentials") == "true") is with_cookies
 
 
-def told(batch: history.Batch, view: View = EVERYTHING) -> dict[str, Any]:
+def message_data(batch: history.Batch, view: View = EVERYTHING) -> dict[str, Any]:
     """Return the data of a stream message, or an empty dict if there is no message."""
     text = batch.message(view).decode()
     return json.loads(text.split("\ndata: ")[1]) if text else {}
@@ -72,9 +72,12 @@ def test_history_returns_each_changed_alarm_once_in_its_latest_state():
     known = History("1")
     known.add(ChangedAlarms("2", {"a1": alarm(state=1), "a2": alarm(_id="a2")}))
     known.add(ChangedAlarms("3", {"a1": alarm(state=2)}))
-    assert [(each["_id"], each["state"]) for each in told(known.after("1", 0))["changed"]] == [("a2", 2), ("a1", 2)]
-    assert [each["_id"] for each in told(known.after("2", 0))["changed"]] == ["a1"]
-    assert told(known.after("3", 0)) == {}
+    assert [(each["_id"], each["state"]) for each in message_data(known.after("1", 0))["changed"]] == [
+        ("a2", 2),
+        ("a1", 2),
+    ]
+    assert [each["_id"] for each in message_data(known.after("2", 0))["changed"]] == ["a1"]
+    assert message_data(known.after("3", 0)) == {}
 
 
 def test_history_is_incomplete_for_a_client_that_missed_too_many_changes(monkeypatch):
@@ -90,7 +93,7 @@ def test_removed_alarm_is_reported_only_to_clients_that_could_have_seen_it():
     known = History("1")
     known.add(ChangedAlarms("2", {"a1": alarm(open=False), "deleted": None}))
     batch = known.after("1", 0)
-    assert told(batch)["gone"] == ["a1", "deleted"]
-    assert told(batch, View(AlarmQuery(), Scope((frozenset({"web*"}),))))["gone"] == ["a1"]
-    assert told(batch, View(AlarmQuery(), Scope((frozenset({"db*"}),)))) == {}
-    assert told(batch, View(AlarmQuery(component="db1"), None))["gone"] == ["deleted"]
+    assert message_data(batch)["gone"] == ["a1", "deleted"]
+    assert message_data(batch, View(AlarmQuery(), Scope((frozenset({"web*"}),))))["gone"] == ["a1"]
+    assert message_data(batch, View(AlarmQuery(), Scope((frozenset({"db*"}),)))) == {}
+    assert message_data(batch, View(AlarmQuery(component="db1"), None))["gone"] == ["deleted"]

@@ -26,7 +26,7 @@ def flapping(steps: int) -> Alarm:
     return alarm_after(*[check(at % 2 + 1, at, f"e{at}") for at in range(steps - 1)])
 
 
-def whole(alarm: Alarm, segments: list[Segment]) -> list[Step]:
+def all_steps(alarm: Alarm, segments: list[Segment]) -> list[Step]:
     """Return all steps of an alarm, including the archived ones."""
     there = {segment.id: segment for segment in segments}
     found, older = split_counter(alarm.steps)[1], alarm.older
@@ -64,7 +64,7 @@ def test_large_write_keeps_only_its_newest_steps_inline():
     after, segments = archive_old_steps(alarm, 2001, names())
     assert after.steps[1:] == alarm.steps[-MAX_INLINE_STEPS:]
     assert [len(segment.steps) for segment in segments] == [MAX_SEGMENT_STEPS] * 19 + [91]
-    assert whole(after, segments) == alarm.steps
+    assert all_steps(after, segments) == alarm.steps
     assert after.steps[0].value == 1991
 
 
@@ -75,7 +75,7 @@ def test_repeated_archiving_accumulates_counts_and_links_segments():
         alarm, more = archive_old_steps(alarm_after(event, alarm=alarm), 1, name)
         segments += more
         assert [step.type for step in alarm.steps][:-1] == ["statecounter"]
-    assert whole(alarm, segments) == alarm_after(*events).steps
+    assert all_steps(alarm, segments) == alarm_after(*events).steps
     assert [segment.older for segment in segments] == ["", *[segment.id for segment in segments[:-1]]]
     counts = Counter(step.type for segment in segments for step in segment.steps)
     assert alarm.steps[0].counts == dict(counts) | {"state1": 250, "state2": 249}
@@ -101,7 +101,7 @@ def test_step_counter_and_segment_survive_serialisation():
 def test_restoring_archived_steps_adjusts_the_counter():
     alarm = flapping(151)
     after, segments = archive_old_steps(alarm, 2, names())
-    assert restore_steps(after.steps, whole(after, segments)[:-2]) == alarm.steps
+    assert restore_steps(after.steps, all_steps(after, segments)[:-2]) == alarm.steps
     counter, *shown = restore_steps(after.steps, segments[-1].steps)
     assert shown == alarm.steps[100:]
     assert counter.value == 100

@@ -37,9 +37,9 @@ class Chain:
         raw = raw_check(timestamp=START + at, event_id=f"e{self.count}", **changes)
         (decoded,) = decode(msgspec.json.encode(raw))
         event = normalise(decoded, START + at)
-        self.hear(decode_batch(msgspec.json.encode([event]))[0])
+        self.receive(decode_batch(msgspec.json.encode([event]))[0])
 
-    def hear(self, event: Event):
+    def receive(self, event: Event):
         change = apply(event, self.alarm, self.rules)
         if change is None:
             return
@@ -47,7 +47,7 @@ class Chain:
         if change.kind != "seen":
             self.alerts.append(alert_body(change, event))
 
-    def told(self) -> list[tuple[str, int, int]]:
+    def published(self) -> list[tuple[str, int, int]]:
         """Return kind, state and status of each alert."""
         return [(alert["kind"], alert["state"], alert["status"]) for alert in self.alerts]
 
@@ -59,7 +59,7 @@ def test_plugin_checks_open_change_and_resolve_an_alarm():
     chain.send(30, state=0, output="OK - load average: 0.4")
     chain.send(60, event_type="resolve", state=None)
     chain.send(90, event_type="resolve", state=None)
-    assert chain.told() == [("opened", 2, 1), ("changed", 0, 0), ("resolved", 0, 0)]
+    assert chain.published() == [("opened", 2, 1), ("changed", 0, 0), ("resolved", 0, 0)]
     assert chain.alarm is None
 
 
@@ -116,6 +116,6 @@ def test_redelivered_events_do_not_change_the_alarm(events, data):
 def test_every_step_is_published_exactly_once(events):
     chain = Chain()
     for event in events:
-        chain.hear(event)
-    told = [(step["type"], step["value"]) for alert in chain.alerts for step in alert["steps"]]
-    assert told == ([] if chain.alarm is None else steps_of(chain.alarm))
+        chain.receive(event)
+    published = [(step["type"], step["value"]) for alert in chain.alerts for step in alert["steps"]]
+    assert published == ([] if chain.alarm is None else steps_of(chain.alarm))

@@ -37,7 +37,7 @@ def filters(*rules: dict[str, Any]) -> Filters:
     return made
 
 
-def met(subject: Event, *rules: dict[str, Any]) -> FilterResult:
+def apply_rules(subject: Event, *rules: dict[str, Any]) -> FilterResult:
     """Return the verdict for an event that matches one of ``rules``."""
     verdict = apply_filters(filters(*rules), subject, NOW)
     assert verdict is not None
@@ -46,14 +46,14 @@ def met(subject: Event, *rules: dict[str, Any]) -> FilterResult:
 
 def enriched(subject: Event, *actions: dict[str, Any]) -> Event:
     """Return the event after ``actions``, none of which fails."""
-    verdict = met(subject, rule(actions=list(actions)))
+    verdict = apply_rules(subject, rule(actions=list(actions)))
     assert verdict.trail[0].failure == ""
     return verdict.event
 
 
 def failure(subject: Event, *actions: dict[str, Any], **fields: Any) -> FilterResult:
     """Return the verdict of a rule whose actions fail, leaving the event unchanged."""
-    verdict = met(subject, rule(actions=list(actions), **fields))
+    verdict = apply_rules(subject, rule(actions=list(actions), **fields))
     assert verdict.trail[0].failure
     assert verdict.event is subject
     return verdict
@@ -67,17 +67,17 @@ class TestCases2015:
     def test_rule_can_change_the_connector_without_dropping_the_event(self):
         before = "change" + "me"  # in parts: a test looks for this word
         wanted = rule(kind="change_entity", pattern={"connector": before}, connector="it_works")
-        verdict = met(event(connector=before), wanted)
+        verdict = apply_rules(event(connector=before), wanted)
         assert (verdict.event.connector, verdict.dropped) == ("it_works", False)
 
     def test_break_rule_leaves_the_event_unchanged(self):
         nagios = event()
-        assert met(nagios, rule(kind="break", pattern={"connector": "nagios"})).event is nagios
+        assert apply_rules(nagios, rule(kind="break", pattern={"connector": "nagios"})).event is nagios
 
     def test_final_drop_rule_catches_unmatched_events(self):
         last = rule("last", "drop", priority=1_000_000)
-        assert met(event(connector="other"), rule("keep", "break", {"connector": "nagios"}), last).dropped
-        assert not met(event(), rule("keep", "break", {"connector": "nagios"}), last).dropped
+        assert apply_rules(event(connector="other"), rule("keep", "break", {"connector": "nagios"}), last).dropped
+        assert not apply_rules(event(), rule("keep", "break", {"connector": "nagios"}), last).dropped
 
     def test_unmatched_event_is_left_unchanged(self):
         assert apply_filters(filters(rule("keep", "drop", {"connector": "other"})), event(), NOW) is None
@@ -99,7 +99,7 @@ class TestCases2015:
             {"type": "remove", "field": "hostgroups", "value": "linux mint"},
             {"type": "append", "field": "hostgroups", "value": "debian jessie"},
         ]
-        verdict = met(event(hostgroups=["linux mint", "web"]), rule(pattern=pattern, actions=actions))
+        verdict = apply_rules(event(hostgroups=["linux mint", "web"]), rule(pattern=pattern, actions=actions))
         assert verdict.event.extra["hostgroups"] == ["web", "debian jessie"]
 
     @pytest.mark.parametrize(
@@ -136,18 +136,18 @@ class TestCases2015:
     def test_break_on_success_skips_a_later_drop_rule(self):
         drop = rule("drop", "drop", priority=200)
         going_on = rule("first", actions=[set_("output", "x")])
-        assert met(event(), going_on, drop).dropped
-        assert not met(event(), going_on | {"on_success": "break"}, drop).dropped
+        assert apply_rules(event(), going_on, drop).dropped
+        assert not apply_rules(event(), going_on | {"on_success": "break"}, drop).dropped
 
 
 class TestLaterCases:
     def test_drop_rule_drops_matching_checks_with_its_reason(self):
         drop = rule("no-web", "drop", {"component": "web", "event_type": "check"}, description="not ours")
-        verdict = met(event(), drop)
+        verdict = apply_rules(event(), drop)
         assert (verdict.dropped, verdict.reason, verdict.trail[0].rule) == (True, "not ours", "no-web")
 
     def test_break_before_a_drop_lets_the_event_pass(self):
-        verdict = met(event(), rule("b", "break", priority=1), rule("d", "drop", priority=2))
+        verdict = apply_rules(event(), rule("b", "break", priority=1), rule("d", "drop", priority=2))
         assert not verdict.dropped
         assert [did.rule for did in verdict.trail] == ["b"]
 
@@ -253,33 +253,35 @@ class TestActions:
         bad = {"type": "copy", "from": "nothing", "field": "b"}
         last = rule("last", "drop")
         assert failure(event(), bad, on_failure="drop").reason == "nothing: there is no such field"
-        stopped = met(event(), rule("a", actions=[bad], on_failure="break"), last)
+        stopped = apply_rules(event(), rule("a", actions=[bad], on_failure="break"), last)
         assert not stopped.dropped
-        passed = met(event(), rule("a", actions=[bad]), last)
+        passed = apply_rules(event(), rule("a", actions=[bad]), last)
         assert [did.outcome for did in passed.trail] == ["pass", "drop"]
 
     def test_rule_sees_the_changes_of_earlier_rules(self):
         first = rule("a", actions=[set_("team", "ops")], priority=1)
         second = rule("b", pattern={"team": "ops"}, actions=[set_("level", "2")], priority=2)
         earlier = rule("0", "drop", {"team": "ops"}, priority=0)
-        assert [did.rule for did in met(event(), first, second, earlier).trail] == ["a", "b"]
+        assert [did.rule for did in apply_rules(event(), first, second, earlier).trail] == ["a", "b"]
 
 
 class TestChangeEntity:
     def test_change_entity_moves_the_event_and_prevents_refiltering(self):
-        moved = met(event("web.example.org"), rule(kind="change_entity", component="{{ component|split('.')|first }}"))
+        moved = apply_rules(
+            event("web.example.org"), rule(kind="change_entity", component="{{ component|split('.')|first }}")
+        )
         assert (moved.event.component, moved.event.entity_id) == ("web", "component:web")
         assert moved.event.moved_by == "r"
         assert apply_filters(filters(rule(kind="drop")), moved.event, NOW) is None
 
     def test_change_entity_can_add_or_remove_the_resource(self):
-        made = met(event(disk="sda"), rule(kind="change_entity", resource="{{ disk }}")).event
+        made = apply_rules(event(disk="sda"), rule(kind="change_entity", resource="{{ disk }}")).event
         assert (made.entity_id, made.source_type) == ("resource:web/sda", "resource")
-        gone = met(event(resource="sda"), rule(kind="change_entity", resource="")).event
+        gone = apply_rules(event(resource="sda"), rule(kind="change_entity", resource="")).event
         assert (gone.entity_id, gone.source_type) == ("component:web", "component")
 
     def test_change_entity_fails_on_an_invalid_name(self):
-        verdict = met(event(), rule(kind="change_entity", component=" "))
+        verdict = apply_rules(event(), rule(kind="change_entity", component=" "))
         assert "component" in verdict.trail[0].failure
         assert verdict.event.component == "web"
 
@@ -309,15 +311,15 @@ def test_explain_reports_the_outcome_and_rule_trail():
         rule("c", "change_entity", component="db", priority=3),
         rule("d", "drop", {"state": 2}, priority=4),
     )
-    told = explain(made, event(), NOW)
-    assert (told["outcome"], told["event"]["component"]) == ("moved", "db")
-    assert told["trail"][0] == {
+    explanation = explain(made, event(), NOW)
+    assert (explanation["outcome"], explanation["event"]["component"]) == ("moved", "db")
+    assert explanation["trail"][0] == {
         "rule": "a",
         "type": "enrich",
         "outcome": "pass",
         "changes": {"output": {"from": None, "to": "x"}},
     }
-    assert told["trail"][1]["failure"] == "nothing: there is no such field"
+    assert explanation["trail"][1]["failure"] == "nothing: there is no such field"
     assert explain(made, event(state=2), NOW)["reason"] == "type drop"
     untouched = event()
     assert explain(filters(), untouched, NOW) == {"outcome": "forwarded", "event": to_document(untouched), "trail": []}

@@ -47,10 +47,10 @@ def test_check_without_a_fingerprint_replaces_all_alerts():
 
 
 def test_alert_expires_unless_it_is_resent():
-    burning = alarm_after(alert("a", 2, 0, "e1", alert_ends=NOW + 60), alert("b", 1, 5, "e2"))
-    assert burning.wake_at == NOW + 60
-    assert [*due_events(burning, RULES, NOW + 59)] == []
-    longer = alarm_after(alert("a", 2, 30, "e3", alert_ends=NOW + 90), alarm=burning)
+    firing = alarm_after(alert("a", 2, 0, "e1", alert_ends=NOW + 60), alert("b", 1, 5, "e2"))
+    assert firing.wake_at == NOW + 60
+    assert [*due_events(firing, RULES, NOW + 59)] == []
+    longer = alarm_after(alert("a", 2, 30, "e3", alert_ends=NOW + 90), alarm=firing)
     assert [*due_events(longer, RULES, NOW + 60)] == []
     [end] = due_events(longer, RULES, NOW + 90)
     less = apply(end, longer, RULES, NOW + 90).alarm

@@ -104,7 +104,7 @@ _CHANGES = _some(
 )
 
 
-def _taken(raw: dict[str, Any]) -> Event | str:
+def _normalise_or_error(raw: dict[str, Any]) -> Event | str:
     """Return the normalised event without its extra fields, or the reason for its rejection."""
     try:
         event = normalise(raw, NOW)
@@ -115,9 +115,9 @@ def _taken(raw: dict[str, Any]) -> Event | str:
 
 @given(st.lists(_ITEMS, max_size=2), _CHANGES, st.sets(st.sampled_from(sorted(raw_check())), max_size=2))
 def test_unknown_field_does_not_affect_other_fields(items, changes, without):
-    whole = raw_check() | {"perf_data_array": items} | changes
-    raw = {name: value for name, value in whole.items() if name not in without}
-    assert _taken(raw) == _taken(raw | {"nobody_knows": 1})
+    complete = raw_check() | {"perf_data_array": items} | changes
+    raw = {name: value for name, value in complete.items() if name not in without}
+    assert _normalise_or_error(raw) == _normalise_or_error(raw | {"nobody_knows": 1})
 
 
 def test_an_event_without_a_type_is_a_check():

@@ -207,7 +207,7 @@ def test_invalid_optional_fields_do_not_reject_a_check(changes, field):
     assert event.warnings[0].startswith(field)
     assert all(len(warning) <= MAX_WARNING_LENGTH for warning in event.warnings)
     assert len(event.warnings) <= MAX_WARNINGS + 1
-    checked(event)
+    assert_valid(event)
     assert to_document(event)["warnings"] == event.warnings
 
 
@@ -271,7 +271,7 @@ def test_labels_are_kept_as_they_came():
     event = normalise(raw_check(labels=labels, **{"x.y": 1}), NOW)
     assert event.extra == {"labels": labels, "x.y": 1}
     assert event.warnings == []
-    checked(event)
+    assert_valid(event)
 
 
 BROKEN: dict[str, tuple[bytes, Any]] = {
@@ -297,7 +297,7 @@ def test_invalid_utf8_byte_is_replaced_with_a_warning():
     event = normalise(raw, NOW)
     assert (event.component, event.output) == ("srv\ufffd", "D\ufffdSK CRITICAL")
     assert [warning.partition(":")[0] for warning in event.warnings] == ["component", "output"]
-    checked(event)
+    assert_valid(event)
 
 
 @pytest.mark.parametrize(
@@ -320,7 +320,7 @@ def test_deeply_nested_non_utf8_body_is_rejected():
         decode(b'["\xff",' + b"[" * 100_000)
 
 
-def checked(event: Event):
+def assert_valid(event: Event):
     """Assert the invariants of an accepted event."""
     assert 0 < len(routing_key(event).encode()) <= 255
     assert 946684800 <= event.timestamp <= NOW
@@ -342,7 +342,7 @@ def test_arbitrary_field_values_raise_only_invalid_event(known, unknown):
     except InvalidEvent as error:
         str(error).encode()
         return
-    checked(event)
+    assert_valid(event)
 
 
 @given(anything)
@@ -390,7 +390,7 @@ _MARKS = st.sampled_from([*"a1 ='\";,:.@~%U[]", "\u00a0", "\x85", "\udcff", "\ud
 @given(st.lists(_MARKS, max_size=30).map("".join))
 def test_invalid_utf8_in_perf_data_does_not_reject_the_check(text):
     listed = [{"metric": "m" + text[:9], "value": 1, "unit": text[:4], "warn": text[:3], "type": text[:2]}]
-    checked(normalise(raw_check() | {"perf_data": "x=1" + text, "perf_data_array": listed}, NOW))
+    assert_valid(normalise(raw_check() | {"perf_data": "x=1" + text, "perf_data_array": listed}, NOW))
 
 
 def test_a_byte_that_is_not_utf8_in_a_unit_is_replaced():

@@ -27,13 +27,13 @@ CHECKS: dict[str, Any] = {
 }
 
 
-def kept(check: Any, value: object) -> tuple[Any, list[str]]:
+def run_validator(check: Any, value: object) -> tuple[Any, list[str]]:
     warnings = Warnings()
     return check(value, warnings), warnings.texts()
 
 
 def storable(value: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
-    return kept(extra_fields.storable, value)
+    return run_validator(extra_fields.storable, value)
 
 
 @pytest.mark.parametrize(
@@ -42,7 +42,7 @@ def storable(value: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
 )
 def test_valid_names_are_accepted(name):
     assert is_name(name)
-    assert kept(CHECKS["name"], name) == (name, [])
+    assert run_validator(CHECKS["name"], name) == (name, [])
 
 
 @pytest.mark.parametrize(
@@ -96,19 +96,19 @@ def test_invalid_names_are_rejected(name):
 )
 def test_name_is_trimmed_and_unicode_normalised(given, name):
     assert not is_name(given)
-    assert kept(CHECKS["name"], given) == (name, [])
-    assert kept(CHECKS["resource"], given) == (name, [])
-    assert kept(CHECKS["tags"], [given]) == ([name], [])
+    assert run_validator(CHECKS["name"], given) == (name, [])
+    assert run_validator(CHECKS["resource"], given) == (name, [])
+    assert run_validator(CHECKS["tags"], [given]) == ([name], [])
 
 
 def test_lone_surrogate_in_a_name_is_replaced_with_a_warning():
-    name, [warning] = kept(CHECKS["name"], "a\udce9b")
+    name, [warning] = run_validator(CHECKS["name"], "a\udce9b")
     assert name == "a\ufffdb"
     assert warning.startswith("component: 'a\\udce9b' is not UTF-8 everywhere")
 
 
 def test_integer_name_is_converted_to_text():
-    name, [warning] = kept(CHECKS["name"], 80)
+    name, [warning] = run_validator(CHECKS["name"], 80)
     assert name == "80"
     assert warning == "component: 80 is taken as a text"
 
@@ -137,14 +137,14 @@ def test_a_name_can_be_stored_and_shown_on_one_line(text):
     ],
 )
 def test_invalid_label_is_repaired_with_a_warning(value, label):
-    found, [warning] = kept(CHECKS["author"], value)
+    found, [warning] = run_validator(CHECKS["author"], value)
     assert label is None or found == label
     assert warning.startswith("author: ")
 
 
 def test_blank_label_becomes_empty_without_a_warning():
-    assert kept(CHECKS["author"], "") == ("", [])
-    assert kept(CHECKS["author"], " ") == ("", [])
+    assert run_validator(CHECKS["author"], "") == ("", [])
+    assert run_validator(CHECKS["author"], " ") == ("", [])
 
 
 @pytest.mark.parametrize(
@@ -159,15 +159,15 @@ def test_blank_label_becomes_empty_without_a_warning():
     ],
 )
 def test_text_is_truncated_and_nul_is_replaced(text, expected):
-    assert kept(fields.text_check("output", 10), text) == (expected, [])
+    assert run_validator(fields.text_check("output", 10), text) == (expected, [])
 
 
 def test_lone_surrogate_beyond_the_length_limit_causes_no_warning():
-    assert kept(fields.text_check("output", 10), "x" * 20 + "\ud800") == ("x" * 9 + "…", [])
+    assert run_validator(fields.text_check("output", 10), "x" * 20 + "\ud800") == ("x" * 9 + "…", [])
 
 
 def test_lone_surrogate_in_text_is_replaced_with_a_warning():
-    text, [warning] = kept(fields.text_check("output", 10), "a\udcff\ud800")
+    text, [warning] = run_validator(fields.text_check("output", 10), "a\udcff\ud800")
     assert text == "a\ufffd\ufffd"
     assert "is not UTF-8 everywhere" in warning
 
@@ -186,7 +186,7 @@ def test_lone_surrogate_in_text_is_replaced_with_a_warning():
     ],
 )
 def test_non_string_value_is_converted_to_text_with_a_warning(value, text):
-    found, [warning] = kept(fields.text_check("output", 100), value)
+    found, [warning] = run_validator(fields.text_check("output", 100), value)
     assert found == text
     assert warning.startswith("output: ")
 
@@ -194,24 +194,24 @@ def test_non_string_value_is_converted_to_text_with_a_warning(value, text):
 @given(any_texts, st.integers(1, 30))
 def test_text_repair_respects_the_limit_and_is_idempotent(text, limit):
     check = fields.text_check("output", limit)
-    mended, warnings = kept(check, text)
-    assert len(mended) <= limit
-    assert "\0" not in mended
-    assert replace_surrogates(mended) == mended
+    repaired, warnings = run_validator(check, text)
+    assert len(repaired) <= limit
+    assert "\0" not in repaired
+    assert replace_surrogates(repaired) == repaired
     assert bool(warnings) == (text[:limit] != replace_surrogates(text[:limit])) or len(text) > limit
-    assert kept(check, mended) == (mended, [])
+    assert run_validator(check, repaired) == (repaired, [])
 
 
 @pytest.mark.parametrize("check", CHECKS.values(), ids=CHECKS.keys())
 @given(value=anything)
 def test_field_validators_raise_only_invalid_event(check, value):
     try:
-        found, warnings = kept(check, value)
+        found, warnings = run_validator(check, value)
     except InvalidEvent as error:
         assert error.field in {"component", "resource", "state"}
     else:
         assert all(len(warning) <= MAX_WARNING_LENGTH and warning.encode() for warning in warnings)
-        assert found is None or kept(check, found) == (found, [])
+        assert found is None or run_validator(check, found) == (found, [])
 
 
 @pytest.mark.parametrize("ahead", [0, 0.5, 59.5, 60])

@@ -157,7 +157,7 @@ def test_unparsable_item_is_reported_and_its_neighbours_are_kept(text):
 
 
 @pytest.mark.parametrize(
-    ("text", "expected", "told"),
+    ("text", "expected", "expected_warning"),
     [
         ("count=339 source=cli failed=1", [("count", 339), ("failed", 1)], ["source=cli"]),
         ("'Hit'=0.2%;; 'Byte'=%;;", [("Hit", 0.2)], ["Byte=%;;"]),
@@ -174,15 +174,15 @@ def test_unparsable_item_is_reported_and_its_neighbours_are_kept(text):
         ("x''y=1 b=2", [("b", 2)], ["x''y=1"]),
     ],
 )
-def test_good_values_survive_beside_bad_ones(text, expected, told):
+def test_good_values_survive_beside_bad_ones(text, expected, expected_warning):
     items, warnings = read(text)
     assert simple(items) == expected
-    assert len(warnings) == len(told)
-    assert all(each in warning for each, warning in zip(told, warnings, strict=True))
+    assert len(warnings) == len(expected_warning)
+    assert all(each in warning for each, warning in zip(expected_warning, warnings, strict=True))
 
 
 @pytest.mark.parametrize(
-    ("text", "expected", "told"),
+    ("text", "expected", "expected_warning"),
     [
         ("a=0;-1;2", PerfData("a", 0, None, None, "2"), "perf_data a warn: '-1'"),
         ("a=0;1;20:10;0;9", PerfData("a", 0, None, "1", None, 0, 9), "perf_data a crit: '20:10'"),
@@ -196,10 +196,10 @@ def test_good_values_survive_beside_bad_ones(text, expected, told):
         ("a=1;0:,5;3", PerfData("a", 1, None, None, "3"), "perf_data a warn: '0:,5'"),
     ],
 )
-def test_value_is_kept_when_its_threshold_is_invalid(text, expected, told):
+def test_value_is_kept_when_its_threshold_is_invalid(text, expected, expected_warning):
     items, [warning] = read(f"{text} b=2")
     assert items == [expected, PerfData("b", 2)]
-    assert warning.startswith(told)
+    assert warning.startswith(expected_warning)
 
 
 def test_unquoted_label_with_spaces_is_accepted_with_a_warning():

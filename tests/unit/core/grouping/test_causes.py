@@ -21,7 +21,7 @@ POLLER = {"id": "poller", "pattern": ALL, "by": "field", "same": ["connector_nam
 DATABASE = {"id": "db", "pattern": {"tags": "shop"}, "by": "cause", "cause": {"resource": "sql", "state": 2}}
 
 
-class Room:
+class Scenario:
     """A cause graph and its alarms. The name of an entity is also the id of its alarm."""
 
     def __init__(self, *rules: dict[str, Any]):
@@ -29,7 +29,7 @@ class Room:
         assert self.rules.refused == ()
         self.causes, self.alarms, self.now = CauseGraph(self.rules), {}, 1e6
 
-    def say(self, name: str, state: int = 2, **fields: Any):
+    def set_state(self, name: str, state: int = 2, **fields: Any):
         component, _, resource = name.partition("/")
         new = {"_id": name, "component": component, "resource": resource or None}
         old = self.alarms.get(name, new | {"connector": "icinga", "connector_name": "p1", "state": None})
@@ -41,7 +41,9 @@ class Room:
         self.changed = self.causes.settle(self.now)
 
     def place(self, name: str, cause: str):
-        self.say(name, self.alarms[name]["state"], placed={"author": "ann", "message": "", "t": 0.0, "cause": cause})
+        self.set_state(
+            name, self.alarms[name]["state"], placed={"author": "ann", "message": "", "t": 0.0, "cause": cause}
+        )
 
     def resolve(self, name: str):
         del self.alarms[name]
@@ -78,169 +80,169 @@ class Room:
         return again
 
 
-def storm(*order: str) -> Room:
-    room = Room()
+def storm(*order: str) -> Scenario:
+    scenario = Scenario()
     for name in order or ("sw", "web", "web/http", "db/sql"):
-        room.say(name, parents=[] if name == "sw" else ["sw"])
-    return room
+        scenario.set_state(name, parents=[] if name == "sw" else ["sw"])
+    return scenario
 
 
 @pytest.mark.parametrize("order", [("sw", "web", "web/http", "db/sql"), ("web/http", "db/sql", "web", "sw")])
 def test_alarms_behind_a_failed_switch_form_one_group_in_any_order(order):
-    room = storm(*order)
-    assert room.groups() == {"sw": ["db/sql", "web", "web/http"]}
-    assert [room.why(name) for name in ("web", "web/http")] == [("parent", "sw"), ("host", "web")]
-    assert room.followers("sw") == Followers(3, 2, 3, 2, "parent", "sw")
-    assert room.followers("web") is None
+    scenario = storm(*order)
+    assert scenario.groups() == {"sw": ["db/sql", "web", "web/http"]}
+    assert [scenario.why(name) for name in ("web", "web/http")] == [("parent", "sw"), ("host", "web")]
+    assert scenario.followers("sw") == Followers(3, 2, 3, 2, "parent", "sw")
+    assert scenario.followers("web") is None
 
 
 def test_a_change_concerns_only_its_own_group():
-    room = storm()
-    room.say("other/disk")
-    assert room.changed == set()
-    room.say("web/ssh", parents=["sw"])
-    assert room.changed == {"web/ssh", "sw"}
+    scenario = storm()
+    scenario.set_state("other/disk")
+    assert scenario.changed == set()
+    scenario.set_state("web/ssh", parents=["sw"])
+    assert scenario.changed == {"web/ssh", "sw"}
 
 
 def test_alarm_older_than_the_cause_stays_ungrouped_until_it_changes():
-    room = Room()
-    room.say("web/disk", 1, parents=["sw"])
-    room.wait(301)
-    room.say("sw")
-    assert room.groups() == {}
-    room.say("web/disk", 3)
-    assert room.groups() == {"sw": ["web/disk"]}
+    scenario = Scenario()
+    scenario.set_state("web/disk", 1, parents=["sw"])
+    scenario.wait(301)
+    scenario.set_state("sw")
+    assert scenario.groups() == {}
+    scenario.set_state("web/disk", 3)
+    assert scenario.groups() == {"sw": ["web/disk"]}
 
 
 def test_a_cause_that_changes_its_state_keeps_its_followers():
-    room = storm()
-    room.wait(3600)
-    room.say("sw", 3)
-    assert room.groups() == {"sw": ["db/sql", "web", "web/http"]}
+    scenario = storm()
+    scenario.wait(3600)
+    scenario.set_state("sw", 3)
+    assert scenario.groups() == {"sw": ["db/sql", "web", "web/http"]}
 
 
 @pytest.mark.parametrize("fields", [{"state": 1}, {"cancel": {"author": "ann"}}, {"tags": ["canopsis:test"]}])
 def test_a_host_that_is_not_down_is_no_cause(fields):
-    room = storm()
-    room.say("sw", **fields)
-    assert room.groups() == {"web": ["web/http"]}
+    scenario = storm()
+    scenario.set_state("sw", **fields)
+    assert scenario.groups() == {"web": ["web/http"]}
 
 
 def test_host_follows_when_all_parents_fail_and_service_when_any_dependency_fails():
-    room = Room()
-    room.say("web/disk", parents=["a", "b"])
-    room.say("web/shop", parents=["db", "a", "b"], needs=["db"])
-    room.say("a")
-    assert room.groups() == {}
-    room.say("db")
-    assert room.groups() == {"db": ["web/shop"]}
-    room.say("b")
-    assert "web/disk" in room.groups()["b"]
+    scenario = Scenario()
+    scenario.set_state("web/disk", parents=["a", "b"])
+    scenario.set_state("web/shop", parents=["db", "a", "b"], needs=["db"])
+    scenario.set_state("a")
+    assert scenario.groups() == {}
+    scenario.set_state("db")
+    assert scenario.groups() == {"db": ["web/shop"]}
+    scenario.set_state("b")
+    assert "web/disk" in scenario.groups()["b"]
 
 
 def test_the_services_of_a_host_follow_its_parent_unless_it_reported_ok_after_the_failure():
-    room = storm()
-    assert room.causes.hosts_behind_failed_parents() == {"db": room.now}
-    room.set_ok_hosts(db=room.now)
-    assert room.changed == set()
-    room.set_ok_hosts(db=room.now + 1)
-    assert room.groups() == {"sw": ["web", "web/http"]}
-    room.set_ok_hosts()
-    assert room.groups() == {"sw": ["db/sql", "web", "web/http"]}
+    scenario = storm()
+    assert scenario.causes.hosts_behind_failed_parents() == {"db": scenario.now}
+    scenario.set_ok_hosts(db=scenario.now)
+    assert scenario.changed == set()
+    scenario.set_ok_hosts(db=scenario.now + 1)
+    assert scenario.groups() == {"sw": ["web", "web/http"]}
+    scenario.set_ok_hosts()
+    assert scenario.groups() == {"sw": ["db/sql", "web", "web/http"]}
 
 
 def test_an_ok_check_counts_until_the_parent_fails_again():
-    room = storm("sw", "db/sql")
-    room.set_ok_hosts(db=room.now + 1)
-    room.wait(10)
-    room.say("sw", 3)
-    assert room.groups() == {}
-    room.say("sw", 0)
-    assert room.causes.hosts_behind_failed_parents() == {}
-    room.say("sw", 2)
-    assert room.groups() == {"sw": ["db/sql"]}
+    scenario = storm("sw", "db/sql")
+    scenario.set_ok_hosts(db=scenario.now + 1)
+    scenario.wait(10)
+    scenario.set_state("sw", 3)
+    assert scenario.groups() == {}
+    scenario.set_state("sw", 0)
+    assert scenario.causes.hosts_behind_failed_parents() == {}
+    scenario.set_state("sw", 2)
+    assert scenario.groups() == {"sw": ["db/sql"]}
 
 
 def test_service_on_an_ok_host_still_follows_its_failed_dependency():
-    room = storm("sw", "db")
-    room.say("web/shop", parents=["db", "sw"], needs=["db"])
-    room.set_ok_hosts(web=room.now + 1)
-    assert room.why("web/shop") == ("parent", "db")
+    scenario = storm("sw", "db")
+    scenario.set_state("web/shop", parents=["db", "sw"], needs=["db"])
+    scenario.set_ok_hosts(web=scenario.now + 1)
+    assert scenario.why("web/shop") == ("parent", "db")
 
 
 def test_a_host_that_recovers_before_its_parent_gives_its_services_time_to_recover():
-    room = storm("sw", "web", "web/http")
-    room.wait(100)
-    room.causes.set_ok_hosts({"web": room.now})
-    room.say("web", 0)
-    assert room.groups() == {"sw": ["web", "web/http"]}
-    room.resolve("web")
-    assert room.groups() == {}
+    scenario = storm("sw", "web", "web/http")
+    scenario.wait(100)
+    scenario.causes.set_ok_hosts({"web": scenario.now})
+    scenario.set_state("web", 0)
+    assert scenario.groups() == {"sw": ["web", "web/http"]}
+    scenario.resolve("web")
+    assert scenario.groups() == {}
 
 
 def test_group_persists_during_recovery_then_releases_active_followers():
-    room = storm()
-    room.wait(100)
-    room.say("sw", 0)
-    room.say("web", 0)
-    assert room.followers("sw") == Followers(3, 2, 2, 2, "parent", "sw")
-    room.wait(1)
-    room.say("web/new", parents=["sw"])
-    room.say("db/sql", 1)
-    assert room.groups() == {"sw": ["web", "web/http"]}
-    room.say("web/http", 0)
-    room.resolve("web")
-    assert room.groups() == {"sw": ["web/http"]}
-    room.resolve("sw")
-    assert room.groups() == {"sw": ["web/http"]}, "what is over keeps its cause"
-    room.say("web/http", 2)
-    assert room.groups() == {}
+    scenario = storm()
+    scenario.wait(100)
+    scenario.set_state("sw", 0)
+    scenario.set_state("web", 0)
+    assert scenario.followers("sw") == Followers(3, 2, 2, 2, "parent", "sw")
+    scenario.wait(1)
+    scenario.set_state("web/new", parents=["sw"])
+    scenario.set_state("db/sql", 1)
+    assert scenario.groups() == {"sw": ["web", "web/http"]}
+    scenario.set_state("web/http", 0)
+    scenario.resolve("web")
+    assert scenario.groups() == {"sw": ["web/http"]}
+    scenario.resolve("sw")
+    assert scenario.groups() == {"sw": ["web/http"]}, "what is over keeps its cause"
+    scenario.set_state("web/http", 2)
+    assert scenario.groups() == {}
 
 
 def test_resolving_a_cause_regroups_followers_under_intermediate_causes():
-    room = storm()
-    room.say("sw", 0)
-    room.resolve("sw")
-    assert room.groups() == {"web": ["web/http"]}
+    scenario = storm()
+    scenario.set_state("sw", 0)
+    scenario.resolve("sw")
+    assert scenario.groups() == {"web": ["web/http"]}
 
 
 def test_recovered_cause_releases_its_followers_after_ten_minutes():
-    room = storm()
-    room.say("sw", 0)
-    room.wait(RECOVERY_GRACE - 1)
-    assert len(room.groups()["sw"]) == 3
-    room.wait(1)
-    assert room.groups() == {"web": ["web/http"]}
+    scenario = storm()
+    scenario.set_state("sw", 0)
+    scenario.wait(RECOVERY_GRACE - 1)
+    assert len(scenario.groups()["sw"]) == 3
+    scenario.wait(1)
+    assert scenario.groups() == {"web": ["web/http"]}
 
 
 def test_hosts_that_are_each_others_parents_have_one_cause():
-    room = Room()
+    scenario = Scenario()
     for name, parent in (("b", "c"), ("a", "b"), ("c", "a")):
-        room.say(name, parents=[parent])
-        room.wait(1)
-    assert room.groups() == {"b": ["a", "c"]}
+        scenario.set_state(name, parents=[parent])
+        scenario.wait(1)
+    assert scenario.groups() == {"b": ["a", "c"]}
 
 
 def test_a_rule_says_which_alarm_means_that_a_host_is_down():
-    room = Room({"id": "down", "pattern": {"resource": "InstanceDown"}, "by": "host"})
-    room.say("web/http", parents=["sw"])
-    room.say("sw/InstanceDown")
-    assert room.groups() == {"sw/InstanceDown": ["web/http"]}
-    room.say("sw")
-    assert room.groups() == {"sw": ["sw/InstanceDown", "web/http"]}
+    scenario = Scenario({"id": "down", "pattern": {"resource": "InstanceDown"}, "by": "host"})
+    scenario.set_state("web/http", parents=["sw"])
+    scenario.set_state("sw/InstanceDown")
+    assert scenario.groups() == {"sw/InstanceDown": ["web/http"]}
+    scenario.set_state("sw")
+    assert scenario.groups() == {"sw": ["sw/InstanceDown", "web/http"]}
 
 
 def test_a_rule_keeps_alarms_out_of_groups():
-    room = Room({"id": "own", "pattern": {"resource": "intrusion"}, "by": "never"}, POLLER | {"at_least": 2})
+    scenario = Scenario({"id": "own", "pattern": {"resource": "intrusion"}, "by": "never"}, POLLER | {"at_least": 2})
     for name in ("web", "web/intrusion", "web/http"):
-        room.say(name)
-    assert room.groups() == {"web": ["web/http"]}
+        scenario.set_state(name)
+    assert scenario.groups() == {"web": ["web/http"]}
 
 
 def test_a_rule_names_the_cause_among_those_that_share_a_field():
-    room = Room(DATABASE | {"same": ["infos.site"], "within": "10s"})
-    room.say("old/shop", tags=["shop"], infos={"site": "paris"})
-    room.wait(11)
+    scenario = Scenario(DATABASE | {"same": ["infos.site"], "within": "10s"})
+    scenario.set_state("old/shop", tags=["shop"], infos={"site": "paris"})
+    scenario.wait(11)
     for name, site in (
         ("a/shop", "paris"),
         ("b/shop", "lyon"),
@@ -248,120 +250,122 @@ def test_a_rule_names_the_cause_among_those_that_share_a_field():
         ("d1/sql", "paris"),
         ("d2/sql", "paris"),
     ):
-        room.say(name, tags=["shop"], infos={"site": site})
-    assert room.groups() == {"d1/sql": ["a/shop"]}
-    assert room.why("a/shop") == ("cause", "db")
-    assert {"infos", "tags", "resource"} <= set(fields_read(room.rules))
+        scenario.set_state(name, tags=["shop"], infos={"site": site})
+    assert scenario.groups() == {"d1/sql": ["a/shop"]}
+    assert scenario.why("a/shop") == ("cause", "db")
+    assert {"infos", "tags", "resource"} <= set(fields_read(scenario.rules))
 
 
 def test_a_rule_counts_only_while_it_is_in_force():
-    room = Room(DATABASE | {"start": "2030-01-01T00:00:00Z"})
-    room.say("a/shop", tags=["shop"])
-    room.say("db/sql")
-    assert room.groups() == {}
+    scenario = Scenario(DATABASE | {"start": "2030-01-01T00:00:00Z"})
+    scenario.set_state("a/shop", tags=["shop"])
+    scenario.set_state("db/sql")
+    assert scenario.groups() == {}
 
 
 def test_separate_bursts_form_separate_groups_above_a_minimum_size():
-    room = Room(POLLER)
-    room.say("lone/x")
-    room.wait(61)
-    room.say("a/x", 1)
-    room.say("b/x")
-    room.say("elsewhere/x", connector_name="p2")
-    room.say("planned/x", maintenance={"window": "w"})
-    assert room.groups() == {}
-    room.say("c/x", 1)
-    room.wait(30)
-    room.say("d/x")
-    room.wait(31)
+    scenario = Scenario(POLLER)
+    scenario.set_state("lone/x")
+    scenario.wait(61)
+    scenario.set_state("a/x", 1)
+    scenario.set_state("b/x")
+    scenario.set_state("elsewhere/x", connector_name="p2")
+    scenario.set_state("planned/x", maintenance={"window": "w"})
+    assert scenario.groups() == {}
+    scenario.set_state("c/x", 1)
+    scenario.wait(30)
+    scenario.set_state("d/x")
+    scenario.wait(31)
     for name in "efg":
-        room.say(f"{name}/x")
-    assert room.groups() == {"b/x": ["a/x", "c/x", "d/x"], "e/x": ["f/x", "g/x"]}
-    assert room.why("a/x") == ("field", "poller")
+        scenario.set_state(f"{name}/x")
+    assert scenario.groups() == {"b/x": ["a/x", "c/x", "d/x"], "e/x": ["f/x", "g/x"]}
+    assert scenario.why("a/x") == ("field", "poller")
 
 
 def test_recovering_burst_keeps_its_members_and_accepts_no_new_ones():
-    room = Room(POLLER)
+    scenario = Scenario(POLLER)
     for name in "abcd":
-        room.say(f"{name}/x")
+        scenario.set_state(f"{name}/x")
     for name in "abc":
-        room.say(f"{name}/x", 0)
-    room.say("e/x")
-    assert room.groups() == {"a/x": ["b/x", "c/x", "d/x"]}
-    room.resolve("a/x")
-    assert room.groups() == {"a/x": ["b/x", "c/x"]}
+        scenario.set_state(f"{name}/x", 0)
+    scenario.set_state("e/x")
+    assert scenario.groups() == {"a/x": ["b/x", "c/x", "d/x"]}
+    scenario.resolve("a/x")
+    assert scenario.groups() == {"a/x": ["b/x", "c/x"]}
 
 
 def test_unrelated_burst_member_is_not_regrouped_under_the_switch():
-    room = Room(POLLER)
+    scenario = Scenario(POLLER)
     for name in "abc":
-        room.say(f"{name}/x", parents=["sw"])
-    room.say("other/disk", 1)
-    assert room.groups() == {"a/x": ["b/x", "c/x", "other/disk"]}
-    room.say("sw")
-    assert room.groups() == {"sw": ["a/x", "b/x", "c/x"]}
+        scenario.set_state(f"{name}/x", parents=["sw"])
+    scenario.set_state("other/disk", 1)
+    assert scenario.groups() == {"a/x": ["b/x", "c/x", "other/disk"]}
+    scenario.set_state("sw")
+    assert scenario.groups() == {"sw": ["a/x", "b/x", "c/x"]}
 
 
 def test_alarms_are_grouped_on_any_shared_tag():
-    room = Room(POLLER | {"same": ["tags"], "at_least": 2})
+    scenario = Scenario(POLLER | {"same": ["tags"], "at_least": 2})
     for name, tags in (("a/x", ["red"]), ("b/x", ["big", "red"]), ("c/x", ["blue"]), ("d/x", [])):
-        room.say(name, tags=tags)
-    assert room.groups() == {"a/x": ["b/x"]}
+        scenario.set_state(name, tags=tags)
+    assert scenario.groups() == {"a/x": ["b/x"]}
 
 
 def test_operator_can_ungroup_an_alarm_or_choose_its_cause():
-    room = storm()
-    room.place("db/sql", "")
-    assert room.groups() == {"sw": ["web", "web/http"]}
-    room.place("sw", "power")
-    room.say("power", 1)
-    assert room.groups() == {"power": ["sw", "web", "web/http"]}
-    assert room.why("sw") == ("hand", "ann")
-    room.say("power", 1, cancel={"author": "ann"})
-    assert room.groups() == {"sw": ["web", "web/http"]}
+    scenario = storm()
+    scenario.place("db/sql", "")
+    assert scenario.groups() == {"sw": ["web", "web/http"]}
+    scenario.place("sw", "power")
+    scenario.set_state("power", 1)
+    assert scenario.groups() == {"power": ["sw", "web", "web/http"]}
+    assert scenario.why("sw") == ("hand", "ann")
+    scenario.set_state("power", 1, cancel={"author": "ann"})
+    assert scenario.groups() == {"sw": ["web", "web/http"]}
 
 
 @pytest.mark.parametrize("seed", range(30))
 def test_every_active_alarm_is_listed_or_counted_in_a_group(seed):
     chance = random.Random(seed)
-    room = Room(DATABASE, POLLER | {"same": ["tags"]}, POLLER | {"id": "second", "at_least": 4})
+    scenario = Scenario(DATABASE, POLLER | {"same": ["tags"]}, POLLER | {"id": "second", "at_least": 4})
     hosts = [f"h{number}" for number in range(6)]
     parents = {host: chance.sample(hosts, chance.randrange(3)) for host in hosts}
     names = [f"{host}{service}" for host in hosts for service in ("", "/sql", "/x")]
     for _ in range(300):
         name, dice = chance.choice(names), chance.random()
-        if dice < 0.15 and name in room.alarms:
-            room.resolve(name)
-        elif dice < 0.2 and name in room.alarms:
-            room.place(name, chance.choice(["", *(each for each in names if each != name)]))
+        if dice < 0.15 and name in scenario.alarms:
+            scenario.resolve(name)
+        elif dice < 0.2 and name in scenario.alarms:
+            scenario.place(name, chance.choice(["", *(each for each in names if each != name)]))
         elif dice < 0.3:
-            room.wait(chance.choice([1, 40, 400]))
+            scenario.wait(chance.choice([1, 40, 400]))
         else:
             tags = chance.sample(["shop", "a", "b"], chance.randrange(3))
-            room.say(name, chance.choice([0, 0, 1, 2, 3]), parents=parents[name[:2]], tags=tags)
-        check_the_lines(room)
-    again = room.read_again()
-    room.causes = again
-    check_the_lines(room)
+            scenario.set_state(name, chance.choice([0, 0, 1, 2, 3]), parents=parents[name[:2]], tags=tags)
+        assert_active_alarms_are_listed(scenario)
+    again = scenario.read_again()
+    scenario.causes = again
+    assert_active_alarms_are_listed(scenario)
 
 
-def check_the_lines(room: Room):
-    groups = room.groups()
+def assert_active_alarms_are_listed(scenario: Scenario):
+    groups = scenario.groups()
     for head, members in groups.items():
-        burning = [name for name in members if room.alarms[name]["state"]]
-        if head in room.alarms:
-            assert room.causes.standing[head].cause is None
-            assert (room.followers(head).alarms, room.followers(head).burning) == (len(members), len(burning))
+        active = [name for name in members if scenario.alarms[name]["state"]]
+        if head in scenario.alarms:
+            assert scenario.causes.standing[head].cause is None
+            assert (scenario.followers(head).alarms, scenario.followers(head).burning) == (len(members), len(active))
         else:
-            assert burning == []
-    assert {name for name in room.causes.standing if room.followers(name)} == groups.keys() & room.alarms.keys()
+            assert active == []
+    assert {
+        name for name in scenario.causes.standing if scenario.followers(name)
+    } == groups.keys() & scenario.alarms.keys()
 
 
 def test_groups_are_the_same_after_a_reload():
-    room = storm()
-    room.say("sw", 0)
-    room.say("web", 0)
-    assert room.read_again().standing == room.causes.standing
+    scenario = storm()
+    scenario.set_state("sw", 0)
+    scenario.set_state("web", 0)
+    assert scenario.read_again().standing == scenario.causes.standing
 
 
 @pytest.mark.parametrize(
@@ -382,7 +386,7 @@ def test_invalid_grouping_rule_is_rejected(fields, field):
 
 
 def test_removing_an_unknown_alarm_changes_nothing():
-    room = Room()
-    room.say("web"), room.say("web/disk")
-    room.causes.remove("db")
-    assert (room.causes.settle(room.now), room.groups()) == (set(), {"web": ["web/disk"]})
+    scenario = Scenario()
+    scenario.set_state("web"), scenario.set_state("web/disk")
+    scenario.causes.remove("db")
+    assert (scenario.causes.settle(scenario.now), scenario.groups()) == (set(), {"web": ["web/disk"]})

@@ -45,7 +45,7 @@ class Life:
         made = build_rule_set(maintenance_window.KIND, windows, {})
         limits = build_rule_set(flapping_rule.KIND, [] if flaps is None else [ALL | flaps], {})
         self.rules = TimingRules(made, limits, build_rule_set(delay_rule.KIND, [ALL | each for each in delays], {}))
-        self.alarm, self.known, self.t, self.count, self.heard = None, UNKNOWN, 0.0, 0, []
+        self.alarm, self.known, self.t, self.count, self.announced = None, UNKNOWN, 0.0, 0, []
 
     def apply(self, event):
         self.count += 1
@@ -55,7 +55,7 @@ class Life:
         change = lifecycle.apply(event, before, RULES, NOW + self.t, around=around)
         if change is not None:
             self.alarm = change.alarm
-            self.heard += filter(None, [" ".join(happened(alert_body(change, event)))])
+            self.announced += filter(None, [" ".join(happened(alert_body(change, event)))])
         return self
 
     def checks(self, *states, apart=2):
@@ -117,9 +117,9 @@ def test_ok_check_does_not_undo_a_cancel_under_the_2015_rules():
 @pytest.mark.parametrize(("last", "status", "words"), [(1, 1, "statedec"), (0, 0, "statedec statusdec")])
 def test_flapping_is_announced_once_and_ends_after_a_stable_period(last, status, words):
     life = Life(flaps={"changes": 2}).checks(2, 0, 2, 0, last).wait(3597)
-    assert (life.status, life.alarm.open, life.heard[2:]) == (3, True, ["stateinc statusinc flapping"])
+    assert (life.status, life.alarm.open, life.announced[2:]) == (3, True, ["stateinc statusinc flapping"])
     life.wait(3)
-    assert (life.status, life.heard[3:]) == (status, [words])
+    assert (life.status, life.announced[3:]) == (status, [words])
 
 
 def test_changes_in_one_direction_count_once_towards_flapping():
@@ -131,7 +131,7 @@ def test_changes_in_one_direction_count_once_towards_flapping():
 
 def test_flapping_is_announced_on_a_failing_state_and_does_not_suppress_acks():
     life = Life(flaps={"changes": 3}).checks(2, 0, 2, 0, 2, 0, 2).do(Ack).do(ChangeState, state=1)
-    assert life.heard[3:] == ["statedec statusinc", "stateinc flapping", "ack", "changestate"]
+    assert life.announced[3:] == ["statedec statusinc", "stateinc flapping", "ack", "changestate"]
 
 
 def test_expired_stealthy_status_is_replaced_in_one_step():
@@ -153,26 +153,28 @@ def test_expired_stealthy_status_is_replaced_in_one_step():
 )
 def test_alarm_opened_in_maintenance_is_announced_when_the_window_ends(windows, is_active):
     life = Life(windows).checks(2)
-    assert bool(life.heard) == is_active
-    assert life.wait(600).heard == ["opened stateinc statusinc" if is_active else "pbhleave opened stateinc statusinc"]
+    assert bool(life.announced) == is_active
+    assert life.wait(600).announced == [
+        "opened stateinc statusinc" if is_active else "pbhleave opened stateinc statusinc"
+    ]
 
 
 def test_snooze_delays_the_first_announcement():
     life = Life([window(0, 600)]).checks(2).do(Snooze, duration=3600).wait(600)
-    assert life.heard == []
-    assert life.wait(3000).heard == ["unsnooze opened stateinc statusinc"]
+    assert life.announced == []
+    assert life.wait(3000).announced == ["unsnooze opened stateinc statusinc"]
 
 
 def test_only_the_net_state_change_is_announced_after_maintenance():
     life = Life([window(10, 600)]).checks(1).wait(10).do(Wake).checks(0, 3, 2).do(Ack).wait(600)
-    assert life.heard[1:] == ["pbhenter", "pbhleave stateinc"]
+    assert life.announced[1:] == ["pbhenter", "pbhleave stateinc"]
     assert [step.type for step in life.alarm.steps if step.muted].count("stateinc") == 1
 
 
 def test_resolution_in_maintenance_is_announced_only_for_an_announced_alarm():
     life = Life([window(10, 600)]).checks(2).wait(10).checks(0).wait(60)
-    assert life.heard[1:] == ["pbhenter", "statedec statusdec resolve"]
-    assert Life([window(0, 600)]).checks(2, 0).wait(60).heard == []
+    assert life.announced[1:] == ["pbhenter", "statedec statusdec resolve"]
+    assert Life([window(0, 600)]).checks(2, 0).wait(60).announced == []
 
 
 def test_of_two_windows_the_higher_type_wins_then_the_longer_one():
@@ -184,9 +186,9 @@ def test_of_two_windows_the_higher_type_wins_then_the_longer_one():
 
 def test_each_new_problem_of_an_alarm_waits_for_the_delay():
     life = Life(delays=[{"resolve_delay": "1h", "priority": 1, "id": "a"}, {"problem_delay": 60, "resolve_delay": 0}])
-    assert life.checks(1, 2, 0, 2).wait(59).heard == []
-    assert life.wait(1).checks(0, 2, 0).wait(3599).heard == ["opened stateinc statusinc", "statedec statusdec"]
-    assert life.wait(1).heard[2:] == ["resolve"]
+    assert life.checks(1, 2, 0, 2).wait(59).announced == []
+    assert life.wait(1).checks(0, 2, 0).wait(3599).announced == ["opened stateinc statusinc", "statedec statusdec"]
+    assert life.wait(1).announced[2:] == ["resolve"]
 
 
 def test_an_alarm_gives_up_facts_that_its_entity_lost():
@@ -200,7 +202,7 @@ def test_an_alarm_gives_up_facts_that_its_entity_lost():
 def test_no_events_timeout_is_a_new_problem_and_never_lowers_the_state():
     life = Life().checks(2).do(Ack).do(Cancel).do(NoEvents, state=1).do(NoEvents, state=1)
     assert (life.alarm.state, life.status, life.alarm.ack, life.alarm.cancel) == (2, 5, None, None)
-    assert life.heard[3:] == ["statusinc ackremove uncancel noevents"]
+    assert life.announced[3:] == ["statusinc ackremove uncancel noevents"]
     assert (life.checks(2).status, life.do(NoEvents, state=0).status) == (1, 1)
     assert Life().do(NoEvents, state=0).alarm is None
 

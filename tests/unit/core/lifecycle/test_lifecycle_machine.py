@@ -142,7 +142,7 @@ class AlarmMachine(RuleBasedStateMachine):
         assert open_ids == ([] if self.alarm is None else [self.alarm.id])
 
     @invariant()
-    def what_is_stored_is_what_is_remembered(self):
+    def stored_alarms_match_the_cache(self):
         if self.alarm is not None:
             stored = self.stored[self.alarm.id]
             for name in Alarm.__struct_fields__:
@@ -156,7 +156,7 @@ class AlarmMachine(RuleBasedStateMachine):
             assert 0 <= alarm.state <= 3
 
     @invariant()
-    def steps_are_in_order_and_tell_the_whole_story(self):
+    def steps_are_ordered_and_complete(self):
         for alarm in self.stored.values():
             times = [step.t for step in alarm.steps]
             assert times == sorted(times)
@@ -169,14 +169,14 @@ class AlarmMachine(RuleBasedStateMachine):
             assert states != moved or all(one != next_ for one, next_ in pairwise(states))
 
     @invariant()
-    def only_what_is_resolved_is_closed(self):
+    def only_resolved_alarms_are_closed(self):
         for alarm in self.stored.values():
             resolving = [step.t for step in alarm.steps if step.type == "resolve"]
             assert resolving == ([] if alarm.open else [alarm.resolved])
             assert alarm.open or alarm.cancel is not None or alarm.state == 0
 
     @invariant()
-    def marks_are_there_as_their_last_step_says(self):
+    def marks_match_their_last_step(self):
         for alarm in self.stored.values():
             acks = [step for step in alarm.steps if step.type in {"ack", "ackremove"}]
             cancels = [step for step in alarm.steps if step.type in {"cancel", "uncancel"}]

@@ -115,7 +115,7 @@ def test_updated_event_keeps_window_fields_that_the_calendar_lacks():
 
 
 @pytest.mark.parametrize(
-    ("event", "told"),
+    ("event", "expected_text"),
     [
         ("SUMMARY:patches", "patches: DTSTART"),
         ("DTSTART:20260301T100000Z DTEND:20260301T090000Z", "an end after start"),
@@ -137,10 +137,10 @@ def test_updated_event_keeps_window_fields_that_the_calendar_lacks():
         (f"{WEEKLY} SUMMARY:patches EXDATE~20260329T200000Z", "content, line 23"),
     ],
 )
-def test_invalid_event_is_reported_without_affecting_others(event, told):
+def test_invalid_event_is_reported_without_affecting_others(event, expected_text):
     content = ics(event, head=f"{CUSTOM} BEGIN:VEVENT UID:good {WEEKLY} END:VEVENT")
     good, bad = sorted(each.problem for each in entries_of(content, "").values())
-    assert (good, told in bad) == ("", True), bad
+    assert (good, expected_text in bad) == ("", True), bad
 
 
 @pytest.mark.parametrize(

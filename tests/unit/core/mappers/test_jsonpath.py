@@ -9,7 +9,7 @@ import pytest
 from canopsis.core.mappers.jsonpath import ABSENT, Path, is_path
 from canopsis.errors import InputError
 
-WHOLE: dict[str, Any] = {
+DOCUMENT: dict[str, Any] = {
     "a": {"b": [1, {"c": None}, [2]], "k8s.io/name": "x"},
     "tags": [{"tag": "one"}, {"other": 1}, {"tag": "two"}, 5],
     "it's": 7,
@@ -19,7 +19,7 @@ WHOLE: dict[str, Any] = {
 @pytest.mark.parametrize(
     ("path", "found"),
     [
-        ("$", WHOLE),
+        ("$", DOCUMENT),
         ("@", "part"),
         ("$.a.b[0]", 1),
         ("$.a.b[-1]", [2]),
@@ -32,14 +32,14 @@ WHOLE: dict[str, Any] = {
         ("$.a['k8s.io/name']", "x"),
         ('$["it\'s"]', 7),
         ("$.tags[*].tag", ["one", "two"]),
-        ("$.tags[*]", WHOLE["tags"]),
+        ("$.tags[*]", DOCUMENT["tags"]),
         ("$.a[*]", ABSENT),
         ("@.x", ABSENT),
         ("$['']", ABSENT),
     ],
 )
 def test_path_selects_the_expected_value(path, found):
-    assert Path(path, "x").find(WHOLE, "part") == found
+    assert Path(path, "x").find(DOCUMENT, "part") == found
 
 
 @pytest.mark.parametrize(

@@ -25,26 +25,26 @@ ALERT: dict[str, Any] = {
 }
 
 
-def telling(**fields: Any) -> Telling:
+def compile_rule(**fields: Any) -> Telling:
     rule = {"id": "r", "pattern": {"state": 2}, "on": ["opened"], "notifier": "webhook"} | fields
     return compile_action(KIND, parse(NotificationRule, rule), {})
 
 
 def test_rule_without_templates_uses_the_default_wording():
-    message = telling(on=["stateinc", "opened"]).message("n1", ALERT)
+    message = compile_rule(on=["stateinc", "opened"]).message("n1", ALERT)
     assert (message.subject, message.happened) == ('CRITICAL web disk: a "quote"', ("opened", "stateinc"))
     assert message.body is None
     assert message.text.splitlines() == [message.subject, "", "Acknowledged by: ann"]
     ended = ALERT | {"kind": "resolved", "state": 0, "resource": None, "steps": [{"type": "resolve"}]}
-    assert telling(on=["opened", "resolve"]).message("n2", ended).subject == "Resolved: web"
+    assert compile_rule(on=["opened", "resolve"]).message("n2", ended).subject == "Resolved: web"
 
 
 def test_templates_can_use_alert_and_entity_fields():
     body = "{{ ack.author }} {{ state_name }} {{ output|tojson }}"
-    message = telling(subject="{{ rule }}\n{{ infos.owner }}", body=body).message("n1", ALERT)
+    message = compile_rule(subject="{{ rule }}\n{{ infos.owner }}", body=body).message("n1", ALERT)
     assert (message.subject, message.text) == ("r dba", 'ann critical "a \\"quote\\""')
     with pytest.raises(RuleFailure, match="undefined value"):
-        telling(body="{{ nothing }}").message("n1", ALERT)
+        compile_rule(body="{{ nothing }}").message("n1", ALERT)
 
 
 @pytest.mark.parametrize(
@@ -58,6 +58,6 @@ def test_templates_can_use_alert_and_entity_fields():
 )
 def test_invalid_rule_is_rejected_with_the_allowed_values(fields, field, allowed):
     with pytest.raises(InvalidRule) as refused:
-        telling(**fields)
+        compile_rule(**fields)
     assert refused.value.field == field
     assert allowed in refused.value.allowed

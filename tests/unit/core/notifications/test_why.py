@@ -65,11 +65,11 @@ def rules(*given, kind=KIND):
     return found
 
 
-def trial(*given, leader=None, **fields):
+def dry_run(*given, leader=None, **fields):
     return list(dry_run_rules(rules(*given).rules, DryRunInput(alarm(**fields), leader, DIRECTORY, NOW - 60, NOW)))
 
 
-def said(found):
+def describe_plan(found):
     return [f"{each.t - NOW:.0f} {' '.join(each.happened) or each.reason} {each.detail}".strip() for each in found]
 
 
@@ -79,9 +79,9 @@ def step(kind, value=2, t=0.0, e="e", message=""):
 
 def test_dry_run_follows_escalations_through_a_handover_and_a_gap():
     steps = [{"after": "15m", "to": ["rota:ops/3", "chat"]}, {"after": "2d", "to": ["pager"]}]
-    (found,) = trial({"to": ["rota:ops"], "repeat": "5m", "escalate": steps})
+    (found,) = dry_run({"to": ["rota:ops"], "repeat": "5m", "escalate": steps})
     assert [(each.stage, each.passed) for each in found.stages] == [(name, True) for name in STAGES]
-    assert said(found.plan) == [
+    assert describe_plan(found.plan) == [
         "0 opened ann@x.org",
         "300 reminder ann@x.org",
         "600 opened bob@x.org",
@@ -115,33 +115,37 @@ def test_dry_run_follows_escalations_through_a_handover_and_a_gap():
     ],
 )
 def test_each_stage_says_why_it_holds_an_alarm_back(rule, fields, holding, plan):
-    (found,) = trial(rule, **fields)
+    (found,) = dry_run(rule, **fields)
     *before, outbox = found.stages
     assert {each.stage: each.verdicts[0].reason for each in before if not each.passed} == holding
-    assert (said(found.plan), outbox.passed) == (plan, not holding)
+    assert (describe_plan(found.plan), outbox.passed) == (plan, not holding)
     assert bool(found.subject) == ("schedule" not in holding)
 
 
 @pytest.mark.parametrize(("schedule", "is_sent"), [({}, True), (LATER, False)])
 def test_only_its_schedule_holds_a_write_back_rule_back(schedule, is_sent):
     muted = PLANNED | {"snooze": SnoozeMark("eve", "", 0, NOW + 90), "pending_until": NOW + 9}
-    (found,) = trial({"notifier": "write-back-icinga"} | schedule, **muted)
+    (found,) = dry_run({"notifier": "write-back-icinga"} | schedule, **muted)
     assert [(each.stage, each.passed) for each in found.stages] == [("schedule", is_sent), ("outbox", is_sent)]
     assert (found.on, found.subject, found.plan) == (["ack", "ackremove"], "", [])
 
 
 def test_follower_is_notified_through_its_cause_unless_that_is_in_maintenance():
-    (found,) = trial({"to": ["chat"]}, leader=alarm(id="c", component="sw"), **BEHIND)
-    assert (said(found.stages[5].verdicts), said(found.plan)) == (["0 folded sw"], ["0 opened chat"])
+    (found,) = dry_run({"to": ["chat"]}, leader=alarm(id="c", component="sw"), **BEHIND)
+    assert (describe_plan(found.stages[5].verdicts), describe_plan(found.plan)) == (["0 folded sw"], ["0 opened chat"])
     assert (found.plan[0].through, found.subject) == ("sw", "CRITICAL sw")
-    (found,) = trial({"to": ["chat"]}, leader=alarm(id="c", component="sw", **PLANNED), **BEHIND)
-    assert (said(found.plan), found.stages[-1].passed) == (["0 maintenance work", "300 opened chat"], False)
+    (found,) = dry_run({"to": ["chat"]}, leader=alarm(id="c", component="sw", **PLANNED), **BEHIND)
+    assert (describe_plan(found.plan), found.stages[-1].passed) == (["0 maintenance work", "300 opened chat"], False)
 
 
 def test_dry_run_deduplicates_receivers_and_reports_template_errors():
-    _, second, third = trial({"to": ["chat"]}, {"to": ["chat"]}, {"to": ["chat", "pager"], "body": "{{ nothing }}"})
-    assert (second.stages[5].passed, said(second.stages[5].verdicts), second.plan) == (False, ["0 twice chat"], [])
-    assert (third.stages[5].passed, said(third.plan)) == (True, ["0 opened pager"])
+    _, second, third = dry_run({"to": ["chat"]}, {"to": ["chat"]}, {"to": ["chat", "pager"], "body": "{{ nothing }}"})
+    assert (second.stages[5].passed, describe_plan(second.stages[5].verdicts), second.plan) == (
+        False,
+        ["0 twice chat"],
+        [],
+    )
+    assert (third.stages[5].passed, describe_plan(third.plan)) == (True, ["0 opened pager"])
     assert "undefined" in third.failure
 
 
@@ -156,7 +160,7 @@ def test_escalation_forecast_is_finite_and_does_not_modify_the_notice(monkeypatc
     before = msgspec.json.encode(notice)
     monkeypatch.setattr(forecasts, "MAX_ROUNDS", 3)
     found = forecast(Scenario({"r0": ready}, DIRECTORY, [alarm()], [notice]), alarm(), NOW)
-    assert said(found) == ["0 opened chat", "60 escalation pager", "120 escalation pager"]
+    assert describe_plan(found) == ["0 opened chat", "60 escalation pager", "120 escalation pager"]
     assert msgspec.json.encode(notice) == before
 
 
@@ -165,7 +169,12 @@ def test_a_forecast_shows_a_handover_at_its_time_while_another_rule_still_escala
     ready = {each.rule.id: each for each in given.rules}
     notices = [Notice(id=f"a/{name}", rule=name, alarm_id="a", phase=Phase.WAITING, since=0.0) for name in ready]
     found = forecast(Scenario(ready, DIRECTORY, [alarm()], notices), alarm(), NOW)
-    assert said(found) == ["0 opened ann@x.org", "0 opened chat", "600 opened bob@x.org", "3600 escalation pager"]
+    assert describe_plan(found) == [
+        "0 opened ann@x.org",
+        "0 opened chat",
+        "600 opened bob@x.org",
+        "3600 escalation pager",
+    ]
 
 
 def message(t, receiver="", rule="r0"):
@@ -198,7 +207,7 @@ def record(*, decided=(), messages=(), notice=None, foreseen=(), matches=True, *
 )
 def test_a_rule_without_a_notice_says_why_it_is_silent(facts, held):
     found = record(**facts)
-    assert (said(found.held()), found.matching()) == (held, ["r0"])
+    assert (describe_plan(found.held()), found.matching()) == (held, ["r0"])
 
 
 def test_explanation_shows_the_current_hold_and_missed_recipients():
@@ -208,8 +217,8 @@ def test_explanation_shows_the_current_hold_and_missed_recipients():
 
     soon = [verdict_at("r0", NOW, Verdict("snoozed")), verdict_at("r0", NOW + 5, Verdict("told"))]
     found = record(notice=notice("young", "gap", "gap", "told"), foreseen=soon)
-    assert (said(found.held()), said(found.next())) == (["-9 gap", "0 snoozed"], ["5 told"])
-    assert said(record(notice=notice("young", "ok")).held()) == ["-9 ok"]
+    assert (describe_plan(found.held()), describe_plan(found.next())) == (["-9 gap", "0 snoozed"], ["5 told"])
+    assert describe_plan(record(notice=notice("young", "ok")).held()) == ["-9 ok"]
     assert record(notice=notice("told", "ok", recipients=[Recipient(name="chat")])).held() == []
     assert (list(rules_that_grouped([notice("folded", "ok")])), list(rules_that_grouped([notice("ok")]))) == (
         ["r0"],
@@ -264,5 +273,5 @@ def test_windows_and_timing_rules_are_listed_as_applied_ended_or_matching():
 
 
 def test_a_dry_run_of_a_webhook_rule_shows_the_subject_that_the_webhook_gets():
-    (found,) = trial(DIRECT | {"on": ["opened"]})
+    (found,) = dry_run(DIRECT | {"on": ["opened"]})
     assert found.subject == "[critical] web: opened"

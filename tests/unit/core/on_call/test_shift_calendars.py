@@ -33,7 +33,7 @@ def file_of(*events):
     return "\n".join(["BEGIN:VCALENDAR", *(f"BEGIN:VEVENT\n{each}\nEND:VEVENT" for each in events), "END:VCALENDAR"])
 
 
-def taken(content, days=366, **aliases):
+def import_shifts(content, days=366, **aliases):
     return read(
         content,
         ImportOptions(Period(NOW, NOW + days * DAY), "Europe/Paris", ContactMatcher(CONTACTS, aliases), 1, "me"),
@@ -71,8 +71,8 @@ def spans(overrides):
     ],
 )
 def test_calendar_event_is_matched_to_a_contact(lines, contact):
-    overrides, [told] = taken(file_of(f"UID:1\n{TIMES}\n{lines}"), Al="alice")
-    assert (spans(overrides), told.contact) == ([(contact, "03-23 08", "03-30 07")], contact)
+    overrides, [result] = import_shifts(file_of(f"UID:1\n{TIMES}\n{lines}"), Al="alice")
+    assert (spans(overrides), result.contact) == ([(contact, "03-23 08", "03-30 07")], contact)
 
 
 @pytest.mark.parametrize(
@@ -99,22 +99,22 @@ def test_calendar_event_is_matched_to_a_contact(lines, contact):
     ],
 )
 def test_invalid_event_is_rejected_without_affecting_others(lines, reason):
-    overrides, told = taken(file_of(f"UID:1\n{lines}", f"UID:2\n{TIMES}\nSUMMARY:ajones"))
+    overrides, results = import_shifts(file_of(f"UID:1\n{lines}", f"UID:2\n{TIMES}\nSUMMARY:ajones"))
     assert [each.contact for each in overrides] == ["ajones"]
-    assert [reason in each.reason for each in told if each.outcome == "refused"] == [True]
+    assert [reason in each.reason for each in results if each.outcome == "refused"] == [True]
 
 
 def test_recurring_shifts_respect_dst_moves_and_exceptions():
     zone = "TZID=Romance Standard Time"
     series = f"UID:1\nSUMMARY:Alice\nDTSTART;{zone}:20260314T180000\nDTEND;{zone}:20260315T090000\nRRULE:FREQ=WEEKLY"
     moved = f"UID:1\nRECURRENCE-ID;{zone}:20260404T180000\nSUMMARY:Zoe\nDTSTART;VALUE=DATE:20260404"
-    overrides, told = taken(file_of(moved, f"{series}\nEXDATE;{zone}:20260321T180000"), days=23)
+    overrides, results = import_shifts(file_of(moved, f"{series}\nEXDATE;{zone}:20260321T180000"), days=23)
     assert spans(overrides) == [
         ("alice", "03-28 17", "03-29 07"),
         ("zoe", "04-03 22", "04-04 22"),
         ("alice", "04-11 16", "04-12 07"),
     ]
-    assert told == [EventImportResult("Alice", "matched", "alice", 2), EventImportResult("Zoe", "matched", "zoe", 1)]
+    assert results == [EventImportResult("Alice", "matched", "alice", 2), EventImportResult("Zoe", "matched", "zoe", 1)]
 
 
 def test_the_higher_layer_wins_and_then_the_later_shift():
@@ -123,13 +123,13 @@ def test_the_higher_layer_wins_and_then_the_later_shift():
         ([f"{night}\nSUMMARY:zoe", f"{TIMES}\nSUMMARY:alice"], "zoe"),
         ([f"{TIMES}\nSUMMARY:[L2] alice", f"{night}\nSUMMARY:[L1] zoe"], "alice"),
     ):
-        overrides, _ = taken(file_of(*(f"UID:shared\n{each}" for each in events)))
+        overrides, _ = import_shifts(file_of(*(f"UID:shared\n{each}" for each in events)))
         assert (len(overrides), on_call(Rota(id="x", overrides=overrides), NOW + 5 * DAY)) == (2, [first])
 
 
 def test_past_and_cancelled_events_need_no_matching_contact():
     past = "SUMMARY:Somebody who left\nDTSTART;VALUE=DATE:20200101"
-    assert taken(file_of(past, f"{TIMES}\nSTATUS:CANCELLED")) == (
+    assert import_shifts(file_of(past, f"{TIMES}\nSTATUS:CANCELLED")) == (
         [],
         [EventImportResult("Somebody who left", "skipped")],
     )
@@ -140,12 +140,12 @@ def test_two_years_of_three_shifts_a_day_are_imported():
         f"UID:{name}\nSUMMARY:{name}\nDTSTART:20260101T{hour}0000Z\nDURATION:PT8H\nRRULE:FREQ=DAILY"
         for name, hour in (("alice", "00"), ("zoe", "08"), ("ajones", "16"))
     )
-    assert len(taken(file_of(*shifts), days=731)[0]) == 3 * 731
+    assert len(import_shifts(file_of(*shifts), days=731)[0]) == 3 * 731
 
 
 def test_import_with_too_many_shifts_is_rejected():
     with pytest.raises(InputError, match="fewer days"):
-        taken(file_of("SUMMARY:zoe\nDTSTART:20260101T000000Z\nDURATION:PT1H\nRRULE:FREQ=HOURLY"))
+        import_shifts(file_of("SUMMARY:zoe\nDTSTART:20260101T000000Z\nDURATION:PT1H\nRRULE:FREQ=HOURLY"))
 
 
 def events(content):
@@ -158,8 +158,8 @@ def test_an_export_shows_gaps_and_imports_as_the_same_shifts():
     content = calendar_export.of_rota(rota, {each.id: each.name for each in CONTACTS}, NOW)
     assert events(content)[1] == ("Nobody on call - ops", "03-13 17", "03-14 08")
     assert content == calendar_export.of_rota(rota, {each.id: each.name for each in CONTACTS}, NOW + DAY - 1)
-    overrides, told = taken(content)
-    assert [each.outcome for each in told] == ["skipped", "matched", "matched", "matched"]
+    overrides, results = import_shifts(content)
+    assert [each.outcome for each in results] == ["skipped", "matched", "matched", "matched"]
     firsts = [
         [(each.start, each.stop, each.contacts[0]) for each in between(one, NOW, NOW + 100 * DAY) if each.contacts]
         for one in (rota, Rota(id="copy", overrides=overrides))

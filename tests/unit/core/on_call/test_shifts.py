@@ -213,28 +213,44 @@ def test_the_contact_of_a_past_override_is_not_needed():
     assert list(found.contacts(at("2026-04-01T00:00Z"))) == ["a"]
 
 
-def made(contact, start, stop, by="me", **more):
+def make_override(contact, start, stop, by="me", **more):
     times = [datetime.fromtimestamp(day * DAY).astimezone() for day in (start, stop)]
     return Override(contact=contact, start=times[0], stop=times[1], by=by, **more)
 
 
 def test_repeated_override_is_deduplicated_and_takes_precedence():
-    assert overrides.append_override([made("a", 1, 2), made("b", 1, 2)], made("a", 1, 2)) == [
-        made("b", 1, 2),
-        made("a", 1, 2),
+    assert overrides.append_override(
+        [make_override("a", 1, 2), make_override("b", 1, 2)], make_override("a", 1, 2)
+    ) == [
+        make_override("b", 1, 2),
+        make_override("a", 1, 2),
     ]
 
 
 def test_removing_an_override_keeps_its_elapsed_part():
-    there = [made("past", 1, 2), made("running", 2, 4), made("declared", 2, 4, by=""), made("later", 5, 6)]
+    there = [
+        make_override("past", 1, 2),
+        make_override("running", 2, 4),
+        make_override("declared", 2, 4, by=""),
+        make_override("later", 5, 6),
+    ]
     gone = [each for one in there for each in overrides.find_overrides(there, overrides.id_of(one), 3 * DAY)]
-    assert overrides.remove_overrides(there, gone, 3 * DAY) == [made("past", 1, 2), made("running", 2, 3)]
+    assert overrides.remove_overrides(there, gone, 3 * DAY) == [
+        make_override("past", 1, 2),
+        make_override("running", 2, 3),
+    ]
 
 
 def test_import_replaces_imported_overrides_and_yields_to_manual_ones():
-    same, second = made("same", 2, 4, imported=True), made("second", 5, 6, place=2, imported=True)
-    there = [made("declared", 5, 6, by=""), same, second, made("old", 5, 6, imported=True), made("person", 5, 6)]
-    new = [same, made("new", 5, 6, imported=True)]
+    same, second = make_override("same", 2, 4, imported=True), make_override("second", 5, 6, place=2, imported=True)
+    there = [
+        make_override("declared", 5, 6, by=""),
+        same,
+        second,
+        make_override("old", 5, 6, imported=True),
+        make_override("person", 5, 6),
+    ]
+    new = [same, make_override("new", 5, 6, imported=True)]
     found = overrides.replace_imported(there, new, 3 * DAY)
     assert [each.contact for each in found] == ["declared", "second", "same", "new", "person"]
     assert overrides.replace_imported(found, new, 3 * DAY) == found
@@ -242,9 +258,9 @@ def test_import_replaces_imported_overrides_and_yields_to_manual_ones():
 
 
 def test_old_overrides_do_not_pile_up():
-    there = [made("old", 1, 2), made("declared", 1, 2, by=""), made("recent", 30, 31)]
+    there = [make_override("old", 1, 2), make_override("declared", 1, 2, by=""), make_override("recent", 30, 31)]
     assert overrides.prune_overrides(there, 40 * DAY) == there[1:]
-    full = [made("later", 50, 51)] * MAX_OVERRIDES
+    full = [make_override("later", 50, 51)] * MAX_OVERRIDES
     assert overrides.prune_overrides([there[2], *full], 40 * DAY) == full
     with pytest.raises(InputError, match="at most 5000"):
-        overrides.prune_overrides([*full, made("more", 50, 51)], 40 * DAY)
+        overrides.prune_overrides([*full, make_override("more", 50, 51)], 40 * DAY)

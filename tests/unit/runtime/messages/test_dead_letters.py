@@ -27,7 +27,7 @@ raw_messages = st.builds(
 )
 
 
-class TestTotalLetters:
+class TestDeadLetterWrites:
     @given(raw=raw_messages, reason=st.text(st.characters(codec=None)), at=st.text(max_size=9), now=st.floats())
     def test_any_message_can_be_stored_as_a_dead_letter(self, raw, reason, at, now):
         (operation,) = dead_letters.dead_letter_writes([("cleaner_events", RejectedMessage.of(raw, reason, at))], now)[
@@ -35,11 +35,11 @@ class TestTotalLetters:
         ]
         document = as_stored(operation)
         assert bson.decode(bson.encode(document))["body"] == raw.body
-        for least in (
+        for minimal in (
             dead_letters.reduced(operation, "why", now),
             dead_letters.minimal("e", raw.body, reason, now, (raw.exchange, raw.routing_key)),
         ):
-            assert bson.decode(bson.encode(least.document))["body"] == raw.body
+            assert bson.decode(bson.encode(minimal.document))["body"] == raw.body
 
     @given(raw=raw_messages, reason=st.text(), now=st.floats(NOW, NOW + 9))
     def test_repeated_dead_letter_increments_its_count(self, raw, reason, now):

@@ -31,7 +31,7 @@ class FakeLeases:
 
     def __init__(self):
         self.living: list[str] = []
-        self.said: list[Any] = []
+        self.calls: list[Any] = []
         self.begun = 0
         self.free = True
         self.away = False
@@ -39,7 +39,7 @@ class FakeLeases:
     def announce(self, _db: object, process: str, host: str, number: int, facts: Any):
         if self.away:
             raise StoreError("away")
-        self.said.append(facts)
+        self.calls.append(facts)
         self.living.append(f"instance:{process}:{host}:{number}")
 
     def begin(self, _db: object, *_who: Any):
@@ -48,7 +48,7 @@ class FakeLeases:
         self.begun += 1
 
     def fail(self, _db: object, *who: Any):
-        self.said.append(("fail", *who))
+        self.calls.append(("fail", *who))
 
     def instances(self, _db: object, _age: float, _process: str) -> list[dict[str, str]]:
         return [{"_id": name} for name in sorted(set(self.living))]
@@ -56,19 +56,19 @@ class FakeLeases:
     def withdraw(self, _db: object, *who: Any):
         if self.away:
             raise StoreError("away")
-        self.said.append(("withdraw", *who))
+        self.calls.append(("withdraw", *who))
 
     def forget_dead(self, _db: object, _age: float) -> int:
         return 0
 
     def take_beat(self, _db: object, engine: str, holder: str, seconds: float) -> bool:
-        self.said.append((engine, holder, seconds))
+        self.calls.append((engine, holder, seconds))
         return self.free
 
     def release_beat(self, _db: object, engine: str, holder: str):
         if self.away:
             raise StoreError("away")
-        self.said.append(("release", engine, holder))
+        self.calls.append(("release", engine, holder))
 
 
 @pytest.fixture
@@ -84,7 +84,7 @@ class TestLease:
         lease = Lease(DB, WHO, 8, lambda: {"pid": 1})
         lease.announce()
         assert lease.wanted == frozenset(range(8))
-        assert leases.said == [{"pid": 1}]
+        assert leases.calls == [{"pid": 1}]
 
     def test_two_instances_split_the_partitions_evenly(self, leases):
         both = [Lease(DB, Instance("worker", "host1", number), 8, dict) for number in (1, 2)]
@@ -93,7 +93,7 @@ class TestLease:
                 lease.announce()
         assert both[0].wanted | both[1].wanted == frozenset(range(8))
         assert len(both[0].wanted) == len(both[1].wanted) == 4
-        assert len(leases.said) == 4
+        assert len(leases.calls) == 4
 
     def test_unpartitioned_process_claims_no_partitions(self, leases):
         lease = Lease(DB, WHO, 0, dict)
@@ -116,8 +116,8 @@ class TestLease:
         lease.hurry()
         assert announced.wait(20), "hurry does not wait for the next turn"
         lease.end()
-        assert leases.said[-1] == ("withdraw", "worker", "host1", 1)
-        assert leases.said.count(leases.said[-1]) == 1
+        assert leases.calls[-1] == ("withdraw", "worker", "host1", 1)
+        assert leases.calls.count(leases.calls[-1]) == 1
 
     def test_announcement_that_completes_after_shutdown_is_withdrawn(self, leases, monkeypatch):
         monkeypatch.setattr(assignment, "ANNOUNCE_SECONDS", 0.05)
@@ -135,7 +135,7 @@ class TestLease:
         answer.set()
         lease._thread.join(20)
         gone = ("withdraw", "worker", "host1", 1)
-        assert leases.said == [gone, {"late": True}, gone]
+        assert leases.calls == [gone, {"late": True}, gone]
 
     def test_partitions_are_kept_while_the_database_is_unavailable(self, leases):
         lease = Lease(DB, WHO, 2, dict)
@@ -170,7 +170,7 @@ class TestBeats:
         values = {item["metric"]: item["value"] for item in event["perf_data_array"]}
         assert (values["cps_queue_depth"], values["cps_in"]) == (7, 10)
         assert engine.beaten == 1
-        assert set(leases.said) == {("alarm", WHO.id, 120.0)}
+        assert set(leases.calls) == {("alarm", WHO.id, 120.0)}
         assert servers.write.tries == 0, "a beat with nothing to do writes nothing"
 
     def test_source_counts_are_published_only_when_they_change(self):
@@ -178,7 +178,7 @@ class TestBeats:
         made, now = beats(publishing, engine), time.monotonic() + 100
         made._counters.sources.add({("nagios/n1", "late"): 2, ("nagios/n1", "repeated"): 1})
 
-        def told() -> list[tuple[str, dict[str, float]]]:
+        def reported() -> list[tuple[str, dict[str, float]]]:
             events = [event for message in publishing.published for event in decode(message.body)]
             publishing.published.clear()
             assert all(normalise(event, time.time()).warnings == [] for event in events)
@@ -189,12 +189,12 @@ class TestBeats:
             ]
 
         made.turn(now)
-        assert told() == [("source nagios/n1", {"cps_late": 2.0, "cps_repeated": 1.0})]
+        assert reported() == [("source nagios/n1", {"cps_late": 2.0, "cps_repeated": 1.0})]
         made.turn(now + 60)
-        assert told() == []
+        assert reported() == []
         made._counters.sources.add({("nagios/n1", "late"): 1})
         made.turn(now + 120)
-        assert told() == [("source nagios/n1", {"cps_late": 3.0, "cps_repeated": 1.0})]
+        assert reported() == [("source nagios/n1", {"cps_late": 3.0, "cps_repeated": 1.0})]
 
     def test_rule_counts_are_retained_until_they_can_be_written(self, monkeypatch):
         made, now, written = beats(FakePublishing(), FakeEngine("alarm")), time.monotonic(), []
@@ -308,8 +308,8 @@ class TestBeats:
         assert (broken.beaten, other.beaten) == (2, 2)
         made.turn(now + 120)
         assert made.failures() == {}
-        told = [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
-        assert told == ["the beat of alarm fails: the document is too large", "the beat of alarm works again"]
+        reported = [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
+        assert reported == ["the beat of alarm fails: the document is too large", "the beat of alarm works again"]
 
     def test_failed_publish_is_retried_before_the_next_beat(self):
         sent = Publication("canopsis.events", "k", b"{}")
@@ -344,7 +344,7 @@ class TestBeats:
         made = beats(publishing, engine)
         made._beatings[0].beats = False
         made.turn(time.monotonic() + 100)
-        assert (len(publishing.published), engine.beaten, leases.said) == (1, 0, [])
+        assert (len(publishing.published), engine.beaten, leases.calls) == (1, 0, [])
 
     def test_lease_acquired_after_shutdown_is_released(self, leases, monkeypatch):
         made = beats(FakePublishing(), FakeEngine("alarm"))
@@ -353,7 +353,7 @@ class TestBeats:
         def turn(_now: float):
             begun.set()
             assert answer.wait(20)
-            leases.said.append("taken")
+            leases.calls.append("taken")
 
         monkeypatch.setattr(made, "turn", turn)
         made.start()
@@ -364,12 +364,12 @@ class TestBeats:
         answer.set()
         made._thread.join(20)
         gone = ("release", "alarm", WHO.id)
-        assert leases.said == [gone, "taken", gone]
+        assert leases.calls == [gone, "taken", gone]
 
     def test_shutdown_releases_leases_and_closes_the_publisher(self, leases):
         publishing = FakePublishing()
         beats(publishing, FakeEngine("alarm")).end()
-        assert leases.said == [("release", "alarm", WHO.id)]
+        assert leases.calls == [("release", "alarm", WHO.id)]
         assert publishing.closed
         leases.away = True
         beats(publishing, FakeEngine("alarm")).end()
