@@ -2,7 +2,7 @@
 
 import sys
 
-from canopsis.compat.moved_modules import MovedModuleFinder, RenamedNameFinder
+from canopsis.compat.import_hooks import MovedModuleFinder, RenamedNameFinder
 
 __version__ = "1.0.0"
 

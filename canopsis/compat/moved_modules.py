@@ -1,14 +1,6 @@
-"""Keeps the import paths and the function names of earlier releases working. Using one gives a DeprecationWarning."""
+"""The module paths of earlier releases, and their successors. Importing one gives a DeprecationWarning."""
 
 from __future__ import annotations
-
-import sys
-import warnings
-from collections.abc import Sequence
-from functools import partial
-from importlib import import_module
-from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from types import ModuleType
 
 _MOVES = (
     ("", "", "heap:malloc_tuning lines:log_format whole_files:atomic_files"),
@@ -167,47 +159,6 @@ _MOVES = (
 )
 """Each row has the old package, the new package, and the modules as ``name`` or ``old:new``."""
 
-_RENAMES = (
-    ("api.handlers.rule_trials", "TrialRoute:DryRunRoute TrialBody:DryRunRequest Few:DryRunItems"),
-    ("api.handlers.rule_trials", "MOST_TRIED:MAX_DRY_RUN_ITEMS"),
-    ("store.access.login_attempts", "Rule:BackoffPolicy Found:ThrottleState"),
-    ("store.alarm_changes", "News:ChangedAlarms before:position_before follow:+follow_alarms"),
-    ("store.alarm_steps", "before:read_older_steps made_by:+steps_made_by"),
-    ("store.alarms", "Standing:OpenAlarmCount whole:get_with_steps standing:summaries_by_ids"),
-    ("store.alarms", "for_grouping:open_with_fields perhaps_mistimed:with_timers end_renamed:expire_renamed"),
-    ("store.alarms", "standing_by_state:count_open_by_state meets:compile_matcher may_meet:compile_immutable_matcher"),
-    ("store.alarms", "drop_moved_indexes:+drop_retired_alarm_indexes"),
-    ("store.backup.load", "Target:RestoreTarget look:inspect_target"),
-    ("store.coordination.idempotency_keys", "Answer:StoredResponse"),
-    ("store.entities", "and_hosts:with_host_ids"),
-    ("store.entity_timers", "Progress:SilenceJobProgress advanced:progress_update heirs:inheriting_entities"),
-    ("store.entity_timers", "heard:record_event woken:wake_connector_entities looked_at:updates_if_unchanged"),
-    ("store.history.event_log", "behind:entity_values_after whole_behind:segments_after values_behind:values_after"),
-    ("store.history.segments", "hours_of_id:+hours_of_id"),
-    ("store.inventory.edits", "Terms:EditOptions"),
-    ("store.lists.folding", "behind:grouped_under_pattern lines:without_followers"),
-    ("store.live_rules", "Asking:StoreAccess"),
-    ("store.maintenance.windows", "When:TimeFilter perhaps_covering:+windows_perhaps_covering"),
-    ("store.mongo.client", "refusal_of:rejection_reason is_away:is_transient"),
-    ("store.mongo.pages", "text:encode_cursor place:decode_cursor behind:after_cursor"),
-    ("store.mongo.query", "free:allow_any_size reached:restrict_to_scope held:scope_expression"),
-    ("store.mongo.write", "Written:WriteCounts"),
-    ("store.news", "posted:insert_entry unsettled:pending_since_update"),
-    ("store.notices", "due:+due_notices members:+notice_members"),
-    ("store.notifications", "Claimed:ClaimedNotification told:notified_pairs again:schedule_retry"),
-    ("store.notifications", "lone_alarm:+lone_alarm sent:+mark_one_sent"),
-    ("store.outbox.digests", "Waiting:DigestCandidate Unsent:PendingDigest"),
-    ("store.outbox.lanes", "Held:LaneLock take:+take_lane release:+release_lane"),
-    ("store.outbox.tickets", "News:TicketAnnouncement Tracked:TicketState"),
-    ("store.rules", "Stored:RuleStore written:without_metadata adopt_first_form:migrate_filter_rules"),
-    ("store.rules", "fill_in_order:add_default_order"),
-    ("store.views", "obstacles:creation_errors"),
-)
-"""Each row has a module's name in 5e6e166, which offered all store functions to engines, and names as ``old:new``.
-
-The new name is in the same module. With ``+``, it is in ``store_functions.py``.
-"""
-
 
 def _full_name(package: str, module: str) -> str:
     return f"canopsis.{package}.{module}" if package else f"canopsis.{module}"
@@ -225,74 +176,3 @@ def _current_name(module: str) -> str:
 
 
 MOVED = {old: _current_name(old) for old in _NEXT_NAME}
-
-
-def _renamed_by_module() -> dict[str, dict[str, str]]:
-    found: dict[str, dict[str, str]] = {}
-    for module, names in _RENAMES:
-        for name in names.split():
-            old, _, new = name.partition(":")
-            found.setdefault(f"canopsis.{module}", {})[old] = new
-    return found
-
-
-RENAMED = _renamed_by_module()
-
-
-def _get_former_name(module: str, name: str) -> object:
-    """Serve as the ``__getattr__`` of a module in RENAMED. Raises AttributeError."""
-    current = MOVED.get(module, module)
-    successor = RENAMED[module].get(name)
-    if successor is None:
-        raise AttributeError(f"module {module!r} has no attribute {name!r}")
-    if successor.startswith("+"):
-        warnings.warn(f"{module}.{name} is kept only for existing extensions", DeprecationWarning, stacklevel=2)
-        return getattr(import_module("canopsis.compat.store_functions"), successor[1:])
-    warnings.warn(f"{module}.{name} has been renamed: use {current}.{successor}", DeprecationWarning, stacklevel=2)
-    return getattr(import_module(current), successor)
-
-
-class _LoaderWithFormerNames(SourceFileLoader):
-    def create_module(self, spec: ModuleSpec) -> ModuleType:
-        module = ModuleType(spec.name)
-        vars(module)["__getattr__"] = partial(_get_former_name, spec.name)
-        return module
-
-
-class RenamedNameFinder:
-    """An import hook that adds the former names to a module that has not moved. It must precede Python's own finder.
-
-    This keeps the names out of those modules, so that type checks reject them in Canopsis's own code.
-    """
-
-    def find_spec(self, name: str, path: Sequence[str] | None, _target: object = None, /) -> ModuleSpec | None:
-        spec = PathFinder.find_spec(name, path) if name in RENAMED and name not in MOVED else None
-        if spec is not None and spec.origin is not None:
-            spec.loader = _LoaderWithFormerNames(name, spec.origin)
-        return spec
-
-
-class MovedModuleFinder:
-    """An import hook for the old names. Python asks it only for modules that do not exist."""
-
-    def find_spec(self, name: str, _path: object, _target: object = None, /) -> ModuleSpec | None:
-        if name in MOVED:
-            # This class is not an importlib.abc.Loader, because importing that would slow down every command.
-            return ModuleSpec(name, self)  # type: ignore[arg-type]
-        # A package that is gone must still import, so that its former modules can.
-        is_former_package = name.startswith("canopsis.") and any(old.startswith(f"{name}.") for old in MOVED)
-        return ModuleSpec(name, None, is_package=True) if is_former_package else None
-
-    def create_module(self, _spec: ModuleSpec) -> None:
-        """Use Python's default module creation."""
-
-    def exec_module(self, module: ModuleType) -> None:
-        old = module.__name__
-        warnings.warn(f"{old} has moved: import {MOVED[old]}", DeprecationWarning, stacklevel=2)
-        current = import_module(MOVED[old])
-        if old in RENAMED:
-            # The old path keeps a module of its own, because a name can have other parameters under the new path.
-            kept = {name: each for name, each in vars(current).items() if name[0] != "_" and name not in RENAMED[old]}
-            vars(module).update(kept, __getattr__=partial(_get_former_name, old))
-        else:
-            sys.modules[old] = current

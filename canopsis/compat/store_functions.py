@@ -1,6 +1,6 @@
 """Store functions of release 5e6e166 that have no direct successor, for the extensions that call them.
 
-``moved_modules.py`` offers each under its old name. Canopsis itself does not use them. All raise StoreError.
+``renamed_names.py`` offers each under its old name. Canopsis itself does not use them. All raise StoreError.
 """
 
 from __future__ import annotations

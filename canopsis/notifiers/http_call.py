@@ -185,7 +185,3 @@ def check_token(token: str, field: str = "token") -> None:
     """Raise InputError unless the secret ``token`` can be sent in a header."""
     if not _TOKEN.fullmatch(token):
         raise InputError(field, "", "the token exactly as issued: ASCII, without spaces or line breaks")
-
-
-Answer = HttpResponse
-"""The former name, which extensions may import."""

@@ -224,7 +224,3 @@ def notifier_of(kind: str) -> Notifier:
     if kind not in found.things:
         raise InputError("notifier", kind, ", ".join(sorted(found.things)))
     return found.things[kind]
-
-
-Ticketed = TicketReceipt
-"""The former name, which extensions may import."""

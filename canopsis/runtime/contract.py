@@ -70,10 +70,6 @@ class InternalMessage:
     stamp: int | None = None
 
 
-Message = InternalMessage
-"""The former name of ``InternalMessage``, kept for extensions."""
-
-
 @dataclass(frozen=True, slots=True)
 class Batch:
     """The input of ``Engine.process``: decoded events, or raw messages if the engine takes raw input.
@@ -254,15 +250,3 @@ _PART_BYTES = 1 << 17
 """Bulk messages are kept this small so that the cleaner, the worker and the database can work in parallel."""
 
 _ENCODER = msgspec.json.Encoder()
-
-
-Raw = RawMessage
-"""The former name, which extensions may import."""
-
-
-Outgoing = Publication
-"""The former name, which extensions may import."""
-
-
-Dead = RejectedMessage
-"""The former name, which extensions may import."""

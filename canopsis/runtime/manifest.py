@@ -145,7 +145,3 @@ def _sorted(before: Mapping[str, set[str]]) -> list[str]:
         order.append(ready.pop(0))
         sorter.done(order[-1])
     return order
-
-
-Place = ChainPosition
-"""The former name, which extensions may import."""

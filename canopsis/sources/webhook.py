@@ -91,11 +91,3 @@ def list_of(found: object, name: str) -> list[Any]:
     if isinstance(found, list):
         return found
     raise InputError(name, found, "a list")
-
-
-ByRule = RuleOutput
-"""The former name, which extensions may import."""
-
-
-Arrival = WebhookRequest
-"""The former name, which extensions may import."""

@@ -5,7 +5,8 @@ from importlib import import_module
 
 import pytest
 
-from canopsis.compat.moved_modules import MOVED, RENAMED
+from canopsis.compat.moved_modules import MOVED
+from canopsis.compat.renamed_names import RENAMED
 
 
 def test_old_module_path_imports_with_a_deprecation_warning():

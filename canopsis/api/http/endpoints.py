@@ -171,7 +171,3 @@ class Resource:
             return handler
 
         return declare
-
-
-Thing = ItemLookup
-"""The former name, which extensions may import."""

@@ -125,11 +125,3 @@ def decode_batch(body: bytes, envelope: Envelope | None = None) -> list[Event]:
     """
     known = Envelope() if envelope is None else envelope
     return [known.open(part) if isinstance(part, WrappedEvent) else part for part in decode_typed(_DECODER, body)]
-
-
-MOST_DECISIONS = MAX_DECISIONS
-"""The former name, which extensions may import."""
-
-
-Sealed = WrappedEvent
-"""The former name, which extensions may import."""

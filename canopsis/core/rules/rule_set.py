@@ -132,7 +132,3 @@ def compile_action(kind: RuleKind[R, A], rule: R, tables: Tables) -> A:
         return kind.ready(rule, tables)
     except InputError as error:
         raise InvalidRule.of(rule.id, error) from None
-
-
-Kind = RuleKind
-"""The former name, which extensions may import."""

@@ -108,11 +108,3 @@ def text_of(message: Message) -> str:
     The subject is included because the ticket's title may hold only a truncated copy.
     """
     return "\n\n".join(filter(None, (message.subject, content_of(message)))) or message.rule
-
-
-Desk = TicketClient
-"""The former name, which extensions may import."""
-
-
-PrioritizingDesk = PrioritizingTicketClient
-"""The former name, which extensions may import."""
