@@ -20,52 +20,72 @@ class SubCommand:
     help: str
 
 
-COMMANDS = {
-    "status": SubCommand("status", "show running services and problems"),
-    "doctor": SubCommand("doctor", "list problems, the most important first, and how to fix them"),
-    "support-bundle": SubCommand("support_bundle", "pack status, configuration and logs, without secrets"),
-    "watchdog": SubCommand("watchdog", "show, test or pause the reports of Canopsis's own outages"),
-    "forecast": SubCommand("forecast", "show when disks, memory, queues and certificates run out"),
-    "overview": SubCommand("overview", "show unhandled problems by cause, who is on call, and maintenance"),
-    "alarms": SubCommand("alarms", "list alarms; --watch refreshes the list"),
-    "act": SubCommand("act", "acknowledge, snooze, cancel or otherwise act on alarms"),
-    "ticket": SubCommand("ticket", "create a ticket for an alarm, or send it to another receiver"),
-    "why": SubCommand("why.command", "show who was notified of an alarm, who was not and why, and who is next"),
-    "safety-check": SubCommand("safety_check", "list the critical alarms that no delivered message has named"),
-    "maintenance": SubCommand("maintenance.verbs", "plan, preview, list or end maintenance windows"),
-    "on-call": SubCommand("on_call", "show who is on call; override; import or export shifts"),
-    "move-in": SubCommand("move_in", "import on-call schedules from Opsgenie, PagerDuty or Grafana OnCall"),
-    "availability": SubCommand("availability", "show how long a host or service was in each state"),
-    "business-services": SubCommand("business_services", "show, change or import business services"),
-    "sla": SubCommand("sla", "report the availability of business services, or correct it"),
-    "status-pages": SubCommand("status_pages", "manage status pages, and publish incident updates"),
-    "reports": SubCommand("reports", "show or export the report of a period, or have it mailed regularly"),
-    "timeline": SubCommand("timeline", "write the timeline of an incident as Markdown, for a post-mortem"),
-    "suggestions": SubCommand("suggestions", "suggest rules that would have reduced past noise, or replay your own"),
-    "computed-metrics": SubCommand("computed_metrics", "change computed metrics, or show their values"),
-    "gateway": SubCommand("gateway", "receive syslog, SNMP traps and mail; show what was dropped or unmatched"),
-    "hosts": SubCommand("hosts", "list hosts with their state and the states of their services"),
-    "entities": SubCommand("entities", "list, change, import or export hosts and services"),
-    "check": SubCommand("check", "run a Nagios plugin and send its result"),
-    "heartbeat": SubCommand("heartbeat", "report that a cron job or a backup has run"),
-    "api": SubCommand("api", "call the API: METHOD PATH [--data JSON]"),
-    "config": SubCommand("config", "show, check, explain, export, plan or apply the configuration"),
-    "rules": SubCommand("rules", "list, show, apply, delete or try rules"),
-    "receivers": SubCommand("receivers", "list, change or test receivers: chats, pagers, phones"),
-    "dead-letters": SubCommand("dead_letters", "list, show or replay events that could not be processed"),
-    "user": SubCommand("user", "list, create, change, log out or delete users"),
-    "role": SubCommand("role", "list or change roles: their rights and scopes"),
-    "key": SubCommand("key", "list, create or revoke API keys"),
-    "audit": SubCommand("audit", "list or export the audit trail"),
-    "demo": SubCommand("demo", "fill the site with a made-up company, and play a storm"),
-    "prove": SubCommand("prove", "stop services under load, and check that no event is lost or counted twice"),
-    "backup": SubCommand("backup", "back up the running site; verify or unpack a backup"),
-    "restore": SubCommand("restore", "replace the site's data with a backup"),
-    "migrate": SubCommand("migrate", "update the database for this release"),
-    "engine": SubCommand("engine", "run an engine process (supervisord does this)"),
-    "completion": SubCommand("completion", "print the shell code that turns on tab completion"),
-    "version": SubCommand("version", "show the versions of Canopsis and its components"),
+COMMANDS_BY_TASK = {
+    "Handle alarms": {
+        "overview": SubCommand("overview", "show unhandled problems by cause, who is on call, and maintenance"),
+        "alarms": SubCommand("alarms", "list alarms; --watch refreshes the list"),
+        "act": SubCommand("act", "acknowledge, snooze, cancel or otherwise act on alarms"),
+        "why": SubCommand("why.command", "show who was notified of an alarm, who was not and why, and who is next"),
+        "hosts": SubCommand("hosts", "list hosts with their state and the states of their services"),
+        "maintenance": SubCommand("maintenance.verbs", "plan, preview, list or end maintenance windows"),
+        "on-call": SubCommand("on_call", "show who is on call; override; import or export shifts"),
+        "ticket": SubCommand("ticket", "create a ticket for an alarm, or send it to another receiver"),
+    },
+    "Check this site": {
+        "status": SubCommand("status", "show running services and problems"),
+        "doctor": SubCommand("doctor", "list problems, the most important first, and how to fix them"),
+        "safety-check": SubCommand("safety_check", "list the critical alarms that no delivered message has named"),
+        "watchdog": SubCommand("watchdog", "show, test or pause the reports of Canopsis's own outages"),
+        "forecast": SubCommand("forecast", "show when disks, memory, queues and certificates run out"),
+        "dead-letters": SubCommand("dead_letters", "list, show or replay events that could not be processed"),
+        "support-bundle": SubCommand("support_bundle", "pack status, configuration and logs, without secrets"),
+        "prove": SubCommand("prove", "stop services under load, and check that no event is lost or counted twice"),
+        "version": SubCommand("version", "show the versions of Canopsis and its components"),
+    },
+    "Report": {
+        "reports": SubCommand("reports", "show or export the report of a period, or have it mailed regularly"),
+        "sla": SubCommand("sla", "report the availability of business services, or correct it"),
+        "availability": SubCommand("availability", "show how long a host or service was in each state"),
+        "timeline": SubCommand("timeline", "write the timeline of an incident as Markdown, for a post-mortem"),
+        "status-pages": SubCommand("status_pages", "manage status pages, and publish incident updates"),
+    },
+    "Send events": {
+        "check": SubCommand("check", "run a Nagios plugin and send its result"),
+        "heartbeat": SubCommand("heartbeat", "report that a cron job or a backup has run"),
+        "gateway": SubCommand("gateway", "receive syslog, SNMP traps and mail; show what was dropped or unmatched"),
+    },
+    "Configure": {
+        "config": SubCommand("config", "show, check, explain, export, plan or apply the configuration"),
+        "rules": SubCommand("rules", "list, show, apply, delete or try rules"),
+        "receivers": SubCommand("receivers", "list, change or test receivers: chats, pagers, phones"),
+        "entities": SubCommand("entities", "list, change, import or export hosts and services"),
+        "business-services": SubCommand("business_services", "show, change or import business services"),
+        "computed-metrics": SubCommand("computed_metrics", "change computed metrics, or show their values"),
+        "suggestions": SubCommand(
+            "suggestions", "suggest rules that would have reduced past noise, or replay your own"
+        ),
+        "move-in": SubCommand("move_in", "import on-call schedules from Opsgenie, PagerDuty or Grafana OnCall"),
+    },
+    "Manage access": {
+        "user": SubCommand("user", "list, create, change, log out or delete users"),
+        "role": SubCommand("role", "list or change roles: their rights and scopes"),
+        "key": SubCommand("key", "list, create or revoke API keys"),
+        "audit": SubCommand("audit", "list or export the audit trail"),
+    },
+    "Maintain this site": {
+        "backup": SubCommand("backup", "back up the running site; verify or unpack a backup"),
+        "restore": SubCommand("restore", "replace the site's data with a backup"),
+        "migrate": SubCommand("migrate", "update the database for this release"),
+        "engine": SubCommand("engine", "run an engine process (supervisord does this)"),
+    },
+    "Explore": {
+        "demo": SubCommand("demo", "fill the site with a made-up company, and play a storm"),
+        "api": SubCommand("api", "call the API: METHOD PATH [--data JSON]"),
+        "completion": SubCommand("completion", "print the shell code that turns on tab completion"),
+    },
 }
+
+COMMANDS = {name: command for commands in COMMANDS_BY_TASK.values() for name, command in commands.items()}
 
 _USAGE = "usage: canopsis COMMAND [OPTION…]      canopsis COMMAND --help shows details"
 
@@ -96,8 +116,9 @@ def load(name: str) -> Main:
 
 
 def _help() -> str:
-    lines = [_USAGE, "", "commands:"]
-    lines += (f"  {name:<19}{command.help}" for name, command in COMMANDS.items())
+    lines = [_USAGE]
+    for task, commands in COMMANDS_BY_TASK.items():
+        lines += ["", f"{task}:", *(f"  {name:<19}{command.help}" for name, command in commands.items())]
     lines += ["", "also: service, hypcontrol, send-event"]
     return "\n".join(lines)
 

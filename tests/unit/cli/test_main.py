@@ -196,3 +196,10 @@ def test_commands_report_a_missing_canopsis_prefix(capsys, monkeypatch):
     }.items():
         assert EVERY[name](argv) == 1, name
         assert capsys.readouterr().err.startswith("error: CANOPSIS_PREFIX is not set"), name
+
+
+def test_help_groups_commands_by_task_and_begins_with_the_everyday_ones(capsys):
+    main.main(["--help"])
+    _usage, first, *others = capsys.readouterr().out.split("\n\n")
+    assert re.match(r"Handle alarms:\n  overview .*\n  alarms .*\n  act ", first)
+    assert [group.partition(":")[0] for group in others if "\n  restore " in group] == ["Maintain this site"]
