@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import cache
 from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 from canopsis.core.rules.rule import ConfigKind
@@ -26,16 +27,15 @@ _MODULES = (
     "reports.report_settings",
     "role",
     "rules.table",
-    "alarms.delay_rule",
-    "alarms.flapping_rule",
     "entities.heartbeat",
     "maintenance.maintenance_window",
-    "entities.silence_rule",
 )
+"""A module named ``NAME_rule.py`` is found without being listed here."""
 
 
 @cache
 def kinds() -> dict[str, ConfigKind[Any]]:
     """Return the kinds by name."""
-    declared = (import_module(f"canopsis.core.{module}").KIND for module in _MODULES)
+    found = sorted(f"{path.parent.name}.{path.stem}" for path in Path(__file__).parents[1].glob("*/*_rule.py"))
+    declared = (import_module(f"canopsis.core.{module}").KIND for module in (*_MODULES, *found))
     return {kind.name: kind for kind in declared}

@@ -19,13 +19,9 @@ const INTERNAL = ["rev", "wake_at", "entity_tags", "alert_labels", "resolve_dela
 
 const ofAlarm = () => operation("GET", "/api/v1/alarms")?.answer?.properties;
 const ofEntity = () => ({ component: TEXT, resource: TEXT, tags: { type: "array" }, connector: TEXT, connector_name: TEXT, entity_id: TEXT });
-/** Whose fields the conditions of rules name, by the path of the rules. Others match what nobody here knows. */
+/** Whose fields the conditions of rules name, by the path of the rules. Any other path that ends in `-rules` matches alarms. */
 const SUBJECTS = {
   "/api/v1/event-filters": () => component("Event").properties,
-  "/api/v1/notification-rules": ofAlarm,
-  "/api/v1/flapping-rules": ofAlarm,
-  "/api/v1/delay-rules": ofAlarm,
-  "/api/v1/grouping-rules": ofAlarm,
   "/api/v1/maintenance-windows": ofAlarm,
   "/api/v1/silence-rules": ofEntity,
 };
@@ -74,7 +70,7 @@ export const entityFields = async () => fieldsOf("/api/v1/silence-rules", await 
 
 /** @param {string} path @param {Map<string, string[]>} inUse the values that hosts have @returns {Record<string, Schema>} */
 function fieldsOf(path, inUse) {
-  const found = SUBJECTS[/** @type {keyof typeof SUBJECTS} */ (path)]?.() ?? {};
+  const found = SUBJECTS[/** @type {keyof typeof SUBJECTS} */ (path)]?.() ?? (path.endsWith("-rules") ? ofAlarm() : null) ?? {};
   /** @type {[string, Schema][]} */
   const all = Object.entries(found).map(([name, each]) => [name, resolved(/** @type {Schema} */ (each))]);
   const plain = all.filter(([name, each]) => each.type !== "object" && !resolved(each.items ?? {}).properties && !INTERNAL.includes(name));
