@@ -227,3 +227,10 @@ def test_the_documented_engines_are_those_of_the_default_chain():
     text = (ROOT / "docs" / "how-it-works.md").read_text()
     documented = dict(re.findall(r"^\| `(\w+)` \| (cleaner|worker|sender) \|", text, re.MULTILINE))
     assert documented == {engine.name: engine.process for engine in default_chain().engines}
+
+
+def test_the_architecture_page_names_every_package_and_only_paths_that_exist():
+    named = set(re.findall(r"`([a-z_/]+(?:/|\.py|\.js|\.json))`", (ROOT / "ARCHITECTURE.md").read_text()))
+    assert {f"{path.parent.name}/" for path in ROOT.glob("canopsis/*/__init__.py")} <= named
+    existing = [f"{path}/" if path.is_dir() else str(path) for path in (*ROOT.iterdir(), *ROOT.glob("canopsis/**/*"))]
+    assert [name for name in named if not any(path.endswith(f"/{name.lstrip('/')}") for path in existing)] == []
