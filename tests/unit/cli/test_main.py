@@ -69,8 +69,8 @@ def test_non_ascii_output_is_escaped_on_an_ascii_terminal(monkeypatch):
     ("argv", "text"),
     [
         (["statu"], "statu: no such command; did you mean status? commands: "),
-        (["xyzzy"], "xyzzy: no such command; commands: status, "),
-        ([], "commands: status, "),
+        (["xyzzy"], "xyzzy: no such command; commands: overview, "),
+        ([], "commands: overview, "),
     ],
 )
 def test_unknown_command_exits_with_2_and_suggests_a_close_match(capsys, argv, text):
