@@ -15,7 +15,7 @@ print(basic.ORIGIN, canopsis_files.ORIGIN)
 """
 
 
-def test_installed_module_utils_are_preferred_and_ours_come_from_the_payload(tmp_path):
+def test_installed_module_utils_are_preferred_except_for_canopsis_modules(tmp_path):
     shutil.copy(ROOT / "packages/controller/canopsis_module_imports.py", tmp_path)
     installed = tmp_path / "ansible/module_utils"
     installed.mkdir(parents=True)

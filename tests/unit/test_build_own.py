@@ -92,7 +92,7 @@ def twice(own: Path) -> Path:
         (twice, "The user requested (constraint) ours==1.0"),
     ],
 )
-def test_a_wheel_that_cannot_be_installed_is_named(prefix, make, why):
+def test_uninstallable_wheel_is_reported_in_one_line(prefix, make, why):
     wheel = make(prefix / "etc/packages")
     done = bash(prefix, LAY)
     assert done.returncode == 1

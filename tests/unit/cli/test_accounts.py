@@ -28,7 +28,7 @@ def secret(tmp_path: Path, text: str) -> str:
 
 
 class TestUser:
-    def test_ensure_makes_a_user(self, database, tmp_path, capsys):
+    def test_ensure_creates_a_user_idempotently(self, database, tmp_path, capsys):
         password, key = tmp_path / "pw", tmp_path / "key"
         password.write_text("correct horse\n")
         key.write_text(f"{KEY}\n")
@@ -53,7 +53,7 @@ class TestUser:
         assert json.loads(capsys.readouterr().out)["changed"] is False
         assert database["admin"] == made
 
-    def test_ensure_changes_what_is_given_only(self, database, tmp_path):
+    def test_ensure_changes_only_the_given_fields(self, database, tmp_path):
         user.main(["ensure", "alice", "--role", "operator", "--password-file", secret(tmp_path, "first password")])
         before = database["alice"]
         user.main(["ensure", "alice", "--password-file", secret(tmp_path, "second password")])
@@ -87,33 +87,33 @@ class TestUser:
         assert digest(KEY * 3) in {key.sha256 for key in database["bob"].authkeys}
 
     @pytest.mark.parametrize("text", ["", "\n", "\nsecond line"])
-    def test_an_empty_secret(self, database, tmp_path, text, capsys):
+    def test_empty_password_file_is_rejected(self, database, tmp_path, text, capsys):
         assert user.main(["ensure", "bob", "--password-file", secret(tmp_path, text)]) == 2
         assert "--password-file: " in capsys.readouterr().err
         assert database == {}
 
-    def test_a_secret_file_that_is_not_there(self, database, capsys):
+    def test_missing_password_file_is_rejected(self, database, capsys):
         assert user.main(["ensure", "bob", "--password-file", "/nowhere"]) == 2
         assert "--password-file: '/nowhere' is not valid. Use a readable text file" in capsys.readouterr().err
         assert database == {}
 
-    def test_a_short_password(self, database, tmp_path, capsys):
+    def test_short_password_is_rejected(self, database, tmp_path, capsys):
         assert user.main(["ensure", "bob", "--password-file", secret(tmp_path, "short")]) == 2
         assert "password: '5 characters' is not valid" in capsys.readouterr().err
         assert database == {}
 
     @pytest.mark.parametrize("key", ["short", "k" * 257, "k" * 20 + " x", "é" * 20, "k" * 20 + "\x7f"])
-    def test_poor_keys(self, key):
+    def test_malformed_api_key_is_rejected(self, key):
         with pytest.raises(InputError, match=r"authkey: .* Use 16 to 256"):
             user.with_key(User(name="bob"), "main", key)
 
     @pytest.mark.parametrize("name", ["", " bob", "bob ", "a\nb", "x" * 65])
-    def test_poor_names(self, database, name, capsys):
+    def test_invalid_username_is_rejected(self, database, name, capsys):
         assert user.main(["ensure", name]) == 2
         assert "NAME: " in capsys.readouterr().err
         assert database == {}
 
-    def test_logout(
+    def test_logout_ends_the_users_sessions_and_is_audited(
         self,
         database,
         trail,
@@ -127,7 +127,7 @@ class TestUser:
         assert (ended, capsys.readouterr().out) == (["bob"], "bob: changed\n")
         assert [(each.right, each.path) for each in trail] == [("sessions:delete", "/api/v1/users/bob")]
 
-    def test_disable_enable_delete(self, database, capsys):
+    def test_disable_enable_and_delete_report_whether_the_user_changed(self, database, capsys):
         database["bob"] = User(name="bob")
         assert user.main(["disable", "bob"]) == 0
         assert not database["bob"].enabled
@@ -146,14 +146,14 @@ class TestUser:
         ]
 
     @pytest.mark.parametrize("verb", ["logout", "enable", "disable"])
-    def test_a_user_that_is_not_there(self, database, verb, capsys):
+    def test_unknown_user_error_lists_the_existing_users(self, database, verb, capsys):
         assert user.main([verb, "bob"]) == 2
         assert "NAME: 'bob' is not valid. Use (no users yet)" in capsys.readouterr().err
         database["alice"] = User(name="alice")
         user.main([verb, "bob"])
         assert "Use alice" in capsys.readouterr().err
 
-    def test_list(self, database, capsys):
+    def test_user_list_omits_password_and_key_hashes(self, database, capsys):
         database["bob"] = User(name="bob", roles=["operator"], password="hash", authkeys=[AuthKey("main", "abc")])
         database["eve"] = User(name="eve", enabled=False)
         assert user.main(["list"]) == 0
@@ -183,7 +183,7 @@ class TestUser:
 class TestKey:
     """``canopsis key``."""
 
-    def test_one_is_made_and_revoked(self, database, capsys):
+    def test_api_key_can_be_created_and_revoked(self, database, capsys):
         database["bob"] = User(name="bob")
         assert keys.main(["make", "bob", "--name", "laptop"]) == 0
         key = capsys.readouterr().out.strip()
@@ -197,12 +197,12 @@ class TestKey:
             assert json.loads(capsys.readouterr().out) == {"user": "bob", "changed": changed}
         assert [each.id for each in database["bob"].authkeys] == ["main"]
 
-    def test_a_key_may_last_for_weeks(self, database):
+    def test_key_lifetime_can_be_given_in_weeks(self, database):
         database["bob"] = User(name="bob", roles=["operator"])
         assert keys.main(["make", "bob", "--for", "2w"]) == 0
         assert database["bob"].authkeys[0].until == pytest.approx(time.time() + 14 * 86400, abs=60)
 
-    def test_one_may_less_and_ends(self, database, capsys):
+    def test_key_can_have_a_lower_role_and_an_expiry(self, database, capsys):
         database["bob"] = User(name="bob", roles=["operator"])
         wall = ["make", "bob", "--name", "wall", "--role", "reader", "--for", "90d", "--state-scale", "canopsis4"]
         assert keys.main(wall) == 0
@@ -225,7 +225,7 @@ class TestKey:
             (["eve"], "NAME: 'eve' is not valid. Use bob"),
         ],
     )
-    def test_what_is_refused(self, database, argv, refusal, capsys):
+    def test_invalid_key_options_are_rejected(self, database, argv, refusal, capsys):
         database["bob"] = User(name="bob")
         assert keys.main(["make", *argv]) == 2
         assert refusal in capsys.readouterr().err

@@ -30,13 +30,13 @@ ALARM: dict[str, Any] = {
 
 
 class TestApi:
-    def test_the_answer_is_printed(self, api, capsys):
+    def test_response_is_printed_as_json(self, api, capsys):
         api.answer([{"name": "é"}])
         assert run_api("get", "/api/v1/status") == 0
         assert json.loads(capsys.readouterr().out)["data"] == [{"name": "é"}]
         assert (api.asked[0].method, api.asked[0].path, api.asked[0].body) == ("GET", "/api/v1/status", None)
 
-    def test_data_of_every_kind(self, api, tmp_path, monkeypatch):
+    def test_request_body_can_come_from_an_argument_a_file_or_stdin(self, api, tmp_path, monkeypatch):
         api.answer([])
         path = tmp_path / "events.json"
         path.write_bytes(b"[1]")
@@ -45,35 +45,35 @@ class TestApi:
             assert run_api("POST", "/api/v1/events", "--data", given) == 0
         assert [asked.body for asked in api.asked] == [b'{"a": "b"}', b"[1]", b"[2]"]
 
-    def test_a_refusal_is_printed_and_told(self, api, capsys):
+    def test_error_response_is_printed_and_summarised_on_stderr(self, api, capsys):
         api.refuse(400, "state: 7 is not valid", field="state")
         assert run_api("POST", "/api/v1/events", "--data", "{}") == 1
         out, err = capsys.readouterr()
         assert json.loads(out)["field"] == "state"
         assert err == "error: 400 Refused: state: 7 is not valid\n"
 
-    def test_what_is_not_json_is_printed_as_it_is(self, api, capsys):
+    def test_non_json_response_is_printed_verbatim(self, api, capsys):
         api.respond = lambda _asked: ApiResponse(200, "OK", b"plain text", "text/plain")
         assert run_api("GET", "/healthz") == 0
         assert capsys.readouterr().out == "plain text\n"
 
-    def test_nothing_at_all(self, api, capsys):
+    def test_empty_response_prints_nothing(self, api, capsys):
         api.respond = lambda _asked: ApiResponse(204, "No Content", b"", "text/plain")
         assert run_api("DELETE", "/x") == 0
         assert capsys.readouterr().out == ""
 
-    def test_a_file_that_is_not_there(self, api, capsys):
+    def test_missing_data_file_is_rejected(self, api, capsys):
         api.answer([])
         assert run_api("POST", "/x", "--data", "@/nowhere") == 2
         assert "--data: '@/nowhere' is not valid. Use @ followed by a readable file" in capsys.readouterr().err
         assert api.asked == []
 
-    def test_a_path_without_a_slash(self, api, capsys):
+    def test_path_without_a_leading_slash_is_rejected(self, api, capsys):
         assert run_api("GET", "status") == 2
         assert "PATH: 'status' is not valid. Use a path that begins with /" in capsys.readouterr().err
         assert api.asked == []
 
-    def test_a_method_that_is_none(self):
+    def test_unknown_http_method_is_rejected(self):
         with pytest.raises(SystemExit):
             run_api("FETCH", "/")
 
@@ -93,18 +93,18 @@ class TestAnswer:
             (b"\xff", "400 Bad"),
         ],
     )
-    def test_problem(self, content, text):
+    def test_problem_text_has_the_status_and_any_detail(self, content, text):
         assert ApiResponse(400, "Bad", content).problem() == text
 
     @pytest.mark.parametrize(("status", "good"), [(200, True), (202, True), (302, True), (400, False), (503, False)])
-    def test_good(self, status, good):
+    def test_status_below_400_counts_as_success(self, status, good):
         assert ApiResponse(status, "", b"").good is good
 
-    def test_what_is_not_json(self):
+    def test_parsing_a_non_json_response_raises_site_error(self):
         with pytest.raises(SiteError, match="is not JSON: is another program at this URL"):
             ApiResponse(200, "OK", b"<html>").json()
 
-    def test_data(self, api, prefix):
+    def test_client_returns_data_or_raises_on_an_error_response(self, api, prefix):
         client = apiclient.Api(files.client(prefix))
         api.answer([1, 2])
         assert client.data("GET", "/x") == [1, 2]
@@ -114,7 +114,7 @@ class TestAnswer:
 
 
 class TestAlarms:
-    def test_a_table(self, api, capsys, monkeypatch):
+    def test_alarms_are_printed_as_a_table(self, api, capsys, monkeypatch):
         monkeypatch.setattr(alarms.time, "time", lambda: 1090.0)
         api.answer([ALARM | {"display_name": "K7QX-27AB"}], total=1)
         assert alarms.main([]) == 0
@@ -126,29 +126,29 @@ class TestAlarms:
         assert api.asked[0].path == "/api/v1/alarms"
         assert api.asked[0].query == {"show": "open", "limit": 50}
 
-    def test_what_is_over_is_told_from_what_may_come_back(self, api, capsys):
+    def test_status_column_distinguishes_resolved_from_ok_and_cancelled_alarms(self, api, capsys):
         states = {"ok": (0, True), "ongoing": (1, True), "cancelled": (4, True), "resolved": (0, False)}
         api.answer([ALARM | {"status": status, "open": is_open} for status, is_open in states.values()])
         alarms.main(["--show", "all", "state:critical", "component:a b"])
         assert [line.split()[1] for line in capsys.readouterr().out.splitlines()[1:-1]] == list(states)
 
-    def test_what_is_left_out_is_no_option(self, api):
+    def test_negated_search_term_is_not_parsed_as_an_option(self, api):
         api.answer([])
         assert alarms.main(["-state:ok", "not", "slow", "host:a b", "--sort", "-state"]) == 0
         asked = api.asked[0].query
         assert (asked["q"], asked["sort"]) == ('-state:ok not slow host:"a b"', "-state")
 
-    def test_no_alarms(self, api, capsys):
+    def test_empty_alarm_list_prints_no_alarms(self, api, capsys):
         api.answer([])
         assert alarms.main([]) == 0
         assert capsys.readouterr().out == "no alarms\n"
 
-    def test_more_than_shown(self, api, capsys):
+    def test_truncated_alarm_list_shows_the_total(self, api, capsys):
         api.answer([ALARM], total=70)
         alarms.main(["--limit", "1"])
         assert capsys.readouterr().out.endswith("\n1 of 70 alarms\n")
 
-    def test_the_steps_of_an_alarm_are_read_part_by_part(self, api, capsys, monkeypatch):
+    def test_alarm_steps_are_fetched_across_pages(self, api, capsys, monkeypatch):
         monkeypatch.setenv("TZ", "UTC")
         time.tzset()
         step = {"type": "stateinc", "t": 1000.0, "author": "nagios.n1", "message": "two\nlines", "value": 2}
@@ -175,7 +175,7 @@ class TestAlarms:
         assert alarms.main(["--steps", "--json"]) == 0
         assert len(json.loads(capsys.readouterr().out)[0]["steps"]) == 6
 
-    def test_filters(self, api):
+    def test_alarm_filter_options_become_query_parameters(self, api):
         api.answer([])
         alarms.main(
             [
@@ -214,12 +214,12 @@ class TestAlarms:
             "limit": 5,
         }
 
-    def test_as_json(self, api, capsys):
+    def test_alarms_can_be_printed_as_json(self, api, capsys):
         api.answer([ALARM])
         assert alarms.main(["--json"]) == 0
         assert json.loads(capsys.readouterr().out) == [ALARM]
 
-    def test_a_refusal(self, api, capsys):
+    def test_rejected_alarm_query_prints_the_api_error(self, api, capsys):
         api.refuse(400, "sort: 'x' is not valid")
         assert alarms.main(["--sort", "x"]) == 1
         assert capsys.readouterr().err == "error: cannot list alarms: 400 Refused: sort: 'x' is not valid\n"
@@ -227,11 +227,11 @@ class TestAlarms:
     @pytest.mark.parametrize(
         ("text", "states"), [("ok", "0"), ("Warning, 3", "1,3"), ("UNKNOWN", "3"), ("0,1,2,3", "0,1,2,3")]
     )
-    def test_states(self, text, states):
+    def test_state_option_accepts_names_and_numbers(self, text, states):
         assert alarms.states(text) == states
 
     @pytest.mark.parametrize("text", ["bad", "4", "1,", "critical;ok"])
-    def test_states_that_are_none(self, text):
+    def test_state_option_rejects_unknown_states(self, text):
         with pytest.raises(InputError, match=r"--state: .* Use ok, warning, critical, unknown, or 0 to 3"):
             alarms.states(text)
 
@@ -239,10 +239,10 @@ class TestAlarms:
         ("seconds", "text"),
         [(-5, "0s"), (0, "0s"), (59.4, "59s"), (60, "1m"), (3599, "60m"), (7200, "2h"), (86400 * 3, "3d")],
     )
-    def test_age(self, seconds, text):
+    def test_age_is_formatted_in_a_suitable_unit(self, seconds, text):
         assert alarms.age(seconds) == text
 
-    def test_cut(self):
+    def test_long_text_is_truncated_with_an_ellipsis(self):
         assert alarms.cut("abcdef", 6) == "abcdef"
         assert alarms.cut("abcdefg", 6) == "abcde…"
 
@@ -252,11 +252,11 @@ class TestAlarms:
         assert lines[1].endswith("x…")
         assert len(lines[1]) < 120
 
-    def test_odd_alarms_are_shown_too(self):
+    def test_alarm_with_unknown_state_and_status_is_still_shown(self):
         odd = {"state": 9, "status": 9, "created": 0, "component": "web1", "resource": None}
         assert alarms.row(odd, 0) == ("9", "9", "0s", "", "", "web1", "")
 
-    def test_watch_goes_on_when_the_api_is_away(self, api, capsys, monkeypatch):
+    def test_watch_continues_while_the_api_is_unavailable(self, api, capsys, monkeypatch):
         turns = 0
 
         def respond(_asked: Asked) -> ApiResponse:
@@ -285,7 +285,7 @@ class TestAlarms:
         assert "no API at http://x\ntrying again" in out
         assert waited == [0.5, 0.5, 0.5]
 
-    def test_watch_as_json_is_a_line_each_time(self, api, capsys, monkeypatch):
+    def test_json_watch_prints_one_line_per_refresh(self, api, capsys, monkeypatch):
         def stop(*_: object):
             raise KeyboardInterrupt
 
@@ -300,7 +300,7 @@ LETTER = {"_id": "l1", "received": "2026-02-28T12:00:00.123Z", "engine": "cleane
 
 
 class TestDeadLetters:
-    def test_list(self, api, capsys):
+    def test_dead_letters_are_filtered_and_listed_as_a_table(self, api, capsys):
         api.answer([LETTER, LETTER | {"_id": "l2", "reason": "x" * 500}])
         assert dead_letters.main(["list", "--engine", "e", "--field", "f", "--search", "s", "--limit", "3"]) == 0
         lines = capsys.readouterr().out.splitlines()
@@ -308,12 +308,12 @@ class TestDeadLetters:
         assert all(len(line) <= 120 for line in lines)
         assert api.asked[0].query == {"engine": "e", "field": "f", "search": "s", "limit": 3}
 
-    def test_none(self, api, capsys):
+    def test_empty_dead_letter_list_prints_a_message(self, api, capsys):
         api.answer([])
         assert dead_letters.main(["list"]) == 0
         assert capsys.readouterr().out == "no dead letters\n"
 
-    def test_show(self, api, capsys):
+    def test_show_prints_the_dead_letter_body(self, api, capsys):
         api.answer([LETTER | {"body": '{"a": 1}', "body_encoding": "utf-8", "headers": {}}])
         assert dead_letters.main(["show", "a/b"]) == 0
         out = capsys.readouterr().out
@@ -321,12 +321,12 @@ class TestDeadLetters:
         assert "headers" not in out
         assert api.asked[0].path == "/api/v1/dead-letters/a%2Fb"
 
-    def test_show_one_that_is_not_there(self, api, capsys):
+    def test_show_of_an_unknown_dead_letter_fails(self, api, capsys):
         api.refuse(404, "there is no dead letter x")
         assert dead_letters.main(["show", "x"]) == 1
         assert "there is no dead letter x" in capsys.readouterr().err
 
-    def test_replay_tells_each(self, api, capsys):
+    def test_replay_reports_the_result_for_each_dead_letter(self, api, capsys):
         def respond(asked: Asked) -> ApiResponse:
             if "l2" in asked.path:
                 return ApiResponse(404, "Not Found", b'{"detail": "there is no dead letter l2"}')
@@ -338,7 +338,7 @@ class TestDeadLetters:
         assert out == "l1: replayed\nl3: replayed\n"
         assert "error: l2: POST /api/v1/dead-letters/l2/replay: 404 Not Found: there is no dead letter l2" in err
 
-    def test_replay_all_pages(self, api, capsys, monkeypatch):
+    def test_replay_all_covers_every_page_of_dead_letters(self, api, capsys, monkeypatch):
         monkeypatch.setattr(dead_letters, "_PAGE", 2)
         letters = [LETTER | {"_id": f"l{number}"} for number in range(5)]
 
@@ -356,14 +356,14 @@ class TestDeadLetters:
         assert dead_letters.main(["replay", "--all", "--json"]) == 0
         assert json.loads(capsys.readouterr().out) == [{"id": f"l{number}", "error": ""} for number in range(5)]
 
-    def test_replay_with_a_mended_body(self, api, tmp_path):
+    def test_replay_sends_a_replacement_body_from_a_file(self, api, tmp_path):
         mended = tmp_path / "mended.json"
         mended.write_text('{"component": "é"}')
         api.answer([])
         assert dead_letters.main(["replay", "l1", "--body", str(mended)]) == 0
         assert json.loads(api.asked[0].body or b"") == {"body": '{"component": "é"}'}
 
-    def test_discard(self, api, capsys):
+    def test_discard_posts_each_dead_letter_with_the_comment(self, api, capsys):
         api.answer([])
         assert dead_letters.main(["discard", "l1", "l2", "--comment", "tests"]) == 0
         assert capsys.readouterr().out == "l1: discarded\nl2: discarded\n"
@@ -382,7 +382,7 @@ class TestDeadLetters:
             ["show"],
         ],
     )
-    def test_wrong_usage(self, argv):
+    def test_invalid_replay_arguments_exit_with_2(self, argv):
         with pytest.raises(SystemExit) as caught:
             dead_letters.main(argv)
         assert caught.value.code == 2

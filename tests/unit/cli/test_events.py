@@ -46,14 +46,14 @@ def refuse_state_7(asked: Asked) -> ApiResponse:
 
 
 class TestFlags:
-    def test_the_least(self, taking, capsys):
+    def test_send_event_needs_only_a_component(self, taking, capsys):
         assert send_event.main(["--component", "web1"]) == 0
         (event,) = sent(taking)
         assert event == MINIMAL | {"component": "web1", "event_id": event["event_id"]}
         assert capsys.readouterr() == (f"event 0: accepted {event['event_id']}\n", "")
         assert taking.asked[0].path == "/api/v1/events"
 
-    def test_every_flag_is_a_field(self, taking):
+    def test_each_flag_sets_its_event_field(self, taking):
         argv = [part for name in send_event._FIELDS for part in (f"--{name}", f"the {name}")]
         assert send_event.main([*argv, "--tag", "a", "--tag", "b", "--field", "ticket=x=1"]) == 0
         (event,) = sent(taking)
@@ -62,7 +62,7 @@ class TestFlags:
             "ticket": "x=1",
         }
 
-    def test_an_event_of_flags_is_one_that_canopsis_takes(self, taking):
+    def test_event_built_from_flags_passes_validation(self, taking):
         argv = (
             "--component web1 --resource disk --state 2 --state-type 1 --perf-data /=95%;80;90 --timestamp 1700000000"
         )
@@ -72,12 +72,12 @@ class TestFlags:
         assert event.perf_data_array[0].value == 95
 
     @pytest.mark.parametrize("pair", ["ticket", "=x"])
-    def test_a_field_without_a_name(self, taking, capsys, pair):
+    def test_malformed_field_option_is_rejected(self, taking, capsys, pair):
         assert send_event.main(["--component", "web1", "--field", pair]) == 2
         assert "--field: " in capsys.readouterr().err
         assert taking.asked == []
 
-    def test_nothing_to_send_on_a_terminal(self, taking, monkeypatch):
+    def test_no_input_on_a_terminal_is_a_usage_error(self, taking, monkeypatch):
         stdin(monkeypatch, b"")
         monkeypatch.setattr(sys.stdin, "isatty", lambda: True, raising=False)
         with pytest.raises(SystemExit) as caught:
@@ -85,7 +85,7 @@ class TestFlags:
         assert caught.value.code == 2
         assert taking.asked == []
 
-    def test_a_batch_of_nothing(self):
+    def test_batch_size_of_zero_is_rejected(self):
         with pytest.raises(SystemExit):
             send_event.main(["--component", "x", "--batch", "0"])
 
@@ -99,18 +99,18 @@ class TestInput:
             b'[\n {"component": "a"},\n {"component": "b"}\n]\n',
         ],
     )
-    def test_json_on_standard_input(self, taking, monkeypatch, data):
+    def test_json_events_are_read_from_stdin(self, taking, monkeypatch, data):
         stdin(monkeypatch, data)
         assert send_event.main([]) == 0
         assert [event["component"] for event in sent(taking)] == ["a", "b"]
         assert all(event["event_type"] == "check" for event in sent(taking))
 
-    def test_what_an_event_says_goes_before_flags(self, taking, monkeypatch):
+    def test_event_fields_override_flags(self, taking, monkeypatch):
         stdin(monkeypatch, b'{"component": "a", "connector": "own"}\n{"component": "b"}\n')
         assert send_event.main(["--connector", "flag", "--resource", "r", "-"]) == 0
         assert [(event["connector"], event["resource"]) for event in sent(taking)] == [("own", "r"), ("flag", "r")]
 
-    def test_a_csv_file(self, taking, tmp_path):
+    def test_events_are_read_from_a_csv_file(self, taking, tmp_path):
         path = tmp_path / "events.csv"
         path.write_text("component,resource,state\nweb1,disk,2\nweb2,,0\n")
         assert send_event.main(["--csv", str(path)]) == 0
@@ -119,17 +119,17 @@ class TestInput:
             ("web2", None, "0"),
         ]
 
-    def test_a_file_of_a_spreadsheet(self, taking, tmp_path):
+    def test_cp1252_csv_with_a_separator_line_is_accepted(self, taking, tmp_path):
         (tmp_path / "in").write_text("sep=;\nComponent;State\nwüb1;2\n", "cp1252")
         assert send_event.main(["--csv", str(tmp_path / "in")]) == 0
         assert [event.get("component") for event in sent(taking)] == ["wüb1"]
 
-    def test_a_file_of_powershell(self, taking, tmp_path):
+    def test_utf16_json_file_is_accepted(self, taking, tmp_path):
         (tmp_path / "in").write_text('{"component": "wüb1"}', "utf-16")
         assert send_event.main([str(tmp_path / "in")]) == 0
         assert [event["component"] for event in sent(taking)] == ["wüb1"]
 
-    def test_batches(self, taking, monkeypatch, capsys):
+    def test_events_are_sent_in_batches_of_the_given_size(self, taking, monkeypatch, capsys):
         stdin(monkeypatch, b"".join(b'{"component": "c%d"}\n' % number for number in range(7)))
         assert send_event.main(["--batch", "3"]) == 0
         assert [len(asked.json) for asked in taking.asked] == [3, 3, 1]
@@ -137,25 +137,25 @@ class TestInput:
         assert [line.split(":")[0] for line in out.splitlines()] == [f"event {number}" for number in range(7)]
         assert err == "7 accepted, 0 refused\n"
 
-    def test_an_empty_input(self, taking, monkeypatch, capsys):
+    def test_empty_input_sends_nothing(self, taking, monkeypatch, capsys):
         stdin(monkeypatch, b"")
         assert send_event.main([]) == 0
         assert taking.asked == []
         assert capsys.readouterr().err == "0 accepted, 0 refused\n"
 
-    def test_a_file_that_is_not_there(self, taking, capsys):
+    def test_missing_input_file_is_rejected(self, taking, capsys):
         assert send_event.main(["/nowhere.json"]) == 2
         assert "FILE: '/nowhere.json' is not valid. Use a readable file" in capsys.readouterr().err
         assert taking.asked == []
 
-    def test_bytes_that_are_not_utf8(self, taking, monkeypatch):
+    def test_non_utf8_input_keeps_its_accented_characters(self, taking, monkeypatch):
         stdin(monkeypatch, b'{"component": "caf\xe9"}')
         assert send_event.main([]) == 0
         [event] = sent(taking)
         assert normalise(event | {"state": 0}, 1_700_000_000.0).component == "café"
 
     @pytest.mark.parametrize("flags", [[], ["--csv"]])
-    def test_a_byte_order_mark(self, taking, tmp_path, flags):
+    def test_byte_order_mark_is_ignored(self, taking, tmp_path, flags):
         path = tmp_path / "events"
         text = "component,state\na,1\n" if flags else '{"component": "a"}'
         path.write_bytes(b"\xef\xbb\xbf" + text.encode())
@@ -164,7 +164,7 @@ class TestInput:
 
 
 class TestResults:
-    def test_refused_and_unreadable_ones_are_told_in_their_place(self, api, monkeypatch, capsys):
+    def test_rejected_and_unparsable_events_are_reported_by_position(self, api, monkeypatch, capsys):
         api.respond = refuse_state_7
         stdin(monkeypatch, b'{"component": "a"}\nnonsense\n{"component": "b", "state": 7}\n{"component": "c"}\n')
         assert send_event.main([]) == 1
@@ -178,7 +178,7 @@ class TestResults:
             "2 accepted, 2 refused",
         ]
 
-    def test_as_json(self, api, monkeypatch, capsys):
+    def test_send_results_can_be_printed_as_json(self, api, monkeypatch, capsys):
         api.respond = refuse_state_7
         stdin(
             monkeypatch, b'[{"component": "a", "event_id": "one"}, {"component": "b", "state": 7, "event_id": "two"}]'
@@ -205,7 +205,7 @@ class TestResults:
         ]
         assert err == ""
 
-    def test_quiet_shows_refused_ones_only(self, api, monkeypatch, capsys):
+    def test_quiet_prints_only_rejected_events(self, api, monkeypatch, capsys):
         api.respond = refuse_state_7
         stdin(monkeypatch, b'{"component": "a"}\n{"component": "b", "state": 7}\n')
         assert send_event.main(["--quiet"]) == 1
@@ -213,7 +213,7 @@ class TestResults:
         assert out == ""
         assert "event 1: refused" in err
 
-    def test_a_broker_that_is_away(self, api, capsys):
+    def test_unavailable_broker_is_reported_as_uncertain_delivery(self, api, capsys):
         api.refuse(503, "the broker does not take messages now")
         assert send_event.main(["--component", "a"]) == 1
         assert "may or may not be stored: 503 Refused: the broker does not take messages now" in capsys.readouterr().err
@@ -249,7 +249,7 @@ class TestCheck:
             f"  sent: {event['event_id']}",
         ]
 
-    def test_canopsis_takes_what_is_sent(self, taking):
+    def test_check_result_passes_event_validation(self, taking):
         run_check(PLUGIN, "--resource", "disk", "--tag", "disks")
         event = normalise(sent(taking)[0], 1_700_000_000.0)
         assert event.entity_id == "resource:web1/disk"
@@ -257,12 +257,12 @@ class TestCheck:
         assert event.perf_data_array[0].crit == "90"
 
     @pytest.mark.parametrize("state", [0, 1, 2, 3])
-    def test_exit_codes(self, taking, state):
+    def test_plugin_exit_code_sets_the_state_and_is_returned_on_request(self, taking, state):
         assert run_check(f"print('x'); raise SystemExit({state})") == 0
         assert run_check(f"print('x'); raise SystemExit({state})", "--exit-code") == state
         assert [event["state"] for event in sent(taking)] == [state, state]
 
-    def test_a_plugin_that_is_not_there_is_unknown(self, taking):
+    def test_missing_plugin_reports_the_unknown_state(self, taking):
         assert check.main(["--", "/nowhere/check_x", "-w", "1"]) == 0
         (event,) = sent(taking)
         assert event["state"] == 3
@@ -270,19 +270,19 @@ class TestCheck:
         assert event["resource"] == "check_x"
         assert event["component"] == socket.gethostname()
 
-    def test_a_plugin_that_does_not_end_is_unknown(self, taking):
+    def test_plugin_timeout_reports_the_unknown_state(self, taking):
         plugin = ["--", "sh", "-c", "echo so far; exec sleep 1000"]
         assert check.main(["--timeout", "1.5", *plugin]) == 0
         (event,) = sent(taking)
         assert (event["state"], event["output"], event["long_output"]) == (3, "so far", "it did not exit within 1.5 s")
 
-    def test_performance_data_that_cannot_be_read_never_cost_the_state(self, taking):
+    def test_malformed_performance_data_does_not_affect_the_state(self, taking):
         run_check("print('OK | a=b=c;;;;;;; \"')")
         (event,) = sent(taking)
         assert (event["state"], event["output"]) == (0, "OK")
         assert normalise(event, 1_700_000_000.0).perf_data_array == []
 
-    def test_what_is_left_out_is_told(self, api, capsys):
+    def test_check_prints_warnings_from_the_api(self, api, capsys):
         warning = "perf_data: 'max=NaN' is left out"
         api.answer([{"index": 0, "event_id": "e", "status": "accepted", "warnings": [warning]}], status=202)
         assert run_check("print('OK | ok=4 max=NaN')") == 0
@@ -292,7 +292,7 @@ class TestCheck:
         assert run_check("print('OK | ok=4 max=NaN')", "--json") == 0
         assert json.loads(capsys.readouterr().out)["warnings"] == [warning]
 
-    def test_a_dry_run_tells_it_too(self, capsys):
+    def test_check_dry_run_prints_validation_warnings(self, capsys):
         assert run_check("print('OK | ok=4 max=NaN')", "--dry-run") == 0
         assert "warning: perf_data: 'max=NaN' is left out" in capsys.readouterr().err
         assert run_check(PLUGIN, "--dry-run", "--component", "\u200b") == 0
@@ -303,24 +303,24 @@ class TestCheck:
         assert taking.asked == []
         assert capsys.readouterr().out.endswith("  not sent (--dry-run)\n")
 
-    def test_as_json(self, taking, capsys):
+    def test_check_result_can_be_printed_as_json(self, taking, capsys):
         run_check(PLUGIN, "--json")
         told = json.loads(capsys.readouterr().out)
         assert told["sent"] is True
         assert told["event"]["state"] == 2
         assert told["event_id"] == sent(taking)[0]["event_id"]
 
-    def test_a_refusal_is_told(self, api, capsys):
+    def test_rejected_check_prints_the_api_error(self, api, capsys):
         api.refuse(400, "component: '' is not valid")
         assert run_check(PLUGIN, "--component", "", "--exit-code") == 1
         assert "error: refused: 400 Refused: component: '' is not valid" in capsys.readouterr().err
 
-    def test_options_of_the_plugin_stay_its_own(self, taking):
+    def test_options_after_the_separator_are_passed_to_the_plugin(self, taking):
         code = "import sys; print(' '.join(sys.argv[1:]))"
         assert check.main(["--", sys.executable, "-c", code, "--timeout", "5", "--json", "--help"]) == 0
         assert sent(taking)[0]["output"] == "--timeout 5 --json --help"
 
-    def test_without_a_plugin(self):
+    def test_check_without_a_plugin_is_a_usage_error(self):
         with pytest.raises(SystemExit) as caught:
             check.main(["--component", "x"])
         assert caught.value.code == 2

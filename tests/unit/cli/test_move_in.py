@@ -399,7 +399,7 @@ def test_a_grafana_wait_without_a_duration_takes_five_minutes(run, duration):
 
 
 @pytest.mark.parametrize("damage", [{"start": "soon"}, {"time_zone": "Mars/Olympus"}, {"by_day": ["XX"]}])
-def test_an_unreadable_schedule_is_named_and_the_rest_is_imported(run, damage):
+def test_unreadable_schedule_is_reported_and_the_rest_is_imported(run, damage):
     routes = grafana([["cy"], ["ann"], ["bob"]], WITH_OVERRIDE)
     routes["/api/v1/on_call_shifts/"][0]["results"][0] |= damage
     result = run("grafana-oncall", routes)

@@ -43,7 +43,7 @@ def fake(prefix, monkeypatch, struck):
         signal.signal(number, handler)
 
 
-def test_a_proof_ends_with_0(fake, struck, capsys):
+def test_successful_proof_exits_with_0(fake, struck, capsys):
     assert prove.main([*SMALL, "--yes", "--seed", "1"]) == 0
     out = capsys.readouterr().out
     assert "sends 2 rounds of 40 events, about 9999 per second" in out
@@ -55,7 +55,7 @@ def test_a_proof_ends_with_0(fake, struck, capsys):
     assert fake.posts
 
 
-def test_what_is_wrong_ends_with_1_and_is_named(fake, capsys):
+def test_discrepancy_is_reported_and_exits_with_1(fake, capsys):
     fake.spoil = doubled
     assert prove.main([*SMALL, "--yes", "--json"]) == 1
     done = capsys.readouterr()
@@ -66,14 +66,14 @@ def test_what_is_wrong_ends_with_1_and_is_named(fake, capsys):
     assert "what is wrong:" in done.err
 
 
-def test_a_strike_that_fails_ends_with_2(fake, monkeypatch, capsys):
+def test_failed_fault_injection_exits_with_2(fake, monkeypatch, capsys):
     monkeypatch.setattr(prove.outages, "program_strikes", lambda *_: [Command("cut", "exit 7", "true")])
     assert prove.main([*SMALL, "--yes"]) == 2
     assert "the proof was aborted: cut: ended with 7" in capsys.readouterr().err
     assert all(entity.alarms[-1].state == 0 for entity in fake.entities.values() if entity.alarms)
 
 
-def test_ctrl_c_takes_the_strike_back_and_tells_so(fake, struck, monkeypatch, capsys):
+def test_ctrl_c_reverts_the_injected_fault(fake, struck, monkeypatch, capsys):
     def interrupted(_self: Command) -> bool:
         raise KeyboardInterrupt
 
@@ -86,7 +86,7 @@ def test_ctrl_c_takes_the_strike_back_and_tells_so(fake, struck, monkeypatch, ca
     assert all(entity.alarms[-1].state == 0 for entity in fake.entities.values() if entity.alarms)
 
 
-def test_without_a_terminal_nothing_is_done_unless_told(fake, monkeypatch, capsys):
+def test_proof_without_a_terminal_requires_the_yes_flag(fake, monkeypatch, capsys):
     monkeypatch.setattr("sys.stdin.isatty", lambda: False, raising=False)
     assert prove.main([*SMALL]) == 2
     assert "no terminal for confirmation; use --yes" in capsys.readouterr().err
@@ -94,14 +94,14 @@ def test_without_a_terminal_nothing_is_done_unless_told(fake, monkeypatch, capsy
 
 
 @pytest.mark.parametrize(("answer", "code"), [("no", 2), ("", 2), ("yes", 0)])
-def test_on_a_terminal_it_asks(fake, monkeypatch, answer, code):
+def test_proof_asks_for_confirmation_on_a_terminal(fake, monkeypatch, answer, code):
     monkeypatch.setattr("sys.stdin.isatty", lambda: True, raising=False)
     monkeypatch.setattr("builtins.input", lambda _question: answer)
     assert prove.main([*SMALL]) == code
     assert bool(fake.posts) is (code == 0)
 
 
-def test_a_site_that_is_not_well_is_left_alone(fake, monkeypatch, capsys):
+def test_proof_does_not_run_on_an_unhealthy_site(fake, monkeypatch, capsys):
     monkeypatch.setattr(
         prove, "collect_report", lambda _prefix: HealthReport([], problems=[Problem("down", "mongodb", "is FATAL")])
     )
@@ -121,7 +121,7 @@ def test_a_site_that_is_not_well_is_left_alone(fake, monkeypatch, capsys):
         (("--events", "4000"), "--events: 4000 is not valid. Use at most 40 for each of 12 entities"),
     ],
 )
-def test_what_makes_no_sense_is_refused(fake, arguments, text, capsys):
+def test_invalid_arguments_are_rejected_before_sending_events(fake, arguments, text, capsys):
     assert prove.main([*arguments, "--yes"]) == 2
     assert text in capsys.readouterr().err
     assert fake.posts == []
@@ -135,14 +135,14 @@ def test_numbers_out_of_bounds_are_refused(arguments, capsys):
     assert "is refused; allowed: " in capsys.readouterr().err
 
 
-def test_several_addresses_keep_the_key(prefix):
+def test_every_url_uses_the_configured_api_key(prefix):
     (own,) = prove.settings_of(prefix, [])
     found = prove.settings_of(prefix, ["http://h1:1/", "http://h2:2"])
     assert [each.urls for each in found] == [("http://h1:1",), ("http://h2:2",)]
     assert {each.authkey for each in found} == {own.authkey}
 
 
-def test_the_delays_are_those_of_the_chain(prefix):
+def test_delays_are_read_from_the_engine_chain_config(prefix):
     assert prove.delays_of(prefix, patience=10.0) == Delays(300.0, 3600.0, wake=130.0)
     prefix.etc("amqp2engines.conf").unlink()
     assert prove.delays_of(prefix, patience=10.0) == Delays()

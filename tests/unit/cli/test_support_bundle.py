@@ -77,7 +77,7 @@ def make(prefix, api, monkeypatch, tmp_path):
     return run
 
 
-def test_no_secret_in_any_file_or_form(make, tmp_path):
+def test_bundle_contains_no_secret_in_any_encoding(make, tmp_path):
     forms = [f for s in ALL for f in (s, quote(s, safe=""), json.dumps(s)[1:-1], b64encode(s.encode()).decode())]
     found = make("".join(f"before {each} after, at chat.example\n" for each in forms))
     assert [(name, each) for name, text in found.items() for each in forms if each in text] == []
@@ -101,7 +101,7 @@ UNKNOWN = (
 )
 
 
-def test_without_the_database_what_looks_like_a_secret_is_masked(make, monkeypatch, capsys):
+def test_likely_secrets_are_masked_when_the_database_is_unavailable(make, monkeypatch, capsys):
     def away(*_given):
         raise StoreError("it is away")
 
@@ -114,12 +114,12 @@ def test_without_the_database_what_looks_like_a_secret_is_masked(make, monkeypat
     assert "missing: database.json" in capsys.readouterr().out
 
 
-def test_a_broken_file_gives_none_of_its_lines(make, prefix):
+def test_content_of_an_unparsable_config_file_is_excluded(make, prefix):
     change(prefix, "amqp.conf", "password = engines-secret", "password engines-secret\nStrayLine99")
     assert not [name for name, text in make().items() if "StrayLine99" in text]
 
 
-def test_only_the_end_of_a_log_in_whole_lines_and_no_link(make, prefix):
+def test_bundle_has_complete_trailing_log_lines_and_skips_symlinks(make, prefix):
     prefix.log.mkdir(parents=True)
     (prefix.log / "link.log").symlink_to(prefix.etc("amqp.conf"))
     found = make("x" * bundle.LOG_BYTES + "\nlast\nhalf a li")
@@ -129,7 +129,7 @@ def test_only_the_end_of_a_log_in_whole_lines_and_no_link(make, prefix):
 
 
 @pytest.mark.usefixtures("make")
-def test_no_file_is_overwritten_and_no_half_one_stays(tmp_path, monkeypatch, capsys):
+def test_bundle_never_overwrites_a_file_or_leaves_a_partial_archive(tmp_path, monkeypatch, capsys):
     (tmp_path / "mine").write_text("mine")
     assert support_bundle.main([str(tmp_path / "mine")]) == 2
     assert "Use a new file" in capsys.readouterr().err

@@ -26,7 +26,7 @@ def test_an_input_error_names_field_value_and_what_is_allowed():
 
 
 @pytest.mark.parametrize("kind", [InvalidEvent, InvalidPattern])
-def test_both_input_errors_are_errors_of_canopsis(kind):
+def test_input_errors_inherit_from_canopsis_error(kind):
     assert issubclass(kind, InputError)
     assert issubclass(kind, CanopsisError)
 
@@ -44,7 +44,7 @@ def test_both_input_errors_are_errors_of_canopsis(kind):
         ([10**5000], "[an integer of 16610 bits]"),
     ],
 )
-def test_a_value_is_shown_as_python_writes_it(value, text):
+def test_value_is_shown_as_its_repr(value, text):
     assert shorten(value) == text
 
 
@@ -53,12 +53,12 @@ def test_a_value_is_shown_as_python_writes_it(value, text):
     ["x" * 10_000, b"x" * 10_000, list(range(1000)), nested(900), 10**300],
     ids=["text", "bytes", "list", "nested", "integer"],
 )
-def test_what_is_long_or_deep_is_cut(value):
+def test_long_or_deeply_nested_value_is_truncated(value):
     assert len(shorten(value)) <= 80
     assert len(shorten(value, 20)) <= 20
 
 
-def test_the_cut_is_marked():
+def test_truncated_value_ends_with_an_ellipsis():
     assert shorten({"first": "x" * 60, "second": "y" * 60}, 30).endswith("…")
 
 
@@ -68,5 +68,5 @@ def test_any_value_can_be_shown(value):
     shorten(value).encode()
 
 
-def test_an_integer_that_python_will_not_write_out_is_measured():
+def test_huge_integer_is_described_by_its_bit_length():
     assert shorten(10**5000) == "an integer of 16610 bits"

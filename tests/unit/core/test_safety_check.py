@@ -72,7 +72,7 @@ def test_recent_message_about_the_entity_or_its_cause_counts_as_notification(hos
 
 
 @pytest.mark.parametrize("word", [RESOLVED, TEST, WRITE_BACK, SUMMARY])
-def test_a_message_that_reports_no_problem_does_not_count(word):
+def test_non_problem_message_does_not_count_as_a_notification(word):
     assert is_listed(critical_alarm(), DeliveredMessage("component:db", NOW, ["statedec", word]))
 
 

@@ -45,11 +45,11 @@ class Described(msgspec.Struct):
     size: Annotated[Literal["small", "large"] | None, msgspec.Meta(description="How large.")] = None
 
 
-def test_choices_of_a_field_that_is_described():
+def test_choices_are_found_for_an_annotated_field():
     assert choices(Described, "$.size") == ["large", "small"]
 
 
-def test_choices_are_the_words_that_may_stand_at_a_place():
+def test_choices_lists_the_literals_allowed_at_a_path():
     assert choices(FilterRule, "$.on_success") == ["break", "drop", "pass"]
     assert choices(FilterRule, "$.actions[0].type")[:2] == ["set", "append"]
     for elsewhere in ("$", "$.priority", "$.priority[0]", "$.priority.type", "$.nothing", "$.actions[0].field"):
@@ -99,7 +99,7 @@ class Whole(msgspec.Struct, forbid_unknown_fields=True):
     ],
     ids=str,
 )
-def test_what_is_wrong_is_named(document, field, value, allowed):
+def test_validation_error_names_field_value_and_allowed_values(document, field, value, allowed):
     with pytest.raises(msgspec.ValidationError) as caught:
         msgspec.convert(document, Whole)
     found = to_input_error(caught.value, document, Whole)
@@ -116,7 +116,7 @@ def test_what_is_wrong_is_named(document, field, value, allowed):
     ],
 )
 @pytest.mark.full
-def test_threads_that_meet_a_struct_at_once_do_no_harm(module, name, value):
+def test_concurrent_first_use_of_a_struct_is_safe(module, name, value):
     # Without preparation about one run in three ends with SIGSEGV.
     code = _THREADS.format(module=module, name=name, value=value)
     for _ in range(5):

@@ -37,7 +37,7 @@ def test_a_drop_names_rule_and_reason_and_is_counted():
     assert effects.rules == {(FILTER, "quiet"): RuleCount(1, 1, 0, "", "", NOW)}
 
 
-def test_a_failure_is_counted_with_its_reason_and_loses_nothing():
+def test_rule_failure_is_counted_and_the_event_is_forwarded():
     action = {"type": "lookup", "table": "t", "key": "{{ component }}", "fields": {"a": "b"}}
     ctx = FakeContext(rules_of={"event-filter": [rule(kind="enrich", component="web", actions=[action])]})
     ctx.rules_of["table"] = [{"id": "t", "rows": {"db": {"a": 1}}}]
@@ -47,7 +47,7 @@ def test_a_failure_is_counted_with_its_reason_and_loses_nothing():
     assert effects.rules == {(FILTER, "r"): RuleCount(2, 0, 2, reason, "w2", NOW)}
 
 
-def test_an_event_of_another_entity_goes_to_its_partition():
+def test_event_with_a_changed_entity_moves_to_its_new_partition():
     engine = EventFilter(4)
     here = partition_of("component:web", 4)
     away = next(name for name in "abcdefgh" if partition_of(f"component:{name}", 4) != here)
@@ -62,7 +62,7 @@ def test_an_event_of_another_entity_goes_to_its_partition():
     assert (there.forward, there.rules) == (effects.move, {})
 
 
-def test_rules_are_asked_for_once_a_second_and_read_when_they_changed():
+def test_rules_are_polled_once_a_second_and_reloaded_on_change():
     engine, ctx = EventFilter(4), FakeContext()
     for later in (0.0, 0.5, POLL_SECONDS - 0.1):
         ctx.now = NOW + later
@@ -75,7 +75,7 @@ def test_rules_are_asked_for_once_a_second_and_read_when_they_changed():
     assert len(ctx.reads) == 3
 
 
-def test_a_clock_that_went_back_asks_again():
+def test_rules_are_polled_again_when_the_clock_goes_back():
     engine, ctx = EventFilter(4), FakeContext()
     engine.process(Batch([event()]), ctx)
     ctx.now = NOW - 3600

@@ -75,7 +75,7 @@ def test_each_node_of_icinga_becomes_a_business_service(content):
     }
 
 
-def test_the_notes_list_what_changes_its_meaning():
+def test_import_notes_list_the_semantic_differences():
     notes = "\n".join(converted("shop.conf", SHOP)[1])
     for words in (
         "AllowedGroups",
@@ -100,7 +100,7 @@ def test_the_notes_list_what_changes_its_meaning():
         ('[{"serviceid": "1", "name": "a", "algorithm": "2"}]', "with selectChildren and selectProblemTags"),
     ],
 )
-def test_a_file_that_cannot_be_read_names_the_place(content, message):
+def test_parse_error_names_the_file_and_line(content, message):
     with pytest.raises(InputError, match=re.escape(message)):
         convert([SourceFile("f.conf", content)])
 
@@ -137,7 +137,7 @@ def test_a_business_service_says_which_invalid_member_it_has_lost():
         (("warning", "unknown"), "ok"),
     ],
 )
-def test_not_inverts_the_worst_state_as_icinga_does(states, expected):
+def test_not_operator_inverts_the_worst_state_as_icinga_does(states, expected):
     service = parse(BusinessService, converted("f.conf", "f = fw1;active ! fw2;active")[0]["f"])
     seen = (member.states.get(state, state) for member, state in zip(service.members, states, strict=True))
     status, _ = service.rule().evaluate(Counter(Status(state=STATES.index(each)) for each in seen))
@@ -159,7 +159,7 @@ def test_a_service_with_an_asterisk_in_its_name_is_a_member():
     assert [matches({"entity_id": id_of("db1", name)}) for name in ("disk *", "disk C")] == [True, False]
 
 
-def test_nodes_with_similar_names_stay_apart_also_for_other_files():
+def test_similarly_named_nodes_get_distinct_ids_across_files():
     shop = SourceFile("shop.conf", "Web Shop = web1;http\nWeb-Shop = web2;http")
     top, spaced, plain = convert([SourceFile("top.conf", "top = @shop:Web Shop & @shop:Web-Shop"), shop]).items
     assert spaced["id"] != plain["id"] == "shop.Web-Shop"
@@ -204,13 +204,13 @@ def test_the_algorithm_and_the_rules_of_zabbix_become_needs(parent, expected, no
     assert note in "\n".join(notes)
 
 
-def test_an_invalid_service_of_zabbix_is_named_and_the_others_are_imported():
+def test_invalid_zabbix_service_is_reported_and_the_others_are_imported():
     items, notes = from_zabbix({}, algorithm="worst")
     assert list(items) == ["Shop", "web2", "web3", "web4"]
     assert any(each.startswith("zabbix, item 'web1': Left out") for each in notes)
 
 
-def test_the_propagation_of_a_child_goes_to_its_link():
+def test_zabbix_propagation_rule_becomes_a_member_state_mapping():
     assert from_zabbix({}, propagation_rule="3")[0]["Shop"]["members"][0] == {"business_service": "web2"}
     lowered = from_zabbix({}, propagation_rule="2", propagation_value="2")[0]["Shop"]["members"][0]
     assert lowered == {"business_service": "web1", "states": {"critical": "warning"}}

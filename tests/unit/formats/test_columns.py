@@ -80,7 +80,7 @@ def test_a_data_row_is_not_taken_for_the_header(text, requested):
         read(text, HostColumn(requested))
 
 
-def test_other_sheets_do_not_take_a_data_row_for_the_header_either():
+def test_generic_csv_reader_does_not_mistake_a_data_row_for_the_header():
     with pytest.raises(InputError, match="CSV header: 'name,kind'"):
         list(spreadsheets.rows(["name,kind\n", "web1,component\n"], lambda names: "component" in names, ""))
 

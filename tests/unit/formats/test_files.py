@@ -10,7 +10,7 @@ from canopsis.formats.event_files import UnreadableLine, read_csv
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
-def test_a_text_is_read_however_it_was_saved(tmp_path, encoding):
+def test_text_encoding_is_detected(tmp_path, encoding):
     file = tmp_path / "events"
     file.write_bytes("wüb1\r\n€\n".encode(encoding))
     assert list(read_lines(str(file))) == ["wüb1\r\n", "€\n"]
@@ -27,7 +27,7 @@ rows:
 """
 
 
-def test_keys_and_values_are_as_typed():
+def test_yaml_keys_and_values_are_not_implicitly_converted():
     [found] = yaml12.documents(TABLE)
     typed = {"country": "NO", "opens": "08:30", "version": "1.10", "phone": "0473311"}
     assert found["rows"]["007"] == typed | {"size": 12, "share": 0.5, "open": True, "none": None}
@@ -44,13 +44,13 @@ def test_keys_and_values_are_as_typed():
         ("{a: 1}", {"a": 1}),
     ],
 )
-def test_yaml_is_read_as_it_is_meant(text, found):
+def test_yaml_is_parsed_by_version_1_2_rules(text, found):
     documents = list(yaml12.documents(text))
     wanted = found if isinstance(found, list) else [found | ({"quoted": "5"} if "quoted" in text else {})]
     assert documents == wanted
 
 
-def test_an_alias_costs_nothing_and_a_wrong_key_is_told():
+def test_yaml_aliases_are_not_expanded_and_invalid_keys_are_rejected():
     levels = [f"a{number}: &a{number} [{', '.join([f'*a{number - 1}'] * 10)}]" for number in range(1, 30)]
     [found] = yaml12.documents("\n".join(["a0: &a0 [x]", *levels]))
     assert len(found["a29"]) == 10
@@ -69,17 +69,17 @@ SHEETS = {
 
 
 @pytest.mark.parametrize("text", SHEETS.values(), ids=SHEETS)
-def test_a_sheet_is_read_however_it_was_saved(text):
+def test_csv_dialect_is_detected(text):
     assert list(read_csv(text.splitlines(keepends=True))) == [{"component": "web1", "resource": "disk", "state": "2"}]
 
 
-def test_the_sum_of_a_column_is_no_host():
+def test_totals_row_is_not_read_as_a_host():
     [event, total] = read_csv(["component;state\n", "web1;2\n", "Total;2\n"])
     assert event["component"] == "web1"
     assert total == UnreadableLine(3, "Total looks like the sum of a column, not like a component")
 
 
-def test_a_sheet_is_a_table_by_its_first_column():
+def test_spreadsheet_becomes_a_table_keyed_by_its_first_column():
     assert spreadsheets.table(["host;team;phone\n", "web1; ops ;0471\n", "db1;;\n"]) == {
         "web1": {"team": "ops", "phone": "0471"},
         "db1": {},
@@ -89,10 +89,10 @@ def test_a_sheet_is_a_table_by_its_first_column():
             spreadsheets.table(lines)
 
 
-def test_the_sum_of_a_column_is_no_key_of_a_table():
+def test_totals_row_is_rejected_as_a_table_key():
     with pytest.raises(InputError, match="CSV line 3: 'Total' is not valid"):
         spreadsheets.table(["host,disks\n", "web1,2\n", "Total,2\n"])
 
 
-def test_what_json_has_no_number_for_stays_a_text():
+def test_nan_stays_a_string():
     assert list(yaml12.documents('{"priority": NaN}')) == [{"priority": "NaN"}]

@@ -85,7 +85,7 @@ def test_icinga_dependencies_keep_their_meaning_or_are_skipped(write, service, d
 
 @pytest.mark.parametrize(("end", "encoding"), [("\n", "utf-8"), ("\r\n", "utf-16")])
 @pytest.mark.parametrize("name", ["hosts.cfg", "objects.cache"])
-def test_definitions_give_the_parents_that_nagios_makes_of_them(name, end, encoding):
+def test_nagios_definitions_yield_the_same_parents_as_in_nagios(name, end, encoding):
     parents, warnings = read((SAMPLES / name).read_text("utf-8").replace("\n", end), encoding)
     assert parents == {
         "sw3": "sw1",
@@ -124,7 +124,7 @@ def test_icinga_gives_hosts_and_services_the_hosts_that_they_depend_on(name, end
         ("\x1b[32m" + icinga_listing([NAMES]).replace(" = ", "\x1b[0m = "), "b"),
     ],
 )
-def test_rarer_spellings_need_no_warning(text, parents):
+def test_alternative_nagios_syntax_is_accepted_without_warnings(text, parents):
     assert read(text) == ({"a": parents}, [])
 
 
@@ -149,7 +149,7 @@ def test_joined_files_need_no_final_newline(between):
         (define("service", host_name="a", parents="ping"), "grouping rule with by: cause"),
     ],
 )
-def test_what_is_left_out_is_told(text, said):
+def test_skipped_definition_produces_a_warning(text, said):
     parents, [warning] = read(text)
     assert parents == {}
     assert re.search(said, warning)
@@ -202,7 +202,7 @@ def test_a_bad_file_is_refused_with_the_line(text, said):
         dependency(dependency_period="nights") + "include_dir=a\n" * 2,
     ],
 )
-def test_what_is_held_of_a_file_is_bounded(monkeypatch, text):
+def test_number_of_links_per_file_is_limited(monkeypatch, text):
     monkeypatch.setattr(links, "MAX_LINKS", 2)
     with pytest.raises(InputError, match="more than 2 parents or definitions"):
         read(text)

@@ -180,7 +180,7 @@ def test_the_first_definition_of_an_oid_wins():
 
 @pytest.mark.parametrize("first", ['"LOGONLY" Normal', '"IGNORE" Normal', '"c" Normal', '"c" Minor'])
 @pytest.mark.parametrize(("condition", "warning"), [("", "Never applied: snmptt-a"), ("MATCH $1: 3", "b, snmptt-a")])
-def test_a_definition_without_conditions_does_not_hide_a_critical_one(first, condition, warning):
+def test_unconditional_definition_does_not_hide_a_critical_definition(first, condition, warning):
     text = f'EVENT a .1.2 {first}\nEVENT b 1.2 "c" Critical\n{condition}'
     assert [each["state"] for each in events_of(text, "1.2", 3).results] == [2]
     [problem] = convert(text).problems

@@ -72,7 +72,7 @@ def safe_store(stop: threading.Event | None = None) -> RetryingStore:
 
 
 class TestSafeStore:
-    def test_writes_are_done_once(self, servers):
+    def test_successful_write_is_applied_once(self, servers):
         assert safe_store().write(WRITES, nothing) == []
         assert servers.write.applied == [WRITES]
 

@@ -37,7 +37,7 @@ from canopsis.store.mongo.settings import Retention, StoreSettings
 LISTING = Listing("things", {"id": "_id", "created": "created", "state": "state"}, "id", ("id", "created"))
 
 
-def test_given_leaves_out_what_is_not_given():
+def test_query_filter_omits_only_none_values():
     assert given(a=None, b=0, c="", d=False) == {"b": 0, "c": "", "d": False}
 
 
@@ -45,11 +45,11 @@ def test_given_leaves_out_what_is_not_given():
     ("since", "until", "expected"),
     [(None, None, None), (1, None, {"$gte": 1}), (None, 2, {"$lt": 2}), (1, 2, {"$gte": 1, "$lt": 2})],
 )
-def test_window(since, until, expected):
+def test_time_window_becomes_a_range_condition(since, until, expected):
     assert window(since, until) == expected
 
 
-def test_search_of_nothing_is_no_condition():
+def test_blank_search_adds_no_condition():
     assert search("  ", ("a",)) == {}
 
 
@@ -57,12 +57,12 @@ def test_search_of_nothing_is_no_condition():
     ("sort", "order"),
     [("created", [("created", 1)]), ("-state", [("state", -1), ("_id", -1)]), ("-id", [("_id", -1)])],
 )
-def test_sort_order(sort, order):
+def test_sort_name_maps_to_fields_and_direction(sort, order):
     assert sort_order(sort, LISTING) == order
 
 
 @pytest.mark.parametrize("sort", ["", "-", "password", "--created", "$where", "created.x"])
-def test_sorting_only_by_known_names(sort):
+def test_unknown_sort_name_is_rejected(sort):
     with pytest.raises(InputError, match=r"sort: .* Use created, id, state"):
         sort_order(sort, LISTING)
 
@@ -76,14 +76,14 @@ def test_sorting_only_by_known_names(sort):
         (Paging(skip=MAX_SKIP + 1), "skip"),
     ],
 )
-def test_paging_out_of_range(paging, field):
+def test_out_of_range_paging_is_rejected(paging, field):
     with pytest.raises(InputError) as caught:
         check_paging(paging)
     assert caught.value.field == field
 
 
 @pytest.mark.parametrize("paging", [Paging(), Paging(limit=0), Paging(skip=MAX_SKIP, limit=MAX_LIMIT)])
-def test_paging_within_range(paging):
+def test_paging_within_range_is_accepted(paging):
     check_paging(paging)
 
 
@@ -101,7 +101,7 @@ POINTS = [(0.0, 1.0), (5.0, 3.0), (10.0, 5.0), (25.0, 7.0)]
         ("last", [(0.0, 3.0), (10.0, 5.0), (20.0, 7.0)]),
     ],
 )
-def test_aggregation(aggregate, expected):
+def test_points_are_aggregated_per_interval(aggregate, expected):
     assert metrics.aggregated(POINTS, 10.0, aggregate) == expected
 
 
@@ -135,7 +135,7 @@ def test_an_hour_of_a_series_is_one_document():
         ((0.0, 1e9, 1.0, "avg"), "interval"),
     ],
 )
-def test_windows_that_are_refused(arguments, field):
+def test_invalid_metric_window_is_rejected(arguments, field):
     with pytest.raises(InputError) as caught:
         metrics._check(*arguments)
     assert caught.value.field == field
@@ -149,44 +149,44 @@ ID_TAKEN = {"code": 11000, "keyPattern": {"_id": 1}, "index": 0}
 OPEN_TAKEN = {"code": 11000, "keyPattern": {"entity_id": 1}, "index": 1, "keyValue": {"entity_id": "component:h"}}
 
 
-def test_the_same_id_again_is_no_error():
+def test_duplicate_id_errors_are_counted_and_ignored():
     assert write._check_duplicates("events", failed(ID_TAKEN, ID_TAKEN)) == 2
 
 
-def test_another_unique_index_is_a_bug():
+def test_duplicate_on_another_unique_index_is_raised():
     with pytest.raises(BulkWriteError):
         write._check_duplicates("users", failed(OPEN_TAKEN))
 
 
-def test_a_document_that_is_refused_is_a_bug():
+def test_other_bulk_write_errors_are_raised():
     with pytest.raises(BulkWriteError):
         write._check_duplicates("events", failed(ID_TAKEN, {"code": 2, "errmsg": "bad"}))
 
 
 @pytest.mark.parametrize("code", [91, 117, 189, 211, 365, 10107, 11600, 11601, 11602, 13435, 14031])
-def test_a_server_that_goes_is_a_store_error(code):
+def test_transient_server_error_becomes_a_store_error(code):
     assert is_transient(code)
     with pytest.raises(StoreError):
         write._check_duplicates("events", failed({"code": code, "errmsg": "going"}))
 
 
 @pytest.mark.parametrize("code", [None, 2, 9, 14, 40, 11000])
-def test_a_bug_is_not_a_server_that_goes(code):
+def test_programming_errors_are_not_transient(code):
     assert not is_transient(code)
 
 
-def test_not_on_a_majority_is_a_store_error():
+def test_write_concern_failure_is_a_store_error():
     with pytest.raises(StoreError, match="majority"):
         write._check_duplicates("events", failed(concerns=[{"errmsg": "waiting timed out"}]))
 
 
 @pytest.mark.parametrize("error", [AutoReconnect("x"), NetworkTimeout("x"), ServerSelectionTimeoutError("x")])
-def test_errors_of_the_network(error):
+def test_network_error_becomes_a_store_error(error):
     with pytest.raises(StoreError, match="reading alarms"), store_errors("reading alarms"):
         raise error
 
 
-def test_a_server_that_has_not_its_keys_yet_is_waited_for():
+def test_missing_hmac_keys_at_server_startup_are_a_transient_error():
     """A mongod with passwords, a moment after its start, to a client that knew the time of the set before."""
     with pytest.raises(StoreError, match="temporarily unavailable"), store_errors("reading alarms"):
         raise OperationFailure("No keys found for HMAC that is valid for time: { ts: Timestamp(1, 81) }", 211)
@@ -200,13 +200,13 @@ def test_a_bulk_write_that_a_failover_interrupts_is_a_store_error(error):
         raise error
 
 
-def test_a_server_that_says_itself_try_again():
+def test_retryable_error_label_becomes_a_store_error():
     details = {"code": 999_999, "errorLabels": ["RetryableWriteError"]}
     with pytest.raises(StoreError, match="temporarily unavailable"), store_errors("reading alarms"):
         raise OperationFailure("new in some release", 999_999, details)
 
 
-def test_a_delete_on_a_server_that_goes_is_a_store_error():
+def test_delete_during_server_shutdown_is_a_store_error():
     class Going:
         def __getitem__(self, _name: str) -> Going:
             return self
@@ -218,7 +218,7 @@ def test_a_delete_on_a_server_that_goes_is_a_store_error():
         write._change_existing(Going(), "alarms", [], write.WriteCounts())
 
 
-def test_errors_that_pass():
+def test_non_transient_errors_propagate_unchanged():
     with pytest.raises(OperationFailure), store_errors("reading"):
         raise OperationFailure("unknown operator", 2)
     with pytest.raises(StoreError), store_errors("reading"):
@@ -239,29 +239,29 @@ def test_errors_that_pass():
         {"_id": 1, "x": {1, 2}},
     ],
 )
-def test_documents_that_cannot_be_stored(document):
+def test_unencodable_document_is_rejected(document):
     with pytest.raises(InputError, match="document"):
         write.check_encodable(document)
 
 
-def test_endless_document_cannot_be_stored():
+def test_circular_document_is_rejected():
     document: dict[str, Any] = {"_id": 1}
     document["x"] = document
     with pytest.raises(InputError):
         write.check_encodable(document)
 
 
-def test_documents_that_can_be_stored():
+def test_encodable_document_is_accepted():
     write.check_encodable(
         {"_id": {"e": "x"}, "v": {"a.b": 1.0, "c d": 2}, "at": datetime.now(UTC), "b": b"\xff", "n": None}
     )
 
 
-def test_password_is_not_shown():
+def test_settings_repr_hides_the_password():
     assert "hunter2" not in repr(StoreSettings(password="hunter2"))
 
 
-def test_client_has_every_time_out_and_writes_to_the_majority():
+def test_client_sets_all_timeouts_and_majority_write_concern():
     settings = StoreSettings(hosts=(("a", 1), ("b", 2)), user="engines", password="x", timeout=7.0)
     client = connect(settings)
     options = client.options
@@ -276,22 +276,22 @@ def test_client_has_every_time_out_and_writes_to_the_majority():
     client.close()
 
 
-def test_client_over_tls_needs_its_files():
+def test_missing_tls_ca_file_is_reported():
     with pytest.raises(StoreError, match=r"cannot use /no-such-ca.pem for TLS"):
         connect(StoreSettings(tls=True, ca_file="/no-such-ca.pem"))
 
 
-def test_retention_is_in_seconds():
+def test_event_retention_defaults_to_thirty_days():
     assert Retention().events == 30 * 24 * 3600
 
 
-def test_no_writes_are_each_their_own():
+def test_empty_write_sets_are_independent():
     first = no_writes()
     first["alarms"] = [Insert({"_id": 1})]
     assert no_writes() == {}
 
 
-def test_the_reason_of_a_refused_write_is_short():
+def test_write_failure_reason_is_truncated():
     failures = [{"index": n, "code": 121, "errmsg": "Document failed validation", "op": "x" * 9999} for n in range(3)]
     assert rejection_reason(BulkWriteError({"writeErrors": failures})) == (
         "Document failed validation (code 121); 3 writes are refused"
@@ -307,7 +307,7 @@ def test_the_reason_of_a_refused_write_is_short():
     assert len(text) <= 500
 
 
-def test_an_error_of_the_database_is_short():
+def test_database_error_message_is_truncated():
     for error in (NetworkTimeout("x" * 9999), OperationFailure("x" * 9999, 91)):
         with pytest.raises(StoreError) as found, store_errors("reading"):
             raise error

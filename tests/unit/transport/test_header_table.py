@@ -48,7 +48,7 @@ def test_arbitrary_bytes_decode_to_storable_headers(data):
 
 
 @given(st.binary(max_size=60), st.integers(0, 0xFFFF))
-def test_any_content_header_is_read(data, flags):
+def test_arbitrary_content_header_is_decoded_without_error(data, flags):
     content_type, message_id, headers = read_properties(struct.pack(">HHQH", 60, 0, 1, flags) + data)
     assert isinstance(content_type, str)
     assert isinstance(message_id, str)

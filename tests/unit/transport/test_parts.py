@@ -58,7 +58,7 @@ def test_pack_of_an_empty_list_yields_no_messages():
     assert list(pack([])) == []
 
 
-def test_password_is_not_shown():
+def test_settings_repr_hides_the_password():
     assert "hunter2" not in repr(AmqpSettings(password="hunter2"))
 
 
@@ -195,7 +195,7 @@ NOTHING: Any = None
 
 
 @pytest.mark.parametrize("bug", [lambda: ROUTES["bug"], lambda: NOTHING.typo, lambda: Decimal(1).typo])
-def test_a_bug_is_not_a_broker_error(bug):
+def test_programming_errors_are_not_wrapped_as_transport_errors(bug):
     with pytest.raises((KeyError, AttributeError)), broker_errors("publishing"):
         bug()
 

@@ -42,7 +42,7 @@ def texts() -> Iterator[str]:
 
 
 @pytest.mark.parametrize("catalogue", CATALOGUES, ids=lambda path: path.stem)
-def test_no_text_is_translated_twice(catalogue):
+def test_catalogue_has_no_duplicate_keys(catalogue):
     names = Counter(name for name, _ in json.loads(catalogue.read_text(), object_pairs_hook=list))
     assert [name for name, count in names.items() if count > 1] == []
 

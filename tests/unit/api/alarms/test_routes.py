@@ -150,7 +150,7 @@ def test_an_action_on_a_component_has_no_resource(api):
     assert "resource" not in api.broker.events[0]
 
 
-def test_an_action_takes_the_fields_of_its_event(api):
+def test_action_parameters_are_copied_into_its_event(api):
     api.database.documents["a1"] = alarm()
     assert api.post("/api/v1/alarms/a1/snooze", {"duration": 60}, "operator").status_code == 202
     assert api.post("/api/v1/alarms/a1/changestate", {"state": 3}, "operator").status_code == 202

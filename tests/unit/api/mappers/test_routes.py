@@ -58,7 +58,7 @@ def as_counted(monkeypatch):
     return told
 
 
-def test_a_mapper_whose_tests_hold_is_stored_with_them(api, stored):
+def test_mapper_with_passing_tests_is_stored_with_them(api, stored):
     answer = api.call("PUT", f"{PATH}/m", "admin", json=mapper())
     assert (answer.status_code, answer.json["data"][0]["tests"]) == (201, mapper()["tests"])
     assert stored == [mapper()]
@@ -79,7 +79,7 @@ WRONG = {"name": "good", "payload": BAD, "events": [{"state": 0}]}
         ({"fields": {"component": "$.a["}}, ("fields.component", "'$.a['", "a path")),
     ],
 )
-def test_one_that_fails_them_is_refused_and_the_answer_says_which_field_and_what_was_found(api, stored, fields, told):
+def test_mapper_with_a_failing_test_is_rejected_with_the_mismatch(api, stored, fields, told):
     answer = api.call("PUT", f"{PATH}/m", "admin", json=mapper(**fields))
     assert (answer.status_code, answer.json["field"], answer.json["value"]) == (400, *told[:2])
     assert answer.json["allowed"].startswith(told[2])
@@ -99,7 +99,7 @@ def test_payloads_become_events(api, stored):
     )
 
 
-def test_what_cannot_be_mapped_is_refused_beside_the_rest(api, stored, counts):
+def test_unmappable_payload_is_rejected_without_affecting_the_batch(api, stored, counts):
     stored.append(mapper())
     answer = api.post(SEND, [BAD, {"host": "h", "level": "ugly"}, {"x": 1}, {"host": "", "level": "bad"}], "operator")
     assert (answer.status_code, answer.json["refused"]) == (207, 3)
@@ -122,7 +122,7 @@ def test_a_payload_that_no_mapper_matches_is_a_400(api):
     assert api.broker.events == []
 
 
-def test_json_is_taken_as_a_plain_text_too_as_sns_sends_it(api, stored):
+def test_json_sent_as_text_plain_is_accepted_for_sns(api, stored):
     stored.append(mapper())
     answer = api.call("POST", SEND, "operator", data=b'{"host": "web1", "level": "bad"}', content_type="text/plain")
     assert answer.status_code == 202
@@ -135,7 +135,7 @@ def test_a_list_that_would_become_too_many_events_is_refused(api, stored):
     assert api.post(SEND, {"host": "h", "all": []}, "operator").json["data"] == []
 
 
-def test_mappers_are_asked_for_once_a_second_and_a_change_is_in_force_then(api, stored):
+def test_mapper_changes_take_effect_after_a_second(api, stored):
     stored.append(mapper())
     asked = lambda: sum(each[0] is rules.changed for each in api.database.asked)  # noqa: E731
     for _ in range(5):
@@ -154,7 +154,7 @@ class TestTrial:
         found: list[Any] = answer.json["data"]
         return found
 
-    def test_a_mapper_without_tests_is_tried_beside_stored_ones(self, api, stored):
+    def test_dry_run_combines_an_untested_mapper_with_stored_mappers(self, api, stored):
         stored.append(mapper())
         new = mapper(id="new", pattern={"x": {"$exists": True}}, fields={"component": "$.x", "state": 1}, tests=[])
         told = self.tried(api, rules=[new], payloads=[BAD, [{"x": "db"}], 5])
@@ -167,7 +167,7 @@ class TestTrial:
         assert len(stored) == 1
         assert api.broker.events == []
 
-    def test_alone_and_for_an_address(self, api, stored):
+    def test_dry_run_can_select_a_source_or_exclude_stored_mappers(self, api, stored):
         stored.append(mapper())
         (told,) = self.tried(api, rules=[mapper(sources=["two"], id="two", priority=1)], payloads=[BAD], source="one")
         assert told["trail"][0]["rule"] == "m"
@@ -175,6 +175,6 @@ class TestTrial:
         assert (told["outcome"], told["trail"]) == ("refused", [])
 
     @pytest.mark.usefixtures("stored")
-    def test_a_mapper_that_cannot_be_used(self, api):
+    def test_dry_run_rejects_an_invalid_mapper(self, api):
         answer = api.post(f"{PATH}/try", {"rules": [mapper(fields={"output": "{{"})], "payloads": [BAD]}, "operator")
         assert (answer.status_code, answer.json["field"]) == (400, "fields.output")

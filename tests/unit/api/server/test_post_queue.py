@@ -37,7 +37,7 @@ def test_first_post_is_sent_immediately_and_later_posts_are_batched():
 
 
 @pytest.mark.parametrize(("before", "now", "wait"), [("a", "a", 0), ("ab", "ab", 0), ("ab", "a", BATCH_DELAY)])
-def test_a_batch_waits_a_moment_for_the_clients_of_the_last_one(before, now, wait):
+def test_batch_waits_briefly_for_the_clients_of_the_previous_batch(before, now, wait):
     queue = PostQueue(lambda _: "known", 2)
     queued(queue, before)
     queue.batch(0.0)

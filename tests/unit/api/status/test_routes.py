@@ -151,7 +151,7 @@ class TestStatus:
         api.database.answers[leases.all_instances] = _raise_store_error
         assert reported_problems(api) == [("down", "mongodb (127.0.0.1:2)")]
 
-    def test_not_ready_when_nobody_reads_new_events_for_longer_than_a_restart_takes(self):
+    def test_readiness_fails_when_new_events_go_unconsumed_for_too_long(self):
         clock = [0.0]
         api = working()
         ready = readiness.Readiness(api.app.extensions["canopsis"].backend, CHAIN, lambda: clock[0])

@@ -212,13 +212,13 @@ def test_incremental_evaluation_equals_evaluation_from_scratch(batches):
             assert health_of(incremental, incremental.nodes[name], {}) == health_of(scratch, node, {})
 
 
-def test_a_member_takes_maintenance_and_handling_from_its_alarm():
+def test_member_inherits_maintenance_and_ack_status_from_its_alarm():
     assert status_of_alarm({"state": 2, "maintenance": {"window": "w"}}) == PLANNED
     assert status_of_alarm({"state": 2, "ack": {"author": "ann"}}) == ACKNOWLEDGED
 
 
 @pytest.mark.parametrize(("sources", "expected"), [([], MISSING), (["a"], SILENT), (["a", "b"], CRITICAL)])
-def test_a_member_has_data_while_one_of_its_sources_sends(sources, expected):
+def test_member_has_data_while_any_of_its_sources_is_active(sources, expected):
     assert status_of_entity(CRITICAL, sources, silent={"a"}) == expected
 
 
@@ -255,7 +255,7 @@ def test_a_replay_shows_no_outage_for_a_failover_within_one_second():
     assert list(found) == [("shop", (0, NO_RESERVE)), ("shop", (2, CRITICAL))]
 
 
-def test_the_depth_is_that_of_the_longest_chain_and_a_cycle_has_none():
+def test_nesting_depth_is_the_longest_chain_and_excludes_cycles():
     children = {"a": ["b", "c"], "b": ["c"], "c": [], "x": ["y"], "y": ["x"], "z": ["x", "c"]}
     assert nesting_depths(children) == {"a": 3, "b": 2, "c": 1}
     assert [count_levels(name, children.__getitem__) for name in "acx"] == [2, 0, 50]

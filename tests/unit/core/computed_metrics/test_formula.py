@@ -51,7 +51,7 @@ def test_a_formula_is_evaluated(formula, value):
         ("log(0)", "the result is not a finite number"),
     ],
 )
-def test_without_a_value_it_is_unknown_only_if_it_has_thresholds(formula, reason):
+def test_missing_value_is_unknown_only_for_a_metric_with_thresholds(formula, reason):
     result = metric(formula, critical=5).evaluate(VALUES, 0)
     assert (result.value, result.state) == (None, 3)
     assert reason in result.output

@@ -27,14 +27,14 @@ def form(document: dict[str, Any], kind: str = "event-filter") -> dict[str, Any]
     return canonical_form(parse(kinds()[kind].struct, document))
 
 
-def test_what_rules_refer_to_is_written_first():
+def test_referenced_kinds_are_applied_before_the_rules_that_use_them():
     order = kind_names()
     assert order.index("table") < order.index("event-filter")
     places = [order.index(kind) for kind in ("mail-server", "receiver", "contact", "notification-rule", "view")]
     assert places == sorted(places)
 
 
-def test_an_item_loses_what_the_site_adds_and_what_has_no_value():
+def test_item_omits_server_generated_and_null_fields():
     item = item_of(DROP | {"rev": 3, "stop": None}, "a.yml")
     assert (item.id, item.document) == ("r", {"kind": "event-filter"} | DROP)
 
@@ -47,7 +47,7 @@ def test_an_item_loses_what_the_site_adds_and_what_has_no_value():
         ({"id": "a", "kind": ["table"]}, "a.yml: item a: kind.*view"),
     ],
 )
-def test_what_is_no_item_is_refused(document, words):
+def test_invalid_item_is_rejected(document, words):
     with pytest.raises(InputError, match=words):
         item_of(document, "a.yml")
 
@@ -74,7 +74,7 @@ def test_defaults_are_left_out_at_every_level():
         ("Europe/Paris", "stop", "9999-12-31T23:59:59Z", "9999-12-31T23:59:59+00:00"),
     ],
 )
-def test_a_time_is_local_unless_that_would_be_another_moment(zone, field, given_as, written):
+def test_time_is_exported_as_local_time_unless_ambiguous(zone, field, given_as, written):
     found = form(DROP | {"timezone": zone, field: given_as})
     assert found[field] == written
     assert form(found) == found
@@ -89,14 +89,14 @@ VALUES = st.recursive(SCALARS, lambda inner: st.lists(inner, max_size=3) | st.di
 @example(
     {"on": ["NO", "1e3", "1.10", "007", "12:30", "2026-12-25", "", "null", ".5"], "<<": "a\n b \n", "x": [1.5, 10**18]}
 )
-def test_yaml_of_both_versions_reads_what_was_written(document):
+def test_exported_yaml_round_trips_in_yaml_1_1_and_1_2(document):
     documents = [{"kind": "table", "rows": document}, {"rows": document}]
     text = yaml_of(documents)
     assert is_same(list(yaml12.documents(text)), documents)
     assert is_same(list(yaml.safe_load_all(text)), documents)
 
 
-def test_yaml_has_a_line_for_each_value():
+def test_exported_yaml_uses_block_style_without_wrapping():
     long = "word " * 40 + "end"
     text = yaml_of([{"id": "é", "hosts": ["a"], "body": "one\ntwo\n", "reason": long}])
     assert text == f"---\nid: é\nhosts:\n- a\nbody: |\n  one\n  two\nreason: {long}\n"
@@ -116,11 +116,11 @@ MANY = list("abcdef")
         (MANY, MANY[::-1], [Difference("f", MANY, MANY[::-1])]),
     ],
 )
-def test_differences(before, after, expected):
+def test_differences_lists_the_changed_fields(before, after, expected):
     assert list(differences({"f": before}, {"f": after})) == expected
 
 
-def test_a_plan_reads_as_lines_and_survives_json():
+def test_plan_renders_as_text_and_round_trips_through_json():
     fields = [Difference("a", None, 1), Difference("b", added=["x"]), Difference("c", secret=True), Difference("d", 1)]
     changes = [
         ItemChange("table", "new", "create", [Difference("rows", after={"é": {}})]),
@@ -146,7 +146,7 @@ def test_a_plan_reads_as_lines_and_survives_json():
     assert Plan([], 0, 0, "f", applied=True).summary() == "0 created, 0 changed, 0 deleted, 0 unchanged"
 
 
-def test_references_count_only_where_secrets_may_be():
+def test_file_references_are_recognised_only_in_secret_fields():
     reference = {"$file": "key"}
     rule = Item("notification-rule", {"pattern": reference, "settings": {"headers": {"Key": reference}, "timeout": 1}})
     assert resolved(rule, lambda *named: " ".join(named)).fields == {

@@ -16,7 +16,7 @@ def after(record, origin=PERSON, action="set", **facts):
     return apply_entity_edit(record, edit_of({"component": "web1"} | facts, action), origin)
 
 
-def test_an_edit_has_flat_facts_with_names_as_events_have_them():
+def test_edit_flattens_facts_and_normalises_names():
     given = {"component": " web1 ", "resource": "disk /", "team": "", "owner": "Zoe\u0308", "enabled": True}
     given |= {"tags": ["b", "a", "b"], "parents": ["component:sw%2F1", "web1"], "infos": {"a.b": "\ud800", "c": None}}
     facts = {"enabled": None, "team": None, "owner": "Zoë", "tags": ["a", "b"], "parents": ["sw/1"]}
@@ -24,15 +24,15 @@ def test_an_edit_has_flat_facts_with_names_as_events_have_them():
 
 
 @pytest.mark.parametrize("entity_id", [HOST, "resource:a%25/b%2F", "connector:nagios/poller1"])
-def test_an_id_names_an_entity_too(entity_id):
+def test_edit_can_identify_the_entity_by_id(entity_id):
     assert edit_of({"entity_id": entity_id, "component": None}).id == entity_id
 
 
-def test_a_list_is_sorted():
+def test_list_valued_info_is_sorted():
     assert edit_of({"entity_id": HOST, "infos": {"a": ["y", "x"]}}).facts == {"infos.a": ["x", "y"]}
 
 
-def test_an_id_may_stand_beside_the_same_names():
+def test_edit_accepts_an_id_together_with_matching_names():
     assert edit_of({"entity_id": HOST, "component": "web1"}).id == HOST
 
 
@@ -57,13 +57,13 @@ def test_an_id_may_stand_beside_the_same_names():
         ({"infos": {str(number): 1 for number in range(MAX_INFOS + 1)}}, "infos"),
     ],
 )
-def test_a_bad_edit_is_refused_by_its_field(given, field):
+def test_invalid_edit_is_rejected_naming_the_field(given, field):
     with pytest.raises(InputError) as refused:
         edit_of({"component": "web1"} | given)
     assert refused.value.field == field
 
 
-def test_an_error_gets_its_place_in_the_file():
+def test_error_includes_its_line_and_column():
     error = error_at_position("line 3", InputError("team", "x", "y"), "column Équipe")
     assert (str(error), error.value) == ("line 3, column Équipe: 'x' is not valid. Use y.", "'x'")
 
@@ -73,29 +73,29 @@ def test_any_host_can_be_written_as_a_parent(name):
     assert host_named(as_parent(name)) == name
 
 
-def test_facts_are_flat_and_nested_again():
+def test_facts_convert_between_flat_and_nested_form():
     known = KnownEntity({"a.b": 0}, enabled=False, tags=("b", "a"), team="web")
     assert flat(known) == {"enabled": False, "team": "web", "tags": ["a", "b"], "infos.a.b": 0}
     assert nested(flat(known)) == {"enabled": False, "team": "web", "tags": ["a", "b"], "infos": {"a.b": 0}}
 
 
-def test_true_differs_from_one_and_no_value_of_enabled_is_true():
+def test_diff_distinguishes_true_from_1_and_defaults_enabled_to_true():
     found = differences({"infos.a": 1, "team": "x"}, {"infos.a": True, "team": "x", "enabled": False})
     assert found == [Difference("enabled", before=True, after=False), Difference("infos.a", before=1, after=True)]
 
 
-def test_only_what_changes_is_pinned_and_removing_unpins():
+def test_changed_facts_are_pinned_and_removed_facts_are_unpinned():
     record = after(Record({"team": "web", "owner": "ann"}), team="web", owner="bob", infos={"site": "paris"})
     assert record.pinned == {"owner", "infos.site"}
     assert after(record, owner=None) == Record({"team": "web", "infos.site": "paris"}, frozenset({"infos.site"}))
 
 
 @pytest.mark.parametrize("action", ["delete", "unlink", "release"])
-def test_taking_away_makes_no_entity(action):
+def test_removal_actions_do_not_create_an_entity(action):
     assert after(None, action=action) is None
 
 
-def test_a_named_host_is_made_bare_and_belongs_to_no_import():
+def test_ensure_creates_an_empty_host_owned_by_no_import():
     assert after(None, CMDB, "ensure") == Record()
 
 
@@ -111,14 +111,14 @@ def test_unlinking_the_last_parent_unpins():
     assert after(record, action="unlink", parents=["b"]) == Record(imported={"cmdb": frozenset()})
 
 
-def test_infos_are_counted_with_those_that_are_there():
+def test_info_limit_includes_existing_infos():
     full = after(None, team="web", infos={str(number): 1 for number in range(MAX_INFOS)})
     assert after(full, owner="ann", infos={"0": None, "new": 1}).facts["infos.new"] == 1
     with pytest.raises(InputError, match="201 infos"):
         after(full, infos={"new": 1})
 
 
-def test_a_whole_import_takes_back_only_what_is_still_its_own():
+def test_full_import_removes_only_the_facts_that_it_still_owns():
     given = dict.fromkeys(("own", "by_hand", "shared", "of_events"), 1)
     record = after(Record({"infos.of_events": 1}), CMDB, infos=given)
     record = after(after(record, infos={"by_hand": 2}), Origin("other"), infos={"shared": 1})
@@ -129,7 +129,7 @@ def test_a_whole_import_takes_back_only_what_is_still_its_own():
     assert (released.facts, [*released.imported]) == (left, ["other"])
 
 
-def test_one_link_of_each_cycle_closes_it_and_a_shared_parent_is_no_cycle():
+def test_one_closing_link_is_found_per_parent_cycle():
     parents = {"a": ["b", "c"], "b": ["d"], "c": ["d", "outside"], "d": ["a"], "e": ["e", "a"]}
     assert find_closing_links(parents) == [("d", "a"), ("e", "e")]
 

@@ -460,7 +460,7 @@ def test_item_with_an_empty_value_is_skipped():
         ([{"metric": "a", "value": [1]}], "perf_data_array[0].value"),
     ],
 )
-def test_an_item_that_cannot_be_read_is_named_and_the_others_are_kept(value, field):
+def test_invalid_array_item_is_reported_and_the_others_are_kept(value, field):
     items, [warning] = read_array(value)
     assert items == []
     assert warning.startswith(f"{field}: ")

@@ -177,7 +177,7 @@ def test_resolution_in_maintenance_is_announced_only_for_an_announced_alarm():
     assert Life([window(0, 600)]).checks(2, 0).wait(60).announced == []
 
 
-def test_of_two_windows_the_higher_type_wins_then_the_longer_one():
+def test_overlapping_windows_are_ranked_by_type_then_by_length():
     windows = [window(0, 900, id="a", type="inactive"), window(0, 100, id="b"), window(0, 200, id="c", reason="why")]
     life = Life(windows).checks(2).wait(200).wait(700)
     marks = [(step.type, step.message) for step in life.alarm.steps if step.type.startswith("pbh")]

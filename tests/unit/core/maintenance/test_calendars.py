@@ -81,7 +81,7 @@ def test_calendar_event_is_converted_to_maintenance_periods(event, expected):
     assert periods(imported(ics(event, head=CUSTOM), "Europe/Paris")) == expected
 
 
-def test_the_zone_of_the_calendar_wins_for_times_without_one():
+def test_floating_times_use_the_time_zone_of_the_calendar():
     content = ics("DTSTART;VALUE=DATE:20260701", head="X-WR-TIMEZONE:Asia/Tokyo")
     assert periods(imported(content, "Europe/Paris")) == ["06-30 15:00 24h"]
 

@@ -83,7 +83,7 @@ def value(made_of: object, payload: object = PAYLOAD) -> object:
     ],
     ids=str,
 )
-def test_what_a_field_is_made_of(made_of, found):
+def test_field_can_be_a_path_a_literal_or_a_template(made_of, found):
     assert (value(made_of), type(value(made_of))) == (found, type(found))
 
 
@@ -99,14 +99,14 @@ def test_what_a_field_is_made_of(made_of, found):
         ([1], [1]),
     ],
 )
-def test_times(given, found):
+def test_time_conversion_accepts_iso_seconds_and_milliseconds(given, found):
     assert value({"from": "$.t", "as": "time"}, {"host": "h", "t": given}) == found
 
 
 @pytest.mark.parametrize(
     ("given", "name"), [(True, "true"), (False, "false"), (2.0, "2"), (2.5, "2.5"), (0, "0"), ("True", "True")]
 )
-def test_what_a_value_is_called_in_a_table(given, name):
+def test_value_map_matches_booleans_and_numbers_by_their_text(given, name):
     assert value({"from": "$.v", "map": {name: "found"}}, {"host": "h", "v": given}) == "found"
 
 
@@ -127,7 +127,7 @@ def test_an_item_that_cannot_be_mapped_is_refused_with_the_field_and_the_reason(
     assert found.startswith(why)
 
 
-def test_fields_inside_objects_leave_the_payload_as_it_is():
+def test_nested_target_fields_do_not_mutate_the_payload():
     payload = {"host": "web1", "labels": {"deep": {"a": 1}}}
     fields = {"extra": "$.labels", "extra.deep.b": 2, "extra.c": "$.labels.deep"}
     assert become(mapper(fields), payload) == [{"extra": {"deep": {"a": 1, "b": 2}, "c": {"a": 1}}}]
@@ -149,14 +149,14 @@ def test_each_item_of_a_list_becomes_an_event():
     assert become(mapper(each="$.host"))[0] == f"$.host: 'web1' is not valid. {refused}"
 
 
-def test_json_in_a_text_is_read_and_what_is_none_stays_a_text():
+def test_decode_parses_embedded_json_and_keeps_other_text():
     document = mapper({"component": "$.m.host", "output": "$.n", "extra.o": "$.o"}, decode=["$.m", "$.n", "$.o", "$.p"])
     payload = {"host": "h", "m": '{"host": "inner"}', "n": "{", "o": 5}
     assert become(document, payload) == [{"component": "inner", "output": "{", "extra": {"o": 5}}]
     assert become(mapper({"output": "$.n"}, decode=["$.n"]), {"host": "h", "n": "\ud800"}) == [{"output": "\ud800"}]
 
 
-def test_the_first_mapper_that_matches_and_is_for_the_address_takes_it():
+def test_first_matching_mapper_for_the_source_is_used():
     mappers = ready(
         mapper({"output": "last"}, id="z"),
         mapper({"output": "first"}, id="a", priority=1, pattern={"level": "bad"}),
@@ -172,7 +172,7 @@ def test_the_first_mapper_that_matches_and_is_for_the_address_takes_it():
     assert taken([], "one") == []
 
 
-def test_what_no_mapper_matches_is_refused_and_names_those_there_are():
+def test_unmatched_payload_error_lists_the_available_mappers():
     (found,) = (
         str(each.found) for each in map_payload(ready(mapper(), mapper(id="n", sources=["x"])), [5], "one", NOW)
     )
@@ -204,7 +204,7 @@ REFUSED = [
 
 
 @pytest.mark.parametrize(("document", "field", "allowed"), REFUSED, ids=str)
-def test_a_mapper_that_cannot_be_used_is_refused(document, field, allowed):
+def test_invalid_mapper_is_rejected(document, field, allowed):
     (error,) = build_rule_set(KIND, [document], {}).refused
     assert error.field == field
     assert allowed in str(error)
@@ -218,7 +218,7 @@ def prove(*tests: dict[str, Any], **facts: Any):
     KIND.demand_good(parse(Mapper, mapper(tests=list(tests), **facts)))
 
 
-def test_tests_that_hold():
+def test_mapper_with_correct_embedded_tests_is_accepted():
     found = {"component": "web1", "state": 2, "source_type": "resource", "event_type": "check", "nope": None}
     prove(trial(events=[found]), trial(payload={"x": 1}, refused="payload"))
     prove(trial(payload=[PAYLOAD, {"host": "h"}, 7], events=[{}, {"component": "h"}], refused="[2]"))
@@ -246,7 +246,7 @@ def test_tests_that_hold():
         ),
     ],
 )
-def test_a_test_that_fails_says_field_wanted_and_found(test, field, told):
+def test_failing_embedded_test_reports_field_expected_and_actual(test, field, told):
     with pytest.raises(InvalidRule) as caught:
         prove(trial(events=[{}]), test)
     assert caught.value.field == f"tests[1].{field}"
@@ -254,18 +254,18 @@ def test_a_test_that_fails_says_field_wanted_and_found(test, field, told):
     assert told in str(caught.value)
 
 
-def test_a_mapper_without_tests_is_not_saved_but_one_that_is_stored_stays():
+def test_embedded_tests_are_enforced_on_save_but_not_on_load():
     with pytest.raises(InvalidRule, match="at least one test"):
         prove()
     assert len(ready(mapper(tests=[trial(events=[{"state": 0}])])).rules) == 1
 
 
-def test_a_mapper_is_stored_as_it_was_read():
+def test_mapper_document_round_trips():
     document = mapper(tests=[trial(events=[{"state": 2}], name="t")], each="$.alerts", sources=["a"])
     assert document_of(parse(Mapper, document)) == document
 
 
-def test_an_explanation():
+def test_explain_reports_outcome_event_and_trail():
     fields = FIELDS | {"output": "$.none", "perf_data": "nonsense="}
     (good,) = explain(ready(mapper(fields)), PAYLOAD, "", NOW)
     assert (good["outcome"], good["event"]["entity_id"]) == ("accepted", "resource:web1/disk")
@@ -278,7 +278,7 @@ def test_an_explanation():
     assert (none["outcome"], none["trail"]) == ("refused", [])
 
 
-def test_what_is_too_deep_to_be_looked_at_is_refused():
+def test_too_deeply_nested_payload_is_rejected():
     deep: list[Any] = []
     for _ in range(900):
         deep = [deep]
@@ -300,7 +300,7 @@ MADE_OF = JSON | st.fixed_dictionaries(
 
 
 @given(payload=JSON | st.fixed_dictionaries({"a": JSON, "b": JSON}), made_of=MADE_OF)
-def test_whatever_a_mapper_is_and_whatever_comes_it_is_mapped_or_refused(payload, made_of):
+def test_arbitrary_mapper_and_payload_never_raise(payload, made_of):
     fields = {"component": made_of, "extra.x.y": made_of, "output": "{{ a }}"}
     document = mapper(fields, pattern={"none": None}, each="$.b", decode=["$.a", "$.b[0]"])
     for each in ({}, {"each": ""}):

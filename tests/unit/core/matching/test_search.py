@@ -31,16 +31,16 @@ NAMES = dict.fromkeys(TEXTS, parameters.text("")) | {"acked": parameters.flag(""
         ("since:1h from:-2d", [("from", "-1h"), ("from", "-2d")]),
     ],
 )
-def test_a_text_stands_for_parameters(text, found):
+def test_search_text_is_parsed_into_query_parameters(text, found):
     assert list(search.read(text, NAMES)) == found
 
 
-def test_words_of_a_command_line_keep_their_blanks():
+def test_arguments_with_spaces_are_quoted():
     assert search.write(["component:a b", "-state:ok", "c d"]) == 'component:"a b" -state:ok "c d"'
     assert search.write(["-infos.a b:c d", 'infos."a:b":"c d"']) == '-infos."a b":"c d" infos."a:b":"c d"'
 
 
-def test_a_list_that_leaves_nothing_out_looks_for_the_words():
+def test_leading_minus_is_literal_when_negation_is_unsupported():
     assert list(search.read("-slow", {"state": NAMES["state"]})) == [("search", "-slow")]
 
 
@@ -80,7 +80,7 @@ def test_too_many_wildcards_are_refused():
         ({"output": {"$like": "*", "$not": {"$word": "DISK"}}}, ["di k"]),
     ],
 )
-def test_a_wildcard_is_any_part_of_a_name_and_stays_within_a_word(asked, found):
+def test_wildcard_spans_a_name_but_not_words_in_a_text_search(asked, found):
     outputs = ["disk\nfull", "DISK é", "di k", 5, None]
     assert [each for each in outputs if pattern.compile(asked)({"output": each})] == found
 

@@ -37,7 +37,7 @@ def lengths(found, since, until):
     return [("".join(each.contacts) or each.reason, (each.stop - each.start) / HOUR) for each in listed]
 
 
-def test_members_take_turns_and_the_next_is_second():
+def test_members_rotate_and_the_next_member_is_second_on_call():
     assert lengths(rota(), "2026-03-23T07:00Z", "2026-04-13T08:00Z") == [
         ("gap", 1),
         ("abc", 167),

@@ -73,12 +73,12 @@ def test_a_refused_rule_names_rule_field_and_what_is_allowed(document, field, al
     assert str(error).startswith("rule ")
 
 
-def test_a_table_is_checked_as_deep_as_it_goes():
+def test_table_rows_are_validated():
     with pytest.raises(InvalidRule, match=r"rule t: rows: \{'web': 5\} is not valid\. Use an object"):
         parse(Table, {"id": "t", "rows": {"web": 5}})
 
 
-def test_a_value_that_is_refused_stands_in_the_error():
+def test_error_includes_the_rejected_value():
     with pytest.raises(InvalidRule) as caught:
         parse(FilterRule, enrich(type="set", field=7, value=1), "file.yml")
     assert str(caught.value) == "rule r: actions[0].field: 7 is not valid. Use a string."
@@ -86,7 +86,7 @@ def test_a_value_that_is_refused_stands_in_the_error():
         parse(FilterRule, [], "file.yml")
 
 
-def test_a_rule_is_stored_as_it_was_read():
+def test_rule_document_round_trips():
     document = rule(start=DAY, description="too loud")
     assert document_of(parse(FilterRule, document)) == document
     whole = rule(type="enrich", actions=[{"type": "copy", "from": "a", "field": "b"}], priority=7)
@@ -113,7 +113,7 @@ def test_a_rule_is_in_force_from_start_until_stop():
     assert [in_force(at) for at in (-1, 0, 3599, 3600)] == [False, True, True, False]
 
 
-def test_tables_that_cannot_be_read_are_not_there():
+def test_invalid_tables_are_skipped():
     good = {"id": "t", "rows": {"web": {"team": "ops"}}}
     assert tables_of([good, {"id": "u"}]) == {"t": {"web": {"team": "ops"}}}
     assert parse(Table, good).rows["web"] == {"team": "ops"}
@@ -124,7 +124,7 @@ def test_every_kind_is_found_by_its_name():
     assert (kinds()["table"].path, kinds()["event-filter"].struct) == ("tables", FilterRule)
 
 
-def test_what_a_rule_says_of_itself_is_held_against_it_before_it_is_saved_and_not_when_it_is_read():
+def test_rule_self_check_runs_on_save_but_not_on_load():
     def prove(rule: FilterRule, _act: Any):
         if rule.description != "proven":
             raise InputError("description", rule.description, "proven")
@@ -149,7 +149,7 @@ def test_what_a_rule_says_of_itself_is_held_against_it_before_it_is_saved_and_no
         (json.loads("[" * 50 + "]" * 50), "x" + "[0]" * (MAX_DEPTH + 1), "at most 40 deep"),
     ],
 )
-def test_what_the_database_cannot_hold_is_refused_by_its_path(value, field, allowed):
+def test_unstorable_value_is_rejected_with_its_path(value, field, allowed):
     with pytest.raises(InputError, match=allowed) as caught:
         check_storable(value, "x")
     assert caught.value.field == field
@@ -157,7 +157,7 @@ def test_what_the_database_cannot_hold_is_refused_by_its_path(value, field, allo
 
 
 class TestTemplate:
-    def test_what_is_filled_in(self):
+    def test_template_renders_variables_and_filters(self):
         assert Template("{{ a|upper }}-{{ b.c }}", "x").render({"a": "w", "b": {"c": 1}, "self": 2}) == "W-1"
         assert Template("plain", "x").render({}) == "plain"
 
@@ -172,28 +172,28 @@ class TestTemplate:
             "{{ '%1000000000d'|format(1) }}",
         ],
     )
-    def test_what_cannot_be_filled_in_fails_at_once(self, text):
+    def test_undefined_or_expensive_template_raises_rule_failure(self, text):
         with pytest.raises(RuleFailure) as caught:
             Template(text, "x").render({"a": 1})
         assert "\n" not in str(caught.value)
 
-    def test_half_a_surrogate_pair_is_no_template(self):
+    def test_template_with_a_lone_surrogate_is_rejected(self):
         with pytest.raises(InputError):
             Template("\ud800{{ a }}", "x")
 
 
 class TestRegex:
-    def test_time_does_not_grow_faster_than_the_text(self):
+    def test_regex_does_not_backtrack_catastrophically(self):
         # Of the kind that takes others 2^n steps.
         assert not regex.compile("(a|a)*(a|a)*(a|a)*b", "x").found_in("a" * 50_000)
 
-    def test_groups(self):
+    def test_regex_returns_its_matched_named_groups(self):
         compiled = regex.compile("(?P<word>[a-z]+)(?P<number>[0-9]+)?", "x", "i")
         assert set(compiled.names) == {"word", "number"}
         assert compiled.groups("--Ab") == {"word": "Ab"}
         assert compiled.groups("--") is None
 
     @pytest.mark.parametrize("text", ["(", "\ud800", 5, "x" * 1001, "((a{1000}){1000}){1000}"])
-    def test_refused(self, text):
+    def test_invalid_or_oversized_regex_is_rejected(self, text):
         with pytest.raises(InvalidPattern):
             regex.compile(text, "x")
