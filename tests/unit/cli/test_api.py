@@ -1,4 +1,4 @@
-"""Commands that ask the API: api, alarms, dead-letters."""
+"""Commands that call the API: api, alarms, dead-letters."""
 
 from __future__ import annotations
 

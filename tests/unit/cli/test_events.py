@@ -21,7 +21,7 @@ MINIMAL = {"connector": "send-event", "connector_name": socket.gethostname(), "e
 
 @pytest.fixture
 def taking(api):
-    """An API that takes every event."""
+    """An API that accepts every event."""
     api.answer([], status=202)
     return api
 
@@ -35,7 +35,7 @@ def sent(api: FakeApi) -> list[dict[str, Any]]:
 
 
 def refuse_state_7(asked: Asked) -> ApiResponse:
-    """Answer as the API does for a list of which some are good."""
+    """Respond as the API does to a batch with both valid and invalid events."""
     refused = {"status": "refused", "detail": "state: 7 is not valid. Use 0..3", "field": "state"}
     accepted = {"status": "accepted", "warnings": ["tags: 5 is left out"]}
     data = [

@@ -1,4 +1,4 @@
-"""``canopsis support-bundle`` holds what helps, and no secret, wherever that stands and however it is written."""
+"""``canopsis support-bundle`` collects diagnostics and leaks no secret, in any file or encoding."""
 
 import json
 import stat
@@ -53,7 +53,7 @@ ALL = (*SECRETS, *TOKENS, *(secret for _, secret in FILES.values()))
 
 @pytest.fixture
 def make(prefix, api, monkeypatch, tmp_path):
-    """Return what makes a bundle with this log, and returns its files."""
+    """Return a function that builds a bundle with the given log and returns its files."""
     for name, (text, secret) in FILES.items():
         write(prefix, name, text.format(secret))
     write(prefix, "backup.conf", "[backup]\npassphrase_file = phrase\ncredentials_file = keys\n")

@@ -1,4 +1,4 @@
-"""Structs used by several threads from the first moment."""
+"""Struct introspection, validation errors, and concurrent first use."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ _RULE = {"id": "r", "type": "enrich", "pattern": {"a": 1}, "actions": [{"type": 
 
 
 class Described(msgspec.Struct):
-    """A struct whose field says more of itself."""
+    """A struct with an annotated field."""
 
     size: Annotated[Literal["small", "large"] | None, msgspec.Meta(description="How large.")] = None
 
@@ -60,20 +60,20 @@ NAMED = msgspec.Meta(pattern="^[a-z]+$", extra={"allowed": "small letters"})
 
 
 class Word(msgspec.Struct, forbid_unknown_fields=True, tag="word"):
-    """A thing with a choice."""
+    """A struct with a field of fixed choices."""
 
     word: Literal["a", "b"] = "a"
     name: Annotated[str, NAMED] = "x"
 
 
 class Number(msgspec.Struct, forbid_unknown_fields=True, tag="number"):
-    """Another one."""
+    """An alternative to ``Word``."""
 
     number: int
 
 
 class Whole(msgspec.Struct, forbid_unknown_fields=True):
-    """All of them."""
+    """A struct that nests the others."""
 
     name: Annotated[str, NAMED]
     things: list[Word | Number] = []

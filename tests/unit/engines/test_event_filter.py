@@ -1,4 +1,4 @@
-"""The engine of the event filter: rules at most a second old, events forwarded, moved or dropped, all of it counted."""
+"""The event filter engine reloads rules each second, and counts the events that it forwards, moves or drops."""
 
 from __future__ import annotations
 

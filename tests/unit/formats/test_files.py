@@ -1,4 +1,4 @@
-"""Files as people save them: code pages, YAML as they mean it, sheets of spreadsheets."""
+"""Reading user files: text encodings, YAML 1.2 and spreadsheet exports."""
 
 import pytest
 import yaml

@@ -187,7 +187,7 @@ def test_network_error_becomes_a_store_error(error):
 
 
 def test_missing_hmac_keys_at_server_startup_are_a_transient_error():
-    """A mongod with passwords, a moment after its start, to a client that knew the time of the set before."""
+    """This happens just after an authenticated mongod starts, if the client has an earlier cluster time."""
     with pytest.raises(StoreError, match="temporarily unavailable"), store_errors("reading alarms"):
         raise OperationFailure("No keys found for HMAC that is valid for time: { ts: Timestamp(1, 81) }", 211)
 

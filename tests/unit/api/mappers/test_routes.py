@@ -1,4 +1,4 @@
-"""Mappers over the API: tests beside them that must hold, trials, and payloads that become events at once."""
+"""The mapper API: embedded tests, dry runs, and mapping payloads to events."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def stored(api):
 
 @pytest.fixture(name="counts", autouse=True)
 def as_counted(monkeypatch):
-    """What the web server counts, request by request, instead of writing it later."""
+    """Capture the rule counts of each request instead of writing them."""
     told: list[Counts] = []
     monkeypatch.setattr(RuleCountBuffer, "add", lambda _self, counts, _database: told.append(counts))
     return told

@@ -1,4 +1,4 @@
-"""Items of the configuration: their one form, their YAML, their differences and their references."""
+"""Configuration items: canonical form, YAML export, diffs and file references."""
 
 from __future__ import annotations
 

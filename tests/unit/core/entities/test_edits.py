@@ -1,4 +1,4 @@
-"""What an edit may say, and what it makes of an entity."""
+"""Validating entity edits and applying them."""
 
 import pytest
 

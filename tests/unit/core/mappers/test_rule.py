@@ -1,4 +1,4 @@
-"""Mappers: what a payload becomes, what is refused and in which words, and tests that must hold before one is saved."""
+"""Mapping payloads to events, validation errors, and the embedded tests of mappers."""
 
 from __future__ import annotations
 
@@ -41,13 +41,13 @@ def ready(*documents: dict[str, Any]) -> Mappers:
 
 
 def become(document: dict[str, Any], payload: object = PAYLOAD) -> list[Any]:
-    """Return what a mapper makes of a payload: events, and texts of refusals."""
+    """Return the events and error messages that a mapper produces for a payload."""
     found = [each.found for each in map_payload(ready(document), payload, "one", NOW)]
     return [str(each) if isinstance(each, InvalidEvent) else each for each in found]
 
 
 def value(made_of: object, payload: object = PAYLOAD) -> object:
-    """Return what becomes of the field ``extra.x``: its value, nothing, or why there is no event."""
+    """Return the mapped value of ``extra.x``, "nothing" if it is unset, or the error message."""
     (found,) = become(mapper({"extra.x": made_of}), payload)
     return found if isinstance(found, str) else found.get("extra", {}).get("x", "nothing")
 

@@ -1,4 +1,4 @@
-"""Rule sets: what a rule is, what is refused and in which words, what is in force when; templates and expressions."""
+"""Rule sets: validation, ordering, schedules, templates and regular expressions."""
 
 from __future__ import annotations
 
@@ -184,7 +184,7 @@ class TestTemplate:
 
 class TestRegex:
     def test_regex_does_not_backtrack_catastrophically(self):
-        # Of the kind that takes others 2^n steps.
+        # A backtracking engine needs 2^n steps for this pattern.
         assert not regex.compile("(a|a)*(a|a)*(a|a)*b", "x").found_in("a" * 50_000)
 
     def test_regex_returns_its_matched_named_groups(self):
