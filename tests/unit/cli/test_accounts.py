@@ -190,8 +190,8 @@ class TestKey:
         assert len(key) > 40
         assert [(each.id, each.sha256) for each in database["bob"].authkeys] == [("laptop", digest(key))]
         keys.main(["make", "bob", "--json"])
-        told = json.loads(capsys.readouterr().out)
-        assert (told["user"], told["name"]) == ("bob", "main")
+        printed = json.loads(capsys.readouterr().out)
+        assert (printed["user"], printed["name"]) == ("bob", "main")
         for changed in (True, False):
             keys.main(["revoke", "bob", "--name", "laptop", "--json"])
             assert json.loads(capsys.readouterr().out) == {"user": "bob", "changed": changed}

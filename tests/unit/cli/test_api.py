@@ -82,7 +82,7 @@ def run_api(*argv: str) -> int:
     return api.main(argv)
 
 
-class TestAnswer:
+class TestApiResponse:
     @pytest.mark.parametrize(
         ("content", "text"),
         [
@@ -357,10 +357,10 @@ class TestDeadLetters:
         assert json.loads(capsys.readouterr().out) == [{"id": f"l{number}", "error": ""} for number in range(5)]
 
     def test_replay_sends_a_replacement_body_from_a_file(self, api, tmp_path):
-        mended = tmp_path / "mended.json"
-        mended.write_text('{"component": "é"}')
+        repaired = tmp_path / "mended.json"
+        repaired.write_text('{"component": "é"}')
         api.answer([])
-        assert dead_letters.main(["replay", "l1", "--body", str(mended)]) == 0
+        assert dead_letters.main(["replay", "l1", "--body", str(repaired)]) == 0
         assert json.loads(api.asked[0].body or b"") == {"body": '{"component": "é"}'}
 
     def test_discard_posts_each_dead_letter_with_the_comment(self, api, capsys):

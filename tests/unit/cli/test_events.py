@@ -20,7 +20,7 @@ MINIMAL = {"connector": "send-event", "connector_name": socket.gethostname(), "e
 
 
 @pytest.fixture
-def taking(api):
+def accepting_api(api):
     """An API that accepts every event."""
     api.answer([], status=202)
     return api
@@ -30,7 +30,7 @@ def stdin(monkeypatch: pytest.MonkeyPatch, data: bytes):
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(data)))
 
 
-def sent(api: FakeApi) -> list[dict[str, Any]]:
+def sent_events(api: FakeApi) -> list[dict[str, Any]]:
     return [event for asked in api.asked for event in asked.json]
 
 
@@ -46,44 +46,44 @@ def refuse_state_7(asked: Asked) -> ApiResponse:
 
 
 class TestFlags:
-    def test_send_event_needs_only_a_component(self, taking, capsys):
+    def test_send_event_needs_only_a_component(self, accepting_api, capsys):
         assert send_event.main(["--component", "web1"]) == 0
-        (event,) = sent(taking)
+        (event,) = sent_events(accepting_api)
         assert event == MINIMAL | {"component": "web1", "event_id": event["event_id"]}
         assert capsys.readouterr() == (f"event 0: accepted {event['event_id']}\n", "")
-        assert taking.asked[0].path == "/api/v1/events"
+        assert accepting_api.asked[0].path == "/api/v1/events"
 
-    def test_each_flag_sets_its_event_field(self, taking):
+    def test_each_flag_sets_its_event_field(self, accepting_api):
         argv = [part for name in send_event._FIELDS for part in (f"--{name}", f"the {name}")]
         assert send_event.main([*argv, "--tag", "a", "--tag", "b", "--field", "ticket=x=1"]) == 0
-        (event,) = sent(taking)
+        (event,) = sent_events(accepting_api)
         assert event == {name.replace("-", "_"): f"the {name}" for name in send_event._FIELDS} | {
             "tags": ["a", "b"],
             "ticket": "x=1",
         }
 
-    def test_event_built_from_flags_passes_validation(self, taking):
+    def test_event_built_from_flags_passes_validation(self, accepting_api):
         argv = (
             "--component web1 --resource disk --state 2 --state-type 1 --perf-data /=95%;80;90 --timestamp 1700000000"
         )
         assert send_event.main([*argv.split(), "--output", "full", "--tag", "disks"]) == 0
-        event = normalise(sent(taking)[0], 1_700_000_100.0)
+        event = normalise(sent_events(accepting_api)[0], 1_700_000_100.0)
         assert event.entity_id == "resource:web1/disk"
         assert event.perf_data_array[0].value == 95
 
     @pytest.mark.parametrize("pair", ["ticket", "=x"])
-    def test_malformed_field_option_is_rejected(self, taking, capsys, pair):
+    def test_malformed_field_option_is_rejected(self, accepting_api, capsys, pair):
         assert send_event.main(["--component", "web1", "--field", pair]) == 2
         assert "--field: " in capsys.readouterr().err
-        assert taking.asked == []
+        assert accepting_api.asked == []
 
-    def test_no_input_on_a_terminal_is_a_usage_error(self, taking, monkeypatch):
+    def test_no_input_on_a_terminal_is_a_usage_error(self, accepting_api, monkeypatch):
         stdin(monkeypatch, b"")
         monkeypatch.setattr(sys.stdin, "isatty", lambda: True, raising=False)
         with pytest.raises(SystemExit) as caught:
             send_event.main([])
         assert caught.value.code == 2
-        assert taking.asked == []
+        assert accepting_api.asked == []
 
     def test_batch_size_of_zero_is_rejected(self):
         with pytest.raises(SystemExit):
@@ -99,68 +99,73 @@ class TestInput:
             b'[\n {"component": "a"},\n {"component": "b"}\n]\n',
         ],
     )
-    def test_json_events_are_read_from_stdin(self, taking, monkeypatch, data):
+    def test_json_events_are_read_from_stdin(self, accepting_api, monkeypatch, data):
         stdin(monkeypatch, data)
         assert send_event.main([]) == 0
-        assert [event["component"] for event in sent(taking)] == ["a", "b"]
-        assert all(event["event_type"] == "check" for event in sent(taking))
+        assert [event["component"] for event in sent_events(accepting_api)] == ["a", "b"]
+        assert all(event["event_type"] == "check" for event in sent_events(accepting_api))
 
-    def test_event_fields_override_flags(self, taking, monkeypatch):
+    def test_event_fields_override_flags(self, accepting_api, monkeypatch):
         stdin(monkeypatch, b'{"component": "a", "connector": "own"}\n{"component": "b"}\n')
         assert send_event.main(["--connector", "flag", "--resource", "r", "-"]) == 0
-        assert [(event["connector"], event["resource"]) for event in sent(taking)] == [("own", "r"), ("flag", "r")]
+        assert [(event["connector"], event["resource"]) for event in sent_events(accepting_api)] == [
+            ("own", "r"),
+            ("flag", "r"),
+        ]
 
-    def test_events_are_read_from_a_csv_file(self, taking, tmp_path):
+    def test_events_are_read_from_a_csv_file(self, accepting_api, tmp_path):
         path = tmp_path / "events.csv"
         path.write_text("component,resource,state\nweb1,disk,2\nweb2,,0\n")
         assert send_event.main(["--csv", str(path)]) == 0
-        assert [(event["component"], event.get("resource"), event["state"]) for event in sent(taking)] == [
+        assert [
+            (event["component"], event.get("resource"), event["state"]) for event in sent_events(accepting_api)
+        ] == [
             ("web1", "disk", "2"),
             ("web2", None, "0"),
         ]
 
-    def test_cp1252_csv_with_a_separator_line_is_accepted(self, taking, tmp_path):
+    def test_cp1252_csv_with_a_separator_line_is_accepted(self, accepting_api, tmp_path):
         (tmp_path / "in").write_text("sep=;\nComponent;State\nwüb1;2\n", "cp1252")
         assert send_event.main(["--csv", str(tmp_path / "in")]) == 0
-        assert [event.get("component") for event in sent(taking)] == ["wüb1"]
+        assert [event.get("component") for event in sent_events(accepting_api)] == ["wüb1"]
 
-    def test_utf16_json_file_is_accepted(self, taking, tmp_path):
+    def test_utf16_json_file_is_accepted(self, accepting_api, tmp_path):
         (tmp_path / "in").write_text('{"component": "wüb1"}', "utf-16")
         assert send_event.main([str(tmp_path / "in")]) == 0
-        assert [event["component"] for event in sent(taking)] == ["wüb1"]
+        assert [event["component"] for event in sent_events(accepting_api)] == ["wüb1"]
 
-    def test_events_are_sent_in_batches_of_the_given_size(self, taking, monkeypatch, capsys):
+    def test_events_are_sent_in_batches_of_the_given_size(self, accepting_api, monkeypatch, capsys):
         stdin(monkeypatch, b"".join(b'{"component": "c%d"}\n' % number for number in range(7)))
         assert send_event.main(["--batch", "3"]) == 0
-        assert [len(asked.json) for asked in taking.asked] == [3, 3, 1]
+        assert [len(asked.json) for asked in accepting_api.asked] == [3, 3, 1]
         out, err = capsys.readouterr()
         assert [line.split(":")[0] for line in out.splitlines()] == [f"event {number}" for number in range(7)]
         assert err == "7 accepted, 0 refused\n"
 
-    def test_empty_input_sends_nothing(self, taking, monkeypatch, capsys):
+    def test_empty_input_sends_nothing(self, accepting_api, monkeypatch, capsys):
         stdin(monkeypatch, b"")
         assert send_event.main([]) == 0
-        assert taking.asked == []
+        assert accepting_api.asked == []
         assert capsys.readouterr().err == "0 accepted, 0 refused\n"
 
-    def test_missing_input_file_is_rejected(self, taking, capsys):
+    def test_missing_input_file_is_rejected(self, accepting_api, capsys):
         assert send_event.main(["/nowhere.json"]) == 2
         assert "FILE: '/nowhere.json' is not valid. Use a readable file" in capsys.readouterr().err
-        assert taking.asked == []
+        assert accepting_api.asked == []
 
-    def test_non_utf8_input_keeps_its_accented_characters(self, taking, monkeypatch):
+    def test_non_utf8_input_keeps_its_accented_characters(self, accepting_api, monkeypatch):
         stdin(monkeypatch, b'{"component": "caf\xe9"}')
         assert send_event.main([]) == 0
-        [event] = sent(taking)
+        [event] = sent_events(accepting_api)
         assert normalise(event | {"state": 0}, 1_700_000_000.0).component == "café"
 
     @pytest.mark.parametrize("flags", [[], ["--csv"]])
-    def test_byte_order_mark_is_ignored(self, taking, tmp_path, flags):
+    def test_byte_order_mark_is_ignored(self, accepting_api, tmp_path, flags):
         path = tmp_path / "events"
         text = "component,state\na,1\n" if flags else '{"component": "a"}'
         path.write_bytes(b"\xef\xbb\xbf" + text.encode())
         assert send_event.main([*flags, str(path)]) == 0
-        assert [event["component"] for event in sent(taking)] == ["a"]
+        assert [event["component"] for event in sent_events(accepting_api)] == ["a"]
 
 
 class TestResults:
@@ -227,9 +232,9 @@ def run_check(code: str, *options: str) -> int:
 
 
 class TestCheck:
-    def test_the_result_is_sent_with_performance_data(self, taking, capsys):
+    def test_the_result_is_sent_with_performance_data(self, accepting_api, capsys):
         assert run_check(PLUGIN) == 0
-        (event,) = sent(taking)
+        (event,) = sent_events(accepting_api)
         assert event == {
             "connector": "canopsis",
             "connector_name": "check",
@@ -249,36 +254,36 @@ class TestCheck:
             f"  sent: {event['event_id']}",
         ]
 
-    def test_check_result_passes_event_validation(self, taking):
+    def test_check_result_passes_event_validation(self, accepting_api):
         run_check(PLUGIN, "--resource", "disk", "--tag", "disks")
-        event = normalise(sent(taking)[0], 1_700_000_000.0)
+        event = normalise(sent_events(accepting_api)[0], 1_700_000_000.0)
         assert event.entity_id == "resource:web1/disk"
         assert event.tags == ["disks"]
         assert event.perf_data_array[0].crit == "90"
 
     @pytest.mark.parametrize("state", [0, 1, 2, 3])
-    def test_plugin_exit_code_sets_the_state_and_is_returned_on_request(self, taking, state):
+    def test_plugin_exit_code_sets_the_state_and_is_returned_on_request(self, accepting_api, state):
         assert run_check(f"print('x'); raise SystemExit({state})") == 0
         assert run_check(f"print('x'); raise SystemExit({state})", "--exit-code") == state
-        assert [event["state"] for event in sent(taking)] == [state, state]
+        assert [event["state"] for event in sent_events(accepting_api)] == [state, state]
 
-    def test_missing_plugin_reports_the_unknown_state(self, taking):
+    def test_missing_plugin_reports_the_unknown_state(self, accepting_api):
         assert check.main(["--", "/nowhere/check_x", "-w", "1"]) == 0
-        (event,) = sent(taking)
+        (event,) = sent_events(accepting_api)
         assert event["state"] == 3
         assert event["output"] == "UNKNOWN: cannot run /nowhere/check_x: No such file or directory"
         assert event["resource"] == "check_x"
         assert event["component"] == socket.gethostname()
 
-    def test_plugin_timeout_reports_the_unknown_state(self, taking):
+    def test_plugin_timeout_reports_the_unknown_state(self, accepting_api):
         plugin = ["--", "sh", "-c", "echo so far; exec sleep 1000"]
         assert check.main(["--timeout", "1.5", *plugin]) == 0
-        (event,) = sent(taking)
+        (event,) = sent_events(accepting_api)
         assert (event["state"], event["output"], event["long_output"]) == (3, "so far", "it did not exit within 1.5 s")
 
-    def test_malformed_performance_data_does_not_affect_the_state(self, taking):
+    def test_malformed_performance_data_does_not_affect_the_state(self, accepting_api):
         run_check("print('OK | a=b=c;;;;;;; \"')")
-        (event,) = sent(taking)
+        (event,) = sent_events(accepting_api)
         assert (event["state"], event["output"]) == (0, "OK")
         assert normalise(event, 1_700_000_000.0).perf_data_array == []
 
@@ -286,7 +291,7 @@ class TestCheck:
         warning = "perf_data: 'max=NaN' is left out"
         api.answer([{"index": 0, "event_id": "e", "status": "accepted", "warnings": [warning]}], status=202)
         assert run_check("print('OK | ok=4 max=NaN')") == 0
-        (event,) = sent(api)
+        (event,) = sent_events(api)
         assert event["perf_data"] == "ok=4 max=NaN"
         assert capsys.readouterr().err == f"warning: {warning}\n"
         assert run_check("print('OK | ok=4 max=NaN')", "--json") == 0
@@ -298,27 +303,27 @@ class TestCheck:
         assert run_check(PLUGIN, "--dry-run", "--component", "\u200b") == 0
         assert "warning: component: " in capsys.readouterr().err
 
-    def test_dry_run_sends_nothing(self, taking, capsys):
+    def test_dry_run_sends_nothing(self, accepting_api, capsys):
         assert run_check(PLUGIN, "--dry-run") == 0
-        assert taking.asked == []
+        assert accepting_api.asked == []
         assert capsys.readouterr().out.endswith("  not sent (--dry-run)\n")
 
-    def test_check_result_can_be_printed_as_json(self, taking, capsys):
+    def test_check_result_can_be_printed_as_json(self, accepting_api, capsys):
         run_check(PLUGIN, "--json")
-        told = json.loads(capsys.readouterr().out)
-        assert told["sent"] is True
-        assert told["event"]["state"] == 2
-        assert told["event_id"] == sent(taking)[0]["event_id"]
+        printed = json.loads(capsys.readouterr().out)
+        assert printed["sent"] is True
+        assert printed["event"]["state"] == 2
+        assert printed["event_id"] == sent_events(accepting_api)[0]["event_id"]
 
     def test_rejected_check_prints_the_api_error(self, api, capsys):
         api.refuse(400, "component: '' is not valid")
         assert run_check(PLUGIN, "--component", "", "--exit-code") == 1
         assert "error: refused: 400 Refused: component: '' is not valid" in capsys.readouterr().err
 
-    def test_options_after_the_separator_are_passed_to_the_plugin(self, taking):
+    def test_options_after_the_separator_are_passed_to_the_plugin(self, accepting_api):
         code = "import sys; print(' '.join(sys.argv[1:]))"
         assert check.main(["--", sys.executable, "-c", code, "--timeout", "5", "--json", "--help"]) == 0
-        assert sent(taking)[0]["output"] == "--timeout 5 --json --help"
+        assert sent_events(accepting_api)[0]["output"] == "--timeout 5 --json --help"
 
     def test_check_without_a_plugin_is_a_usage_error(self):
         with pytest.raises(SystemExit) as caught:

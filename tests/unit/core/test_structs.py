@@ -72,7 +72,7 @@ class Number(msgspec.Struct, forbid_unknown_fields=True, tag="number"):
     number: int
 
 
-class Whole(msgspec.Struct, forbid_unknown_fields=True):
+class Container(msgspec.Struct, forbid_unknown_fields=True):
     """A struct that nests the others."""
 
     name: Annotated[str, NAMED]
@@ -101,8 +101,8 @@ class Whole(msgspec.Struct, forbid_unknown_fields=True):
 )
 def test_validation_error_names_field_value_and_allowed_values(document, field, value, allowed):
     with pytest.raises(msgspec.ValidationError) as caught:
-        msgspec.convert(document, Whole)
-    found = to_input_error(caught.value, document, Whole)
+        msgspec.convert(document, Container)
+    found = to_input_error(caught.value, document, Container)
     assert (found.field, found.value) == (field, shorten(value))
     assert found.allowed.startswith(allowed)
 

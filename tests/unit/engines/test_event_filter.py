@@ -50,12 +50,12 @@ def test_rule_failure_is_counted_and_the_event_is_forwarded():
 def test_event_with_a_changed_entity_moves_to_its_new_partition():
     engine = EventFilter(4)
     here = partition_of("component:web", 4)
-    away = next(name for name in "abcdefgh" if partition_of(f"component:{name}", 4) != here)
+    elsewhere = next(name for name in "abcdefgh" if partition_of(f"component:{name}", 4) != here)
     near = next(name for name in "abcdefgh" if partition_of(f"component:{name}", 4) == here)
     moving = {"id": "r", "type": "change_entity", "pattern": {"component": "web"}, "component": "{{ to }}"}
     ctx = FakeContext(rules_of={"event-filter": [moving]})
-    effects = engine.process(Batch([event("web", to=away), event("web", to=near), event("web", to="web")]), ctx)
-    assert [each.component for each in effects.move] == [away]
+    effects = engine.process(Batch([event("web", to=elsewhere), event("web", to=near), event("web", to="web")]), ctx)
+    assert [each.component for each in effects.move] == [elsewhere]
     assert [each.component for each in effects.forward] == [near, "web"]
     assert effects.rules[FILTER, "r"].matched == 3
     there = engine.process(Batch(effects.move), ctx)

@@ -134,7 +134,7 @@ def test_joined_files_need_no_final_newline(between):
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected_text"),
     [
         (define(host_name="a", use="far"), "line 1: skipped the template far, because it is not in the file"),
         ("include_dir=hosts\ninclude_file=a.cfg\n", "line 1 and 1 more: skipped an include"),
@@ -149,14 +149,14 @@ def test_joined_files_need_no_final_newline(between):
         (define("service", host_name="a", parents="ping"), "grouping rule with by: cause"),
     ],
 )
-def test_skipped_definition_produces_a_warning(text, said):
+def test_skipped_definition_produces_a_warning(text, expected_text):
     parents, [warning] = read(text)
     assert parents == {}
-    assert re.search(said, warning)
+    assert re.search(expected_text, warning)
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected_text"),
     [
         ("\ndefine host {\n host_name a\n", "line 2: .*without an end"),
         ("define host {\n host_name a\n" + define(), "line 3: .*define of line 1"),
@@ -188,8 +188,8 @@ def test_skipped_definition_produces_a_warning(text, said):
     ],
     ids=lambda each: each[:20],
 )
-def test_a_bad_file_is_refused_with_the_line(text, said):
-    with pytest.raises(InputError, match=said):
+def test_a_bad_file_is_refused_with_the_line(text, expected_text):
+    with pytest.raises(InputError, match=expected_text):
         read(text)
 
 

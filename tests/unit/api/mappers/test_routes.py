@@ -24,8 +24,8 @@ BAD = {"host": "web1", "level": "bad"}
 
 
 def mapper(**fields: Any) -> Document:
-    whole = {"id": "m", "pattern": {"host": {"$exists": True}}, "fields": FIELDS}
-    return whole | {"tests": [{"payload": BAD, "events": [{"component": "web1", "state": 2}]}]} | fields
+    defaults = {"id": "m", "pattern": {"host": {"$exists": True}}, "fields": FIELDS}
+    return defaults | {"tests": [{"payload": BAD, "events": [{"component": "web1", "state": 2}]}]} | fields
 
 
 @pytest.fixture
@@ -53,9 +53,9 @@ def stored(api):
 @pytest.fixture(name="counts", autouse=True)
 def as_counted(monkeypatch):
     """Capture the rule counts of each request instead of writing them."""
-    told: list[Counts] = []
-    monkeypatch.setattr(RuleCountBuffer, "add", lambda _self, counts, _database: told.append(counts))
-    return told
+    reported: list[Counts] = []
+    monkeypatch.setattr(RuleCountBuffer, "add", lambda _self, counts, _database: reported.append(counts))
+    return reported
 
 
 def test_mapper_with_passing_tests_is_stored_with_them(api, stored):
@@ -68,7 +68,7 @@ WRONG = {"name": "good", "payload": BAD, "events": [{"state": 0}]}
 
 
 @pytest.mark.parametrize(
-    ("fields", "told"),
+    ("fields", "reported"),
     [
         ({"tests": []}, ("tests", "[]", "at least one test")),
         ({"tests": [WRONG]}, ("tests[0].events[0].state", "2", "0, as the test 'good' expects")),
@@ -79,10 +79,10 @@ WRONG = {"name": "good", "payload": BAD, "events": [{"state": 0}]}
         ({"fields": {"component": "$.a["}}, ("fields.component", "'$.a['", "a path")),
     ],
 )
-def test_mapper_with_a_failing_test_is_rejected_with_the_mismatch(api, stored, fields, told):
+def test_mapper_with_a_failing_test_is_rejected_with_the_mismatch(api, stored, fields, reported):
     answer = api.call("PUT", f"{PATH}/m", "admin", json=mapper(**fields))
-    assert (answer.status_code, answer.json["field"], answer.json["value"]) == (400, *told[:2])
-    assert answer.json["allowed"].startswith(told[2])
+    assert (answer.status_code, answer.json["field"], answer.json["value"]) == (400, *reported[:2])
+    assert answer.json["allowed"].startswith(reported[2])
     assert stored == []
 
 
@@ -147,8 +147,8 @@ def test_mapper_changes_take_effect_after_a_second(api, stored):
     assert (asked(), api.broker.events[-1]["component"]) == (2, "new")
 
 
-class TestTrial:
-    def tried(self, api: Api, **fields: Any) -> list[Any]:
+class TestDryRun:
+    def dry_run(self, api: Api, **fields: Any) -> list[Any]:
         answer = api.post(f"{PATH}/try", fields, "operator")
         assert answer.status_code == 200, answer.json
         found: list[Any] = answer.json["data"]
@@ -157,22 +157,24 @@ class TestTrial:
     def test_dry_run_combines_an_untested_mapper_with_stored_mappers(self, api, stored):
         stored.append(mapper())
         new = mapper(id="new", pattern={"x": {"$exists": True}}, fields={"component": "$.x", "state": 1}, tests=[])
-        told = self.tried(api, rules=[new], payloads=[BAD, [{"x": "db"}], 5])
-        assert [(each["outcome"], [step["rule"] for step in each["trail"]]) for each in told] == [
+        reported = self.dry_run(api, rules=[new], payloads=[BAD, [{"x": "db"}], 5])
+        assert [(each["outcome"], [step["rule"] for step in each["trail"]]) for each in reported] == [
             ("accepted", ["m"]),
             ("accepted", ["new"]),
             ("refused", []),
         ]
-        assert told[1]["event"]["entity_id"] == "component:db"
+        assert reported[1]["event"]["entity_id"] == "component:db"
         assert len(stored) == 1
         assert api.broker.events == []
 
     def test_dry_run_can_select_a_source_or_exclude_stored_mappers(self, api, stored):
         stored.append(mapper())
-        (told,) = self.tried(api, rules=[mapper(sources=["two"], id="two", priority=1)], payloads=[BAD], source="one")
-        assert told["trail"][0]["rule"] == "m"
-        (told,) = self.tried(api, payloads=[BAD], alone=True)
-        assert (told["outcome"], told["trail"]) == ("refused", [])
+        (reported,) = self.dry_run(
+            api, rules=[mapper(sources=["two"], id="two", priority=1)], payloads=[BAD], source="one"
+        )
+        assert reported["trail"][0]["rule"] == "m"
+        (reported,) = self.dry_run(api, payloads=[BAD], alone=True)
+        assert (reported["outcome"], reported["trail"]) == ("refused", [])
 
     @pytest.mark.usefixtures("stored")
     def test_dry_run_rejects_an_invalid_mapper(self, api):

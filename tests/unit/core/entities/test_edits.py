@@ -9,7 +9,7 @@ from canopsis.core.facts import MAX_INFOS, KnownEntity
 from canopsis.errors import InputError
 
 HOST = "component:web1"
-PERSON, CMDB, WHOLE = Origin(), Origin("cmdb"), Origin("cmdb", whole=True)
+PERSON, CMDB, FULL_IMPORT = Origin(), Origin("cmdb"), Origin("cmdb", whole=True)
 
 
 def after(record, origin=PERSON, action="set", **facts):
@@ -124,8 +124,8 @@ def test_full_import_removes_only_the_facts_that_it_still_owns():
     record = after(after(record, infos={"by_hand": 2}), Origin("other"), infos={"shared": 1})
     assert after(record, CMDB, team="web").facts.keys() == {"team", *(f"infos.{name}" for name in given)}
     left = {"infos.by_hand": 2, "infos.shared": 1, "infos.of_events": 1}
-    assert after(record, WHOLE).facts == left
-    released = after(record, WHOLE, "release")
+    assert after(record, FULL_IMPORT).facts == left
+    released = after(record, FULL_IMPORT, "release")
     assert (released.facts, [*released.imported]) == (left, ["other"])
 
 

@@ -40,7 +40,7 @@ def ready(*documents: dict[str, Any]) -> Mappers:
     return made
 
 
-def become(document: dict[str, Any], payload: object = PAYLOAD) -> list[Any]:
+def map_with(document: dict[str, Any], payload: object = PAYLOAD) -> list[Any]:
     """Return the events and error messages that a mapper produces for a payload."""
     found = [each.found for each in map_payload(ready(document), payload, "one", NOW)]
     return [str(each) if isinstance(each, InvalidEvent) else each for each in found]
@@ -48,7 +48,7 @@ def become(document: dict[str, Any], payload: object = PAYLOAD) -> list[Any]:
 
 def value(made_of: object, payload: object = PAYLOAD) -> object:
     """Return the mapped value of ``extra.x``, "nothing" if it is unset, or the error message."""
-    (found,) = become(mapper({"extra.x": made_of}), payload)
+    (found,) = map_with(mapper({"extra.x": made_of}), payload)
     return found if isinstance(found, str) else found.get("extra", {}).get("x", "nothing")
 
 
@@ -123,37 +123,37 @@ def test_value_map_matches_booleans_and_numbers_by_their_text(given, name):
     ],
 )
 def test_an_item_that_cannot_be_mapped_is_refused_with_the_field_and_the_reason(fields, why):
-    (found,) = become(mapper(fields), PAYLOAD | {"yes": True})
+    (found,) = map_with(mapper(fields), PAYLOAD | {"yes": True})
     assert found.startswith(why)
 
 
 def test_nested_target_fields_do_not_mutate_the_payload():
     payload = {"host": "web1", "labels": {"deep": {"a": 1}}}
     fields = {"extra": "$.labels", "extra.deep.b": 2, "extra.c": "$.labels.deep"}
-    assert become(mapper(fields), payload) == [{"extra": {"deep": {"a": 1, "b": 2}, "c": {"a": 1}}}]
+    assert map_with(mapper(fields), payload) == [{"extra": {"deep": {"a": 1, "b": 2}, "c": {"a": 1}}}]
     assert payload == {"host": "web1", "labels": {"deep": {"a": 1}}}
 
 
 def test_each_item_of_a_list_becomes_an_event():
     fields = {"component": "$.host", "resource": "@.id", "output": "{{ id }} of {{ payload.host }}"}
-    assert become(mapper(fields, each="$.alerts")) == [
+    assert map_with(mapper(fields, each="$.alerts")) == [
         {"component": "web1", "resource": "a", "output": "a of web1"},
         {"component": "web1", "resource": "b", "output": "b of web1"},
     ]
-    assert become(mapper(fields, each="$.alerts"), {"host": "web1", "alerts": []}) == []
-    assert become(mapper({"output": "{{ item }}"}, each="$.alerts"), {"host": "h", "alerts": ["x"]}) == [
+    assert map_with(mapper(fields, each="$.alerts"), {"host": "web1", "alerts": []}) == []
+    assert map_with(mapper({"output": "{{ item }}"}, each="$.alerts"), {"host": "h", "alerts": ["x"]}) == [
         {"output": "x"}
     ]
     refused = "Use a list, because the mapper's each points here."
-    assert become(mapper(each="$.none"))[0] == f"$.none: a value is required. {refused}"
-    assert become(mapper(each="$.host"))[0] == f"$.host: 'web1' is not valid. {refused}"
+    assert map_with(mapper(each="$.none"))[0] == f"$.none: a value is required. {refused}"
+    assert map_with(mapper(each="$.host"))[0] == f"$.host: 'web1' is not valid. {refused}"
 
 
 def test_decode_parses_embedded_json_and_keeps_other_text():
     document = mapper({"component": "$.m.host", "output": "$.n", "extra.o": "$.o"}, decode=["$.m", "$.n", "$.o", "$.p"])
     payload = {"host": "h", "m": '{"host": "inner"}', "n": "{", "o": 5}
-    assert become(document, payload) == [{"component": "inner", "output": "{", "extra": {"o": 5}}]
-    assert become(mapper({"output": "$.n"}, decode=["$.n"]), {"host": "h", "n": "\ud800"}) == [{"output": "\ud800"}]
+    assert map_with(document, payload) == [{"component": "inner", "output": "{", "extra": {"o": 5}}]
+    assert map_with(mapper({"output": "$.n"}, decode=["$.n"]), {"host": "h", "n": "\ud800"}) == [{"output": "\ud800"}]
 
 
 def test_first_matching_mapper_for_the_source_is_used():
@@ -210,7 +210,7 @@ def test_invalid_mapper_is_rejected(document, field, allowed):
     assert allowed in str(error)
 
 
-def trial(**facts: Any) -> dict[str, Any]:
+def embedded_test(**facts: Any) -> dict[str, Any]:
     return {"payload": PAYLOAD} | facts
 
 
@@ -220,48 +220,52 @@ def prove(*tests: dict[str, Any], **facts: Any):
 
 def test_mapper_with_correct_embedded_tests_is_accepted():
     found = {"component": "web1", "state": 2, "source_type": "resource", "event_type": "check", "nope": None}
-    prove(trial(events=[found]), trial(payload={"x": 1}, refused="payload"))
-    prove(trial(payload=[PAYLOAD, {"host": "h"}, 7], events=[{}, {"component": "h"}], refused="[2]"))
-    prove(trial(payload={"host": ""}, refused="component"), trial(payload=[]))
+    prove(embedded_test(events=[found]), embedded_test(payload={"x": 1}, refused="payload"))
+    prove(embedded_test(payload=[PAYLOAD, {"host": "h"}, 7], events=[{}, {"component": "h"}], refused="[2]"))
+    prove(embedded_test(payload={"host": ""}, refused="component"), embedded_test(payload=[]))
 
 
 @pytest.mark.parametrize(
-    ("test", "field", "told"),
+    ("test", "field", "expected_text"),
     [
-        (trial(events=[{"state": 1}]), "events[0].state", "the test expects 1 and found 2"),
-        (trial(events=[{"state": True}], name="yes"), "events[0].state", "the test 'yes' expects True and found 2"),
-        (trial(events=[{"none": "x"}]), "events[0].none", "expects 'x' and found None"),
-        (trial(), "events", "expects 0 and found 1"),
-        (trial(events=[{}, {}]), "events", "expects 2 and found 1"),
-        (trial(refused="state"), "refused", "expects 'state' and found ''"),
+        (embedded_test(events=[{"state": 1}]), "events[0].state", "the test expects 1 and found 2"),
         (
-            trial(payload={"host": ""}, events=[{}]),
+            embedded_test(events=[{"state": True}], name="yes"),
+            "events[0].state",
+            "the test 'yes' expects True and found 2",
+        ),
+        (embedded_test(events=[{"none": "x"}]), "events[0].none", "expects 'x' and found None"),
+        (embedded_test(), "events", "expects 0 and found 1"),
+        (embedded_test(events=[{}, {}]), "events", "expects 2 and found 1"),
+        (embedded_test(refused="state"), "refused", "expects 'state' and found ''"),
+        (
+            embedded_test(payload={"host": ""}, events=[{}]),
             "refused",
             "expects '' and found 'component' (component: ''",
         ),
         (
-            trial(payload={}, events=[{}]),
+            embedded_test(payload={}, events=[{}]),
             "refused",
             "found 'payload' (payload: {} is not valid. Use a match of pattern",
         ),
     ],
 )
-def test_failing_embedded_test_reports_field_expected_and_actual(test, field, told):
+def test_failing_embedded_test_reports_field_expected_and_actual(test, field, expected_text):
     with pytest.raises(InvalidRule) as caught:
-        prove(trial(events=[{}]), test)
+        prove(embedded_test(events=[{}]), test)
     assert caught.value.field == f"tests[1].{field}"
     assert str(caught.value).startswith(f"rule m: tests[1].{field}: ")
-    assert told in str(caught.value)
+    assert expected_text in str(caught.value)
 
 
 def test_embedded_tests_are_enforced_on_save_but_not_on_load():
     with pytest.raises(InvalidRule, match="at least one test"):
         prove()
-    assert len(ready(mapper(tests=[trial(events=[{"state": 0}])])).rules) == 1
+    assert len(ready(mapper(tests=[embedded_test(events=[{"state": 0}])])).rules) == 1
 
 
 def test_mapper_document_round_trips():
-    document = mapper(tests=[trial(events=[{"state": 2}], name="t")], each="$.alerts", sources=["a"])
+    document = mapper(tests=[embedded_test(events=[{"state": 2}], name="t")], each="$.alerts", sources=["a"])
     assert document_of(parse(Mapper, document)) == document
 
 
@@ -304,8 +308,8 @@ def test_arbitrary_mapper_and_payload_never_raise(payload, made_of):
     fields = {"component": made_of, "extra.x.y": made_of, "output": "{{ a }}"}
     document = mapper(fields, pattern={"none": None}, each="$.b", decode=["$.a", "$.b[0]"])
     for each in ({}, {"each": ""}):
-        for told in explain(build_rule_set(KIND, [document | each], {}), payload, "one", NOW):
-            assert told["outcome"] in {"accepted", "refused"}
+        for result in explain(build_rule_set(KIND, [document | each], {}), payload, "one", NOW):
+            assert result["outcome"] in {"accepted", "refused"}
 
 
 @pytest.mark.parametrize("path", sorted(EXAMPLES.glob("*.yml")), ids=lambda path: path.stem)
@@ -326,10 +330,10 @@ def test_the_mappers_of_the_documentation_pass_their_tests(path):
     ],
 )
 def test_templates_read_the_named_groups_of_the_pattern(pattern, expected):
-    [event] = become(mapper({"resource": "{{ match.x|default('none') }}"}, pattern=pattern))
+    [event] = map_with(mapper({"resource": "{{ match.x|default('none') }}"}, pattern=pattern))
     assert event["resource"] == expected
 
 
 def test_field_named_match_is_not_hidden_by_the_groups():
     document = mapper({"resource": "{{ match }}"}, pattern={"host": {"$regex": "(?P<x>w)"}})
-    assert become(document, {"host": "web1", "match": "own"}) == [{"resource": "own"}]
+    assert map_with(document, {"host": "web1", "match": "own"}) == [{"resource": "own"}]

@@ -89,8 +89,8 @@ def test_error_includes_the_rejected_value():
 def test_rule_document_round_trips():
     document = rule(start=DAY, description="too loud")
     assert document_of(parse(FilterRule, document)) == document
-    whole = rule(type="enrich", actions=[{"type": "copy", "from": "a", "field": "b"}], priority=7)
-    assert document_of(parse(FilterRule, whole)) == whole
+    complete = rule(type="enrich", actions=[{"type": "copy", "from": "a", "field": "b"}], priority=7)
+    assert document_of(parse(FilterRule, complete)) == complete
 
 
 def test_rules_are_in_order_of_priority_then_id():
