@@ -93,7 +93,7 @@ class TreeProbes(Probes):
         self._publish(f"probe{number}", self._expected[top], top)
 
     def _look(self) -> None:
-        for top, state in states.stored(self._run.db, self._waiting).items():
+        for top, state in states.read_states(self._run.db, self._waiting).items():
             if state.health.state == self._expected[top]:
                 self.latencies.append(time.monotonic() - self._waiting.pop(top))
 

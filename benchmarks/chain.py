@@ -98,7 +98,9 @@ class Run:
         """Tell whether the context engine's beat has looked at all new entities."""
         self.connection.serve()
         now = time.time()
-        return not entity_timers.due(self.db, now, 1) and not entity_timers.progress(self.db, now, renew=False).after
+        return (
+            not entity_timers.find_due(self.db, now, 1) and not entity_timers.progress(self.db, now, renew=False).after
+        )
 
     def new_probes(self) -> Probes:
         return Probes(self)

@@ -215,7 +215,7 @@ def cuts(page: Page, site: ConsoleSite, seconds: float) -> Rows:
 
 def size() -> Rows:
     """Weigh what the browser loads before a plot is shown."""
-    files = [*console.preloaded("alarms"), *(name for name in console.names() if name.endswith(".css"))]
+    files = [*console.modules_to_preload("alarms"), *(name for name in console.names() if name.endswith(".css"))]
     total = sum(len(console.read(name).packed) for name in files)
     yield "files, packed", f"{total / 1000:.0f} kB", "150 kB"
 

@@ -85,7 +85,7 @@ def build_app(
     # A metric can be named "/", so consecutive slashes in a path must be kept.
     app.url_map.merge_slashes = False
     install(app, is_restoring=_is_restoring)
-    app.register_error_handler(NotFound, index.missing)
+    app.register_error_handler(NotFound, index.not_found_response)
     for resource in resources:
         app.register_blueprint(resource.blueprint)
     endpoints = [endpoint for resource in resources for endpoint in resource.endpoints]

@@ -84,18 +84,18 @@ class Pool:
         # One client may fill only half of the wait queue.
         crowded = self._waiting.total() >= self._max_waiting or self._waiting[holder] * 2 >= self._max_waiting
         if crowded or amount > self.most:
-            raise busy(self._name)
+            raise busy_error(self._name)
         self._waiting[holder] += 1
         try:
             if not self._free.wait_for(lambda: self._fits(holder, amount), self._timeout):
-                raise busy(self._name)
+                raise busy_error(self._name)
         finally:
             self._waiting[holder] -= 1
             if not self._waiting[holder]:
                 del self._waiting[holder]
 
 
-def busy(what: str) -> RequestError:
+def busy_error(what: str) -> RequestError:
     """Return the 503 error for a request that exceeded the named limit."""
     detail = f"too many requests at once ({what}): send the request again"
     return RequestError(503, detail, headers={"Retry-After": RETRY_AFTER})

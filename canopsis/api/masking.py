@@ -14,20 +14,21 @@ KEY = "authkey"
 _SECRETS = (KEY, "password")
 
 
-def _encoded(word: str) -> str:
+def _encoded_word_regex(word: str) -> str:
     """Return a regex that matches ``word`` even if its letters are percent-encoded, once or repeatedly."""
     return "".join(f"(?:{letter}|%(?:25)*(?:{ord(letter):02x}|{ord(letter.upper()):02x}))" for letter in word)
 
 
 _NAMED = re.compile(
-    rf"((?:{'|'.join(map(_encoded, _SECRETS))})[\"']*\s*(?:[=:]|%(?:25)*3[ad])[\s\"']*)[^&;\s\"'#]*", re.IGNORECASE
+    rf"((?:{'|'.join(map(_encoded_word_regex, _SECRETS))})[\"']*\s*(?:[=:]|%(?:25)*3[ad])[\s\"']*)[^&;\s\"'#]*",
+    re.IGNORECASE,
 )
 """Matches ``authkey=…`` or ``password=…`` anywhere in the text, because a client may misplace ``?`` or ``&``."""
 
 _PLAIN = re.compile(r"[\w /.,-]*")
 """Matches text without separators such as ``=`` or ``@``, which needs no further masking. Most request lines match."""
 
-_IN_PATH = re.compile(rf"({_encoded('autologin')}(?:/|%(?:25)*2f)+)[^/?\s\"']+", re.IGNORECASE)
+_IN_PATH = re.compile(rf"({_encoded_word_regex('autologin')}(?:/|%(?:25)*2f)+)[^/?\s\"']+", re.IGNORECASE)
 """Matches an API key in the path of an autologin URL."""
 
 _THIRD_PARTY_KEY = re.compile(r"((?:^|[?&\s_])(?:key|token|apikey)=)[^&;\s\"'#]*", re.IGNORECASE)

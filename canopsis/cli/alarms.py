@@ -102,7 +102,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(found["data"])
     else:
-        print_line(_rendered(found, args) + _fold_hint(api, query, found))
+        print_line(_render_list(found, args) + _fold_hint(api, query, found))
     return DONE
 
 
@@ -270,7 +270,7 @@ def _watch(api: Api, query: Mapping[str, object], args: argparse.Namespace) -> i
 def _show_once(api: Api, query: Mapping[str, object], args: argparse.Namespace) -> None:
     try:
         found = _listing(api, query)
-        text = "" if args.json else _rendered(found, args) + _fold_hint(api, query, found)
+        text = "" if args.json else _render_list(found, args) + _fold_hint(api, query, found)
     except SiteError as error:
         # Keep watching while the API restarts.
         found, text = {"error": str(error)}, f"{error}\ntrying again"
@@ -287,7 +287,7 @@ def _pause(seconds: float) -> None:
         sys.stdin.readline()
 
 
-def _rendered(found: Mapping[str, Any], args: argparse.Namespace) -> str:
+def _render_list(found: Mapping[str, Any], args: argparse.Namespace) -> str:
     return render_groups(found, args.group_by) if args.group_by else render(found, time.time(), _width(), args.columns)
 
 

@@ -72,4 +72,4 @@ def _cells(found: Mapping[str, Any], zone: ZoneInfo) -> list[str]:
     # Round down, so that a short outage does not show as 100 %.
     available = "no data" if share is None else f"{int(round(share * 100_000, 6)) / 1000:.3f} %"
     spent = [text_of(found["seconds"].get(name, 0)) for name in (*STATES, "maintenance", "no_data")]
-    return [available, *spent, times.shown(found["from"], found["to"], zone)]
+    return [available, *spent, times.format_period(found["from"], found["to"], zone)]

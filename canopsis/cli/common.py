@@ -51,15 +51,15 @@ def parser(prog: str, description: str, examples: str) -> argparse.ArgumentParse
 
 def command(main: Main) -> Main:
     """Decorate a command's ``main`` so that errors and Ctrl-C become a message on stderr and an exit code."""
-    return _guarded(main, "interrupted")
+    return _catch_errors(main, "interrupted")
 
 
 def resumable_command(main: Main) -> Main:
     """Like the ``command`` decorator, but after Ctrl-C it advises running the command again to resume."""
-    return _guarded(main, "interrupted: run the same command again to continue")
+    return _catch_errors(main, "interrupted: run the same command again to continue")
 
 
-def _guarded(main: Main, interrupted: str) -> Main:
+def _catch_errors(main: Main, interrupted: str) -> Main:
     @functools.wraps(main)
     def guarded(argv: Sequence[str] | None = None) -> int:
         if isinstance(sys.stdout, io.TextIOWrapper):

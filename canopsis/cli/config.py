@@ -53,7 +53,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 def _show(args: argparse.Namespace) -> int:
     prefix = own_prefix()
     wanted = [files.file_named(args.file)] if args.file else [f for f in FILES.values() if prefix.etc(f.name).exists()]
-    shown = {file.name: explain.effective(files.load(prefix, file)) for file in wanted}
+    shown = {file.name: explain.effective_values(files.load(prefix, file)) for file in wanted}
     if args.json:
         show_json(shown)
         return DONE
@@ -97,7 +97,7 @@ def _current_value_line(entry: explain.DocumentedKey) -> str:
     except SiteError:
         return ""
     values = files.load_unchecked(prefix, entry.file)
-    found = explain.effective(values).get(entry.section, {}).get(entry.key.name)
+    found = explain.effective_values(values).get(entry.section, {}).get(entry.key.name)
     return f"\n  here:    {found['value']} (from the {found['from']})" if found else ""
 
 

@@ -122,7 +122,7 @@ def _play(playbook: Playbook, arguments: Sequence[str]) -> int:
         return _rotate(site, playbook, arguments)
     invocation = call(site, playbook, arguments)
     print_progress(str(invocation))
-    return become(invocation, site.environ())
+    return exec_ansible(invocation, site.environ())
 
 
 def _rotate(site: Site, playbook: Playbook, arguments: Sequence[str]) -> int:
@@ -137,7 +137,7 @@ def _rotate(site: Site, playbook: Playbook, arguments: Sequence[str]) -> int:
     return Rotation(find_home(), _vault(site, args), file, planning, invocation, print_progress).run()
 
 
-def become(invocation: PlaybookCommand, environ: Mapping[str, str]) -> NoReturn:
+def exec_ansible(invocation: PlaybookCommand, environ: Mapping[str, str]) -> NoReturn:
     os.execve(invocation.arguments[0], invocation.arguments, environ)  # noqa: S606 - no shell is wanted
 
 

@@ -50,7 +50,7 @@ def examine(prefix: Prefix) -> tuple[dict[str, Any], HealthReport]:
         others += deliveries.problems(prefix)
         others += advisories.problems(prefix, checks.account(prefix)) if checks.account(prefix) else []
     others += [*report.ahead, *checks.check_forecasts(prefix, time.time())]
-    findings = diagnosis.ordered(first=first, servers=servers, others=others, states=report.programs, host=host)
+    findings = diagnosis.order_by_cause(first=first, servers=servers, others=others, states=report.programs, host=host)
     state = worst([*first, *servers.unfinished_restore, *servers.denied, *others])
     return {"host": host, "state": state, "findings": [each.facts() for each in findings]}, report
 

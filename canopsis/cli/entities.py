@@ -133,14 +133,16 @@ def _path(entity_id: str) -> str:
     return f"{_PATH}/{quote(entity_id, safe='')}"
 
 
-def _checked(response: ApiResponse) -> ApiResponse:
+def _check_response(response: ApiResponse) -> ApiResponse:
     if not response.good:
         raise SiteError(response.problem())
     return response
 
 
 def _list(api: Api, args: argparse.Namespace) -> int:
-    page = _checked(api.call("GET", _PATH, query={"q": search.write(args.words) or None, "limit": args.limit})).json()
+    page = _check_response(
+        api.call("GET", _PATH, query={"q": search.write(args.words) or None, "limit": args.limit})
+    ).json()
     if args.json:
         show_json(page["data"])
         return DONE
@@ -180,7 +182,7 @@ def _text(value: object) -> str:
 
 def _show(api: Api, args: argparse.Namespace) -> int:
     [entity_id] = args.entities
-    [entity] = _checked(api.call("GET", _path(entity_id))).json()["data"]
+    [entity] = _check_response(api.call("GET", _path(entity_id))).json()["data"]
     comments = api.data("GET", f"{_path(entity_id)}/comments")
     if args.json:
         show_json(entity | {"comments": comments})
@@ -208,7 +210,7 @@ def _set(api: Api, args: argparse.Namespace) -> int:
     is_new = response.status == HTTPStatus.NOT_FOUND and kind != "connector"
     if is_new:
         response = api.call("POST", _PATH, json.dumps({"component": host, "resource": service} | facts).encode())
-    _checked(response)
+    _check_response(response)
     print_line(f"{entity_id}: {'created' if is_new else 'saved'}")
     return DONE
 
@@ -230,21 +232,21 @@ def _parse_assignments(pairs: Sequence[str]) -> dict[str, object]:
 
 def _switch(api: Api, args: argparse.Namespace) -> int:
     for entity_id in args.entities:
-        _checked(api.call("PATCH", _path(entity_id), json.dumps({"enabled": args.verb == "enable"}).encode()))
+        _check_response(api.call("PATCH", _path(entity_id), json.dumps({"enabled": args.verb == "enable"}).encode()))
         print_line(f"{entity_id}: {args.verb}d")
     return DONE
 
 
 def _delete(api: Api, args: argparse.Namespace) -> int:
     for entity_id in args.entities:
-        _checked(api.call("DELETE", _path(entity_id)))
+        _check_response(api.call("DELETE", _path(entity_id)))
         print_line(f"{entity_id}: deleted")
     return DONE
 
 
 def _comment(api: Api, args: argparse.Namespace) -> int:
     [entity_id] = args.entities
-    _checked(api.call("POST", f"{_path(entity_id)}/comments", json.dumps({"message": args.message}).encode()))
+    _check_response(api.call("POST", f"{_path(entity_id)}/comments", json.dumps({"message": args.message}).encode()))
     print_line(f"{entity_id}: comment added")
     return DONE
 
@@ -280,19 +282,19 @@ def _import(api: Api, args: argparse.Namespace) -> int:
 def _outcome(found: Found) -> str:
     lines = [f"{_SIGNS[found['outcome']]} {found['id']} {found.get('reason', '')}".rstrip()]
     for each in found.get("changes", ()):
-        before, after = (_quoted(each[side]) for side in ("before", "after"))
+        before, after = (_quote(each[side]) for side in ("before", "after"))
         lines.append(f"    {each['fact']}: {before} -> {after}")
     return "\n".join(lines)
 
 
-def _quoted(value: object) -> str:
+def _quote(value: object) -> str:
     return "(none)" if value is None else json.dumps(value, ensure_ascii=False)
 
 
 def _export(api: Api, args: argparse.Namespace) -> int:
     form = args.format or ("json" if args.output and args.output.suffix.lower() == ".json" else "csv")
     query = {"q": search.write(args.words) or None, "separator": "semicolon" if args.semicolons else None}
-    content = _checked(api.call("GET", f"{PREFIX}/entity-exports/{form}", query=query)).content
+    content = _check_response(api.call("GET", f"{PREFIX}/entity-exports/{form}", query=query)).content
     if args.output is None:
         write_export(content)
         return DONE

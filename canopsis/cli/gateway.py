@@ -57,7 +57,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     add("run", help="run the gateway in the foreground, as the service gateway does")
     status = add("status", help="show the counters of this host's gateway")
     unmatched = add("unmatched", help="list the messages that became no event")
-    unmatched.set_defaults(run=_unmatched)
+    unmatched.set_defaults(run=_list_unmatched)
     draft = add("draft", help="print a mapper for messages like an unmatched one")
     draft.add_argument("id", metavar="ID")
     draft.set_defaults(run=_draft)
@@ -127,7 +127,7 @@ def _time(seconds: float) -> str:
     return f"{datetime.fromtimestamp(seconds, UTC).astimezone():%Y-%m-%d %H:%M:%S}"
 
 
-def _unmatched(api: Api, args: argparse.Namespace) -> int:
+def _list_unmatched(api: Api, args: argparse.Namespace) -> int:
     found = list(pagination.pages(api, _UNMATCHED, {}, 1000))
     if args.json:
         show_json(found)

@@ -138,7 +138,7 @@ def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     found = _request(api, "GET", _path(args, "shifts"), query={"from": start, "to": stop, "limit": 10_000})["data"]
     rows = [
         (
-            times.shown(each["start"], each["stop"], zone),
+            times.format_period(each["start"], each["stop"], zone),
             next(iter(each["names"]), _NOBODY),
             next(iter(each["names"][1:]), "-"),
             each["reason"],
@@ -162,7 +162,7 @@ def _show_overrides(args: argparse.Namespace, found: Sequence[Found], zone: Zone
     def row(each: Found) -> tuple[object, ...]:
         start, stop = (datetime.fromisoformat(each[name]).timestamp() for name in ("start", "stop"))
         by = each.get("by", "") + " (imported)" * each.get("imported", False)
-        return each["id"], each["contact"], each.get("place", 1), times.shown(start, stop, zone), by
+        return each["id"], each["contact"], each.get("place", 1), times.format_period(start, stop, zone), by
 
     header = ("ID", "CONTACT", "PLACE", "WHEN", "BY")
     return _show(args, found, header, list(map(row, found)), f"{args.rota} has no overrides")

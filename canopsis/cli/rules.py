@@ -26,7 +26,7 @@ from canopsis.core.notifications.why.dry_run import RuleDryRun
 from canopsis.core.rules import notification
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import SERVER_FIELDS, ConfigKind, Rule
-from canopsis.formats.config_as_code import Located, documents_in, items_in, listed, with_secrets
+from canopsis.formats.config_as_code import Located, as_list, documents_in, items_in, with_secrets
 from canopsis.ops.config_files.files import client
 from canopsis.ops.prefix import Prefix
 
@@ -261,7 +261,7 @@ def _try(api: Api, args: argparse.Namespace) -> int:
     body = {
         "rules": [document for kind, document in given if kind == tried.name],
         "tables": [document for kind, document in given if kind == "table"],
-        f"{tried.tried_on}s": [each for name in files for document in documents_in(name) for each in listed(document)],
+        f"{tried.tried_on}s": [each for name in files for document in documents_in(name) for each in as_list(document)],
         "event_ids": args.stored,
         "alone": args.alone,
     }

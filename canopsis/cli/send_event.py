@@ -85,7 +85,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     return args
 
 
-def given(args: argparse.Namespace) -> Event:
+def fields_from_flags(args: argparse.Namespace) -> Event:
     """Return the event fields set by command-line flags. Raises InputError for a malformed ``--field``."""
     event: Event = {}
     for name in _FIELDS:
@@ -103,7 +103,7 @@ def given(args: argparse.Namespace) -> Event:
 
 
 def _events(args: argparse.Namespace) -> Iterator[ParsedEvent]:
-    flags = given(args)
+    flags = fields_from_flags(args)
     defaults = {"connector": "send-event", "connector_name": socket.gethostname(), "event_type": "check"} | flags
     if args.component and not args.file:
         yield defaults

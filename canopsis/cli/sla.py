@@ -88,7 +88,7 @@ def _row(figures: Found) -> list[object]:
         "" if left is None else f"{'-' if left < 0 else ''}{text_of(abs(left))}",
         *(text_of(figures["seconds"][name]) for name in ("down", "excused", "no_data")),
         figures["revision"],
-        times.shown(figures["start"], figures["stop"], zone_of(figures["timezone"])),
+        times.format_period(figures["start"], figures["stop"], zone_of(figures["timezone"])),
     ]
 
 
@@ -108,11 +108,12 @@ def _details(report: Found) -> Iterator[str]:
     for each in report["outages"]:
         causes = ", ".join(member["name"] for member in each["causes"])
         counted = f"{text_of(each['seconds'])} counted"
-        yield f"outage: {times.shown(each['start'], each['stop'], zone)}, {counted}{f': {causes}' if causes else ''}"
+        period = times.format_period(each["start"], each["stop"], zone)
+        yield f"outage: {period}, {counted}{f': {causes}' if causes else ''}"
     if unlisted := report["outage_count"] - len(report["outages"]):
         yield f"and {unlisted} shorter outages"
     for each in report["corrections"]:
-        period = times.shown(each["start"], each["stop"], zone)
+        period = times.format_period(each["start"], each["stop"], zone)
         yield f"correction: {period} counts as {each['counts_as']}, by {each['author']}: {each['reason']}"
     for each in report["changes"]:
         yield f"definition changed: {datetime.fromtimestamp(each['at'], zone):%Y-%m-%d %H:%M} {each['author']}".rstrip()
@@ -130,5 +131,5 @@ def _correct(api: Api, args: argparse.Namespace) -> int:
     if args.json:
         show_json(found)
     else:
-        print_line(f"{args.id}: {times.shown(start, stop, zone)} now counts as {args.counts_as}")
+        print_line(f"{args.id}: {times.format_period(start, stop, zone)} now counts as {args.counts_as}")
     return DONE

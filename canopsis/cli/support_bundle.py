@@ -48,7 +48,7 @@ def _write(path: Path, name: str, now: float) -> bundle.Bundle:
     file, is_complete = _create_file(path), False
     try:
         found = _gather(own_prefix())
-        _write_content(file, bundle.packed(found, name, now), path)
+        _write_content(file, bundle.pack_bundle(found, name, now), path)
         is_complete = True
     finally:
         if not is_complete:

@@ -83,7 +83,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 def _list(site: Accounts, args: argparse.Namespace) -> None:
     found = users.listing(site.db)
     if args.json:
-        show_json([_shown(user) for user in found])
+        show_json([_show_user(user) for user in found])
         return
     print_line(table(("NAME", "ROLES", "ENABLED", "PASSWORD", "KEYS"), map(_row, found)))
 
@@ -93,7 +93,7 @@ def _row(user: User) -> tuple[str, ...]:
     return user.name, ", ".join(user.roles), _yes(user.enabled), _yes(user.password), keys
 
 
-def _shown(user: User) -> dict[str, object]:
+def _show_user(user: User) -> dict[str, object]:
     shown = [{"name": key.id, "role": key.role, "until": key.until} for key in user.authkeys]
     facts = facts_of(user)
     return (

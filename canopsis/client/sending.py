@@ -95,7 +95,7 @@ class Sender:
             self._send(dict(half), results)
 
     def _post(self, events: Sequence[Event]) -> ApiResponse:
-        response = self.post(f"{PREFIX}/events", _encoded(events))
+        response = self.post(f"{PREFIX}/events", _encode_events(events))
         if response.status in _RETRY_STATUSES:
             raise SiteAwayError(_unconfirmed_message(events, response))
         return response
@@ -135,7 +135,7 @@ def _unconfirmed_message(events: Sequence[Event], response: ApiResponse) -> str:
     )
 
 
-def _encoded(events: Sequence[Event]) -> bytes:
+def _encode_events(events: Sequence[Event]) -> bytes:
     """Encode events as JSON. Input bytes that were not valid UTF-8 are sent as escaped lone surrogates."""
     try:
         return json.dumps(events, ensure_ascii=False).encode()

@@ -53,7 +53,12 @@ def faults(chain: Sequence[Link], known: Collection[str], broken: Mapping[str, s
     """
     if not chain:
         return [ChainFault("", "", "there is no engine to process events", "at least one")]
-    return [*_names(chain, known, broken or {}), *_missing(chain), *_cycles(chain), *_instance_mismatches(chain)]
+    return [
+        *_names(chain, known, broken or {}),
+        *_missing_engines(chain),
+        *_cycles(chain),
+        *_instance_mismatches(chain),
+    ]
 
 
 def nearest(name: str, known: Iterable[str]) -> str:
@@ -72,7 +77,7 @@ def _names(chain: Sequence[Link], known: Collection[str], broken: Mapping[str, s
             yield ChainFault(name, "", f"unknown engine {name}", nearest(name, known))
 
 
-def _missing(chain: Sequence[Link]) -> Iterator[ChainFault]:
+def _missing_engines(chain: Sequence[Link]) -> Iterator[ChainFault]:
     names = {link.name for link in chain}
     for link in chain:
         for target in link.next:

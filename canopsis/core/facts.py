@@ -57,7 +57,7 @@ UNKNOWN = KnownEntity()
 """The default attributes, for an entity of which only the name is known."""
 
 
-def inherited(own: KnownEntity, host: KnownEntity) -> KnownEntity:
+def inherit_from_host(own: KnownEntity, host: KnownEntity) -> KnownEntity:
     """Merge a service's attributes with those of its host. The service's values win, and lists are combined."""
     if host == UNKNOWN:
         return own

@@ -66,21 +66,21 @@ def _convert(document: object, struct: type[S], read: _TextReader) -> S:
     try:
         return msgspec.convert(document, struct)
     except msgspec.ValidationError:
-        return msgspec.convert(_coerced(document, [inspect.type_info(struct)], read), struct)
+        return msgspec.convert(_coerce_strings(document, [inspect.type_info(struct)], read), struct)
 
 
-def _coerced(value: object, types: Sequence[inspect.Type], read: _TextReader) -> object:
+def _coerce_strings(value: object, types: Sequence[inspect.Type], read: _TextReader) -> object:
     """Recursively convert the strings in a document to the types that its schema expects, where possible."""
     if not types:
         return value
     if isinstance(value, Mapping):
         return {
-            name: _coerced(inner, [found for each in types for found in _field(each, name)], read)
+            name: _coerce_strings(inner, [found for each in types for found in _field(each, name)], read)
             for name, inner in value.items()
         }
     if isinstance(value, list):
         item_types = [found for each in types for found in _item(each)]
-        return [_coerced(item, item_types, read) for item in value]
+        return [_coerce_strings(item, item_types, read) for item in value]
     is_text_for_another_type = isinstance(value, str) and not any(isinstance(each, inspect.StrType) for each in types)
     is_whole_float = isinstance(value, float) and value.is_integer()
     if is_text_for_another_type or is_whole_float:

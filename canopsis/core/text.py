@@ -68,14 +68,14 @@ def name_of(text: str) -> str:
 
     Invisible characters are trimmed from both ends, lone surrogates are replaced, and NFC is applied.
     """
-    text = _trimmed(text) if len(text) <= _MAX_INPUT_LENGTH else ""
+    text = _trim(text) if len(text) <= _MAX_INPUT_LENGTH else ""
     if not text or has_control(text):
         return ""
     found = unicodedata.normalize("NFC", replace_surrogates(text))
     return found if len(found) <= MAX_NAME else ""
 
 
-def _trimmed(text: str) -> str:
+def _trim(text: str) -> str:
     start, end = 0, len(text)
     while start < end and _is_invisible(text[start]):
         start += 1

@@ -60,7 +60,7 @@ def install(api: Api, db: Store, report: Report, *, mix: bool = False) -> None:
     def is_processed() -> bool:
         # Without the mark of its window, the planned work would open the alarm of a business service.
         in_window = api.data("GET", f"{PREFIX}/alarms", query={"component": company.HOST_IN_MAINTENANCE})
-        return len(entities.known(db, checked)) == len(checked) and any(each["maintenance"] for each in in_window)
+        return len(entities.by_ids(db, checked)) == len(checked) and any(each["maintenance"] for each in in_window)
 
     if not wait.until(is_processed, _ENGINE_TIMEOUT):
         raise SiteError("the engines do not process the demo's events: see canopsis status")
@@ -78,13 +78,13 @@ def install(api: Api, db: Store, report: Report, *, mix: bool = False) -> None:
 
 
 def _check_site(db: Store, record: DemoRecord, *, mix: bool) -> None:
-    if demo.installed(db) is not None:
+    if demo.read_record(db) is not None:
         raise SiteError("this site already has the demo; to start again, first run: canopsis demo --remove")
     done = setup.progress(db)
     if not mix and (done.tool or done.hosts or done.people or done.rule):
         raise SiteError("this site has real events, hosts or notification rules; to add the demo anyway, add --mix")
 
-    taken = [*entities.known(db, record.entity_ids)]
+    taken = [*entities.by_ids(db, record.entity_ids)]
     taken += [f"{kind} {name}" for kind, name in record.items if rules.get(db, kind, name) is not None]
     if taken:
         raise SiteError(f"the demo would overwrite {', '.join(taken[:5])}; run it on an empty site")
@@ -124,13 +124,13 @@ def _send(api: Api, events: list[Document]) -> None:
 
 def remove(api: Api, db: Store) -> bool:
     """Delete all that the demo added. Return False if the site has no demo. Raises SiteError, StoreError."""
-    record = demo.installed(db)
+    record = demo.read_record(db)
     if record is None:
         return False
     for kind, name in reversed(record.items):
         _delete(api, f"{kinds()[kind].path}/{name}")
     # Deleting a host also deletes its services.
-    for entity_id in entities.known(db, [each for each in record.entity_ids if not each.startswith("resource:")]):
+    for entity_id in entities.by_ids(db, [each for each in record.entity_ids if not each.startswith("resource:")]):
         _delete(api, f"entities/{quote(entity_id, safe='')}")
     _purge(db, record)
     own_hosts = demo.unused_own_hosts(db)

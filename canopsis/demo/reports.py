@@ -31,7 +31,7 @@ def past_activity(alarms: Sequence[Alarm], span: Period, settings: ReportSetting
 
     They assume that every check runs regularly, and that each critical alarm pages whoever is on call.
     """
-    rotas, contacts = _configured("rota", Rota, span.stop), _configured("contact", Contact, span.stop)
+    rotas, contacts = _demo_items("rota", Rota, span.stop), _demo_items("contact", Contact, span.stop)
     pages = list(_pages(alarms, rotas))
     membership = business_services.membership()
     checks = {id_of(host.name, service.name or None): host.facts for host, service in company.CHECKS}
@@ -50,7 +50,7 @@ def past_activity(alarms: Sequence[Alarm], span: Period, settings: ReportSetting
     return by_day
 
 
-def _configured(kind: str, struct: type[D], now: float) -> dict[str, D]:
+def _demo_items(kind: str, struct: type[D], now: float) -> dict[str, D]:
     items = [item for item in company.configuration(now) if item["kind"] == kind]
     return {item["id"]: parse(struct, {name: item[name] for name in item if name != "kind"}) for item in items}
 

@@ -28,11 +28,11 @@ class Playbook:
 
 
 def playbooks(home: Path) -> dict[str, Playbook]:
-    found = (Playbook(path.stem, path, about(path)) for path in sorted((home / "playbooks").glob("*.yml")))
+    found = (Playbook(path.stem, path, read_description(path)) for path in sorted((home / "playbooks").glob("*.yml")))
     return {playbook.verb: playbook for playbook in found}
 
 
-def about(path: Path) -> str:
+def read_description(path: Path) -> str:
     lines: list[str] = []
     for line in path.read_text(encoding="utf-8").splitlines():
         if line.startswith("#"):

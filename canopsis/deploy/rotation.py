@@ -86,7 +86,9 @@ class Rotation:
     def _generate_secrets(self, file: Path, lacking: Mapping[str, str]) -> None:
         if lacking:
             planner = load_planner(self.home)
-            self.vault.write(file, planner.render(renewed(planner, read(planner, self.vault, file), lacking, file)))
+            self.vault.write(
+                file, planner.render(renew_secrets(planner, read(planner, self.vault, file), lacking, file))
+            )
             self.say(f"{file}: made new values of {', '.join(lacking)}; the old ones stay there until the end")
 
     def _drop_old_secrets(self, file: Path) -> None:
@@ -103,7 +105,9 @@ class Rotation:
         self.say(f"The rotation is finished.{f' Back up {file} again.' if kept != secrets else ''}")
 
 
-def renewed(planner: Planner, secrets: Mapping[str, str], lacking: Mapping[str, str], file: Path) -> dict[str, str]:
+def renew_secrets(
+    planner: Planner, secrets: Mapping[str, str], lacking: Mapping[str, str], file: Path
+) -> dict[str, str]:
     """Return the secrets, with new values for those named in ``lacking``. Old values are kept under prefixed names.
 
     ``lacking`` maps each name to the digest of the value that is deployed now. Raises SiteError if ``secrets`` has a

@@ -146,7 +146,7 @@ class Secrets:
             name for name in read(planner, self.vault, self.file) if name.partition(".")[0] not in specs.options
         )
         return SecretsReport(
-            self.file, is_vaulted(self.file), missing(planner, specs, inventory), unknown, is_exposed(self.file)
+            self.file, is_vaulted(self.file), find_missing(planner, specs, inventory), unknown, is_exposed(self.file)
         )
 
     def init(self) -> list[str]:
@@ -158,7 +158,7 @@ class Secrets:
         if not inventory.hosts():
             return []
         planner = load_planner(self.home)
-        names = sorted(missing(planner, specs, inventory))
+        names = sorted(find_missing(planner, specs, inventory))
         kinds = planner.needed(specs.secrets, "", "")
         foreign = [name for name in names if name not in kinds]
         if foreign:
@@ -189,7 +189,7 @@ def read(planner: Planner, vault: Vault, file: Path) -> dict[str, str]:
         raise SiteError(f"{file}: {error}") from error
 
 
-def missing(planner: Planner, specs: Specs, inventory: Inventory) -> dict[str, list[str]]:
+def find_missing(planner: Planner, specs: Specs, inventory: Inventory) -> dict[str, list[str]]:
     """Map the name of each missing secret to the hosts that need it."""
     found: dict[str, list[str]] = {}
     for host in inventory.hosts():

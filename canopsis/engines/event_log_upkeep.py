@@ -36,7 +36,9 @@ def merge(now: float, ctx: Context, failed: FailedItems) -> Effects:
     merges: list[Operation] = []
     for run in (each for each in _runs(found) if len(each) > 1):
         ids = tuple(part["_id"] for part in run)
-        if merged := failed.attempt(f"segments {ids[0]} to {ids[-1]}", segments.merged, run, values=ids[-1] > hourly):
+        if merged := failed.attempt(
+            f"segments {ids[0]} to {ids[-1]}", segments.merge_documents, run, values=ids[-1] > hourly
+        ):
             merges.append(Merge(ids, merged))
     reached = event_log.note(MERGED, Progress(found[-1]["_id"]))
     return Effects(write={event_log.COLLECTION: merges, PROGRESS: [reached]}, more=len(found) == SEGMENTS_AT_ONCE)

@@ -97,7 +97,9 @@ def _queue_messages(routing: Routing, alert: Alert, effects: Effects, now: float
         outbox = effects.write.setdefault(notifications.COLLECTION, [])
         queued_at = now + len(outbox) * notifications.ORDER_STEP
         is_watched = rule.rule.id in routing.change.queued
-        outbox.append(notifications.waiting(rule.rule.id, alert, rule.act.tells(alert), queued_at, watched=is_watched))
+        outbox.append(
+            notifications.build_insert(rule.rule.id, alert, rule.act.tells(alert), queued_at, watched=is_watched)
+        )
 
 
 def _record_decisions(routing: Routing, event: Event, alert: Alert, effects: Effects, now: float) -> None:

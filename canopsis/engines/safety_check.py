@@ -160,7 +160,7 @@ class SafetyCheck:
         site = directory.Directory.of(self._directory.current(ctx, fresh=True))
         subject, alert = _describe_summary(overdue, now)
         entries = (
-            notifications.waiting(RULE, alert, [SUMMARY], now, destination).document
+            notifications.build_insert(RULE, alert, [SUMMARY], now, destination).document
             for destination in site.audience(site.fallback, (), now).destinations
         )
         # Without an entity, the summary is hidden from users who may see only some alarms.

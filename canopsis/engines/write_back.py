@@ -127,7 +127,7 @@ def _downtime_of(db: Store, key: PeriodKey, period: _DuePeriod) -> RemoteDowntim
         _LOG.warning("the window %s is not written back: finding its entities takes too long", window.id)
         return None
     # Some tools report a host only once it has a problem.
-    found.update(coverage.missing(db, [id_of(name) for name in window.hosts]))
+    found.update(coverage.unknown_ids(db, [id_of(name) for name in window.hosts]))
     entities = sorted(each for each in found if names_in(each)[0] != "connector")
     partly_covered = {id_of(names_in(each)[1]) for each in uncovered}
     without_services = (set(window.entities) | partly_covered) - set(map(id_of, window.hosts))

@@ -12,7 +12,7 @@ from typing import NamedTuple
 import yaml
 
 from canopsis.core.config_as_code.items import DEFAULT_KIND, Item, item_of
-from canopsis.core.config_as_code.references import ENV, resolved
+from canopsis.core.config_as_code.references import ENV, resolve_references
 from canopsis.errors import InputError, SiteError, bounded
 from canopsis.formats import spreadsheets, yaml12
 from canopsis.formats.encodings import read_lines
@@ -47,10 +47,10 @@ def items_in(names: Iterable[str], default_kind: str = DEFAULT_KIND) -> list[Loc
 
 def items_of(file: str, documents: Iterable[object], default_kind: str = DEFAULT_KIND) -> list[Located]:
     """Convert parsed documents, each one item or a list of items, to configuration items. Raises InputError."""
-    return [Located(item_of(each, file, default_kind), file) for document in documents for each in listed(document)]
+    return [Located(item_of(each, file, default_kind), file) for document in documents for each in as_list(document)]
 
 
-def listed(document: object) -> list[object]:
+def as_list(document: object) -> list[object]:
     return document if isinstance(document, list) else [document]
 
 
@@ -108,7 +108,7 @@ def _unreadable(name: str, error: OSError) -> SiteError:
 
 def with_secrets(items: Iterable[Located], variables: Mapping[str, str] = os.environ) -> list[Located]:
     """Replace the items' references to environment variables and files with the secret values. Raises InputError."""
-    return [Located(resolved(each.item, partial(_secret, each, variables)), each.file) for each in items]
+    return [Located(resolve_references(each.item, partial(_secret, each, variables)), each.file) for each in items]
 
 
 def _secret(owner: Located, variables: Mapping[str, str], field: str, source: str, name: str) -> str:

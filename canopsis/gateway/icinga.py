@@ -47,7 +47,7 @@ def read(name: str, settings: IcingaSettings, session: ReaderSession) -> None:
     # Icinga 2.13 requires the name of a queue.
     query = urlencode({"queue": f"canopsis-{session.gateway}-{name}", "types": STREAM_TYPES}, doseq=True)
     lines: deque[bytes] = deque()
-    with _request(settings, "POST", f"/v1/events?{query}") as stream, _receiving(*stream, lines) as receiver:
+    with _request(settings, "POST", f"/v1/events?{query}") as stream, _reader_thread(*stream, lines) as receiver:
         store(_compare(settings, tracker, session.section))
         while receiver.is_alive() or lines:
             changes = [json.loads(lines.popleft().decode(errors="replace")) for _ in range(len(lines))]
@@ -58,7 +58,9 @@ def read(name: str, settings: IcingaSettings, session: ReaderSession) -> None:
 
 
 @contextmanager
-def _receiving(connection: socket.socket, response: HTTPResponse, lines: deque[bytes]) -> Iterator[threading.Thread]:
+def _reader_thread(
+    connection: socket.socket, response: HTTPResponse, lines: deque[bytes]
+) -> Iterator[threading.Thread]:
     """Start and yield a thread that appends each line of Icinga's event stream to ``lines``. Stop it on exit."""
 
     def receive() -> None:

@@ -100,14 +100,14 @@ def _log_in(client: imaplib.IMAP4, settings: ImapSettings, token: str) -> None:
             # Unlike LOGIN, this allows characters outside ASCII.
             client.authenticate("PLAIN", lambda _challenge: f"\0{settings.user}\0{settings.password}".encode())
         else:
-            client.login(_quoted(settings.user), settings.password)
+            client.login(_quote(settings.user), settings.password)
     except imaplib.IMAP4.error as error:
         secret = "scope" if token else "password"
         raise ReaderError(f"the login of {settings.user} failed ({error}); check user and {secret}") from None
 
 
 def _new_uids(client: imaplib.IMAP4, settings: ImapSettings, state: MailboxState) -> list[int]:
-    status, _ = client.select(_quoted(_modified_utf7(settings.folder)), readonly=True)
+    status, _ = client.select(_quote(_modified_utf7(settings.folder)), readonly=True)
     if status != "OK":
         raise ReaderError(f"the folder {settings.folder} cannot be opened; check folder")
     validity = int(client.response("UIDVALIDITY")[1][-1] or 0)
@@ -145,7 +145,7 @@ def _fetch(client: imaplib.IMAP4, uid: int, state: MailboxState, session: Reader
     return {"id": derived_id(max(time.mktime(arrived), 0) if arrived else 0, digest)} | message
 
 
-def _quoted(text: str) -> str:
+def _quote(text: str) -> str:
     return '"{}"'.format(re.sub(r'["\\]', r"\\\g<0>", text))
 
 

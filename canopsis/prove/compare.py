@@ -54,11 +54,13 @@ def compare_log(entity_id: str, events: Sequence[Fields], logged: Sequence[Field
     lost = [f"{entity_id}: event {each} is not in the log" for each in sent if each not in found]
     doubled = [f"{entity_id}: event {each} is in the log {n} times" for each, n in found.items() if n > 1]
     wrong = [f"{entity_id}: event {each} in the log was never sent" for each in found if each not in sent]
-    wrong += [text for each in logged if each["_id"] in sent for text in _changed(entity_id, sent[each["_id"]], each)]
+    wrong += [
+        text for each in logged if each["_id"] in sent for text in _changed_fields(entity_id, sent[each["_id"]], each)
+    ]
     return Differences(len(lost), len(doubled), 0, len(wrong), (*lost, *doubled, *wrong)[:_LIMIT])
 
 
-def _changed(entity_id: str, sent: Fields, logged: Fields) -> Iterator[str]:
+def _changed_fields(entity_id: str, sent: Fields, logged: Fields) -> Iterator[str]:
     for name in _LOGGED:
         # An empty text is left out of the log.
         if name in sent and sent[name] != logged.get(name, ""):
@@ -100,7 +102,7 @@ def check_snoozes(entity_id: str, seen: Sequence[Alarm], delays: Delays, now: fl
 def compare_alarms(entity_id: str, model: Entity, seen: Sequence[Alarm]) -> Differences:
     """Compare an entity's expected alarms with the observed ones, which must be sorted oldest first."""
     want, have = model.steps, Entity(tuple(seen)).steps
-    found = _missing(entity_id, want, have) + _surplus(entity_id, want, have)
+    found = _missing_events(entity_id, want, have) + _surplus(entity_id, want, have)
     if not found and _keys(want) != _keys(have):
         found = Differences(disordered=1, texts=(f"{entity_id}: {_first_mismatch(want, have)}",), for_good=True)
     if not found:
@@ -120,7 +122,7 @@ def _count_steps(steps: _NumberedSteps) -> Counter[tuple[str, str]]:
     return Counter((step.type, step.e) for _, step in steps)
 
 
-def _missing(entity_id: str, want: _NumberedSteps, have: _NumberedSteps) -> Differences:
+def _missing_events(entity_id: str, want: _NumberedSteps, have: _NumberedSteps) -> Differences:
     lost = _count_steps(want) - _count_steps(have)
     texts = (f"{entity_id}: step {kind} of event {e} is missing" for kind, e in lost)
     return Differences(lost=lost.total(), texts=tuple(texts)[:_LIMIT])

@@ -39,11 +39,11 @@ def is_overdue(alarm: Alarm, now: float, delays: Delays) -> bool:
     return alarm.open and alarm.snooze is not None and now > alarm.snooze.until + delays.wake
 
 
-def resolved(entity: Entity, step: Step) -> Entity:
+def apply_resolve(entity: Entity, step: Step) -> Entity:
     return _with_step(entity, replace(entity.alarms[-1], open=False), step)
 
 
-def unsnoozed(entity: Entity, step: Step) -> Entity:
+def apply_unsnooze(entity: Entity, step: Step) -> Entity:
     return _with_step(entity, replace(entity.alarms[-1], snooze=None), step)
 
 
@@ -95,6 +95,6 @@ def _apply_timer_step(each: Entity, steps: Sequence[tuple[int, Step]], delays: D
     if (step.author, step.value) != (SYSTEM, alarm.state):
         return None
     if step.type == RESOLVE and may_resolve(alarm, step.t, delays):
-        return resolved(each, step)
+        return apply_resolve(each, step)
     is_valid_unsnooze = step.type == UNSNOOZE and alarm.snooze is not None and step.t >= alarm.snooze.until
-    return unsnoozed(each, step) if is_valid_unsnooze else None
+    return apply_unsnooze(each, step) if is_valid_unsnooze else None

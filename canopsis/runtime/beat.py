@@ -301,11 +301,12 @@ class BeatScheduler:
             after = TallySnapshot(now, self._counters.read(name))
             values = compute_metrics(task.last, after, self._publishing.depth(task.queues()))
             event = perf_event(name, self._instance.host, self._instance.number, time.time(), values)
-            messages.append(_outgoing(event))
+            messages.append(_to_publication(event))
             task.last = after
         instance, untold = self._instance, self._counters.sources.unpublished()
         messages += [
-            _outgoing(source_event(name, instance.host, instance.number, time.time(), untold[name])) for name in untold
+            _to_publication(source_event(name, instance.host, instance.number, time.time(), untold[name]))
+            for name in untold
         ]
         self._publishing.publish(messages)
         self._counters.sources.tell(untold)
@@ -319,5 +320,5 @@ class BeatScheduler:
         self._release()
 
 
-def _outgoing(event: Event) -> Publication:
+def _to_publication(event: Event) -> Publication:
     return Publication(EVENTS, routing_key(event), encode(event))

@@ -125,13 +125,13 @@ def placed(manifests: Iterable[Manifest]) -> list[tuple[Manifest, tuple[str, ...
     for name in sequence:
         for later in set(own[name][1].before) & sequence:
             before[later].add(name)
-    order = _sorted(before)
+    order = _sort_topologically(before)
     follows = {name: tuple(order[at + 1 : at + 2]) for at, name in enumerate(order)}
     outside = sorted(own.keys() - sequence, key=lambda name: (own[name][1].process, name))
     return [(own[name][0], follows.get(name, own[name][1].next or ())) for name in (*outside, *order)]
 
 
-def _sorted(before: Mapping[str, set[str]]) -> list[str]:
+def _sort_topologically(before: Mapping[str, set[str]]) -> list[str]:
     """Sort names topologically, and break ties alphabetically. ``before`` maps each name to its predecessors."""
     sorter, order = TopologicalSorter(before), []
     try:

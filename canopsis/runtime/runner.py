@@ -17,7 +17,7 @@ from canopsis.runtime.context import StoreContext
 from canopsis.runtime.manifest import Registry
 from canopsis.runtime.messages.backlog import BacklogEstimate, size_of
 from canopsis.runtime.messages.batcher import Batcher
-from canopsis.runtime.messages.dead_letters import dead_letter_writes, minimal
+from canopsis.runtime.messages.dead_letters import dead_letter_writes, minimal_insert
 from canopsis.runtime.messages.intake import OVERLAPPING_BATCHES, Intake, ReceivedBatch
 from canopsis.runtime.messages.outbox import Outbox
 from canopsis.runtime.messages.pacing import BatchPacer
@@ -153,16 +153,16 @@ class Runner:
             for part in parts:
                 taken = self.take(part)
                 if unwritten is not None and unwritten.taken.partitions & taken.partitions:
-                    self._publish(unwritten, _written(writer.finish()), outbox, alive)
+                    self._publish(unwritten, _rejected_documents(writer.finish()), outbox, alive)
                     unwritten = None
                 batch = self._process(taken, len(part), alive)
-                rejected = _written(writer.finish()) if unwritten is not None else []
+                rejected = _rejected_documents(writer.finish()) if unwritten is not None else []
                 writer.start(batch.writes, batch.claim)
                 if unwritten is not None:
                     # The broker confirms these messages while the next batch is processed.
                     self._publish(unwritten, rejected, outbox, alive, wait=False)
                 batches.append(unwritten := batch)
-            self._publish(batches[-1], _written(writer.finish()), outbox, alive)
+            self._publish(batches[-1], _rejected_documents(writer.finish()), outbox, alive)
         return batches
 
     def _process(self, taken: ReceivedBatch, messages: int, alive: Callable[[], object]) -> ProcessedBatch:
@@ -194,7 +194,7 @@ class Runner:
         rejected = rejected + outbox.publish(batch.outcome, wait=wait)
         if rejected:
             self._pipeline.forget(None)
-            _written(self._store.write(dead_letter_writes(rejected, time.time()), alive))
+            _rejected_documents(self._store.write(dead_letter_writes(rejected, time.time()), alive))
 
     def take(self, deliveries: Sequence[Delivery]) -> ReceivedBatch:
         """Decode broker messages into a batch, and remember when the oldest was queued, to measure the lag."""
@@ -215,7 +215,9 @@ class Runner:
         engine = self.intake.engine_of(delivery.queue)
         _LOG.error("a message of %s becomes a dead letter: %s", delivery.queue, reason)
         self._pipeline.forget(None)
-        dead_letter = minimal(engine, delivery.body, reason, time.time(), (delivery.exchange, delivery.routing_key))
+        dead_letter = minimal_insert(
+            engine, delivery.body, reason, time.time(), (delivery.exchange, delivery.routing_key)
+        )
         if self._store.write({dead_letters.COLLECTION: [dead_letter]}, alive) is None:
             return False
         self._counters.add({engine: Tally(1, 0, 0, 1)})
@@ -267,7 +269,7 @@ class Runner:
         lost.
         """
         if passed:
-            self._store.write(marks.passed(passed), alive)
+            self._store.write(marks.drained_writes(passed), alive)
 
     def hold(self, consumer: Consumer, wanted: frozenset[int]) -> bool:
         """Switch to consuming the ``wanted`` partitions, between two batches. Return whether anything changed."""
@@ -309,7 +311,7 @@ class Runner:
         return self._health.say("running")
 
 
-def _written(rejected: Rejections | None) -> Rejections:
+def _rejected_documents(rejected: Rejections | None) -> Rejections:
     """Return the documents that a finished write rejected. Raises StoppingError if the write was abandoned (None)."""
     if rejected is None:
         raise StoppingError

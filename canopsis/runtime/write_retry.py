@@ -14,7 +14,7 @@ import msgspec
 
 from canopsis.errors import Fenced, InputError, StoreError
 from canopsis.runtime.contract import RejectedMessage
-from canopsis.runtime.messages.dead_letters import reduced
+from canopsis.runtime.messages.dead_letters import reduce_to_minimal
 from canopsis.runtime.monitoring.health import Health
 from canopsis.store import change_feed, dead_letters
 from canopsis.store.mongo import client, write
@@ -181,7 +181,7 @@ def one_by_one(db: Store, writes: Writes, why: str, claim: Claim = UNFENCED) -> 
 def _write_minimal(db: Store, dead_letter: Operation, why: str) -> None:
     """Store a minimal version of a dead letter that the database rejected. Raises StoreError."""
     _LOG.warning("a dead letter is kept without its headers: %s", why)
-    problem = _problem(db, dead_letters.COLLECTION, reduced(dead_letter, why, time.time()), UNFENCED)
+    problem = _problem(db, dead_letters.COLLECTION, reduce_to_minimal(dead_letter, why, time.time()), UNFENCED)
     if problem:
         # A minimal dead letter is always valid, so the server rejects all writes. Nothing may be acknowledged.
         raise StoreError(f"dead letters cannot be written: {problem}")

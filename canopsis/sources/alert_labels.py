@@ -50,19 +50,19 @@ def resource_of(labels: Labels, wanted: Sequence[str] = ()) -> str:
     """
     name = labels.get("alertname", "")
     if wanted:
-        return _joined(name, *(labels.get(each, "") for each in wanted if each != "alertname"))
+        return _join_parts(name, *(labels.get(each, "") for each in wanted if each != "alertname"))
     component = component_of(labels)
     is_exporter_pod = labels.get("container") == labels.get("job") and labels.get("pod") != component
     left_out = _NON_IDENTIFYING | _POD_LABELS if is_exporter_pod else _NON_IDENTIFYING
     others = [each for each in sorted(labels) if each not in left_out and not each.startswith("__")]
-    resource = _joined(name, *(labels[each] for each in others if _host_of(labels[each]) != component))
+    resource = _join_parts(name, *(labels[each] for each in others if _host_of(labels[each]) != component))
     if len(resource.encode()) <= MAX_RESOURCE_BYTES:
         return resource
     digest = fingerprint_of({each: labels[each] for each in others})
     return f"{resource.encode()[: MAX_RESOURCE_BYTES - len(digest) - 2].decode(errors='ignore')}…{digest}"
 
 
-def _joined(*parts: str) -> str:
+def _join_parts(*parts: str) -> str:
     return "/".join(part for part in parts if part)
 
 

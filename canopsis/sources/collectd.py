@@ -81,7 +81,7 @@ def map_message(body: bytes, now: float, types: Types, counters: Counters) -> li
     """
     read = _read_json(body, now) if body.lstrip()[:1] in {b"[", b"{"} else _read_text(body, now)
     return [
-        item if isinstance(item, ConversionResult) else _mapped(source, item, now, types, counters)
+        item if isinstance(item, ConversionResult) else _convert_item(source, item, now, types, counters)
         for source, item in read
     ]
 
@@ -241,7 +241,7 @@ def _json_sources(raw: dict[str, Any]) -> tuple[DataSource, ...] | None:
     return tuple([DataSource(name, KINDS[kind.upper()]) for name, kind in zip(names, kinds, strict=True)])
 
 
-def _mapped(source: str, item: ValueList, now: float, types: Types, counters: Counters) -> ConversionResult:
+def _convert_item(source: str, item: ValueList, now: float, types: Types, counters: Counters) -> ConversionResult:
     try:
         sources = _sources_of(item, types)
         # Validate first without the values, so that a rejected list does not update the counters.
@@ -299,7 +299,7 @@ def _measure(
     warnings: list[str] = []
     for source, value in zip(sources, item.values, strict=True):
         metric = _metric(item, source, len(sources) > 1)
-        found = _measured(item, source, value, counters)
+        found = _value_or_rate(item, source, value, counters)
         if isinstance(found, str):
             warnings.append(f"{metric}: {found}")
         else:
@@ -307,7 +307,7 @@ def _measure(
     return measured, warnings
 
 
-def _measured(item: ValueList, source: DataSource, value: Value, counters: Counters) -> float | str:
+def _value_or_rate(item: ValueList, source: DataSource, value: Value, counters: Counters) -> float | str:
     """Return a gauge's value or a counter's rate, or a string that explains why there is none."""
     if value is None:
         return UNKNOWN

@@ -62,7 +62,7 @@ def _rate(source: DataSource, value: float, time: float, last: Sample) -> float 
     else:
         increase = value - last.value
         if increase < 0 and source.kind == "COUNTER":
-            increase = _wrapped(value, last.value)
+            increase = _increase_after_wrap(value, last.value)
     rate = increase / (time - last.time)
     if increase < 0 and source.kind != "ABSOLUTE":
         must_not_decrease = source.kind == "COUNTER" or source.min is not None
@@ -73,7 +73,7 @@ def _rate(source: DataSource, value: float, time: float, last: Sample) -> float 
     return rate if lowest <= rate <= highest else OUT_OF_RANGE
 
 
-def _wrapped(value: float, last: float) -> float:
+def _increase_after_wrap(value: float, last: float) -> float:
     """Return the increase of a counter that wrapped at 32 or 64 bits, or a negative number if it was reset."""
     size = _BITS_32 if last < _BITS_32 else _BITS_64
     increase = size - last + value

@@ -132,7 +132,7 @@ def add(db: Store, news: Insert) -> None:
         db[COLLECTION].insert_one(news.document)
 
 
-def unread(db: Store, topic: str, kind: type[T], enough: int) -> tuple[list[T], list[Operation]]:
+def read_oldest(db: Store, topic: str, kind: type[T], enough: int) -> tuple[list[T], list[Operation]]:
     """Return the oldest items of a change feed topic, and the writes that delete them. Raises StoreError.
 
     Complete batches are read until there are at least ``enough`` items.

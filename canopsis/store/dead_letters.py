@@ -17,9 +17,9 @@ from canopsis.store.mongo.query import (
     Query,
     SizeCheck,
     allow_any_size,
+    build_filter,
     date_of,
     fetch,
-    given,
     one,
     search,
     window,
@@ -91,7 +91,7 @@ class DeadLetterQuery(Query, frozen=True):
 def listing(db: Store, query: DeadLetterQuery) -> Page:
     """Return a page of dead letters without their bodies, newest first. Raises InputError, StoreError."""
     received = window(date_of(query.since), date_of(query.until))
-    condition = given(engine=query.engine, field=query.field, received=received)
+    condition = build_filter(engine=query.engine, field=query.field, received=received)
     for mark, wanted in (("replayed", query.replayed), ("discarded", query.discarded)):
         if wanted is not None:
             condition[mark] = {"$exists": wanted}

@@ -52,7 +52,7 @@ class DemoRecord(msgspec.Struct):
         return [name for each, name in self.items if each == kind]
 
 
-def installed(db: Store) -> DemoRecord | None:
+def read_record(db: Store) -> DemoRecord | None:
     with store_errors("reading the demo"):
         found = db[META].find_one({"_id": _ID})
     return None if found is None else msgspec.convert(found, DemoRecord)

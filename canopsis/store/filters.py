@@ -9,12 +9,12 @@ import msgspec
 
 from canopsis.core.entities.selection import Selection, selection_of
 from canopsis.core.facts import INFOS
-from canopsis.core.matching.search import all_words, any_of, named, of_infos
+from canopsis.core.matching.search import all_words, any_of, name_pattern, of_infos
 from canopsis.core.parameters import ANY_KEY, flag, repeated, several, text, texts
 from canopsis.core.status import STATES
 from canopsis.core.subject import names_of
 from canopsis.store.mongo.pages import Condition
-from canopsis.store.mongo.query import Query, given
+from canopsis.store.mongo.query import Query, build_filter
 
 Tags = Annotated[Sequence[str] | None, repeated("Only this tag; repeat it to require several.", "a tag")]
 Teams = Annotated[Sequence[str], texts("Only this team; repeat it for any of several.")]
@@ -81,7 +81,9 @@ class SubjectQuery(FactQuery, frozen=True):
 
         Raises InputError.
         """
-        every = [named({"tags": each}, literal=self.literal) for each in self.tag or ()]
+        every = [name_pattern({"tags": each}, literal=self.literal) for each in self.tag or ()]
         every += all_words(words, searched, literal=self.literal).get("$and", [])
-        found = named(names_of(self), literal=self.literal) | given(state=self.state, entity_id=self.entity_id)
+        found = name_pattern(names_of(self), literal=self.literal) | build_filter(
+            state=self.state, entity_id=self.entity_id
+        )
         return found | ({"$and": every} if every else {})

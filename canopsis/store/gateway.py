@@ -17,7 +17,7 @@ from pymongo import ASCENDING, IndexModel, UpdateOne
 from canopsis.core.parameters import text, words
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, condition_of, fetch, given, search
+from canopsis.store.mongo.query import Listing, Page, Query, build_filter, condition_of, fetch, search
 
 COLLECTION = "unmatched_messages"
 
@@ -94,7 +94,7 @@ def _update(key: str, group: list[Unmatched], gateway: str, moment: datetime) ->
 
 
 def listing(db: Store, query: UnmatchedQuery) -> Page:
-    condition = given(kind=query.kind) | search(query.search, ("message", "host"))
+    condition = build_filter(kind=query.kind) | search(query.search, ("message", "host"))
     return fetch(db, _LIST, condition_of(condition), query.paging)
 
 

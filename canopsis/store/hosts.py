@@ -77,7 +77,7 @@ def listing(db: Store, query: HostQuery, scope: Scope | None) -> Page:
     check_paging(paging)
     [(sort_field, direction), *_] = sort_order(paging.sort or _HOSTS.default_sort, _HOSTS)
     filters = {name: getattr(query, name) for name in ("team", "owner", "parent", "infos", "tag", "search")}
-    wanted = entities.matching(db, EntityQuery(type="component", **filters), scope)
+    wanted = entities.scoped_filter(db, EntityQuery(type="component", **filters), scope)
     hosts = db[entities.COLLECTION]
 
     with store_errors("reading hosts"):
@@ -110,7 +110,7 @@ def _weights(db: Store, scope: Scope | None) -> dict[str, int]:
 
 def _hosts(db: Store, names: Sequence[str], scope: Scope | None) -> list[Host]:
     ids = [id_of(name) for name in names]
-    documents = entities.known(db, ids)
+    documents = entities.by_ids(db, ids)
     active = _active_alarms(db, names, scope)
     failing = [alarm["entity_id"] for of_host in active.values() for alarm in of_host]
     is_ok = {"type": "resource", "connectors.0": {"$exists": True}, "enabled": {"$ne": False}, "_id": {"$nin": failing}}

@@ -29,7 +29,7 @@ def find_ids(db: Store) -> tuple[str, ...]:
 def find_in_use(db: Store, now: float) -> list[InactiveContact]:
     """Return the inactive contacts that a rota, team, rule or other item still names. Raises StoreError."""
     inactive = _find(db)
-    stored = rules.changed(db, [kind.name for kind in _REFERRING_KINDS], {}) if inactive else None
+    stored = rules.read_if_changed(db, [kind.name for kind in _REFERRING_KINDS], {}) if inactive else None
     if stored is None:
         return []
     by_kind = {kind.name: dict(parse_usable(kind, stored.of_kind[kind.name])) for kind in _REFERRING_KINDS}

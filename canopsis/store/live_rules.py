@@ -72,7 +72,7 @@ class LiveRules(Generic[R, A]):
         name, tables = self._kind.name, table.KIND.name
         kinds = (name, tables) if self._kind.uses_tables else (name,)
         since = [asking.now - _EXPIRY_GRACE] if self._kind.expires else []
-        found = asking.ask(rules.changed, kinds, self._versions, *since)
+        found = asking.ask(rules.read_if_changed, kinds, self._versions, *since)
         if found is not None:
             before = self._rules if found.versions.get(tables) == self._versions.get(tables) else None
             self._rules = build_rule_set(
@@ -109,7 +109,7 @@ class LiveDeclared:
     def current(self, asking: StoreAccess, *, fresh: bool = False) -> dict[str, dict[str, Any]]:
         """Return the cached objects by kind and id. With ``fresh``, check for changes first. Raises StoreError."""
         if fresh or not 0 <= asking.now - self._looked < POLL_SECONDS:
-            found = asking.ask(rules.changed, tuple(self._kinds), self._versions)
+            found = asking.ask(rules.read_if_changed, tuple(self._kinds), self._versions)
             if found is not None:
                 self._found = {
                     name: dict(parse_usable(kind, found.of_kind[name])) for name, kind in self._kinds.items()

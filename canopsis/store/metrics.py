@@ -91,7 +91,7 @@ def names(db: Store, query: MetricQuery) -> Page:
     condition = search(query.search, ("_id.e", "_id.m"))
     if query.entity_id is not None:
         condition["_id"] = {"$gte": {"e": query.entity_id}, "$lt": {"e": query.entity_id, "m": MaxKey()}}
-    return fetch(db, _NAMES_LIST, condition, members.narrowed(db, query))
+    return fetch(db, _NAMES_LIST, condition, members.narrow_scope(db, query))
 
 
 def window(
@@ -116,13 +116,15 @@ def window(
         if known is None:
             return None
         points = _points(db, _Span(entity_id, metric, int(since * 1000), int(until * 1000)), weigh)
-        found = list(islice(points, MAX_POINTS + 1)) if interval is None else aggregated(points, interval, aggregate)
+        found = (
+            list(islice(points, MAX_POINTS + 1)) if interval is None else aggregate_points(points, interval, aggregate)
+        )
     if len(found) > MAX_POINTS:
         raise InputError("interval", interval, f"an interval: this window has more than {MAX_POINTS} points")
     return Series(entity_id, metric, known.get("u"), found)
 
 
-def aggregated(points: Iterable[Point], interval: float, aggregate: str) -> list[Point]:
+def aggregate_points(points: Iterable[Point], interval: float, aggregate: str) -> list[Point]:
     """Aggregate a stream of points, sorted by time, into one point per bucket of ``interval`` seconds."""
     reduce = REDUCERS[aggregate]
     buckets = groupby(points, lambda point: int(point[0] // interval))

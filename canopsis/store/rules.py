@@ -33,7 +33,7 @@ from canopsis.core.rules.rule import MAX_PRIORITY, SERVER_FIELDS, ConfigObject, 
 from canopsis.errors import InvalidRule
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Guarded, Insert, Operation, Upsert
-from canopsis.store.mongo.query import Listing, Page, Paging, Query, fetch, given, search
+from canopsis.store.mongo.query import Listing, Page, Paging, Query, build_filter, fetch, search
 
 COLLECTION = "rules"
 VERSIONS = "rule_versions"
@@ -116,7 +116,7 @@ class RuleUpdate:
     ambiguous: str = ""
 
 
-def changed(db: Store, kinds: Collection[str], known: Mapping[str, int], since: float = 0.0) -> Rules | None:
+def read_if_changed(db: Store, kinds: Collection[str], known: Mapping[str, int], since: float = 0.0) -> Rules | None:
     """Return the rules of ``kinds``, or None if their versions still equal ``known``. Raises StoreError.
 
     Rules that expired before the Unix time ``since`` are omitted.
@@ -136,7 +136,7 @@ def changed(db: Store, kinds: Collection[str], known: Mapping[str, int], since: 
 
 def listing(db: Store, kind: str, query: RuleQuery) -> Page:
     """Return a page of the rules of ``kind`` with their counters, by priority. Raises InputError, StoreError."""
-    condition = given(**{"rule.enabled": query.enabled, "rule.type": query.type})
+    condition = build_filter(**{"rule.enabled": query.enabled, "rule.type": query.type})
     return page_of(db, _LIST, {"kind": kind} | condition | search(query.search, _SEARCHED), query.paging)
 
 
@@ -338,7 +338,7 @@ def update_of(kind: str, rule: ConfigObject, author: str) -> RuleUpdate:
     return RuleUpdate(kind, document, author, ends=ends, ambiguous=describe_ambiguity(ambiguity) if ambiguity else "")
 
 
-def guarded(change: RuleUpdate, old: Document | None) -> Operation:
+def guarded_write(change: RuleUpdate, old: Document | None) -> Operation:
     """Return the write that saves a rule in the same transaction as the other results of a batch of events.
 
     The caller must also apply the write from ``next_version``, so that all processes reload the rules. ``old`` is the
@@ -348,7 +348,7 @@ def guarded(change: RuleUpdate, old: Document | None) -> Operation:
         return Insert(_stored_document(change, None), guarded=True)
     before, after = without_metadata(old), change.document
     changed = {f"rule.{name}": value for name, value in after.items() if before.get(name) != value}
-    changed |= {"author": change.author, "updated": change.at} | given(ends=change.ends)
+    changed |= {"author": change.author, "updated": change.at} | build_filter(ends=change.ends)
     gone = dict.fromkeys(("unusable", *(f"rule.{name}" for name in before.keys() - after.keys())), "")
     return Guarded(_key(change.kind, after["id"]), {"$set": changed, "$unset": gone})
 
@@ -451,7 +451,7 @@ def _why_unusable(stored: Document) -> str:
     return ""
 
 
-def unusable(db: Store) -> list[UnusableRule]:
+def find_unusable(db: Store) -> list[UnusableRule]:
     """Return the enabled rules that are flagged as invalid in this release. Raises StoreError."""
     marked = {"unusable": {"$gt": ""}, "rule.enabled": {"$ne": False}}
     with store_errors("reading rules"):

@@ -159,7 +159,7 @@ def listing(db: Store, query: SafetyCheckQuery, now: float) -> Page:
     check_paging(paging)
     order = sort_order(paging.sort or _LIST.default_sort, _LIST)
     in_scope = restrict_to_scope(_LIST, {"is_listed": True}, paging.within)
-    unhandled = alarms.selected(db, structs.replace(query, show="open", unhandled=True, fold=False))
+    unhandled = alarms.scoped_filter(db, structs.replace(query, show="open", unhandled=True, fold=False))
     with store_errors("reading the safety check"):
         listed_ids = [each["_id"] for each in db[COLLECTION].find(in_scope, ["_id"], sort=order, limit=COUNT_LIMIT)]
         wanted = {"$and": [{"_id": {"$in": listed_ids}, "state": CRITICAL}, unhandled]}

@@ -35,7 +35,7 @@ class Setup(msgspec.Struct, kw_only=True):
 
 def progress(db: Store) -> Setup:
     """Return which steps of the set-up checklist are done, ignoring the demo's data. Raises StoreError."""
-    record = demo.installed(db)
+    record = demo.read_record(db)
     demo_items, demo_entities = (record.items, record.entity_ids) if record else ([], [])
 
     def has(collection: str, wanted: Document) -> bool:

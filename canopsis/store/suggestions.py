@@ -36,7 +36,7 @@ class AlarmPast(NamedTuple):
     since: float
 
 
-def past(db: Store, since: float, now: float, fields: Collection[str] = ()) -> AlarmPast:
+def read_past_alarms(db: Store, since: float, now: float, fields: Collection[str] = ()) -> AlarmPast:
     """Return the newest alarms that opened since a Unix time, each with its number of urgent notifications sent.
 
     ``fields`` names additional alarm fields to load. Raises StoreError.
@@ -62,7 +62,7 @@ def _pages_by_alarm(db: Store, since: float) -> dict[str, int]:
 
 def parents_of(db: Store, hosts: Collection[str]) -> dict[str, list[str]]:
     """Return the names of the parents of each of these hosts that exists. Raises StoreError."""
-    found = entities.known(db, [id_of(each) for each in hosts])
+    found = entities.by_ids(db, [id_of(each) for each in hosts])
     return {
         names_in(entity_id)[1]: [names_in(parent)[1] for parent in each.get("parents", ())]
         for entity_id, each in found.items()

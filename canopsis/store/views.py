@@ -19,7 +19,7 @@ from canopsis.core.parameters import flag, text, words
 from canopsis.errors import InputError
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, fetch, given, search
+from canopsis.store.mongo.query import Listing, Page, Query, build_filter, fetch, search
 
 COLLECTION = "views"
 
@@ -59,7 +59,9 @@ class ViewQuery(Query, frozen=True):
 
 def listing(db: Store, query: ViewQuery, user: str) -> Page:
     """Return a page of the saved views visible to ``user``, by title. Raises InputError, StoreError."""
-    condition = given(screen=query.screen, start=query.role, shared=query.shared) | search(query.search, ("title",))
+    condition = build_filter(screen=query.screen, start=query.role, shared=query.shared) | search(
+        query.search, ("title",)
+    )
     page = fetch(db, _LIST, {"$and": [condition, _visible_to(user)]}, query.paging)
     return replace(page, data=list(map(_to_api, page.data)))
 
@@ -71,7 +73,7 @@ def get(db: Store, view_id: str, user: str) -> Document | None:
     return _to_api(found) if found else None
 
 
-def shared(db: Store) -> dict[str, Document]:
+def read_shared(db: Store) -> dict[str, Document]:
     with store_errors("reading views"):
         return {each["_id"]: _to_api(each) for each in db[COLLECTION].find({"shared": True})}
 
@@ -121,7 +123,7 @@ def put(db: Store, view: View, author: str, rev: int | None, quota_exempt: bool 
 def delete(db: Store, view_id: str, rev: int | None) -> bool:
     """Delete a saved view. Return False if it is missing or not at revision ``rev``. Raises StoreError."""
     with store_errors("writing views"):
-        return db[COLLECTION].delete_one({"_id": view_id} | given(rev=rev)).deleted_count == 1
+        return db[COLLECTION].delete_one({"_id": view_id} | build_filter(rev=rev)).deleted_count == 1
 
 
 def delete_of(db: Store, user: str) -> None:

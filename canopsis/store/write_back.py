@@ -54,4 +54,4 @@ def outbox_entry(key: PeriodKey, downtime: RemoteDowntime, change_id: str, now: 
     """
     content = {"alarm_id": key.id, "entity_id": "", "event_id": change_id, WINDOW: downtime}
     subject = f"{'Maintenance' if downtime.entities else 'End of maintenance'}: {key.window}"
-    return Insert(notifications.waiting(key.rule, content, [WINDOW], now).document | {"subject": subject})
+    return Insert(notifications.build_insert(key.rule, content, [WINDOW], now).document | {"subject": subject})

@@ -143,7 +143,7 @@ class Connection:
 
     def mark_failed(self) -> None:
         """Make this process try the other brokers first when it next connects."""
-        failover.failed((self._link.hostname, self._link.port))
+        failover.record_failure((self._link.hostname, self._link.port))
 
     def _handle_frames(self) -> bool:
         handle, transport = self._wire.on_inbound_frame, self._transport
@@ -196,7 +196,7 @@ def connect(settings: AmqpSettings, name: str = "canopsis") -> Connection:
             with broker_errors(f"{host}:{port}{settings.tls_description}"):
                 return Connection(_open(settings, host, port, name), settings)
         except TransportError as error:
-            failover.failed((host, port))
+            failover.record_failure((host, port))
             failures.append(str(error))
     raise TransportError("no broker answers: " + "; ".join(failures))
 

@@ -133,7 +133,7 @@ class Consumer:
         self._sinks[channel.channel_id] = take
         with self._connection.errors(f"cannot subscribe to {queue}"):
             channel.basic_qos(0, subscription.prefetch, False)
-            channel.basic_consume(queue, callback=_unused, on_cancel=lambda _tag: self._lost.add(queue))
+            channel.basic_consume(queue, callback=_reject_delivery, on_cancel=lambda _tag: self._lost.add(queue))
 
     def _end(self, subscription: _Subscription) -> None:
         number = subscription.channel.channel_id
@@ -149,5 +149,5 @@ def _discard(delivery: Delivery) -> None:
     """Ignore a message that arrived while its channel was closing. The broker will redeliver it."""
 
 
-def _unused(message: object) -> None:
+def _reject_delivery(message: object) -> None:
     raise TransportError(f"a delivery bypassed the fast path: {message!r}")

@@ -14,7 +14,7 @@ FAILURE_TTL = 60.0
 _suspect_until: dict[Address, float] = {}
 
 
-def failed(broker: Address) -> None:
+def record_failure(broker: Address) -> None:
     """Record that connecting to ``broker`` failed, or that a connection to it broke."""
     _suspect_until[broker] = time.monotonic() + FAILURE_TTL
 

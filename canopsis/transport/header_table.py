@@ -119,7 +119,7 @@ def _bytes(data: bytes, start: int, end: int, _depth: int) -> object:
     return data[start:end]
 
 
-def _bounded(read: Callable[[bytes, int, int, int], object]) -> Callable[[bytes, int, int, int], object]:
+def _with_bounds_check(read: Callable[[bytes, int, int, int], object]) -> Callable[[bytes, int, int, int], object]:
     def bounded(data: bytes, start: int, end: int, depth: int) -> object:
         if depth > MAX_DEPTH:
             return f"({end - start} bytes nested more than {MAX_DEPTH} deep)"
@@ -135,6 +135,6 @@ def _describe_invalid(data: bytes, at: int, end: int) -> str:
 _LONG: dict[int, Callable[[bytes, int, int, int], object]] = {
     ord("S"): _text,
     ord("x"): _bytes,
-    ord("F"): _bounded(_table),
-    ord("A"): _bounded(_array),
+    ord("F"): _with_bounds_check(_table),
+    ord("A"): _with_bounds_check(_array),
 }

@@ -49,7 +49,7 @@ class _RawPropertiesMessage(_Message):  # type: ignore[misc]
 
 
 @contextmanager
-def _opened(settings: AmqpSettings, what: str, properties: list[bytes]) -> Iterator[Channel]:
+def _open_channel(settings: AmqpSettings, what: str, properties: list[bytes]) -> Iterator[Channel]:
     """Yield a channel that appends the raw properties of each received message to ``properties``, unparsed."""
 
     def handler(*arguments: object) -> Callable[[Frame], object]:
@@ -79,7 +79,7 @@ def take(settings: AmqpSettings, queue: str, keep: Callable[[Sequence[RawMessage
     properties: list[bytes] = []
     received: list[Any] = []
     count = 0
-    with _opened(settings, f"cannot empty {queue}", properties) as channel:
+    with _open_channel(settings, f"cannot empty {queue}", properties) as channel:
         channel.basic_qos(0, BATCH, False)
         channel.basic_consume(queue, callback=received.append)
         while (
@@ -113,7 +113,7 @@ def put(settings: AmqpSettings, queue: str, messages: Sequence[RawMessage]) -> N
     def refused(*_: object) -> None:
         raise TransportError(f"the broker refuses a message for {queue}")
 
-    with _opened(settings, f"cannot fill {queue}", []) as channel:
+    with _open_channel(settings, f"cannot fill {queue}", []) as channel:
         # Recreate the exchange, because an interrupted run may have left it bound to another queue.
         channel.exchange_delete(_REFILL_EXCHANGE)
         channel.exchange_declare(_REFILL_EXCHANGE, "fanout", auto_delete=False)

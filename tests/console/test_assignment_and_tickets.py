@@ -70,7 +70,7 @@ def make_ticket(admin, host: str, desk: str, **result: str):
         page.get_by_role("dialog").get_by_role("button", name="Make a ticket").click()
     assert sent.value.request.post_data_json == {"receiver": desk}
     alert = sent.value.json()["data"][0] | {"entity_id": f"resource:{host}/disk"}
-    row = notifications.waiting("(by hand)", alert, ["opened"], time.time(), desk).document
+    row = notifications.build_insert("(by hand)", alert, ["opened"], time.time(), desk).document
     admin.site.db[notifications.COLLECTION].insert_one(row | {"wake_at": None} | result)
 
 

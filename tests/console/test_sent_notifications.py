@@ -26,11 +26,11 @@ def room(site):
     lane, never = Lane("receiver", name), time.time() + 86_400
     for host in (f"{name}-a", f"{name}-b"):
         alert = {"alarm_id": host, "entity_id": f"component:{host}", "event_id": "e"}
-        write = notifications.waiting("night", alert, ["opened"], never, name)
+        write = notifications.build_insert("night", alert, ["opened"], never, name)
         notifications.add(site.db, write)
         lines.append(Folded(write.document["_id"], host, f"[critical] <b>{host}</b>: opened", ("opened",)))
     digests.add(site.db, lane, Message(name, "", ("digest",), SUBJECT, None, alert, folded=(*lines,)), never)
-    digests.unsent(site.db, lane)
+    digests.find_pending(site.db, lane)
     claimed = notifications.claim_one(site.db, name, never)
     assert claimed is not None
     mark_sent(site.db, claimed, "200 OK")

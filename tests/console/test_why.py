@@ -112,11 +112,11 @@ def told(site, alarm):
     facts = {"phase": Phase.NOTIFYING, "armed": True, "since": 0.0, "wake_at": now + 900, "log": log}
     facts |= {"recipients": recipients, "runs": [run]}
     notice = Notice(id=notice_id("why-ops", name), rule="why-ops", alarm_id=name, **facts)
-    write.apply(site.db, {notices.COLLECTION: [notices.saved(notice, now, is_new=True)]})
+    write.apply(site.db, {notices.COLLECTION: [notices.build_upsert(notice, now, is_new=True)]})
     alert = {"alarm_id": name, "entity_id": alarm["entity_id"], "event_id": ""}
     outcomes = [{"state": "sent", "receipt": "HTTP 200"}, {"state": "failed", "reason": "HTTP 404: <b>no</b> room"}]
     for receiver, outcome in zip(to, outcomes, strict=True):
-        row = notifications.waiting("why-ops", alert, ["opened"], now, receiver).document | outcome
+        row = notifications.build_insert("why-ops", alert, ["opened"], now, receiver).document | outcome
         del row["wake_at"]
         site.db[notifications.COLLECTION].insert_one(row)
     eventually(lambda: site.web.get(f"/api/v1/alarms/{name}/why").json["data"][0]["next"])

@@ -17,7 +17,7 @@ from canopsis.store.mongo.write import apply
 def logged(db: Store, **fields: object) -> list[Document]:
     """Return the logged events that match the given fields, oldest first."""
     found = [
-        event_log.shown(event, group)
+        event_log.show_event(event, group)
         for segment in db[event_log.COLLECTION].find().sort("_id", 1)
         for group in segments.raw_groups(segment)
         for event in segments.events(group)

@@ -67,13 +67,13 @@ class ShownUser(msgspec.Struct, kw_only=True):
     rev: int
 
 
-def _parsed(sent: Mapping[str, Any]) -> Account:
+def _parse_user(sent: Mapping[str, Any]) -> Account:
     """Parse a submitted user account and replace its password with a hash. Raises InputError."""
     found = read_struct(sent, Account)
     return msgspec.structs.replace(found, password=hash_password(found.password)) if found.password else found
 
 
-def _written(shown: Document) -> Document:
+def _editable_fields(shown: Document) -> Document:
     return {name: shown[name] for name in ("id", "roles", "enabled", "full_name", "mail")}
 
 
@@ -115,8 +115,8 @@ USERS = Crud(
     accounts.listing,
     _put,
     _delete,
-    _written,
-    parse=_parsed,
+    _editable_fields,
+    parse=_parse_user,
     reading="admin",
     allow=_allow,
 )

@@ -127,7 +127,7 @@ def _start(call: Call) -> Response:
     except RequestError as error:
         error.members["task_id"] = task["_id"]
         raise
-    call.ask(tasks.sent, task["_id"], refused)
+    call.ask(tasks.mark_sent, task["_id"], refused)
     shown = _task_progress(call, task | {"sent": True, "refused": msgspec.to_builtins(refused)})
     shown.alarm_ids = task["alarm_ids"] if given.with_followers else msgspec.UNSET
     return one(shown, status=202)
@@ -208,7 +208,7 @@ def _with_followers(call: Call, ids: Sequence[str], rejection_reason: Objection)
 
 def _ids_matching(call: Call, given: Mapping[str, Any]) -> Sequence[str]:
     query: AlarmQuery = arguments.read_object(AlarmQuery, given, call.now, within=call.scope)
-    return call.ask(alarms.matching, query, MAX_ALARMS_PER_ACTION + 1)
+    return call.ask(alarms.matching_ids, query, MAX_ALARMS_PER_ACTION + 1)
 
 
 @dataclass(slots=True)

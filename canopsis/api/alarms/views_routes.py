@@ -55,7 +55,7 @@ class ShownView(View, kw_only=True):
     updated: datetime
 
 
-def _parsed(sent: Mapping[str, Any]) -> SentView:
+def _parse_view(sent: Mapping[str, Any]) -> SentView:
     for name, value in sent.items():
         check_storable(value, name)
     found = read_struct(sent, SentView)
@@ -64,7 +64,7 @@ def _parsed(sent: Mapping[str, Any]) -> SentView:
     return msgspec.structs.replace(found, id=found.id or new_id())
 
 
-def _written(shown: Document) -> Document:
+def _editable_fields(shown: Document) -> Document:
     return {name: shown[name] for name in View.__struct_fields__}
 
 
@@ -95,8 +95,8 @@ VIEWS = Crud(
     views.listing,
     views.put,
     views.delete,
-    _written,
-    parse=_parsed,
+    _editable_fields,
+    parse=_parse_view,
     role="reader",
     limit=MAX_VIEW_BYTES,
     bounded=True,

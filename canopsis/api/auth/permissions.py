@@ -131,7 +131,7 @@ class Roles:
 
 def custom_roles(db: Store) -> dict[str, Role]:
     """Return the custom roles by name, skipping invalid ones. Raises StoreError."""
-    stored = rules.changed(db, (KIND.name,), {})
+    stored = rules.read_if_changed(db, (KIND.name,), {})
     found: dict[str, Role] = {}
     for document in stored.of_kind[KIND.name] if stored else ():
         try:

@@ -43,10 +43,10 @@ class Throttle:
         Raises RequestError (429) if this account and address were still throttled, so that the client does not learn
         whether the password was wrong.
         """
-        if not self._ask(login_attempts.failed, _key("pair", name, address), PAIR):
+        if not self._ask(login_attempts.count_failure, _key("pair", name, address), PAIR):
             raise _too_many_attempts(ThrottleState(PAIR.free, 1.0))
-        self._ask(login_attempts.failed, _key("account", name), ACCOUNT)
-        self._ask(login_attempts.failed, _key("address", address), ADDRESS)
+        self._ask(login_attempts.count_failure, _key("account", name), ACCOUNT)
+        self._ask(login_attempts.count_failure, _key("address", address), ADDRESS)
 
     def succeeded(self, name: str, address: str) -> None:
         """Clear the failed logins of an account from an IP address, and mark the address as known for that account."""

@@ -112,7 +112,7 @@ def _connect_error(address: tuple[str, int]) -> str:
     return ""
 
 
-def _missing(connection: Connection, *exchanges: str) -> tuple[str, ...]:
+def _missing_exchanges(connection: Connection, *exchanges: str) -> tuple[str, ...]:
     return tuple(name for name in exchanges if not has_exchange(connection, name))
 
 
@@ -121,7 +121,7 @@ def _depth(connection: Connection, queue: str) -> QueueDepth | None:
     return QueueDepth(*found) if found else None
 
 
-def _blocked(connection: Connection) -> str:
+def _probe_block_reason(connection: Connection) -> str:
     """Publish a probe, and return the broker's reason for blocking publishers, or "". Raises TransportError."""
     publisher = ConfirmingPublisher(connection)
     # Every broker user may write to this exchange, and our only binding on it (collectd) does not match the probe.
@@ -219,7 +219,7 @@ class AmqpBroker:
         """Return the queue depths, the missing exchanges and the unreachable brokers. Raises TransportError."""
 
         def ask(connection: Connection) -> BrokerSnapshot:
-            missing = _missing(connection, EVENTS, ALERTS, DEAD)
+            missing = _missing_exchanges(connection, EVENTS, ALERTS, DEAD)
             return BrokerSnapshot({queue: _depth(connection, queue) for queue in queues}, missing)
 
         return replace(self._inspect(ask), away=unreachable_hosts(self._settings.hosts))
@@ -260,8 +260,8 @@ class AmqpBroker:
             connection = connect(self._settings, "canopsis webserver check")
             try:
                 version = ".".join(map(str, connection.version))
-                missing = _missing(connection, EVENTS)
-                blocked = _blocked(connection)
+                missing = _missing_exchanges(connection, EVENTS)
+                blocked = _probe_block_reason(connection)
             finally:
                 connection.close()
         except TransportError as error:

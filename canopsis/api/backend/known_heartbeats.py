@@ -25,7 +25,7 @@ class KnownHeartbeats:
         """Return a heartbeat by name, or None. Raises StoreError if the database is down and it is not cached."""
         versions, known = self._known
         try:
-            found = database.ask(rules.changed, (KIND.name,), versions)
+            found = database.ask(rules.read_if_changed, (KIND.name,), versions)
         except StoreError:
             if name not in known:
                 raise

@@ -159,7 +159,7 @@ class Readiness:
                 kinds=ask(rules.kinds_in_use, health.ENGINES_OF_KIND),
                 schema=(ask(migrations.version), migrations.VERSION),
                 letters=DeadLetterSummary(*ask(dead_letters.recent, health.DEAD_LETTER_WINDOW)),
-                unusable=ask(rules.unusable),
+                unusable=ask(rules.find_unusable),
                 silent=ask(entities.silent_sources),
                 unnotified=ask(alarms.count_unnotified),
                 inactive=ask(inactive_contacts.find_in_use, self._backend.now()),

@@ -174,14 +174,18 @@ BUSINESS_SERVICES = replace(
 )
 
 
-def parsed(stored: Document) -> BusinessService:
+def parse_definition(stored: Document) -> BusinessService:
     """Parse a stored definition. Raises InvalidRule if this release cannot use it."""
     return parse(BusinessService, rules.without_metadata(stored))
 
 
 def load(call: Call, service_ids: Collection[str]) -> list[BusinessService]:
     """Return the definitions with these ids, whatever the caller's scope. Raises StoreError."""
-    return [parsed(each) for each in call.ask(rules.get_all, KIND.name, service_ids).values() if "unusable" not in each]
+    return [
+        parse_definition(each)
+        for each in call.ask(rules.get_all, KIND.name, service_ids).values()
+        if "unusable" not in each
+    ]
 
 
 def with_descendants(call: Call, services: Iterable[BusinessService]) -> list[BusinessService]:

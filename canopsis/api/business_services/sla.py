@@ -109,7 +109,9 @@ def list_figures(call: Call) -> Response:
 def report(call: Call) -> Response:
     query: SlaReportQuery = call.query
     service_id = call.path[BUSINESS_SERVICES.thing.segment]
-    service = definitions.parsed(BUSINESS_SERVICES.thing.find(call)) if query.definition == "current" else None
+    service = (
+        definitions.parse_definition(BUSINESS_SERVICES.thing.find(call)) if query.definition == "current" else None
+    )
     versions = (
         _versions(call, service_id) if service is None else [Version(since=0, name=service.name, sla=service.sla)]
     )
@@ -125,7 +127,7 @@ def report(call: Call) -> Response:
     number = query.revision or len(revisions)
     if number > len(revisions):
         raise InputError("revision", number, f"1 to {len(revisions)}")
-    transitions = past.transitions if service is None else _replayed(call, service, frame.measured)
+    transitions = past.transitions if service is None else _replay_alarms(call, service, frame.measured)
     past = History(versions, transitions, revisions[number - 1])
 
     pieces = list(past.pieces(frame.measured))
@@ -139,7 +141,7 @@ def report(call: Call) -> Response:
             **structs.asdict(measured),
             revisions=len(revisions),
             outage_count=len(counted),
-            outages=_described(call, service_id, past, longest, with_causes=service is None),
+            outages=_describe_periods(call, service_id, past, longest, with_causes=service is None),
             corrections=list(past.corrections),
             changes=[DefinitionChange(each.since, each.author) for each in versions[1:] if start <= each.since < stop],
         )
@@ -174,7 +176,7 @@ def _versions(call: Call, service_id: str) -> list[Version]:
     return found
 
 
-def _described(
+def _describe_periods(
     call: Call, service_id: str, past: History, found: Sequence[tuple[int, list[Piece]]], *, with_causes: bool
 ) -> list[Outage]:
     began = {pieces[0].start: past.transition_at(pieces[0].start).start for _, pieces in found}
@@ -187,7 +189,7 @@ def _described(
     return described
 
 
-def _replayed(call: Call, service: BusinessService, span: Period) -> list[Transition]:
+def _replay_alarms(call: Call, service: BusinessService, span: Period) -> list[Transition]:
     """Compute a business service's status changes in ``span`` from the past alarms of its current members.
 
     Raises InputError, StoreError.
@@ -195,7 +197,7 @@ def _replayed(call: Call, service: BusinessService, span: Period) -> list[Transi
     graph = evaluate(call, definitions.with_descendants(call, [service])).graph
     deadline = monotonic() + REPLAY_SECONDS
     timelines = {}
-    for entity_id, entity in call.ask(entities.known, list(graph.members)).items():
+    for entity_id, entity in call.ask(entities.by_ids, list(graph.members)).items():
         known = history_of(call, entity, span, deadline - monotonic())
         if monotonic() > deadline or known.span != (known_since(entity, known.alarms, span), span.stop):
             allowed = "recorded, or a shorter period: its members have too much history to replay"

@@ -77,7 +77,7 @@ def tree(call: Call) -> Response:
     query: TreeQuery = call.query
     stored = BUSINESS_SERVICES.thing.find(call)
     if query.at is None:
-        return one(_live_level(call, definitions.parsed(stored), query.limit))
+        return one(_live_level(call, definitions.parse_definition(stored), query.limit))
     past = call.ask(history.state_at, stored["id"], min(query.at, call.now))
     health = NOT_EVALUATED if past is None else past.health
     return one(_level(health, [TreeMember(**structs.asdict(each)) for each in health.members[: query.limit]]))

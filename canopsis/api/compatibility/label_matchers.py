@@ -65,7 +65,7 @@ class Matcher(msgspec.Struct, frozen=True, rename="camel"):
     def text(self) -> str:
         """Format the matcher in Alertmanager syntax, such as ``name=~"value"``."""
         operator = ("=~" if self.is_equal else "!~") if self.is_regex else "=" if self.is_equal else "!="
-        return f"{self.name if _NAME.fullmatch(self.name) else _quoted(self.name)}{operator}{_quoted(self.value)}"
+        return f"{self.name if _NAME.fullmatch(self.name) else _quote(self.name)}{operator}{_quote(self.value)}"
 
     def test(self) -> Callable[[str], bool]:
         """Return a predicate that tests a label value against this matcher. Raises InputError for an invalid regex."""
@@ -85,7 +85,7 @@ class Matcher(msgspec.Struct, frozen=True, rename="camel"):
             return [self.value]
         grouped = _GROUPED.fullmatch(self.value)
         inner = self.value if grouped is None else grouped[1] or grouped[2] or ""
-        return [_unescaped(each) for each in re.findall(_LITERAL, inner)] if _LITERALS.fullmatch(inner) else None
+        return [_unescape(each) for each in re.findall(_LITERAL, inner)] if _LITERALS.fullmatch(inner) else None
 
 
 def one_of(name: str, values: Sequence[str]) -> Matcher:
@@ -101,15 +101,15 @@ def read(given: str) -> Matcher:
     if found is None:
         raise InputError("filter", given, ALLOWED)
     quoted_name, name, operator, quoted, bare = found.groups()
-    label = name if quoted_name is None else _unescaped(quoted_name)
-    return Matcher(label, bare if quoted is None else _unescaped(quoted), "~" in operator, operator[0] == "=")
+    label = name if quoted_name is None else _unescape(quoted_name)
+    return Matcher(label, bare if quoted is None else _unescape(quoted), "~" in operator, operator[0] == "=")
 
 
-def _quoted(text: str) -> str:
+def _quote(text: str) -> str:
     return '"' + re.sub(r'["\\]', r"\\\g<0>", text) + '"'
 
 
-def _unescaped(text: str) -> str:
+def _unescape(text: str) -> str:
     return re.sub(r"\\(.)", r"\1", text, flags=re.DOTALL)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from urllib.parse import unquote
 
-from canopsis.core.entities.entity import id_of, quoted
+from canopsis.core.entities.entity import id_of, quote_name
 from canopsis.errors import InputError
 from canopsis.store.mongo.operations import Document
 
@@ -45,7 +45,11 @@ def metric(found: Document, known: Mapping[str, Document]) -> Document:
     source, connector_fields = _first_connector(known.get(entity_id, {}))
     facts = {"type": "metric", "name": name} | connector_fields
     facts |= {"component": component} | ({"resource": resource[0]} if kind == "resource" else {})
-    return facts | {"_id": f"/metric/{source}/{id_path}/{quoted(name)}", "entity_id": entity_id, "unit": found.get("u")}
+    return facts | {
+        "_id": f"/metric/{source}/{id_path}/{quote_name(name)}",
+        "entity_id": entity_id,
+        "unit": found.get("u"),
+    }
 
 
 def _first_connector(entity: Document) -> tuple[str, Document]:

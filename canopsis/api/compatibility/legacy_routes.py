@@ -166,7 +166,7 @@ class RecordType:
 
 
 def _metrics(call: Call, found: Sequence[Document]) -> list[Document]:
-    known = call.ask(entities.known, [each["_id"]["e"] for each in found])
+    known = call.ask(entities.by_ids, [each["_id"]["e"] for each in found])
     return [legacy_formats.metric(each, known) for each in found]
 
 
@@ -260,7 +260,7 @@ def _value(given: str) -> object:
 )
 def record(call: Call) -> Response:
     kind, ids = legacy_formats.of_routing_key(call.path["record_id"])
-    for entity_id in call.ask(entities.known, ids) if ids else ():
+    for entity_id in call.ask(entities.by_ids, ids) if ids else ():
         wanted = {"entity_id": entity_id, "event_type": kind, "limit": 1}
         query = arguments.read_object(EventQuery, wanted, call.now, call.weigh, call.scope)
         for found in call.ask(events.listing, query).data:

@@ -89,7 +89,7 @@ def _matches_filter(matchers: Sequence[Matcher], wanted: Matcher) -> bool:
 
 def _show(call: Call) -> Response:
     silence_id = call.path["silence_id"]
-    window = windows.readable(call, silence_id)
+    window = windows.get_if_readable(call, silence_id)
     found = silence_of(window, call.now) if window else snoozes.silences(call).get(silence_id)
     if found is None:
         raise _not_found_error(silence_id)
@@ -98,7 +98,7 @@ def _show(call: Call) -> Response:
 
 def _expire(call: Call) -> Response:
     silence_id = call.path["silence_id"]
-    if window := windows.readable(call, silence_id):
+    if window := windows.get_if_readable(call, silence_id):
         windows.withdraw(call, window)
     elif snoozed := snoozes.alarms_of(call, silence_id):
         snoozes.end(call, snoozed)
@@ -116,7 +116,7 @@ def _create_or_update(call: Call) -> Response:
     start, stop = _times(wanted, call.now)
     if all([each.test()("") for each in wanted.matchers]):  # noqa: C419 - validate every regex
         raise InputError("matchers", [each.text() for each in wanted.matchers], "at least one that demands a label")
-    if wanted.id and (window := windows.readable(call, wanted.id)):
+    if wanted.id and (window := windows.get_if_readable(call, wanted.id)):
         return bare(SilenceId(_change(call, wanted, window, start, stop)))
     snoozed = snoozes.alarms_of(call, wanted.id) if wanted.id else []
     if wanted.id and not snoozed:

@@ -112,7 +112,7 @@ class ViewSection(Section):
     """
 
     def stored(self, call: Call, _since: float, _named: Collection[str] = ()) -> dict[str, Document]:
-        return call.ask(views.shared)
+        return call.ask(views.read_shared)
 
     def parsed(self, call: Call, fields: Mapping[str, Any], found: Document | None, *, strict: bool) -> msgspec.Struct:
         """Parse a view and mark it as shared. Raises InputError for a private view."""

@@ -51,7 +51,7 @@ def page(_call: Call) -> Response:
         "console.html",
         language=request.accept_languages.best_match([_SOURCE_LANGUAGE, *languages()]) or _SOURCE_LANGUAGE,
         languages=[_SOURCE_LANGUAGE, *languages()],
-        modules=preloaded(request.args.get("screen", _DEFAULT_SCREEN)),
+        modules=modules_to_preload(request.args.get("screen", _DEFAULT_SCREEN)),
         styles=[name for name in names() if name.endswith(".css")],
         root=root_of(request.path),
         files=f"{root_of(request.path)}{PAGE[1:]}/{release()}",
@@ -123,7 +123,7 @@ def manual_page(call: Call) -> Response:
     return response
 
 
-def preloaded(screen: str) -> list[str]:
+def modules_to_preload(screen: str) -> list[str]:
     """Return the JavaScript modules to preload when the web console opens on ``screen``."""
     return sorted(_with_imports("app.js") | _with_imports(_screen_modules().get(screen, _LIST_MODULE)))
 

@@ -68,7 +68,7 @@ def export_entities_json(call: Call) -> Response:
 
 
 def _condition(call: Call) -> Condition:
-    return call.ask(entities.matching, call.query, call.scope)
+    return call.ask(entities.scoped_filter, call.query, call.scope)
 
 
 def _download(chunks: Iterator[bytes], extension: str, media: str) -> Response:

@@ -15,7 +15,7 @@ from canopsis.api.http.body import JSON, body_of, object_in
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import MERGE_PATCH, Deleted
 from canopsis.api.http.endpoints import ItemLookup, Resource
-from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, tagged
+from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, respond_with_etag
 from canopsis.api.http.responses import one
 from canopsis.core.entities.edits import EDITABLE_FIELDS, Edit, edit_of
 from canopsis.errors import InputError, RequestError
@@ -79,7 +79,7 @@ def create_entity(call: Call) -> Response:
     if call.reaches(edit.id) and call.ask(entities.show, edit.id) is not None:
         members = {"field": "component", "value": edit.id, "allowed": "a new entity; use PATCH to change this one"}
         raise RequestError(409, f"entity {edit.id} already exists", members)
-    response = tagged(request, _store(call, edit, None), 201)
+    response = respond_with_etag(request, _store(call, edit, None), 201)
     response.headers["Location"] = f"{request.path.rstrip('/')}/{quote(edit.id, safe='')}"
     return response
 
@@ -95,7 +95,7 @@ def create_entity(call: Call) -> Response:
 def change_entity(call: Call) -> Response:
     found = ENTITY.find(call)
     check_preconditions(request, found)
-    return tagged(
+    return respond_with_etag(
         request, _store(call, edit_of(_raw_body(call, EDITABLE_FIELDS) | {"entity_id": found["_id"]}, "update"), found)
     )
 

@@ -46,7 +46,7 @@ def get(db: Store, name: str) -> Document | None:
 
 def _with_ping_status(db: Store, heartbeats: Sequence[Document]) -> list[Document]:
     ids = [id_of(each.get("component", HOST), each["id"]) for each in heartbeats]
-    known = entities.known(db, ids)
+    known = entities.by_ids(db, ids)
     return [each | _ping_status(known.get(entity_id, {})) for each, entity_id in zip(heartbeats, ids, strict=True)]
 
 

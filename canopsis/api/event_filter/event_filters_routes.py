@@ -67,7 +67,7 @@ def _dry_run(call: Call, filters: Filters) -> list[Document]:
     subjects = [_event(raw, f"events[{place}]", now) for place, raw in enumerate(body.events)]
     subjects += [_event(_load_event(call, name), f"event_ids: {name}", now) for name in body.event_ids]
     ids = [each.entity_id for each in subjects]
-    stored = call.ask(entities.known, entities.with_host_ids(ids)) if filters.fields.intersection(FACTS) else {}
+    stored = call.ask(entities.by_ids, entities.with_host_ids(ids)) if filters.fields.intersection(FACTS) else {}
     return [explain(filters, each, now, entities.facts_of(each.entity_id, stored)) for each in subjects]
 
 

@@ -13,7 +13,7 @@ from canopsis.api.auth import Identity
 from canopsis.api.auth.permissions import NOTHING
 from canopsis.api.backend.interfaces import Backend, Publication
 from canopsis.api.http.call import Call
-from canopsis.api.http.error_responses import members_of, unconfirmed
+from canopsis.api.http.error_responses import members_of, publish_error
 from canopsis.core.decoding.normalise import elements_of, normalise
 from canopsis.core.entities.scope import Scope
 from canopsis.core.event_types import SENT_BY_SOURCES
@@ -109,7 +109,7 @@ def send(validated: ValidatedBatch, backend: Backend, options: IntakeOptions = _
 
 def unconfirmed_error(error: TransportError, validated: ValidatedBatch) -> RequestError:
     """Return the 503 error for events that the broker did not confirm. Their status becomes "unknown"."""
-    return unconfirmed(error, list(map(_unconfirmed_result, validated.results)))
+    return publish_error(error, list(map(_unconfirmed_result, validated.results)))
 
 
 def publish(raws: Sequence[dict[str, Any]], backend: Backend) -> list[ValidEvent]:

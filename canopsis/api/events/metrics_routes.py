@@ -102,7 +102,7 @@ def split_path(path: str) -> tuple[str, str]:
     Slashes in either need no encoding, because the entity type determines how many segments the id has. A ``%`` must be
     percent-encoded.
     """
-    first, *rest = [_decoded(segment) for segment in path.split("/")]
+    first, *rest = [_decode_segment(segment) for segment in path.split("/")]
     kind = first.partition(":")[0]
     if kind not in ID_SEGMENTS:
         raise InputError("entity_id", first, "an id that begins with " + ", ".join(f"{name}:" for name in ID_SEGMENTS))
@@ -114,7 +114,7 @@ def split_path(path: str) -> tuple[str, str]:
     return entity_id, metric
 
 
-def _decoded(segment: str) -> str:
+def _decode_segment(segment: str) -> str:
     try:
         return unquote_to_bytes(segment.encode("latin-1", "replace")).decode()
     except UnicodeDecodeError as error:

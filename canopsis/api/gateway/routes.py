@@ -162,7 +162,7 @@ def _messages(call: Call) -> tuple[list[Message], list[PolledChange]]:
 def _oid_names(call: Call) -> Mapping[str, str]:
     """Return the standard and imported SNMP names by OID. They are cached until a lookup table changes."""
     cached = _NAMES.get(call.site.rules, _CachedNames({}, standard_traps.NAMES))
-    changed = call.ask(rules.changed, (table.KIND.name,), cached.versions)
+    changed = call.ask(rules.read_if_changed, (table.KIND.name,), cached.versions)
     if changed is None:
         return cached.names
     rows = table.tables_of(changed.of_kind[table.KIND.name]).get(NAMES_TABLE, {})

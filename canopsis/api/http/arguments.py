@@ -48,7 +48,7 @@ def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
     fields = msgspec.structs.fields(kind)
     found = {each.name: _parameter(each) for each in fields if each.name not in _INTERNAL_FIELDS}
     if issubclass(kind, Query) and kind.PAGED:
-        paging = *_sorting(kind.LIST), _LIMIT, _START, *([_AFTER] if kind.LIST.by_key else [])
+        paging = *_sort_parameter(kind.LIST), _LIMIT, _START, *([_AFTER] if kind.LIST.by_key else [])
         found |= {each.name: each for each in paging}
     if issubclass(kind, Query) and search.TEXT_PARAMETER in found:
         found[_TEXT.name] = _TEXT
@@ -69,7 +69,7 @@ def _parameter(field: msgspec.structs.FieldInfo) -> Parameter:
     return replace(declared, name=field.encode_name, default=default)
 
 
-def _sorting(listing: Listing) -> tuple[Parameter, ...]:
+def _sort_parameter(listing: Listing) -> tuple[Parameter, ...]:
     """Return the ``sort`` parameter, or nothing if the list has fewer than two sortable fields."""
     if len(listing.sortable) < 2:
         return ()
@@ -104,7 +104,7 @@ def read(
         return None
     if search.NOT_PARAMETER in given and search.NOT_PARAMETER in known:
         texts = values[known[search.NOT_PARAMETER]]
-        values[known[search.NOT_PARAMETER]] = [each for text in texts for each in _excluded(kind, text, now)]
+        values[known[search.NOT_PARAMETER]] = [each for text in texts for each in _parse_exclusion(kind, text, now)]
     if issubclass(kind, Query) and kind.PAGED:
         default = "" if kind.LIST.note else kind.LIST.default_sort
         page = values.pop("start", 0), values.pop("limit", 50), values.pop("sort", default)
@@ -135,7 +135,7 @@ def _pairs(parameter: Parameter, name: str, texts: Sequence[str], now: float) ->
     return [(key, each) for each in _value(replace(parameter, name=name), texts, now)]
 
 
-def _excluded(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any]:
+def _parse_exclusion(kind: type[msgspec.Struct], text: str, now: float) -> Iterator[Any]:
     """Parse the search text of a ``not`` parameter, and yield the query whose matches are to be excluded.
 
     Yields nothing if the text has no terms. Raises InputError.

@@ -107,7 +107,7 @@ def _bytes_of(kind: type[msgspec.Struct]) -> int:
     If a field is neither a boolean nor a string with a maximum length, return the default body limit instead.
     """
     size = 0
-    for each in inspected(kind).fields:
+    for each in inspect_struct(kind).fields:
         found = each.type.type if isinstance(each.type, msgspec.inspect.Metadata) else each.type
         if isinstance(found, msgspec.inspect.StrType) and found.max_length is not None:
             # A character may be written as two escapes of six bytes each.
@@ -118,7 +118,7 @@ def _bytes_of(kind: type[msgspec.Struct]) -> int:
     return size
 
 
-def inspected(kind: type[msgspec.Struct]) -> msgspec.inspect.StructType:
+def inspect_struct(kind: type[msgspec.Struct]) -> msgspec.inspect.StructType:
     return cast(msgspec.inspect.StructType, msgspec.inspect.type_info(kind))
 
 
@@ -143,14 +143,14 @@ def read(request: Request, body: Body, lease: Lease) -> Content:
         raise InputError("body", "", "not empty; " + " or ".join(body.types))
     encoding = request.headers.get("Content-Encoding", "identity")
     if encoding != "identity":
-        raise _unsupported("Content-Encoding", encoding, ("identity",))
+        raise _unsupported_error("Content-Encoding", encoding, ("identity",))
     if ANY in body.types:
         return Content(request.mimetype, data)
     if request.mimetype not in body.types:
-        raise _unsupported("Content-Type", request.mimetype, body.types)
+        raise _unsupported_error("Content-Type", request.mimetype, body.types)
     charset = request.mimetype_params.get("charset", "utf-8")
     if charset.lower() not in ("utf-8", "utf8", "us-ascii"):
-        raise _unsupported("charset", charset, ("utf-8",))
+        raise _unsupported_error("charset", charset, ("utf-8",))
     _reserve_memory(data, _FORM_VALUE_MARKERS if request.mimetype == FORM else _VALUE_MARKERS, lease)
     return Content(request.mimetype, data)
 
@@ -244,7 +244,7 @@ def read_struct(found: Mapping[str, object], kind: type[Struct]) -> Struct:
         raise invalid.at(invalid.field or "body") from error
 
 
-def _unsupported(name: str, value: str, allowed: Collection[str]) -> RequestError:
+def _unsupported_error(name: str, value: str, allowed: Collection[str]) -> RequestError:
     choices = " or ".join(allowed)
     detail = f"{name}: {value or '(none)'} is not supported; send {choices}"
     return RequestError(415, detail, {"field": name, "value": value, "allowed": choices})

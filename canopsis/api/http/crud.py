@@ -14,7 +14,7 @@ from flask import Response, request
 from canopsis.api.http.body import JSON, Body, body_of, object_in, read_struct
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource, Shown, ShownAll, as_stored
-from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, tagged
+from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, respond_with_etag
 from canopsis.api.http.responses import many, one, partial_success
 from canopsis.core.role import BuiltInRole
 from canopsis.errors import InputError, RequestError
@@ -65,7 +65,7 @@ def _allow_all(_call: Call, _sent: msgspec.Struct | None, _found: Document | Non
     """Allow every write. This is the default for ``Crud.allow``."""
 
 
-def _unchanged(sent: S, _found: Document | None = None) -> S:
+def _keep_as_sent(sent: S, _found: Document | None = None) -> S:
     return sent
 
 
@@ -140,8 +140,8 @@ class Crud(Generic[S, Q]):
     conflicts: Callable[[Sequence[Mapping[str, Any]]], Mapping[str, InputError]] = _no_conflicts
     delete_all: Callable[[Store, Collection[str]], None] | None = None
     masked: Callable[[Document], Document] = dict
-    restored: Callable[[S, Document], S] = _unchanged
-    normal: Callable[[S], S] = _unchanged
+    restored: Callable[[S, Document], S] = _keep_as_sent
+    normal: Callable[[S], S] = _keep_as_sent
     ambiguities: Callable[[S], Sequence[InputError]] = _no_ambiguities
     depths: Callable[[Sequence[Mapping[str, Any]]], Mapping[str, int]] = _no_depths
 
@@ -186,7 +186,9 @@ class Crud(Generic[S, Q]):
             key = getattr(sent, KEY)
             members = {"field": KEY, "value": key, "allowed": f"an unused id; use PUT to replace a {self.thing.noun}"}
             raise RequestError(409, f"{self.thing.noun} {key} already exists", members)
-        return _created(self.shown(call, stored), f"{request.path.rstrip('/')}/{quote(getattr(sent, KEY), safe='')}")
+        return _created_response(
+            self.shown(call, stored), f"{request.path.rstrip('/')}/{quote(getattr(sent, KEY), safe='')}"
+        )
 
     def replace(self, call: Call) -> Response:
         """Handle PUT: create or replace the item with the id in the path."""
@@ -198,7 +200,7 @@ class Crud(Generic[S, Q]):
         check_preconditions(request, found)
         before = (found["rev"] if found else 0) if is_conditional(request) else None
         stored = self.shown(call, self.store(call, sent, before, found))
-        return tagged(request, stored) if stored["rev"] > 1 else _created(stored, request.path)
+        return respond_with_etag(request, stored) if stored["rev"] > 1 else _created_response(stored, request.path)
 
     def replace_all(self, call: Call) -> Response:
         """Handle a bulk PUT. Valid items are stored even if others are rejected."""
@@ -228,10 +230,10 @@ class Crud(Generic[S, Q]):
         """Handle PATCH: apply a JSON merge patch (RFC 7396), in which null removes a field."""
         found = self.thing.find(call)
         check_preconditions(request, found)
-        sent = self.read(call, merged(self.written(found), object_in(call.content)), found)
+        sent = self.read(call, merge_patch(self.written(found), object_in(call.content)), found)
         if getattr(sent, KEY) != call.path[self.thing.segment]:
             raise InputError(KEY, getattr(sent, KEY), f"{call.path[self.thing.segment]}, as in the path")
-        return tagged(request, self.shown(call, self.store(call, sent, found["rev"], found)))
+        return respond_with_etag(request, self.shown(call, self.store(call, sent, found["rev"], found)))
 
     def remove(self, call: Call) -> Response:
         found = self.thing.find(call)
@@ -287,13 +289,13 @@ def with_optional_id(kind: type[msgspec.Struct]) -> type[msgspec.Struct]:
     )
 
 
-def _created(stored: Document, path: str) -> Response:
-    response = tagged(request, stored, 201)
+def _created_response(stored: Document, path: str) -> Response:
+    response = respond_with_etag(request, stored, 201)
     response.headers["Location"] = path
     return response
 
 
-def merged(target: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, Any]:
+def merge_patch(target: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, Any]:
     """Return a copy of ``target`` with a JSON merge patch (RFC 7396) applied."""
     found = dict(target)
     for name, value in patch.items():
@@ -301,7 +303,7 @@ def merged(target: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str, Any
             found.pop(name, None)
         elif isinstance(value, Mapping):
             before = found.get(name)
-            found[name] = merged(before if isinstance(before, Mapping) else {}, value)
+            found[name] = merge_patch(before if isinstance(before, Mapping) else {}, value)
         else:
             found[name] = value
     return found

@@ -13,7 +13,7 @@ from canopsis.api.http import error_responses
 from canopsis.api.http.arguments import parameters_of
 from canopsis.api.http.call import Call, Endpoint, Handler
 from canopsis.api.http.dispatch import view_of
-from canopsis.api.http.etags import tagged
+from canopsis.api.http.etags import respond_with_etag
 from canopsis.api.http.responses import page_of
 from canopsis.core.entities.scope import Scope
 from canopsis.errors import RequestError
@@ -137,7 +137,7 @@ class Resource:
         """Register a GET endpoint that returns one item. ``shown`` converts the stored document for the response."""
 
         def show(call: Call) -> Response:
-            return tagged(request, shown(call, thing.find(call)))
+            return respond_with_etag(request, shown(call, thing.find(call)))
 
         answers = {304: "Not modified: `If-None-Match` matches.", 404: thing.none}
         defaults = {"segments": thing.segments, "answers": answers, "bounded": bool(thing.entity)}

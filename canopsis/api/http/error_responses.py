@@ -98,7 +98,7 @@ def _on_request(is_restoring: Callable[[], bool], error: RequestError) -> Respon
     return problem(error.status, error.detail, error.members, error.headers)
 
 
-def unconfirmed(error: TransportError, results: Sequence[Mapping[str, object]]) -> RequestError:
+def publish_error(error: TransportError, results: Sequence[Mapping[str, object]]) -> RequestError:
     """Return the 503 error for events that the broker did not confirm. ``results`` has the id of each, for a retry."""
     _log_outage("broker", error)
     detail = (

@@ -17,7 +17,7 @@ from canopsis.api.http.responses import one
 from canopsis.errors import RequestError
 
 
-def tagged(request: Request, document: Mapping[str, Any], status: int = 200) -> Response:
+def respond_with_etag(request: Request, document: Mapping[str, Any], status: int = 200) -> Response:
     """Return a response with one item and its ETag, or 304 if ``If-None-Match`` matches.
 
     A document without ``rev`` has revision 0.

@@ -44,10 +44,10 @@ def streaming_response(pieces: Iterable[bytes], media: str) -> Response:
 
 def many(data: Sequence[Any], status: int = 200) -> Response:
     """Return a JSON response with a complete, unpaginated list."""
-    return Response(listed(data), status, content_type="application/json")
+    return Response(list_body(data), status, content_type="application/json")
 
 
-def listed(data: Sequence[Any]) -> bytes:
+def list_body(data: Sequence[Any]) -> bytes:
     """Return the JSON body for a complete, unpaginated list."""
     return encode({"total": len(data), "success": True, "data": data})
 

@@ -63,7 +63,7 @@ def _body(kind: type[msgspec.Struct], *, optional: bool = False) -> Body:
     return body_of(kind, optional=optional, types=(JSON, ANY), limit=_MAX_BYTES)
 
 
-def _loaded(call: Call) -> tuple[KeyedAlerts, str]:
+def _load_alert(call: Call) -> tuple[KeyedAlerts, str]:
     """Load the alert named in the URL path. Return the ``KeyedAlerts`` that holds it, and the alert's id."""
     alerts, identifier = KeyedAlerts(call, CONNECTOR, call.user), call.path["identifier"]
     alert_id = alerts.id_of(identifier) if call.query.identifier_type == "alias" else identifier
@@ -71,7 +71,7 @@ def _loaded(call: Call) -> tuple[KeyedAlerts, str]:
     return alerts, alert_id
 
 
-def _queued(alerts: KeyedAlerts, alert_id: str) -> Response:
+def _queued_response(alerts: KeyedAlerts, alert_id: str) -> Response:
     alerts.send()
     return bare(OpsgenieResult(alert_id), 202)
 
@@ -84,17 +84,17 @@ def create_alert(call: Call) -> Response:
     alert_id = alerts.id_of(alert.alias)
     alerts.load([alert_id])
     alerts.open(alert_id, opsgenie.check_of(alert))
-    return _queued(alerts, alert_id)
+    return _queued_response(alerts, alert_id)
 
 
 @resource.post(
     "/alerts/<path:identifier>/close", "Close an alert.", body=_body(OpsgenieAction, optional=True), **_ON_ALERT
 )
 def close_alert(call: Call) -> Response:
-    alerts, alert_id = _loaded(call)
+    alerts, alert_id = _load_alert(call)
     if alerts.get(alert_id):
         alerts.close(alert_id)
-    return _queued(alerts, alert_id)
+    return _queued_response(alerts, alert_id)
 
 
 def _declare_action(name: str, event_type: str) -> None:
@@ -105,9 +105,9 @@ def _declare_action(name: str, event_type: str) -> None:
             if action.end_time is None:
                 raise InputError("endTime", None, "the end of the snooze, such as 2026-06-01T08:00:00Z")
             fields["duration"] = round(action.end_time.timestamp() - call.now)
-        alerts, alert_id = _loaded(call)
+        alerts, alert_id = _load_alert(call)
         alerts.act(alert_id, event_type, **fields)
-        return _queued(alerts, alert_id)
+        return _queued_response(alerts, alert_id)
 
     summary = f"Apply the action {event_type} to the alarm of an alert."
     resource.post(f"/alerts/<path:identifier>/{name}", summary, body=_body(OpsgenieAction, optional=True), **_ON_ALERT)(
@@ -117,10 +117,10 @@ def _declare_action(name: str, event_type: str) -> None:
 
 def update_alert(call: Call) -> Response:
     update: OpsgenieUpdate = call.body
-    alerts, alert_id = _loaded(call)
+    alerts, alert_id = _load_alert(call)
     if check := alerts.open_check(alert_id):
-        alerts.open(alert_id, opsgenie.updated(check, update))
-    return _queued(alerts, alert_id)
+        alerts.open(alert_id, opsgenie.update_check(check, update))
+    return _queued_response(alerts, alert_id)
 
 
 for _name, _event_type in _ACTIONS.items():

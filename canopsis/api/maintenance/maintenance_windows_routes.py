@@ -13,7 +13,7 @@ from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import with_optional_id
 from canopsis.api.http.endpoints import Resource
-from canopsis.api.http.etags import tagged
+from canopsis.api.http.etags import respond_with_etag
 from canopsis.api.http.responses import CALENDAR, page_of
 from canopsis.api.maintenance import calendars, windows
 from canopsis.api.maintenance.preview import Preview, preview
@@ -23,7 +23,7 @@ from canopsis.core.maintenance import periods
 from canopsis.core.maintenance.maintenance_window import DEFAULT_TYPE, MAX_COMMENTS, WindowType
 from canopsis.core.parameters import LATEST, integer, moment
 from canopsis.errors import InputError
-from canopsis.store.maintenance.windows import overlapping
+from canopsis.store.maintenance.windows import find_overlapping
 from canopsis.store.mongo.query import Page
 from canopsis.store.rules import without_metadata
 
@@ -98,7 +98,7 @@ def comment(call: Call) -> Response:
     """Add a comment to a maintenance window. At the limit, the oldest comment is dropped."""
     found = WINDOWS.thing.find(call)
     comments = [*found.get("comments", ()), {"author": call.user, "message": call.body.message, "t": call.now}]
-    return tagged(
+    return respond_with_etag(
         request, windows.save(call, without_metadata(found) | {"comments": comments[-MAX_COMMENTS:]}, found["rev"])
     )
 
@@ -110,7 +110,7 @@ def comment(call: Call) -> Response:
     **_UPDATE_OPTIONS,
 )
 def end(call: Call) -> Response:
-    return tagged(request, windows.end(call, WINDOWS.thing.find(call)))
+    return respond_with_etag(request, windows.end(call, WINDOWS.thing.find(call)))
 
 
 @resource.get(
@@ -127,7 +127,7 @@ def list_periods(call: Call) -> Response:
     if until < since:
         raise InputError("to", until, "a time after from")
     found = list(
-        islice(periods.between(call.ask(overlapping, since, until, call.scope), since, until), query.limit + 1)
+        islice(periods.between(call.ask(find_overlapping, since, until, call.scope), since, until), query.limit + 1)
     )
     data = [_period(periods.span_of(period), window) for period, window in found[: query.limit]]
     return page_of(Page(len(data), [], exact=len(found) == len(data)), data)

@@ -82,7 +82,7 @@ def preview(call: Call) -> Response:
     # Permission to read windows must not reveal alarms that the user may not read.
     visible = call.site.roles.reach(cast(Identity, call.identity), "alarms:read")
     host_checks = [each.matches for each in call.rules(grouping_rule.KIND).rules if each.rule.by == "host"]
-    found = call.ask(coverage.covered, window.selector(), TIME_LIMIT, visible, host_checks=host_checks)
+    found = call.ask(coverage.find_covered, window.selector(), TIME_LIMIT, visible, host_checks=host_checks)
     hosts, worst = found.hosts(), msgspec.convert(found.worst, list[CoveredAlarm])
     periods = islice(schedule_of(document_of(window)).periods(call.now), MAX_PERIODS)
     return one(
@@ -110,5 +110,5 @@ def _sample_behind(entity_ids: Iterable[str]) -> EntitiesBehind:
 
 def _unknown(call: Call, window: MaintenanceWindow) -> NameSample:
     listed = {id_of(each): each for each in window.hosts} | {each: each for each in window.entities}
-    missing = call.ask(coverage.missing, list(listed))
+    missing = call.ask(coverage.unknown_ids, list(listed))
     return NameSample(len(missing), [listed[each] for each in missing[:MAX_ALARMS_SHOWN]])

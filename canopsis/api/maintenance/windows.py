@@ -116,7 +116,7 @@ def scope_of(call: Call, *verbs: Verb) -> Scope | None:
     return call.site.roles.reach(cast(Identity, call.identity), *(f"{SERVICE}:{verb}" for verb in verbs))
 
 
-def readable(call: Call, window_id: str) -> Document | None:
+def get_if_readable(call: Call, window_id: str) -> Document | None:
     """Return a maintenance window if the user may read it, otherwise None. Raises StoreError.
 
     It checks the read permission itself, so handlers of unrelated routes can call it.

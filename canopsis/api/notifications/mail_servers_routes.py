@@ -21,7 +21,7 @@ from canopsis.store.mongo.operations import Document
 resource = Resource("mail_servers", service="mail_servers")
 
 
-def _parsed(sent: Mapping[str, Any]) -> MailServer:
+def _parse_server(sent: Mapping[str, Any]) -> MailServer:
     # Check secrets first, because the default validation error would include the value.
     for name in SECRETS:
         if not isinstance(sent.get(name, ""), str):
@@ -29,7 +29,7 @@ def _parsed(sent: Mapping[str, Any]) -> MailServer:
     return parse_storable_rule(KIND, sent)
 
 
-def _restored(server: MailServer, before: Document) -> MailServer:
+def _restore_secrets(server: MailServer, before: Document) -> MailServer:
     shown = NOTIFIER.shown(before)
     secrets = {name: unmasked(getattr(server, name), shown.get(name), before.get(name), name) for name in SECRETS}
     return structs.replace(server, **secrets)
@@ -41,6 +41,8 @@ def _demand_unused(call: Call, sent: MailServer | None, found: Document | None) 
 
 
 SERVERS = replace(
-    crud_of(KIND, MaskedRuleStore(KIND.name, NOTIFIER.shown, _restored)), parse=_parsed, allow=_demand_unused
+    crud_of(KIND, MaskedRuleStore(KIND.name, NOTIFIER.shown, _restore_secrets)),
+    parse=_parse_server,
+    allow=_demand_unused,
 )
 SERVERS.declare(resource)

@@ -31,19 +31,19 @@ def _check(call: Call, sent: NotificationSettings | None, _found: Document | Non
             raise InputError("heartbeat_url", MASK, error.allowed, text) from None
 
 
-def _shown(stored: Document) -> Document:
+def _mask_url(stored: Document) -> Document:
     """Mask the heartbeat URL: whoever knows it can make a dead site look alive."""
     if "heartbeat_url" not in stored:
         return stored
     return stored | {"heartbeat_url": mask_secret(stored["heartbeat_url"], is_url=True)}
 
 
-def _restored(sent: NotificationSettings, stored: Document) -> NotificationSettings:
+def _restore_url(sent: NotificationSettings, stored: Document) -> NotificationSettings:
     url = unmasked(
-        sent.heartbeat_url, _shown(stored).get("heartbeat_url"), stored.get("heartbeat_url"), "heartbeat_url"
+        sent.heartbeat_url, _mask_url(stored).get("heartbeat_url"), stored.get("heartbeat_url"), "heartbeat_url"
     )
     return structs.replace(sent, heartbeat_url=url)
 
 
-SETTINGS = replace(crud_of(KIND, MaskedRuleStore(KIND.name, _shown, _restored)), allow=_check)
+SETTINGS = replace(crud_of(KIND, MaskedRuleStore(KIND.name, _mask_url, _restore_url)), allow=_check)
 SETTINGS.declare(resource)

@@ -30,11 +30,13 @@ N = TypeVar("N", NotificationRule, Receiver)
 
 def crud_with_settings(kind: ConfigKind[N]) -> Crud[N, RuleQuery]:
     return replace(
-        crud_of(kind, MaskedRuleStore(kind.name, shown, _restored)), parse=partial(_parsed, kind), normal=_normal
+        crud_of(kind, MaskedRuleStore(kind.name, mask_settings, _restore_secrets)),
+        parse=partial(_parse_item, kind),
+        normal=_normal,
     )
 
 
-def shown(item: Document) -> Document:
+def mask_settings(item: Document) -> Document:
     """Return a stored receiver or notification rule with the secrets in its settings masked."""
     if "notifier" not in item:
         return item
@@ -60,7 +62,7 @@ def demand_complete(call: Call, item: NotificationRule | Receiver) -> None:
         notifier_of(item.notifier).read(item.settings, masked=True).completed(partial(stored_rule, call))
 
 
-def _parsed(kind: ConfigKind[N], sent: Mapping[str, Any]) -> N:
+def _parse_item(kind: ConfigKind[N], sent: Mapping[str, Any]) -> N:
     # Let the notifier validate first, because its error messages never contain secrets.
     demand_settings(parse(kind.struct, sent))
     item = parse_storable_rule(kind, sent)
@@ -71,7 +73,7 @@ def _parsed(kind: ConfigKind[N], sent: Mapping[str, Any]) -> N:
     return item
 
 
-def _restored(item: N, before: Document) -> N:
+def _restore_secrets(item: N, before: Document) -> N:
     if not item.notifier:
         return item
     kept = before.get("settings", {}) if before.get("notifier") == item.notifier else {}

@@ -46,7 +46,7 @@ def queue_test(
     now, event_id = call.now, call.backend.new_id()
     facts = {"alarm_id": f"{TEST}-{event_id}", "event_id": event_id, "timestamp": now, "steps": [{"type": TEST}]}
     alert = snapshot_alert(_SAMPLE) | facts | {"created": now, "updated": now, "output": output}
-    writes = [notifications.waiting(rule, alert, [TEST], now, receiver) for receiver in receivers]
+    writes = [notifications.build_insert(rule, alert, [TEST], now, receiver) for receiver in receivers]
     for write in writes:
         call.ask(notifications.add, write)
     return [

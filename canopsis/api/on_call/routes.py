@@ -120,7 +120,7 @@ def list_shifts(call: Call) -> Response:
 )
 def list_overrides(call: Call) -> Response:
     found = overrides.not_ended(rota_of(ROTAS.thing.find(call)).overrides, call.now)
-    return many([_shown(each) for each in sorted(found, key=lambda each: each.start)])
+    return many([_show_override(each) for each in sorted(found, key=lambda each: each.start)])
 
 
 @resource.post(
@@ -146,7 +146,7 @@ def add_override(call: Call) -> Response:
     if stop.timestamp() <= call.now:
         raise InputError("stop", stop.isoformat(), "a time in the future")
     change_overrides(call, rota_id, lambda before: overrides.append_override(before, new))
-    return one(_shown(new), status=201)
+    return one(_show_override(new), status=201)
 
 
 def _own_contact(call: Call) -> str:
@@ -204,5 +204,5 @@ def _time(call: Call, given: float | None, field: str) -> float:
     return call.now if given is None else given
 
 
-def _shown(override: Override) -> ShownOverride:
+def _show_override(override: Override) -> ShownOverride:
     return ShownOverride(id=overrides.id_of(override), **msgspec.structs.asdict(override))

@@ -71,7 +71,7 @@ def start(call: Call) -> Response:
     return response
 
 
-def missing(_error: NotFound) -> Response:
+def not_found_response(_error: NotFound) -> Response:
     """Return the 404 response for an unknown path, with a suggestion if a similar path exists."""
     everything = f"GET {PREFIX} lists all paths"
     found = suggest_path(request.path, [each.shown_path for each in _endpoints()])

@@ -64,11 +64,11 @@ def incident_timeline(call: Call) -> Response:
     is_masked = not may_see_addresses(call)
     for alarm in (cause, *followers):
         found, is_cut = call.ask(about_alarm.deliveries, alarm.id)
-        deliveries[alarm.id] = [*map(_masked, found)] if is_masked else found
+        deliveries[alarm.id] = [*map(_mask_delivery, found)] if is_masked else found
         is_complete &= not is_cut and not alarm.older
     incident = Incident(cause, followers, len(follower_ids), deliveries, is_complete)
     return one(IncidentTimeline(cause.id, markdown_of(incident, zone, translate(ENGLISH, query.language))))
 
 
-def _masked(delivery: Delivery) -> Delivery:
+def _mask_delivery(delivery: Delivery) -> Delivery:
     return structs.replace(delivery, receiver=mask_addresses(delivery.receiver), answer=mask_addresses(delivery.answer))

@@ -144,5 +144,5 @@ def stored_rules(call: Call, *kinds: str) -> dict[str, Sequence[Document]]:
     """Return rules by kind. While ``config plan`` runs, return them as the plan would leave them. Raises StoreError."""
     if call.foreseen is not None:
         return {kind: list(call.foreseen(kind).values()) for kind in kinds}
-    found = call.ask(rules.changed, kinds, {})
+    found = call.ask(rules.read_if_changed, kinds, {})
     return {kind: found.of_kind.get(kind, ()) if found is not None else () for kind in kinds}

@@ -19,7 +19,7 @@ from canopsis.api.events import intake as event_intake
 from canopsis.api.events.intake import BodyValidator, ValidatedBatch
 from canopsis.api.http import error_responses
 from canopsis.api.http.call import Site
-from canopsis.api.http.responses import listed
+from canopsis.api.http.responses import list_body
 from canopsis.api.server.posts import Post
 from canopsis.errors import InputError, RequestError, TransportError
 
@@ -106,7 +106,9 @@ class FastPath:
                 for post, admitted, found in good
             }
         return {
-            post: FastPathResponse(202, f"Content-Type: application/json\r\n{admitted.headers}", listed(found.results))
+            post: FastPathResponse(
+                202, f"Content-Type: application/json\r\n{admitted.headers}", list_body(found.results)
+            )
             for post, admitted, found in good
         }
 

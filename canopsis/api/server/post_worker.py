@@ -91,7 +91,7 @@ class PostWorker(Worker):
 
     def _sweep(self, now: float) -> None:
         super()._sweep(now)
-        self._send({post: error_response(limits.busy("posts")) for post in self._queue.overdue(now)})
+        self._send({post: error_response(limits.busy_error("posts")) for post in self._queue.overdue(now)})
 
     def _in_thread(self, conn: Connection, work: Callable[[], bool]) -> None:
         self._busy.add(conn)

@@ -153,7 +153,7 @@ def _oldest(snapshot: Snapshot) -> Iterator[Sample]:
         yield _alarm_labels(each), each.oldest
 
 
-def _unnotified(snapshot: Snapshot) -> Iterator[Sample]:
+def _count_unnotified(snapshot: Snapshot) -> Iterator[Sample]:
     database_is_available = snapshot.facts.instances is not None
     if database_is_available:
         yield (), float(sum(group.count for group in snapshot.facts.unnotified))
@@ -177,7 +177,7 @@ def _dead_letters(snapshot: Snapshot) -> Iterator[Sample]:
         yield (), float(snapshot.facts.letters.count)
 
 
-def _waiting(snapshot: Snapshot) -> Iterator[Sample]:
+def _count_waiting(snapshot: Snapshot) -> Iterator[Sample]:
     if snapshot.counts is not None:
         yield (), float(snapshot.counts.notifications)
 
@@ -248,11 +248,11 @@ METRICS = (
         labels=("state", *_ALARM_FLAGS),
         read=_oldest,
     ),
-    MetricSpec("alarms_unnotified", "gauge", "Open alarms of which nobody was notified.", read=_unnotified),
+    MetricSpec("alarms_unnotified", "gauge", "Open alarms of which nobody was notified.", read=_count_unnotified),
     MetricSpec("dead_letters_recent", "gauge", "Dead letters of the last five minutes.", read=_dead_letters),
     MetricSpec("web_answers", "counter", "Responses of this web server.", labels=("status",), read=_responses),
     MetricSpec("web_seconds", "counter", "Seconds that this web server spent on requests.", read=_web_time),
-    MetricSpec("notifications_waiting", "gauge", "Notifications that are not sent yet.", read=_waiting),
+    MetricSpec("notifications_waiting", "gauge", "Notifications that are not sent yet.", read=_count_waiting),
     MetricSpec(
         "forecast_seconds",
         "gauge",

@@ -105,7 +105,7 @@ def status(call: Call) -> Response:
     """Return the system status. This also works while the broker or the database is unavailable."""
     facts, found, look = call.site.readiness.gather()
     if facts.failing and not may_see_addresses(call):
-        facts = replace(facts, failing=[_masked(each) for each in facts.failing])
+        facts = replace(facts, failing=[_mask_destination(each) for each in facts.failing])
     instances = [each | {"alive": instance_of(each).alive} for each in found]
     problems = health.problems(facts)
     return one(
@@ -151,7 +151,7 @@ def report_limits(call: Call) -> Response:
     return many([forecast.build_forecast(host, each) for each in limits])
 
 
-def _masked(destination: health.FailingDestination) -> health.FailingDestination:
+def _mask_destination(destination: health.FailingDestination) -> health.FailingDestination:
     return replace(destination, label=mask_addresses(destination.label), error=mask_addresses(destination.error))
 
 

@@ -74,7 +74,7 @@ class ReplayReport(Replay, kw_only=True):
 def list_suggestions(call: Call) -> Response:
     query: SuggestionQuery = call.query
     zone_of(query.timezone)
-    alarms, since = call.ask(suggestions.past, call.now - query.days * _DAY, call.now)
+    alarms, since = call.ask(suggestions.read_past_alarms, call.now - query.days * _DAY, call.now)
     parents = call.ask(suggestions.parents_of, {each.host for each in alarms})
     # The budget is for recurrence rules that a caller wrote. These are our own, and the history has a limit.
     with budget.unlimited():
@@ -129,5 +129,5 @@ def restore(call: Call) -> Response:
 def replay_rule(call: Call) -> Response:
     sent: RuleToReplay = call.body
     rule = parse_submitted_rule(KINDS[sent.kind], sent.rule | {"id": sent.rule.get("id") or "replay"})
-    alarms, since = call.ask(suggestions.past, call.now - sent.days * _DAY, call.now, fields_needed(rule))
+    alarms, since = call.ask(suggestions.read_past_alarms, call.now - sent.days * _DAY, call.now, fields_needed(rule))
     return one(ReplayReport(**structs.asdict(replay(rule, alarms)), since=since))

@@ -74,9 +74,9 @@ def add_options(parse: argparse.ArgumentParser) -> None:
 def coverage_of(args: argparse.Namespace) -> dict[str, Any]:
     """Return a maintenance window's ``hosts``, ``entities`` and ``pattern`` from the arguments. Raises InputError."""
     # Imported late because it loads the database driver, which would slow down the other subcommands.
-    from canopsis.cli.maintenance.where import covered  # noqa: PLC0415
+    from canopsis.cli.maintenance.where import read_coverage  # noqa: PLC0415
 
-    return covered(args.names, args.where)
+    return read_coverage(args.names, args.where)
 
 
 def window_of(args: argparse.Namespace, zone: ZoneInfo, now: float) -> dict[str, Any]:

@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 
 from canopsis.cli.alarms import cut
 from canopsis.cli.common import table
-from canopsis.cli.maintenance.times import shown
+from canopsis.cli.maintenance.times import format_period
 from canopsis.core.maintenance.maintenance_window import DEFAULT_TYPE
 from canopsis.core.notifications.wording import counted
 from canopsis.core.status import STATES
@@ -46,21 +46,21 @@ def _status(window: Found) -> str:
 def _when(window: Found, zone: ZoneInfo) -> str:
     start, stop = (window.get(name) and datetime.fromisoformat(window[name]).timestamp() for name in ("start", "stop"))
     period = window["next"] or {"start": start, "stop": stop}
-    return shown(period["start"], period["stop"], zone) + (", repeats" if window.get("rrule") else "")
+    return format_period(period["start"], period["stop"], zone) + (", repeats" if window.get("rrule") else "")
 
 
 def _covers(window: Found) -> str:
     names = [*window.get("hosts", ()), *(each.partition(":")[2] for each in window.get("entities", ()))]
     names += [f"business service {each}" for each in window.get("business_services", ())]
     pattern = [json.dumps(window["pattern"], ensure_ascii=False)] if window.get("pattern") else []
-    return ", ".join([*([_abbreviated(names, len(names))] if names else []), *pattern])
+    return ", ".join([*([_abbreviate(names, len(names))] if names else []), *pattern])
 
 
 def _why(window: Found) -> str:
     return " ".join((window.get("reason") or window.get("description", "")).split())
 
 
-def _abbreviated(names: Sequence[str], total: int) -> str:
+def _abbreviate(names: Sequence[str], total: int) -> str:
     more = f" and {total - _MAX_NAMES} more" if total > _MAX_NAMES else ""
     return ", ".join(names[:_MAX_NAMES]) + more
 
@@ -86,12 +86,12 @@ def details(window: Found, zone: ZoneInfo) -> Iterator[str]:
 
 def preview(found: Found, zone: ZoneInfo) -> Iterator[str]:
     """Yield the output lines of a maintenance window's preview: its next periods, hosts and open alarms."""
-    periods = [shown(each["start"], each["stop"], zone) for each in found["periods"]] or ["never again"]
+    periods = [format_period(each["start"], each["stop"], zone) for each in found["periods"]] or ["never again"]
     for place, text in enumerate(periods[:_MAX_PERIODS] + ["…"] * (len(periods) > _MAX_PERIODS)):
         yield _line("" if place else "When", text)
     least = "" if found["exact"] else "at least "
     hosts, alarms = found["hosts"], found["alarms"]
-    yield _line("Hosts", f"{least}{hosts['total']}: {_abbreviated(hosts['names'], hosts['total'])}".removesuffix(": "))
+    yield _line("Hosts", f"{least}{hosts['total']}: {_abbreviate(hosts['names'], hosts['total'])}".removesuffix(": "))
     yield _line("Entities", f"{least}{found['entities']}")
     yield _line("Alarms", f"{least}{alarms['total']} open now, {alarms['critical']} critical")
     for each in alarms["items"][:_MAX_NAMES]:
@@ -102,14 +102,14 @@ def preview(found: Found, zone: ZoneInfo) -> Iterator[str]:
         yield _line("Behind", "The window also mutes every alarm that is grouped under an alarm that it covers.")
         for noun, sample in (("host", found["behind"]["hosts"]), ("service", found["behind"]["services"])):
             if total := sample["total"]:
-                yield _line("", f"{least}{counted(total, noun)}: {_abbreviated(sample['names'], total)}")
+                yield _line("", f"{least}{counted(total, noun)}: {_abbreviate(sample['names'], total)}")
 
 
 def warnings(found: Found) -> Iterator[str]:
     """Yield warnings about likely mistakes in a maintenance window's preview, such as unknown hosts."""
     unknown = found["unknown"]
     if unknown["total"]:
-        yield f"warning: not known to Canopsis, check the spelling: {_abbreviated(unknown['names'], unknown['total'])}"
+        yield f"warning: not known to Canopsis, check the spelling: {_abbreviate(unknown['names'], unknown['total'])}"
     elif found["exact"] and not found["entities"]:
         yield "warning: the window covers nothing at present"
 

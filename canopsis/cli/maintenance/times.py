@@ -94,7 +94,7 @@ def _is_on(day: date, name: str | None) -> bool:
     return name is None or _WEEKDAYS[name] == day.weekday()
 
 
-def shown(start: float, stop: float | None, zone: ZoneInfo) -> str:
+def format_period(start: float, stop: float | None, zone: ZoneInfo) -> str:
     """Format a period in local time, followed by its elapsed duration."""
     first = datetime.fromtimestamp(start, zone)
     if stop is None:

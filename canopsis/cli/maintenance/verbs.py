@@ -109,7 +109,7 @@ def _add(api: Api, args: argparse.Namespace) -> int:
 
 def _list(api: Api, args: argparse.Namespace) -> int:
     query = {"when": args.when, "limit": args.limit, "search": " ".join(args.words) or None}
-    page = _checked(api.call("GET", _WINDOWS, query=query)).json()
+    page = _check_response(api.call("GET", _WINDOWS, query=query)).json()
     if args.json:
         show_json(page["data"])
     elif not page["data"]:
@@ -161,7 +161,7 @@ def _each(ids: Sequence[str], done: str, call: Callable[[str], ApiResponse]) -> 
 
 def _import(api: Api, args: argparse.Namespace) -> int:
     body = {"content": read_text(args.file), "timezone": zone_named(args.zone).key, "dry_run": args.dry_run}
-    found = _checked(_post(api, _CALENDAR, body | planning.coverage_of(args))).json()["data"]
+    found = _check_response(_post(api, _CALENDAR, body | planning.coverage_of(args))).json()["data"]
     if args.json:
         show_json(found)
     else:
@@ -173,7 +173,7 @@ def _import(api: Api, args: argparse.Namespace) -> int:
 
 
 def _export(api: Api, args: argparse.Namespace) -> int:
-    write_export(_checked(api.call("GET", _CALENDAR, query={"id": args.id})).content)
+    write_export(_check_response(api.call("GET", _CALENDAR, query={"id": args.id})).content)
     return DONE
 
 
@@ -185,14 +185,14 @@ def _post(api: Api, path: str, body: Mapping[str, Any]) -> ApiResponse:
     return api.call("POST", path, json.dumps(body).encode())
 
 
-def _checked(response: ApiResponse) -> ApiResponse:
+def _check_response(response: ApiResponse) -> ApiResponse:
     if not response.good:
         raise SiteError(response.problem())
     return response
 
 
 def _one(response: ApiResponse) -> dict[str, Any]:
-    found: dict[str, Any] = _checked(response).json()["data"][0]
+    found: dict[str, Any] = _check_response(response).json()["data"][0]
     return found
 
 

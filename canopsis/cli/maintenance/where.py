@@ -33,13 +33,13 @@ class CoverageQuery(SubjectQuery, frozen=True):
     )
 
 
-def covered(names: Sequence[str], where: str | None) -> dict[str, Any]:
+def read_coverage(names: Sequence[str], where: str | None) -> dict[str, Any]:
     """Return a maintenance window's ``hosts``, ``entities`` and ``pattern``, omitting empty ones. Raises InputError."""
     split = (each.partition("/") for name in names for each in ([name] if "/" in name else name.split(",")) if each)
     pairs = [(host, service or None) for host, _, service in split]
     exact = [(host, service) for host, service in pairs if "*" not in f"{host}{service}"]
     patterns = [search.like(component=host, resource=service) for host, service in pairs if "*" in f"{host}{service}"]
-    patterns += [] if where is None else [_searched(where)]
+    patterns += [] if where is None else [_search_pattern(where)]
     found = {
         "hosts": [host for host, service in exact if service is None],
         "entities": [id_of(host, service) for host, service in exact if service is not None],
@@ -48,7 +48,7 @@ def covered(names: Sequence[str], where: str | None) -> dict[str, Any]:
     return {name: value for name, value in found.items() if value}
 
 
-def _searched(text: str) -> dict[str, Any]:
+def _search_pattern(text: str) -> dict[str, Any]:
     names = arguments.search_filters(CoverageQuery)
     given = MultiDict(search.read(text, names))
     allowed = f"NAME:VALUE with the names {', '.join(name for name in names if name != search.NOT_PARAMETER)}"

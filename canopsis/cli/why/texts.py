@@ -46,7 +46,7 @@ class ExplanationFormatter:
         lines += _section("Events", (line for each in found.events for line in self._event(each)))
         lines += _section("Decisions", (f"{self._timed(each)}{_by(each.rule)}" for each in found.log))
         lines += _section("All messages", map(self._delivery, found.messages if found.messages != found.told else ()))
-        lines += _section("Notification rules that do not match", _unmatched(found))
+        lines += _section("Notification rules that do not match", _unmatched_lines(found))
         lines += _section("Not shown", _left_out(found))
         return _printable(lines)
 
@@ -169,7 +169,7 @@ def _decision(found: Decision) -> str:
     return ": ".join(filter(None, (who, found.what, found.reason)))
 
 
-def _unmatched(found: AlarmExplanation) -> Iterator[str]:
+def _unmatched_lines(found: AlarmExplanation) -> Iterator[str]:
     yield from (f"{each.rule}: fails on {', '.join(each.fields)}" for each in found.unmatched)
     if found.unmatched_total > len(found.unmatched):
         yield f"and {found.unmatched_total - len(found.unmatched)} more"

@@ -38,10 +38,10 @@ def mute(draft: Draft, alarm: Alarm, before: Alarm | None) -> None:
         return
     if _stays_muted(alarm, last_notified):
         draft.set(muted=last_notified)
-        draft.steps = [_muted(step) if _is_muted(step, alarm, last_notified) else step for step in draft.steps]
+        draft.steps = [_mute_step(step) if _is_muted(step, alarm, last_notified) else step for step in draft.steps]
         return
     if previous_mute is not None:
-        draft.steps = [_muted(step) if step.type in _MOVES else step for step in draft.steps]
+        draft.steps = [_mute_step(step) if step.type in _MOVES else step for step in draft.steps]
         draft.steps += _catch_up_steps(draft, alarm, previous_mute)
     mark = 0 if alarm.unstable is None else alarm.unstable.status
     # Notification rules usually match only non-OK states, so the single flapping notification waits for one.
@@ -65,7 +65,7 @@ def _is_muted(step: Step, alarm: Alarm, last_notified: MuteState) -> bool:
     return step.type != ENTER if alarm.maintenance is not None else step.type in _MOVES
 
 
-def _muted(step: Step) -> Step:
+def _mute_step(step: Step) -> Step:
     return structs.replace(step, muted=True)
 
 

@@ -177,7 +177,7 @@ class _SeriesReader:
         for event in newest:
             self._current = event.raw
             if not _is_really_cancelled(event):
-                timing = event.timing() if event.is_ours else series.normalised(event.timing())
+                timing = event.timing() if event.is_ours else series.normalise_series(event.timing())
                 by_start[timing.start] = _Segment(event, timing)
         for event in filter(_is_really_cancelled, newest):
             self._current = event.raw
@@ -302,7 +302,7 @@ def _later_periods(change: Event, original: Timing, split: datetime) -> _Segment
     changed = change.timing()
     has_own_rule = changed.rule not in ("", original.rule)
     timing = changed if has_own_rule else series.moved_from(original, split, changed)
-    return _Segment(change, series.normalised(timing), split, shift=original.wall(changed.start) - split)
+    return _Segment(change, series.normalise_series(timing), split, shift=original.wall(changed.start) - split)
 
 
 def _time_fields(timing: Timing, *, is_ours: bool) -> dict[str, Any]:

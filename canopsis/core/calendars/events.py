@@ -97,7 +97,7 @@ class Event:
 
     def __init__(self, raw: RawEvent, own_property: str) -> None:
         self.raw = raw
-        self.component = _parsed(raw)
+        self.component = _parse_event(raw)
         self.is_ours = own_property in self.component
         sequence = self.component.get("SEQUENCE")
         modified = _stamp(raw.value("LAST-MODIFIED")) or _stamp(raw.value("DTSTAMP"))
@@ -125,7 +125,7 @@ class Event:
     def original_start(self, series: Timing | None) -> tuple[datetime, bool]:
         """Return the event's RECURRENCE-ID, and whether that is a date without a time. Raises InputError."""
         line = _one(self.component, "RECURRENCE-ID")
-        value = _checked("RECURRENCE-ID", getattr(line, "dt", line))
+        value = _check_value("RECURRENCE-ID", getattr(line, "dt", line))
         is_day = not isinstance(value, datetime)
         series_zone = None if series is None or is_day else str(series.start.tzinfo)
         return self.raw.calendar.moment(value, _zone(line) or series_zone), is_day
@@ -143,7 +143,7 @@ class Event:
         timing.rule = "" if rule is None else rule.to_ical().decode()
         zone = str(start.tzinfo)
         for value, named_zone in self._listed("EXDATE"):
-            moment = self.raw.calendar.moment(_checked("EXDATE", value), named_zone or zone)
+            moment = self.raw.calendar.moment(_check_value("EXDATE", value), named_zone or zone)
             timing.skipped.append(timing.reference(moment, is_day=not isinstance(value, datetime)))
         timing.extra = [self._extra(value, named_zone or zone, timing) for value, named_zone in self._listed("RDATE")]
         return timing
@@ -171,7 +171,7 @@ class Event:
     def _extra(self, value: object, zone: str, timing: Timing) -> Occurrence:
         """Return the period of an RDATE, which is a day, a time, or a pair of a start and an end or a length."""
         first, end = value if isinstance(value, tuple) else (value, timing.stop - timing.start)
-        first = _checked("RDATE", first)
+        first = _check_value("RDATE", first)
         moment = self.raw.calendar.moment
         start = moment(first if isinstance(first, datetime) else datetime.combine(first, timing.start.time()), zone)
         return Occurrence(start, start + end if isinstance(end, timedelta) else moment(end, zone))
@@ -180,7 +180,7 @@ class Event:
         line = _one(self.component, name)
         if line is None:
             return None
-        return self.raw.calendar.moment(_checked(name, getattr(line, "dt", line)), _zone(line))
+        return self.raw.calendar.moment(_check_value(name, getattr(line, "dt", line)), _zone(line))
 
     def _listed(self, name: str) -> Iterator[tuple[Any, str | None]]:
         """Yield each value of a property that may have many, with the name of its zone."""
@@ -205,7 +205,7 @@ def text_of(event: Component, name: str) -> str:
     return str(_one(event, name) or "")
 
 
-def _parsed(raw: RawEvent) -> Component:
+def _parse_event(raw: RawEvent) -> Component:
     """Parse a VEVENT. A malformed line that may hold a time raises InputError, since it could be an EXDATE or DTEND."""
     for previous, line in pairwise(raw.lines):
         may_be_time = line.name in TIME_PROPERTIES or previous.name in TIME_PROPERTIES
@@ -242,7 +242,7 @@ def _zone(line: Any) -> str | None:  # noqa: ANN401 - each property has its type
     return ",".join(found) if isinstance(found, list) else found
 
 
-def _checked(name: str, value: object) -> date:
+def _check_value(name: str, value: object) -> date:
     if not isinstance(value, date):
         raise InputError(name, str(value), "a day or a time, such as 20260501 or 20260501T220000")
     return value

@@ -42,7 +42,7 @@ def lines_of(content: str) -> Iterator[Line]:
     """Yield the properties of an iCalendar file. Multi-line text is joined even if it is not indented."""
     current: Line | None = None
     more_text: list[str] = []
-    for number, text in _unfolded(content):
+    for number, text in _unfold_lines(content):
         name = _END_OF_NAME.split(text, maxsplit=1)[0]
         has_value = text[len(name) :].lstrip().startswith((";", ":")) and ":" in text
         line = Line(number, name.upper(), text, is_broken=not (name and has_value))
@@ -50,13 +50,13 @@ def lines_of(content: str) -> Iterator[Line]:
             more_text.append(text)
             continue
         if current is not None:
-            yield _joined(current, more_text)
+            yield _join_line(current, more_text)
         current, more_text = line, []
     if current is not None:
-        yield _joined(current, more_text)
+        yield _join_line(current, more_text)
 
 
-def _joined(line: Line, more_text: list[str]) -> Line:
+def _join_line(line: Line, more_text: list[str]) -> Line:
     line.text = "\\n".join([line.text, *more_text])
     return line
 
@@ -74,7 +74,7 @@ def _continues_text(line: Line, previous: Line) -> bool:
     return not is_known or line.text.partition(":")[2].startswith(" ")
 
 
-def _unfolded(content: str) -> Iterator[tuple[int, str]]:
+def _unfold_lines(content: str) -> Iterator[tuple[int, str]]:
     """Yield the line number and text of each non-empty line of an iCalendar file, with continuation lines joined."""
     text = content.replace("\ufeff", "")
     text = re.sub(r"\r+", "\r", text).replace("\r\n", "\n").replace("\r", "\n")

@@ -14,7 +14,7 @@ _ONE_SECOND = timedelta(seconds=1)
 _LOCAL_TIME = "%Y%m%dT%H%M%S"
 
 
-def normalised(timing: Timing) -> Timing:
+def normalise_series(timing: Timing) -> Timing:
     """Normalise a recurring event. A DTSTART that its RRULE does not match becomes an extra date. Raises InputError."""
     if not timing.rule:
         return timing

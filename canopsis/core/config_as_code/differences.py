@@ -59,11 +59,11 @@ def _of_lists(before: list[Any], after: list[Any], field: str) -> Iterator[Diffe
         for place, pair in enumerate(zip(before, after, strict=True)):
             yield from _of_values(*pair, f"{field}[{place}]")
         return
-    added, removed = _missing(after, before), _missing(before, after)
+    added, removed = _subtract(after, before), _subtract(before, after)
     is_brief = (added or removed) and max(len(before), len(after)) > _SHORT
     yield Difference(field, added=added, removed=removed) if is_brief else Difference(field, before, after)
 
 
-def _missing(values: list[Any], among: list[Any]) -> list[Any]:
+def _subtract(values: list[Any], among: list[Any]) -> list[Any]:
     known = set(map(repr, among))
     return [each for each in values if repr(each) not in known]

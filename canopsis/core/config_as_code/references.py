@@ -18,20 +18,20 @@ Lookup = Callable[[str, str, str], str]
 """A function that returns a secret, given the field, the source (``$env`` or ``$file``) and the name."""
 
 
-def resolved(item: Item, lookup: Lookup) -> Item:
+def resolve_references(item: Item, lookup: Lookup) -> Item:
     """Return a configuration item with its references replaced by the secrets. Errors of ``lookup`` propagate."""
     names = item.fields.keys() & (kinds()[item.kind].secrets if item.kind in kinds() else ())
-    return Item(item.kind, item.fields | {name: _resolved(item.fields[name], name, lookup) for name in names})
+    return Item(item.kind, item.fields | {name: _resolve_value(item.fields[name], name, lookup) for name in names})
 
 
-def _resolved(value: object, field: str, lookup: Lookup) -> object:
+def _resolve_value(value: object, field: str, lookup: Lookup) -> object:
     # Secrets lie at most two levels down, as in settings.headers.Authorization.
     if not isinstance(value, dict) or field.count(".") > 2:
         return value
     if value.keys() in ({ENV}, {FILE}):
         ((source, name),) = value.items()
         return lookup(field, source, str(name))
-    return {name: _resolved(inner, f"{field}.{name}", lookup) for name, inner in value.items()}
+    return {name: _resolve_value(inner, f"{field}.{name}", lookup) for name, inner in value.items()}
 
 
 def reject_references(item: Item) -> None:
@@ -39,7 +39,7 @@ def reject_references(item: Item) -> None:
 
     Only the client resolves these, so that a request cannot read the server's files or environment.
     """
-    resolved(item, _refuse)
+    resolve_references(item, _refuse)
 
 
 def _refuse(field: str, source: str, name: str) -> str:

@@ -94,7 +94,7 @@ def _validate_fields(raw: dict[str, Any], schema: _EventSchema, now: float) -> E
             known[key] = check(value, warnings)
     for name in schema.required:
         if known.get(name, "") == "":
-            raise _missing(schema, known)
+            raise _missing_field_error(schema, known)
     _resolve_related_fields(known, raw, unknown, warnings)
     at, sent = fields.timestamp(raw.get("timestamp"), now, warnings)
     return schema.struct(timestamp=at, sent_timestamp=sent, warnings=warnings.texts(), **known)
@@ -117,7 +117,7 @@ def _schema_for(raw: dict[str, Any]) -> _EventSchema:
     return schema
 
 
-def _missing(schema: _EventSchema, known: Mapping[str, Any]) -> InvalidEvent:
+def _missing_field_error(schema: _EventSchema, known: Mapping[str, Any]) -> InvalidEvent:
     missing = [name for name in schema.required if known.get(name, "") == ""]
     tag = str(schema.struct.__struct_config__.tag)
     allowed = f"{'an' if tag[0] in 'aeiou' else 'a'} {tag} event has {', '.join(schema.required)}"
@@ -138,10 +138,10 @@ def _resolve_related_fields(
     if "perf_data" in known:
         known["perf_data_array"] = _merge(known.pop("perf_data"), known.get("perf_data_array"))
     if unknown or raw.get("extra") is not None:
-        known["extra"] = extra_fields.storable(_merge_extra(raw.get("extra"), unknown, warnings), warnings)
+        known["extra"] = extra_fields.make_storable(_merge_extra(raw.get("extra"), unknown, warnings), warnings)
     scale = raw.get("state_scale")
     if scale is not None and "state" in known:
-        known["state"] = fields.rescaled(known["state"], scale)
+        known["state"] = fields.rescale_state(known["state"], scale)
 
 
 def _merge(parsed: list[PerfData], listed: list[PerfData] | None) -> list[PerfData]:

@@ -143,7 +143,7 @@ def _parents(field: str, value: object) -> list[str] | None:
     return sorted(found) or None
 
 
-def _enabled(field: str, value: object) -> bool | None:
+def _parse_enabled(field: str, value: object) -> bool | None:
     """Validate the ``enabled`` field. True becomes None, because only "disabled" is stored."""
     if value is not None and not isinstance(value, bool):
         raise InputError(field, value, "true or false")
@@ -151,7 +151,7 @@ def _enabled(field: str, value: object) -> bool | None:
 
 
 _READERS: Mapping[str, Callable[[str, object], object]] = {
-    "enabled": _enabled,
+    "enabled": _parse_enabled,
     "team": _optional,
     "owner": _optional,
     "tags": _tags,

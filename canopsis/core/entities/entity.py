@@ -30,8 +30,8 @@ class EntityFacts:
 def id_of(component: str, resource: str | None = None) -> str:
     """Return the entity id of a host (component), or of one of its services (resource)."""
     if resource is None:
-        return "component:" + quoted(component)
-    return f"resource:{quoted(component)}/{quoted(resource)}"
+        return "component:" + quote_name(component)
+    return f"resource:{quote_name(component)}/{quote_name(resource)}"
 
 
 def business_service_entity(service_id: str) -> str:
@@ -40,10 +40,10 @@ def business_service_entity(service_id: str) -> str:
 
 
 def connector_id(connector: str, connector_name: str) -> str:
-    return f"connector:{quoted(connector)}/{quoted(connector_name)}"
+    return f"connector:{quote_name(connector)}/{quote_name(connector_name)}"
 
 
-def quoted(name: str) -> str:
+def quote_name(name: str) -> str:
     """Percent-encode ``/`` and ``%`` in a name, for use in an entity id."""
     if "/" in name or "%" in name:
         return name.replace("%", "%25").replace("/", "%2F")

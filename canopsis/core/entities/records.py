@@ -59,7 +59,7 @@ def flat(known: KnownEntity) -> Facts:
     return found | {INFO + name: value for name, value in known.infos.items() if value is not None}
 
 
-def nested(facts: Facts) -> dict[str, Any]:
+def nest_infos(facts: Facts) -> dict[str, Any]:
     """Convert flat entity attributes to the format of requests and files, where ``infos`` is a nested object."""
     infos = {name.removeprefix(INFO): value for name, value in facts.items() if name.startswith(INFO)}
     found = {name: value for name, value in facts.items() if not name.startswith(INFO)}
@@ -68,10 +68,10 @@ def nested(facts: Facts) -> dict[str, Any]:
 
 def differences(before: Facts, after: Facts) -> list[Difference]:
     old, new = _DEFAULTS | before, _DEFAULTS | after
-    return [Difference(name, old.get(name), new.get(name)) for name in sorted(_changed(before, after))]
+    return [Difference(name, old.get(name), new.get(name)) for name in sorted(_changed_names(before, after))]
 
 
-def _changed(before: Facts, after: Facts) -> set[str]:
+def _changed_names(before: Facts, after: Facts) -> set[str]:
     # Compare the types too, because True equals 1 in Python.
     return (before.keys() ^ after.keys()) | {
         name
@@ -90,11 +90,11 @@ def apply_entity_edit(record: Record | None, edit: Edit, origin: Origin) -> Reco
     if edit.action == "ensure":
         return record
     if edit.action == "unlink":
-        return _unlinked(record, edit.facts["parents"])
+        return _unlink_parents(record, edit.facts["parents"])
     return _apply_facts(record, edit, origin)
 
 
-def _unlinked(record: Record, removed: list[str]) -> Record:
+def _unlink_parents(record: Record, removed: list[str]) -> Record:
     left = [each for each in record.facts.get("parents", ()) if each not in removed]
     facts = _without_none(record.facts | {"parents": left or None})
     return Record(facts, record.pinned.intersection(facts), _restrict_imports(record.imported, facts.keys()))
@@ -106,7 +106,7 @@ def _apply_facts(record: Record, edit: Edit, origin: Origin) -> Record:
     # A complete import resets what it set earlier, unless another import also supplied it.
     stale = (earlier & record.pinned).difference(*others.values()) if origin.whole else frozenset()
     facts = _without_none(record.facts | dict.fromkeys(stale) | edit.facts)
-    changed = _changed(record.facts, facts)
+    changed = _changed_names(record.facts, facts)
     if len(facts) > max(MAX_INFOS, len(record.facts)):
         check_count(facts)
     imported = _restrict_imports(others, facts.keys() - changed)

@@ -54,7 +54,7 @@ class Scope:
 
     def holds(self, entity_id: str) -> bool:
         return all(
-            _compiled(patterns).found_in(entity_id) or any(each.holds(entity_id) for each in members)
+            _compile_patterns(patterns).found_in(entity_id) or any(each.holds(entity_id) for each in members)
             for patterns, members in zip(self.patterns, self.members, strict=True)
         )
 
@@ -120,5 +120,5 @@ def _of_pattern(pattern: str) -> str:
 
 
 @lru_cache(_CACHE_SIZE)
-def _compiled(patterns: frozenset[str]) -> regex.Regex:
+def _compile_patterns(patterns: frozenset[str]) -> regex.Regex:
     return regex.compile_generated(_expression(patterns))

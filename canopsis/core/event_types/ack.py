@@ -56,7 +56,7 @@ def _adds_to_present_ack(alarm: Alarm, given: Mapping[str, Any]) -> bool:
     return was_with_cause or extends_until_ok or alarm.followers is not None
 
 
-def _acknowledged(alarm: Alarm) -> str:
+def _why_not_acknowledge(alarm: Alarm) -> str:
     return f"{alarm.ack.author} acknowledged it already" if alarm.ack else ""
 
 
@@ -80,7 +80,7 @@ DECLARED = (
         "Acknowledge an alarm.",
         {"until_ok": _UNTIL_OK},
         act=_ack,
-        objection=_acknowledged,
+        objection=_why_not_acknowledge,
         overrides=_adds_to_present_ack,
     ),
     EventType(

@@ -46,7 +46,7 @@ def worst(alerts: list[Alert]) -> Alert | None:
     return max(reversed(alerts), key=lambda each: WEIGHTS[each.state], default=None)
 
 
-def _due(alarm: Alarm, _rules: LifecycleRules) -> float | None:
+def _next_expiry(alarm: Alarm, _rules: LifecycleRules) -> float | None:
     return min((each.ends for each in alarm.alerts if each.ends is not None), default=None)
 
 
@@ -71,4 +71,4 @@ def _end(event: AlertsEnd, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
 
 _SUMMARY = "Alerts expired because their source did not send them again."
 
-DECLARED = (EventType(AlertsEnd, _SUMMARY, from_sources=False, act=_end, due=_due),)
+DECLARED = (EventType(AlertsEnd, _SUMMARY, from_sources=False, act=_end, due=_next_expiry),)

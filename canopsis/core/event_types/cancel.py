@@ -29,7 +29,7 @@ def _cancel(event: Cancel, alarm: Alarm, _rules: LifecycleRules, now: float) -> 
     return draft.change()
 
 
-def _cancelled(alarm: Alarm) -> str:
+def _why_not_cancel(alarm: Alarm) -> str:
     return f"{alarm.cancel.author} cancelled it already" if alarm.cancel else ""
 
 
@@ -38,6 +38,6 @@ def _not_cancelled(alarm: Alarm) -> str:
 
 
 DECLARED = (
-    EventType(Cancel, "Cancel a false alarm.", act=_cancel, objection=_cancelled),
+    EventType(Cancel, "Cancel a false alarm.", act=_cancel, objection=_why_not_cancel),
     EventType(Uncancel, "Restore a cancelled alarm.", act=partial(remove_mark, "cancel"), objection=_not_cancelled),
 )

@@ -79,7 +79,7 @@ def _merge_with_alerts(event: Check, alarm: Alarm | None) -> tuple[Check, list[A
     return structs.replace(event, state=found.state, output=output, long_output=more), alerts
 
 
-def opened(event: Check, now: float) -> Change | None:
+def open_alarm(event: Check, now: float) -> Change | None:
     if not event.state:
         return None
     alerts = _merge_with_alerts(event, None)[1]
@@ -150,6 +150,6 @@ DECLARED = (
         {"state": STATE, "state_type": _STATE_TYPE, "alert_fingerprint": _FINGERPRINT, "alert_ends": _ENDS},
         required=("state",),
         act=_check,
-        opens=opened,
+        opens=open_alarm,
     ),
 )

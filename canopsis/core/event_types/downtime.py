@@ -49,7 +49,7 @@ def _id(value: object, warnings: Warnings) -> object:
     return fields.name_check("downtime_id")(str(value) if type(value) is int else value, warnings)
 
 
-def _fixed(value: object, warnings: Warnings) -> bool:
+def _parse_fixed(value: object, warnings: Warnings) -> bool:
     is_flexible = (value.lower() if isinstance(value, str) else value) in _FLEXIBLE
     if is_flexible:
         warnings.add("fixed", value, "has no effect: a flexible downtime covers all the time from start to end")
@@ -71,7 +71,7 @@ _FIELDS = {
         "end of a downtime; 0 cancels it",
     ),
     "fixed": Field(
-        _fixed,
+        _parse_fixed,
         {"type": ["boolean", "integer"], "description": "A flexible downtime is treated like a fixed one."},
         "whether a downtime is fixed; a flexible one is treated alike",
     ),

@@ -45,7 +45,7 @@ def _unsnooze_due(alarm: Alarm, _rules: LifecycleRules) -> float | None:
     return alarm.snooze.until if alarm.snooze else None
 
 
-def _snoozed(alarm: Alarm) -> str:
+def _why_not_snooze(alarm: Alarm) -> str:
     return f"{alarm.snooze.author} snoozed it already" if alarm.snooze else ""
 
 
@@ -72,7 +72,7 @@ DECLARED = (
         "Snooze an alarm for a while.",
         {"duration": _DURATION, "keep_if_worse": _KEEP_IF_WORSE},
         act=_snooze,
-        objection=_snoozed,
+        objection=_why_not_snooze,
     ),
     EventType(Unsnooze, "End the snooze of an alarm.", act=_unsnooze, objection=_not_snoozed, due=_unsnooze_due),
 )

@@ -16,7 +16,7 @@ def _wake(_event: Wake, alarm: Alarm, _rules: LifecycleRules, _now: float) -> Ch
     return Change("changed", alarm, (), frozenset())
 
 
-def _due(alarm: Alarm, _rules: LifecycleRules) -> float | None:
+def _next_timer(alarm: Alarm, _rules: LifecycleRules) -> float | None:
     due = alarm.pending_until
     for mark in (alarm.maintenance, alarm.unstable):
         if mark is not None and mark.until is not None and (due is None or mark.until < due):
@@ -26,4 +26,4 @@ def _due(alarm: Alarm, _rules: LifecycleRules) -> float | None:
 
 _SUMMARY = "An alarm is re-evaluated because a timer fired, a maintenance window began or its entity changed."
 
-DECLARED = (EventType(Wake, _SUMMARY, from_sources=False, kept=False, act=_wake, due=_due),)
+DECLARED = (EventType(Wake, _SUMMARY, from_sources=False, kept=False, act=_wake, due=_next_timer),)

@@ -19,7 +19,7 @@ _KEYS = "keys that are texts without control characters"
 _DROPPED: Any = object()
 
 
-def storable(value: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
+def make_storable(value: dict[str, Any], warnings: Warnings) -> dict[str, Any]:
     """Return an event's extra fields, with values that MongoDB cannot store corrected or dropped.
 
     The limits are 20 levels of nesting, no control characters in keys, 64-bit integers, finite floats and 1 MiB in

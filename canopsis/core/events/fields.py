@@ -191,7 +191,7 @@ def state(value: object, _warnings: Warnings) -> int:
     return found
 
 
-def rescaled(state: int, scale: object) -> int:
+def rescale_state(state: int, scale: object) -> int:
     """Convert a state number from a source's own scale to a Canopsis state. Raises InvalidEvent."""
     states = _scale(scale) if type(scale) is str and len(scale) <= MAX_NAME else None
     if states is None:

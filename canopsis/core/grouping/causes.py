@@ -175,7 +175,7 @@ class CauseGraph:
             self._shares.move(name, before.shares, after.shares)
             self._changed_burst_keys.update(before.shares, after.shares)
         if before.placed or after.placed:
-            self._placed.move(name, _placed(before), _placed(after))
+            self._placed.move(name, _stored_cause(before), _stored_cause(after))
 
         self._dirty.add(name)
         self._dirty.update(self._children[name], self._placed[name])
@@ -353,7 +353,7 @@ def _rank(node: AlarmNode) -> tuple[bool, float, str]:
     return node.resource is not None, node.began, node.id
 
 
-def _placed(node: AlarmNode) -> tuple[str, ...]:
+def _stored_cause(node: AlarmNode) -> tuple[str, ...]:
     return () if node.placed is None else (node.placed.cause,)
 
 

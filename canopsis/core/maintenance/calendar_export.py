@@ -92,7 +92,7 @@ def _recurring_times(window: Window) -> dict[str, object]:
     # Calendars count DTSTART as an occurrence even if the rule does not match it, so use the first match.
     first = next(recurrence.since(start), start)
     length = stop - start if stop > start else window["stop"] - window["start"]
-    skipped = sorted(set(islice(_skipped(window, recurrence, zone), _MAX_EXDATES)))
+    skipped = sorted(set(islice(_skipped_starts(window, recurrence, zone), _MAX_EXDATES)))
     spend(_STEPS_PER_EXDATE * len(skipped))
     return {
         "DTSTART": first.replace(tzinfo=zone),
@@ -111,7 +111,7 @@ def _rule(text: str, recurrence: Recurrence, zone: ZoneInfo) -> str:
     return re.sub("UNTIL=[^;]*", f"UNTIL={datetime.fromtimestamp(latest(until, zone), UTC):%Y%m%dT%H%M%SZ}", rule)
 
 
-def _skipped(window: Window, recurrence: Recurrence, zone: ZoneInfo) -> Iterator[datetime]:
+def _skipped_starts(window: Window, recurrence: Recurrence, zone: ZoneInfo) -> Iterator[datetime]:
     """Yield the local start of each occurrence that the window's exceptions skip. EXDATE cannot hold date ranges."""
     for exception in window.get("exceptions", ()):
         first, last = skipped_starts(exception, "exceptions", zone)

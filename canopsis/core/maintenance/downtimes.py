@@ -30,7 +30,7 @@ def apply_downtime(event: Downtime, old: MaintenanceWindow | None, now: float) -
     default_start = current.start if current is not None and current.start else _date(event.timestamp)
     start, stop = default_start if event.start is None else _date(event.start), _date(event.end or 0.0)
     if stop <= start:
-        return old if current is None else _cancelled(current, at)
+        return old if current is None else _cancel_window(current, at)
     flexible = "" if event.fixed else ", flexible: covered from start to end"
     # As in Nagios, the downtime of a host mutes its services too.
     is_host = event.resource is None and "*" not in event.component
@@ -47,7 +47,7 @@ def apply_downtime(event: Downtime, old: MaintenanceWindow | None, now: float) -
     )
 
 
-def _cancelled(window: MaintenanceWindow, at: datetime) -> MaintenanceWindow:
+def _cancel_window(window: MaintenanceWindow, at: datetime) -> MaintenanceWindow:
     if window.start is not None and window.start < at and not window.rrule:
         return structs.replace(window, stop=at)
     return structs.replace(window, enabled=False)

@@ -51,7 +51,7 @@ class Path:
 
     def replaced(self, root: object, change: Callable[[object], object]) -> object:
         """Return a copy of the document with ``change`` applied to the value at this path, if the path exists."""
-        return _replaced(root, self.steps, change)
+        return _replace_at(root, self.steps, change)
 
 
 def _parse_steps(text: str, where: str) -> tuple[Selector, ...]:
@@ -86,14 +86,14 @@ def _has_step(value: Any, step: Selector) -> bool:  # noqa: ANN401 - any JSON va
     return isinstance(value, list) and isinstance(step, int) and -len(value) <= step < len(value)
 
 
-def _replaced(value: Any, steps: Sequence[Selector], change: Callable[[object], object]) -> object:  # noqa: ANN401 - JSON
+def _replace_at(value: Any, steps: Sequence[Selector], change: Callable[[object], object]) -> object:  # noqa: ANN401 - JSON
     if not steps:
         return change(value)
     step, *rest = steps
     if step is None and isinstance(value, list):
-        return [_replaced(item, rest, change) for item in value]
+        return [_replace_at(item, rest, change) for item in value]
     if not _has_step(value, step):
         return value
     copy = value.copy()
-    copy[step] = _replaced(value[step], rest, change)
+    copy[step] = _replace_at(value[step], rest, change)
     return copy

@@ -38,7 +38,7 @@ class Index:
             (patterns.reader(field), RegexSet([regex for regex, _ in found]), [position for _, position in found])
             for field, found in by_regex.items()
         ]
-        self._shared, self._always = _shared(known, unindexed)
+        self._shared, self._always = _group_by_condition(known, unindexed)
 
     def places(self, subject: object) -> list[int]:
         """Return the sorted positions of the patterns that ``subject`` may match."""
@@ -84,7 +84,9 @@ def _look_up(value: object, values: Values, found: set[int]) -> None:
             found.update(values.get((type(item) is bool, item), ()))
 
 
-def _shared(known: Sequence[Pattern], unindexed: Sequence[int]) -> tuple[list[tuple[Matcher, Positions]], Positions]:
+def _group_by_condition(
+    known: Sequence[Pattern], unindexed: Sequence[int]
+) -> tuple[list[tuple[Matcher, Positions]], Positions]:
     """Group the unindexed patterns by their most common condition, so that each such condition is tested once.
 
     Return the groups, and the positions of the patterns that have no conditions.

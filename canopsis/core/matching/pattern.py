@@ -58,15 +58,15 @@ def _clause(key: object, value: object, path: str, depth: int) -> Matcher:
         raise InvalidPattern(path, key, "names of fields, $and, $or, $nor, $not")
     here = f"{path}.{key}"
     if key == "$not":
-        return _negated(_pattern(value, here, depth + 1))
+        return _negate(_pattern(value, here, depth + 1))
     if key[0] == "$":
-        return _combined(key, value, here, depth)
+        return _compile_combination(key, value, here, depth)
     read = reader(key)
     test = _condition(value, here, depth)
     return lambda subject: test(read(subject))
 
 
-def _combined(key: str, value: object, path: str, depth: int) -> Matcher:
+def _compile_combination(key: str, value: object, path: str, depth: int) -> Matcher:
     combine = _COMBINE.get(key)
     if combine is None:
         raise InvalidPattern(path, key, ", ".join([*_COMBINE, "$not"]) + " around patterns")
@@ -99,10 +99,10 @@ def _any_of(tests: Sequence[_Test]) -> _Test:
 
 
 def _none_of(tests: Sequence[_Test]) -> _Test:
-    return _negated(_any_of(tests))
+    return _negate(_any_of(tests))
 
 
-def _negated(test: _Test) -> _Test:
+def _negate(test: _Test) -> _Test:
     return lambda subject: not test(subject)
 
 
@@ -203,7 +203,7 @@ def _operator(key: str, operand: object, condition: Mapping[str, object], path: 
     if key == "$not":
         if type(operand) is not dict:
             raise InvalidPattern(here, operand, "an object of operators")
-        return _negated(_condition(operand, here, depth + 1))
+        return _negate(_condition(operand, here, depth + 1))
     if key == "$regex":
         return _regex(operand, condition.get("$options", ""), here)
     return _OPERATORS[key](operand, here)
@@ -253,11 +253,11 @@ def _one_of(operand: object, path: str) -> _Test:
 
 
 def _differs(operand: object, path: str) -> _Test:
-    return _negated(_equals(operand, path))
+    return _negate(_equals(operand, path))
 
 
 def _not_one_of(operand: object, path: str) -> _Test:
-    return _negated(_one_of(operand, path))
+    return _negate(_one_of(operand, path))
 
 
 def _exists(operand: object, path: str) -> _Test:

@@ -99,7 +99,7 @@ def _like(field: str, name: str) -> object:
     return {"$like": name}
 
 
-def named(names: Mapping[str, str | None], *, literal: bool) -> dict[str, Any]:
+def name_pattern(names: Mapping[str, str | None], *, literal: bool) -> dict[str, Any]:
     """Build a pattern from field values, skipping None. ``*`` is a wildcard unless ``literal``. Raises InputError."""
     return {field: name for field, name in names.items() if name is not None} if literal else like(**names)
 
@@ -150,8 +150,8 @@ def write(words: Collection[str]) -> str:
 
 def _with_quotes(found: re.Match[str]) -> str:
     sign, family, key, name, value = found.groups("")
-    return sign + (f"{family}{_quoted(key)}:" if family else name) + _quoted(value)
+    return sign + (f"{family}{_quote(key)}:" if family else name) + _quote(value)
 
 
-def _quoted(text: str) -> str:
+def _quote(text: str) -> str:
     return f'"{text}"' if re.search(r"\s", text) else text

@@ -51,7 +51,7 @@ def markdown_of(incident: Incident, zone: ZoneInfo, texts: Mapping[str, str]) ->
     def time(moment: float | None) -> str:
         return "" if moment is None else f"{local(moment, zone):%Y-%m-%d %H:%M:%S}"
 
-    ack, recovered = next((each for each in cause.steps if each.type == "ack"), None), _recovered(cause)
+    ack, recovered = next((each for each in cause.steps if each.type == "ack"), None), _recovery_time(cause)
     facts = {
         "alarm": cause.display_name or cause.id,
         "began": f"{time(cause.created)}: {cause.initial_output}".removesuffix(": "),
@@ -69,15 +69,15 @@ def markdown_of(incident: Incident, zone: ZoneInfo, texts: Mapping[str, str]) ->
     }
     entries = sorted(_entries(incident, texts), key=lambda each: each.at)
     parts = [
-        f"# {texts['title'].format(name=_escaped(_name(cause)))}",
-        "\n".join(f"- **{texts[name]}**: {_escaped(value)}" for name, value in facts.items() if value),
+        f"# {texts['title'].format(name=_escape(_name(cause)))}",
+        "\n".join(f"- **{texts[name]}**: {_escape(value)}" for name, value in facts.items() if value),
         f"## {texts['timeline']}",
         _table(texts["timeline_columns"].format(zone=zone.key), ((time(x.at), *x[1:]) for x in entries)),
     ]
     if not incident.is_complete:
         parts.append(texts["incomplete"])
     if incident.followers:
-        rows = ((_name(x), time(x.created), time(_recovered(x)), x.initial_output) for x in incident.followers)
+        rows = ((_name(x), time(x.created), time(_recovery_time(x)), x.initial_output) for x in incident.followers)
         parts += [f"## {texts['followers']}", _table(texts["follower_columns"], rows)]
     if unlisted := incident.follower_count - len(incident.followers):
         parts.append(texts["more_followers"].format(count=unlisted))
@@ -88,7 +88,7 @@ def _name(alarm: Alarm) -> str:
     return "/".join(filter(None, (alarm.component, alarm.resource)))
 
 
-def _recovered(alarm: Alarm) -> float | None:
+def _recovery_time(alarm: Alarm) -> float | None:
     return None if alarm.state else _last_state_change(alarm)
 
 
@@ -123,12 +123,12 @@ def _entries(incident: Incident, texts: Mapping[str, str]) -> Iterator[_Entry]:
         yield _Entry(each.t, texts[each.state], each.receiver or each.rule, details)
 
 
-def _escaped(text: str) -> str:
+def _escape(text: str) -> str:
     """Keep a user's text from becoming markup or a terminal command, or from breaking a table."""
     return _MARKUP.sub(r"\\\g<0>", one_line(text, _MAX_CELL))
 
 
 def _table(header: str, rows: Iterable[Sequence[str]]) -> str:
     columns = header.split("|")
-    lines = [[*map(_escaped, columns)], ["---"] * len(columns), *([*map(_escaped, row)] for row in rows)]
+    lines = [[*map(_escape, columns)], ["---"] * len(columns), *([*map(_escape, row)] for row in rows)]
     return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)

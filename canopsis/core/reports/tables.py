@@ -74,7 +74,7 @@ def document_of(report: PeriodReport, people: Sequence[Workload] | None, texts: 
     )
 
 
-def _compared(current: T, previous: T | None, show: Callable[[T], str]) -> str:
+def _with_previous(current: T, previous: T | None, show: Callable[[T], str]) -> str:
     """Show a figure, followed by that of the previous period in brackets."""
     return show(current) if previous is None else f"{show(current)} ({show(previous)})"
 
@@ -146,10 +146,10 @@ class _Writer:
         rows = [
             [
                 each.current.name,
-                _compared(each.current, each.previous, lambda x: self._percent(x.availability, ".3f")),
+                _with_previous(each.current, each.previous, lambda x: self._percent(x.availability, ".3f")),
                 self._percent(each.current.target, "g"),
-                _compared(each.current, each.previous, lambda x: self._duration(x.seconds.down)),
-                _compared(each.current, each.previous if each.current.target else None, result),
+                _with_previous(each.current, each.previous, lambda x: self._duration(x.seconds.down)),
+                _with_previous(each.current, each.previous if each.current.target else None, result),
             ]
             for each in self._report.sla
         ]
@@ -161,10 +161,10 @@ class _Writer:
             previous: TimeFigures | None = getattr(self._report.previous, f"time_{name}", None)
             return [
                 self.words[name],
-                _compared(current, previous, lambda x: self._number(x.count)),
-                _compared(current, previous, lambda x: self._duration(x.median)),
-                _compared(current, previous, lambda x: self._duration(x.p90)),
-                _compared(current, previous, lambda x: self._duration(x.mean)),
+                _with_previous(current, previous, lambda x: self._number(x.count)),
+                _with_previous(current, previous, lambda x: self._duration(x.median)),
+                _with_previous(current, previous, lambda x: self._duration(x.p90)),
+                _with_previous(current, previous, lambda x: self._duration(x.mean)),
             ]
 
         return Table(self.words["response"], self._list("response_columns"), [row("to_acknowledge"), row("to_recover")])
@@ -191,7 +191,7 @@ class _Writer:
         rows = [
             [
                 each.name,
-                _compared(each.alarms, each.previous_alarms, self._number),
+                _with_previous(each.alarms, each.previous_alarms, self._number),
                 self._share(each.healed_untouched, each.alarms),
                 UNKNOWN if self._report.current.pages is None else self._number(each.pages),
             ]
@@ -208,7 +208,9 @@ class _Writer:
         for each in workloads:
             current = cells(each.current)
             previous = cells(each.previous) if each.previous else [None] * len(current)
-            rows.append([each.name, *(_compared(*pair, self._number) for pair in zip(current, previous, strict=True))])
+            rows.append(
+                [each.name, *(_with_previous(*pair, self._number) for pair in zip(current, previous, strict=True))]
+            )
         return Table(self.words["people"], self._list("people_columns"), rows, self.words["people_note"])
 
     def _list(self, name: str) -> list[str]:

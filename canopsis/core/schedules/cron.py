@@ -25,14 +25,14 @@ _SHORTHANDS = {
 
 def next_run(expression: str, timezone: str, after: float) -> float:
     """Return the next run of a valid cron expression after the timestamp ``after``, or infinity if there is none."""
-    runs = CronSim(_expanded(expression), datetime.fromtimestamp(after, zone_of(timezone)))
+    runs = CronSim(_expand_shorthand(expression), datetime.fromtimestamp(after, zone_of(timezone)))
     # When daylight saving time ends, an hour repeats, and CronSim can return a run that has already passed.
     return next((run.timestamp() for run in runs if run.timestamp() > after), inf)
 
 
 def check_cron(expression: str, timezone: str) -> None:
     """Raise InputError unless the cron expression is valid and runs at least once."""
-    if len(_expanded(expression).split()) != _FIELD_COUNT:
+    if len(_expand_shorthand(expression).split()) != _FIELD_COUNT:
         raise InputError("cron", expression, _ALLOWED)
     try:
         first_run = next_run(expression, timezone, 0.0)
@@ -42,5 +42,5 @@ def check_cron(expression: str, timezone: str) -> None:
         raise InputError("cron", expression, "a schedule with a day that exists")
 
 
-def _expanded(expression: str) -> str:
+def _expand_shorthand(expression: str) -> str:
     return _SHORTHANDS.get(expression.strip().lower(), expression)

@@ -66,9 +66,9 @@ def read_duration(text: str, field: str, *, shortest: float = 0.0, longest: floa
     except AmbiguousDurationError as error:
         raise InputError(field, text, str(error)) from None
     except ValueError:
-        raise InputError(field, text, _allowed(shortest, longest)) from None
+        raise InputError(field, text, _range_hint(shortest, longest)) from None
     if not shortest <= seconds <= longest:
-        raise InputError(field, text, _allowed(shortest, longest))
+        raise InputError(field, text, _range_hint(shortest, longest))
     return seconds
 
 
@@ -80,7 +80,7 @@ def seconds_of(value: Duration, field: str, least: float = 0.0) -> float:
     """
     seconds = _seconds_in(value) if isinstance(value, str) else value
     if seconds is None or not least <= seconds <= MAX_DURATION_SECONDS:
-        raise InputError(field, value, _allowed(least, MAX_DURATION_SECONDS))
+        raise InputError(field, value, _range_hint(least, MAX_DURATION_SECONDS))
     return float(seconds)
 
 
@@ -100,15 +100,15 @@ def ambiguity_of(text: str, longest: float = MAX_DURATION_SECONDS) -> str:
 
 def has_unit(text: str) -> bool:
     """Return whether a text is a duration with units, as opposed to a bare number, a date or anything else."""
-    return _PARTS.fullmatch(_normalised(text)) is not None
+    return _PARTS.fullmatch(_normalise(text)) is not None
 
 
-def _normalised(text: str) -> str:
+def _normalise(text: str) -> str:
     return " ".join(text.lower().split())
 
 
 def _seconds_in(text: str) -> float | None:
-    text = _normalised(text)
+    text = _normalise(text)
     if re.fullmatch(_NUMBER, text):
         return float(text)
     if not _PARTS.fullmatch(text):
@@ -116,7 +116,7 @@ def _seconds_in(text: str) -> float | None:
     return sum(float(number) * _UNITS[unit[0]] for number, unit in _PART.findall(text))
 
 
-def _allowed(shortest: float, longest: float) -> str:
+def _range_hint(shortest: float, longest: float) -> str:
     return FORMS if longest == inf else f"a time from {text_of(shortest)} to {text_of(longest)}: {FORMS}"
 
 

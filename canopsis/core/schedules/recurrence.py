@@ -40,24 +40,24 @@ _STEPS_PER_DAY = 2
 _DAY = "(?:MO|TU|WE|TH|FR|SA|SU)"
 
 
-def _listed(item: str) -> str:
+def _list_regex(item: str) -> str:
     return f"{item}(?:,{item}){{0,61}}"
 
 
-_NUMBERS = _listed("[+-]?[1-9][0-9]{0,2}")
+_NUMBERS = _list_regex("[+-]?[1-9][0-9]{0,2}")
 _PARTS = {
     "FREQ": ("HOURLY|DAILY|WEEKLY|MONTHLY|YEARLY", "HOURLY, DAILY, WEEKLY, MONTHLY or YEARLY"),
     "INTERVAL": ("[1-9][0-9]{0,2}", "1 to 999"),
     "COUNT": ("[1-9][0-9]{0,2}|1[0-9]{3}|2000", f"1 to {MAX_COUNT}"),
     "UNTIL": ("[12][0-9]{7}(?:T[0-9]{6}Z?)?", "a day or a time, such as 20270131 or 20270131T220000Z"),
     "WKST": (_DAY, "a day, such as MO"),
-    "BYDAY": (_listed(f"(?:[+-]?[1-9][0-9]?)?{_DAY}"), "days, such as SA,SU or 2TU or -1FR"),
-    "BYMONTH": (_listed("(?:0?[1-9]|1[0-2])"), "months from 1 to 12"),
+    "BYDAY": (_list_regex(f"(?:[+-]?[1-9][0-9]?)?{_DAY}"), "days, such as SA,SU or 2TU or -1FR"),
+    "BYMONTH": (_list_regex("(?:0?[1-9]|1[0-2])"), "months from 1 to 12"),
     "BYMONTHDAY": (_NUMBERS, "days of the month, such as 1,15 or -1"),
     "BYYEARDAY": (_NUMBERS, "days of the year"),
     "BYWEEKNO": (_NUMBERS, "weeks of the year"),
     "BYSETPOS": (_NUMBERS, "positions, such as 1 or -1"),
-    "BYHOUR": (_listed("(?:[01]?[0-9]|2[0-3])"), "hours from 0 to 23"),
+    "BYHOUR": (_list_regex("(?:[01]?[0-9]|2[0-3])"), "hours from 0 to 23"),
     "BYMINUTE": ("[0-5]?[0-9]", "one minute from 0 to 59"),
     "BYSECOND": ("[0-5]?[0-9]", "one second from 0 to 59"),
 }

@@ -67,7 +67,7 @@ class Schedule:
         self._length = last - first if last > first else timedelta(seconds=self._once.stop - self._once.start)
         self._recurrence = Recurrence(rrule, first, zone)
         spend(_STEPS_PER_EXCEPTION * len(exceptions))
-        self._skipped = _merged(
+        self._skipped = _merge_ranges(
             skipped_starts(each, f"exceptions[{index}]", zone) for index, each in enumerate(exceptions)
         )
 
@@ -128,7 +128,7 @@ class Schedule:
         return Period(start, start + self._length.total_seconds() if is_entirely_skipped else stop)
 
 
-def _merged(ranges: Iterable[tuple[datetime, datetime]]) -> list[tuple[datetime, datetime]]:
+def _merge_ranges(ranges: Iterable[tuple[datetime, datetime]]) -> list[tuple[datetime, datetime]]:
     merged: list[tuple[datetime, datetime]] = []
     for first, last in sorted(ranges):
         if merged and first <= merged[-1][1]:

@@ -132,7 +132,7 @@ def _window(alarms: _Alarms, timezone: str, now: float) -> Suggestion | None:
     )
 
 
-def _followed(evidence: Evidence) -> str:
+def _describe_followers(evidence: Evidence) -> str:
     names, unnamed = ", ".join(evidence.followers[:_MAX_NAMED]), len(evidence.followers) - _MAX_NAMED
     followers = f"{names} and {unnamed} more" if unnamed > 0 else names
     where = " on the same host" if evidence.same_host else ""
@@ -163,7 +163,7 @@ def _on_the_same_host(alarms: _Alarms) -> Iterator[Suggestion]:
         yield _rule_suggestion(
             "grouping",
             repr((found.cause, found.follower)),
-            summary=_followed(evidence),
+            summary=_describe_followers(evidence),
             evidence=evidence,
             fields={"by": "cause", "same": ["component"], **selection},
             alarms=[*by_service[found.cause], *by_service[found.follower]],
@@ -215,7 +215,7 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
         yield Suggestion(
             id=suggestion_id("parent", parent_name, cause),
             kind="parent",
-            summary=_followed(evidence),
+            summary=_describe_followers(evidence),
             evidence=evidence,
             replay=replay_parent(parent_name, hosts, [x for host in (parent_name, *hosts) for x in by_host[host]]),
             requests=[SuggestedRequest("PATCH", path, {"parents": [parent_name]}) for path in paths],
@@ -226,7 +226,7 @@ def _across_hosts(by_entity: Mapping[str, _Alarms], parents: _Parents) -> Iterat
         yield _rule_suggestion(
             "grouping",
             cause,
-            summary=_followed(evidence),
+            summary=_describe_followers(evidence),
             evidence=evidence,
             fields={"by": "cause", "cause": {"entity_id": cause}, "pattern": {"entity_id": {"$in": followers}}},
             alarms=[each for name in (cause, *followers) for each in by_entity[name]],

@@ -80,8 +80,8 @@ def replay(rule: Rule, alarms: Sequence[PastAlarm]) -> Replay:
     if isinstance(rule, MaintenanceWindow):
         since = min((each.opened for each in noisy), default=None)
         window = rule if since is None else _begun_by(rule, since)
-        return _summarise(_covered(_rule_set(maintenance_window.KIND, window), noisy))
-    return _summarise(_delayed(_rule_set(delay_rule.KIND, rule), noisy))
+        return _summarise(_replay_windows(_rule_set(maintenance_window.KIND, window), noisy))
+    return _summarise(_replay_delays(_rule_set(delay_rule.KIND, rule), noisy))
 
 
 def replay_parent(parent: str, hosts: Collection[str], alarms: Sequence[PastAlarm]) -> Replay:
@@ -95,7 +95,7 @@ def _rule_set(kind: RuleKind[Any, Any], rule: Rule) -> RuleSet[Any, Any]:
     return build_rule_set(kind, [document_of(rule) | {"enabled": True}], {})
 
 
-def _delayed(rules: RuleSet[DelayRule, delay_rule.Delays], alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
+def _replay_delays(rules: RuleSet[DelayRule, delay_rule.Delays], alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
     for alarm in alarms:
         if delay := delay_rule.delays_of(rules, alarm.fields, alarm.opened).problem:
             yield alarm, alarm.heals_within(delay)
@@ -111,7 +111,7 @@ def _begun_by(window: MaintenanceWindow, since: float) -> MaintenanceWindow:
     return structs.replace(window, start=start, stop=stop)
 
 
-def _covered(windows: maintenance_window.Windows, alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
+def _replay_windows(windows: maintenance_window.Windows, alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
     for alarm in alarms:
         if mark := maintenance_window.find_covering_window(windows, alarm.fields, alarm.opened):
             yield alarm, mark.until is None or alarm.heals_within(mark.until - alarm.opened)
@@ -145,13 +145,13 @@ def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
             by_key[key].append(alarm)
     found: set[PastAlarm] = set()
     for key, alarms in by_key.items():
-        for run in _overlapping(alarms):
+        for run in _group_overlapping(alarms):
             if len(run) > 1 and any(key in nodes[each].offers or key in nodes[each].shares for each in run):
                 found.update(run)
     return found
 
 
-def _overlapping(alarms: Sequence[PastAlarm]) -> list[list[PastAlarm]]:
+def _group_overlapping(alarms: Sequence[PastAlarm]) -> list[list[PastAlarm]]:
     """Group alarms whose lifetimes overlap. ``alarms`` must be sorted by their opening time."""
     runs: list[list[PastAlarm]] = []
     until = -inf

@@ -160,7 +160,7 @@ class AlarmEngine(Engine):
 
         They report new ticket numbers, expired timers, changed maintenance windows and changed alarm groups.
         """
-        effects = ticket_numbers.announced(now, ctx)
+        effects = ticket_numbers.events_for_new_tickets(now, ctx)
         regroup_events, writes = self._grouping.beat(now, ctx)
         timed = [*self._timers.events(now, ctx), *self._sweep.events(now, ctx)]
         effects.publish += to_the_chain([*timed, *regroup_events])

@@ -31,7 +31,7 @@ class ProcessedEvents:
     """
 
     def __init__(self, events: Sequence[Event], alarms: Mapping[str, Alarm | None], ctx: Context) -> None:
-        self.logged = _logged(events, ctx)
+        self.logged = _read_logged_content(events, ctx)
         self._log = {each: content for each, content in self.logged.items() if content is not None}
         self._resolved_alarms = _resolved_alarms(events, alarms, self._log, ctx)
         self._steps = self._load_archived_steps(events, alarms, ctx)
@@ -102,7 +102,7 @@ class ProcessedEvents:
         return [each for each in _ids(event, self._log) if each in self._log or each in alarm.written_by]
 
 
-def _logged(events: Sequence[Event], ctx: Context) -> dict[str, Content | None]:
+def _read_logged_content(events: Sequence[Event], ctx: Context) -> dict[str, Content | None]:
     """Return the content that the event log holds under each event's id, or None for an id that is not logged.
 
     If two different events share an id, the later one is logged under a replacement id, which is looked up too.

@@ -13,15 +13,15 @@ from canopsis.store.notifications import tickets
 from canopsis.store.notifications.tickets import TicketAnnouncement
 
 
-def announced(now: float, ctx: Context) -> Effects:
+def events_for_new_tickets(now: float, ctx: Context) -> Effects:
     """Return an event for each newly created ticket, to link it to its alarm. Raises StoreError.
 
     The result also has a write, applied after publishing, that marks those tickets as announced.
     """
-    if not (news := ctx.ask(tickets.unannounced)):
+    if not (news := ctx.ask(tickets.pending_events)):
         return Effects()
     events = [_event(each, now) for each in news]
-    return Effects(publish=to_the_chain(events), afterwards={tickets.COLLECTION: [tickets.announced(news)]})
+    return Effects(publish=to_the_chain(events), afterwards={tickets.COLLECTION: [tickets.published_update(news)]})
 
 
 def _event(news: TicketAnnouncement, now: float) -> AssocTicket:

@@ -31,7 +31,7 @@ class AlarmTimers:
     def events(self, now: float, ctx: Context) -> list[Event]:
         """Return the events for all expired alarm timers. Raises StoreError."""
         waiting = {key for key, (at, pause) in self._woken.items() if at <= now < at + pause}
-        due = ctx.ask(alarms.due, now, MAX_DUE_ALARMS, waiting)
+        due = ctx.ask(alarms.find_due, now, MAX_DUE_ALARMS, waiting)
         if not self._has_checked_delays:
             due_ids = {alarm.id for alarm in due}
             others = [each for each in ctx.ask(alarms.with_timers, MAX_DUE_ALARMS) if each.id not in due_ids]

@@ -98,4 +98,4 @@ def _alarms(sweeps: list[_Sweep], windows: Windows, ctx: Context) -> list[Docume
     patterns = [pattern for each in sweeps for pattern in each.patterns]
     is_any = any(each.windows is None for each in sweeps)
     marked = None if is_any else [name for each in sweeps for name in each.windows or ()]
-    return ctx.ask(alarms.coverable, patterns if len(patterns) <= MAX_PATTERNS else [{}], marked, windows.fields)
+    return ctx.ask(alarms.find_for_windows, patterns if len(patterns) <= MAX_PATTERNS else [{}], marked, windows.fields)

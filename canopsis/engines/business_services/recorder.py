@@ -66,7 +66,7 @@ class Recorder:
 
     def __init__(self, tracker: MemberTracker, ctx: Context) -> None:
         self._tracker, self._nodes = tracker, tracker.graph.nodes
-        intervals, stored = ctx.ask(history.last_transitions), ctx.ask(states.stored)
+        intervals, stored = ctx.ask(history.last_transitions), ctx.ask(states.read_states)
         self._records = {
             name: _Record(
                 interval=intervals.get(name),

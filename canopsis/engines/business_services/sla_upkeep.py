@@ -75,7 +75,7 @@ class SlaUpkeep:
         down = {}
         for (name, span), totals in zip(spans, measured, strict=True):
             own = corrections.get(name, ())
-            down[name] = ctx.ask(sums.corrected, name, span, totals, corrections=own, now=now).down
+            down[name] = ctx.ask(sums.apply_corrections, name, span, totals, corrections=own, now=now).down
         with_downtime = {name: versions[name] for name in watched if down[name]}
         months = {x.business_service: x for x in ctx.ask(figures.of_period, with_downtime, "", now)}
 

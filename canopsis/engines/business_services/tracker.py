@@ -78,7 +78,7 @@ class MemberTracker:
 
     def follow(self, windows: Windows, now: float, ctx: Context) -> list[Operation]:
         """Update the business services from the change feed. Return the writes that delete the processed entries."""
-        entity_ids, done = ctx.ask(change_feed.unread, change_feed.MEMBER_ENTITIES, str, ENTITIES_PER_RUN)
+        entity_ids, done = ctx.ask(change_feed.read_oldest, change_feed.MEMBER_ENTITIES, str, ENTITIES_PER_RUN)
         if entity_ids:
             self._put_entities(ctx.ask(members.by_ids, set(entity_ids)))
         changed = self._feed.read(ALARM_FIELDS, ctx)

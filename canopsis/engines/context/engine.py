@@ -107,7 +107,7 @@ class ContextEngine(Engine):
         reported += [fact for event in sources.values() for fact in entities_of(event) if fact.type == "connector"]
         watched = {str(event.extra.get(WATCHED)) for event in entity_events if type(event) is NoEvents}
         wanted = {*read, *(fact.id for fact in reported), *watched}
-        stored = ctx.ask(entities.known, sorted(wanted)) if wanted else {}
+        stored = ctx.ask(entities.by_ids, sorted(wanted)) if wanted else {}
         self._entities.take(stale, read, stored)
         writes.register(reported, stored)
         seen.update(new)

@@ -11,7 +11,7 @@ from canopsis.core.entities.silence import SilenceTimeout, source_of_alarm
 from canopsis.core.event_types.entity_changes import INHERITED, EntityDeleted, EntityUpdated
 from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.events.event import Event
-from canopsis.core.facts import UNKNOWN, KnownEntity, host_of, inherited
+from canopsis.core.facts import UNKNOWN, KnownEntity, host_of, inherit_from_host
 from canopsis.runtime.contract import Context
 from canopsis.store import entities
 from canopsis.store.mongo.operations import Document
@@ -50,7 +50,7 @@ class KnownEntities:
         facts = self.facts
         if stale := [each for each in events if each.entity_id not in facts or type(each) in INVALIDATING_EVENTS]:
             wanted = self.to_read(stale)
-            self.take(stale, wanted, ctx.ask(entities.known, sorted(wanted)))
+            self.take(stale, wanted, ctx.ask(entities.by_ids, sorted(wanted)))
 
     def to_read(self, stale: Iterable[Event]) -> set[str]:
         """Return the ids to load from the database for events whose entity is uncached or out of date.
@@ -103,7 +103,7 @@ class KnownEntities:
         if source.team:
             # For the alarm of a silent source, the source's team comes before that of the host of the same name.
             inherited_from = msgspec.structs.replace(inherited_from, team=source.team)
-        self.facts[entity_id] = inherited(own, inherited_from)
+        self.facts[entity_id] = inherit_from_host(own, inherited_from)
 
     def forget(self, partitions: frozenset[int] | None) -> None:
         """Evict the entities of ``partitions`` from the cache, or all entities if it is None."""

@@ -67,7 +67,7 @@ class SilenceMonitor:
 
     def refresh(self, ctx: Context) -> None:
         """Reload the silence rules and heartbeats if they have changed. Raises StoreError."""
-        found = ctx.ask(rules.changed, (_RULES, _HEARTBEATS), self._versions)
+        found = ctx.ask(rules.read_if_changed, (_RULES, _HEARTBEATS), self._versions)
         if found is None:
             return
         self._versions, self._heartbeats = found.versions, {}

@@ -88,7 +88,7 @@ class EntityTimers:
         Services inherit metadata from their host, so they need an update too. The number is capped, so that the workers
         keep up with the resulting events.
         """
-        found = ctx.ask(entity_timers.due, now, self._limit)
+        found = ctx.ask(entity_timers.find_due, now, self._limit)
         hosts = {each["_id"]: names_in(each["_id"])[1] for each in found if _is_changed_host(each)}
         services_by_host: dict[str, list[Document]] = {}
         for each in ctx.ask(entity_timers.inheriting_entities, [*hosts.values()]) if hosts else ():
@@ -124,7 +124,7 @@ class EntityTimers:
         check = partial(self._monitor.check_entity, stored=stored, now=now, awake_since=progress.since, ctx=ctx)
         changes = [(each, self._failed.attempt(f"entity {each['_id']}", check, each)) for each in existing]
         operations = entity_timers.updates_if_unchanged((each, fields) for each, fields in changes if fields)
-        operations += [entity_timers.removed(each) for each in documents if each.get("deleted")]
+        operations += [entity_timers.removal_write(each) for each in documents if each.get("deleted")]
         return operations, {each["_id"] for each, fields in changes if fields is None}
 
     def _heartbeat_writes(self, now: float, ctx: Context) -> list[Operation]:
@@ -136,7 +136,7 @@ class EntityTimers:
         names = (source | {"component": each.component, "resource": each.id} for each in self._monitor.heartbeats)
         facts = [fact for each in names for fact in entities_of(internal_event(Check, each, now))]
         writes = EntityWrites(now)
-        writes.register(facts, ctx.ask(entities.known, sorted({fact.id for fact in facts})))
+        writes.register(facts, ctx.ask(entities.by_ids, sorted({fact.id for fact in facts})))
         return [*writes.operations(), entity_timers.wake_connector_entities(connector_id(**source))]
 
 

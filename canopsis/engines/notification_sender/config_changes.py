@@ -67,7 +67,7 @@ class ConfigWatcher:
         writes = {notices.COLLECTION: waking, change_feed.COLLECTION: _match_open_alarms(paging, rules, now, ctx)}
         return Effects(
             write={collection: operations for collection, operations in writes.items() if operations},
-            afterwards={applied_config.COLLECTION: [applied_config.saved(current)]},
+            afterwards={applied_config.COLLECTION: [applied_config.build_upsert(current)]},
         )
 
 
@@ -77,7 +77,7 @@ def _match_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, c
         return []
     patterns = [rule.rule.selector() for rule in edited]
     changes = []
-    for alarm in ctx.ask(alarms.coverable, patterns, [], {*rules.fields, "state", "tags"}):
+    for alarm in ctx.ask(alarms.find_for_windows, patterns, [], {*rules.fields, "state", "tags"}):
         matching = tuple(rule.rule.id for rule in edited if rule.matches(alarm | {"alarm_id": alarm["_id"]}))
         if matching and alarm["state"] and TEST_TAG not in alarm.get("tags", ()):
             changes.append(AlarmChange(alarm["_id"], event_id="", at=now, matching=matching))

@@ -317,4 +317,4 @@ class DeliveryTurn:
             self._ask(notifications.schedule_retry, claimed, reason, now + max(pause, error.after), error.reached)
         else:
             _LOG.warning("the notification %s of the %s %s failed: %s", claimed.id, *self.lane, reason)
-            self._ask(notifications.failed, claimed, reason)
+            self._ask(notifications.mark_failed, claimed, reason)

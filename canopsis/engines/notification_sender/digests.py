@@ -65,7 +65,7 @@ class Digests:
         if not is_crowded and not self._ctx.ask(digests.has_several_handovers, self._lane):
             return False
 
-        messages = [self._render(each) for each in self._ctx.ask(digests.foldable, self._lane, held_back)]
+        messages = [self._render(each) for each in self._ctx.ask(digests.find_candidates, self._lane, held_back)]
         handed_over = [each.alert["alarm_id"] for each in messages if each.context.occasion == "handover"]
         # If the rate limit allows only one message, a separate summary would delay new problems by a minute.
         if len(handed_over) > 1 and allowance > 1:
@@ -83,7 +83,7 @@ class Digests:
 
     def _waiting(self) -> list[PendingDigest]:
         if self._unsent is None:
-            self._unsent = self._ctx.ask(digests.unsent, self._lane)
+            self._unsent = self._ctx.ask(digests.find_pending, self._lane)
         return self._unsent
 
     def _render(self, waiting: DigestCandidate) -> Message:

@@ -58,9 +58,9 @@ class Dispatcher:
             edits.more = True
             return edits
 
-        changes, deleting_changes = ctx.ask(change_feed.unread, change_feed.NOTICES, AlarmChange, MAX_INPUTS)
-        due = ctx.ask(notices.due, now, MAX_INPUTS)
-        settled = ctx.ask(results.unreported, MAX_INPUTS)
+        changes, deleting_changes = ctx.ask(change_feed.read_oldest, change_feed.NOTICES, AlarmChange, MAX_INPUTS)
+        due = ctx.ask(notices.find_due, now, MAX_INPUTS)
+        settled = ctx.ask(results.find_unreported, MAX_INPUTS)
         if not deleting_changes and not due and not settled:
             return Effects()
 
@@ -69,7 +69,7 @@ class Dispatcher:
         effects.afterwards |= _without_empty(
             {
                 change_feed.COLLECTION: deleting_changes,
-                notifications.COLLECTION: [results.reported(settled)] if settled else [],
+                notifications.COLLECTION: [results.seen_update(settled)] if settled else [],
             }
         )
 
@@ -126,23 +126,25 @@ def _effects_of(result: RoundResult, now: float, ctx: Context) -> Effects:
         new_entries.setdefault(notice_id, []).append(entry)
 
     first: list[Operation] = []
-    outbox: list[Operation] = [notifications.withdrawing(result.withdrawn)] if result.withdrawn else []
+    outbox: list[Operation] = [notifications.build_withdrawal(result.withdrawn)] if result.withdrawn else []
     last: list[Operation] = []
     for notice in result.notices.values():
         is_new = notice.id in result.new_notice_ids
         sending = [*notice.sending, *new_entries.get(notice.id, ())]
         notice.sending = []
         if sending:
-            first.append(notices.saved(structs.replace(notice, sending=sending, wake_at=0.0), now, is_new=is_new))
+            first.append(
+                notices.build_upsert(structs.replace(notice, sending=sending, wake_at=0.0), now, is_new=is_new)
+            )
             outbox += map(Insert, sending)
-            last.append(notices.saved(notice, now, is_new=False))
+            last.append(notices.build_upsert(notice, now, is_new=False))
         elif notice.id in result.cause_notice_ids:
             # A cause is written before its followers, because nothing wakes them once they are grouped.
-            first.append(notices.saved(notice, now, is_new=is_new))
+            first.append(notices.build_upsert(notice, now, is_new=is_new))
         else:
-            last.append(notices.saved(notice, now, is_new=is_new))
+            last.append(notices.build_upsert(notice, now, is_new=is_new))
 
-    marks = [write for via, marked in result.marks.items() for write in unnotified.marking(via, marked)]
+    marks = [write for via, marked in result.marks.items() for write in unnotified.mark_writes(via, marked)]
     return Effects(
         write=_without_empty({alarms.COLLECTION: marks, notices.COLLECTION: first, notifications.COLLECTION: outbox}),
         afterwards=_without_empty({notices.COLLECTION: last}),
@@ -165,7 +167,7 @@ def _outbox_entries(result: RoundResult, now: float, ctx: Context) -> Iterator[t
             alert["behind"] = listed_followers[alarm.id]
 
         queued_at = now + number * notifications.ORDER_STEP
-        write = notifications.waiting(
+        write = notifications.build_insert(
             notice.rule, alert, message.happened, queued_at, message.destination, watched=message.is_page
         )
         entry = write.document | {"_id": message.id}

@@ -73,7 +73,7 @@ class RetentionSweep:
         if self._last_alarm is None:
             self._last_steps = ""
         # Archived figures are permanent, so ``demo --remove`` could not take those of the demo back.
-        installed_demo = ctx.ask(demo.installed)
+        installed_demo = ctx.ask(demo.read_record)
         of_demo = set(installed_demo.entity_ids if installed_demo else ())
         expired = [each for each in found if each["entity_id"] not in of_demo]
         if not expired:

@@ -96,7 +96,7 @@ def _read_file(file_name: str, text: str, nodes: dict[_NodeName, _Node], found: 
         elif line and not line.startswith("#"):
             with found.skipping(where):
                 name, equals, value = map(str.strip, line.partition("="))
-                name = _unescaped(name)
+                name = _unescape(name)
                 if not equals or not name:
                     raise InputError("text", line, "NAME = MEMBERS, as in web = 2 of: w1;http + w2;http + w3;http")
                 if (process, name) in nodes:
@@ -160,7 +160,7 @@ def _node(process: str, name: str, value: str, *, where: str) -> _Node:
         fields={"name": name},
         operator=next(iter(operators), "&"),
         at_least=int(at_least[1]) if at_least else None,
-        members={_unescaped(each): _member(process, each) for each in parts if each},
+        members={_unescape(each): _member(process, each) for each in parts if each},
     )
 
 
@@ -169,8 +169,8 @@ def _member(process: str, text: str) -> _Member:
         other, colon, node = text[1:].partition(":")
         if not colon:
             raise InputError("member", text, "@FILE:NODE")
-        return _Member(_NodeName(_unescaped(other), _unescaped(node)))
-    host, *rest = map(_unescaped, _SEMICOLON.split(text, 1))
+        return _Member(_NodeName(_unescape(other), _unescape(node)))
+    host, *rest = map(_unescape, _SEMICOLON.split(text, 1))
     if not rest:
         return _Member(_NodeName(process, host), is_local=True)
     service = None if rest == ["Hoststatus"] else rest[0]
@@ -184,9 +184,9 @@ def _member(process: str, text: str) -> _Member:
 
 def _apply_statement(nodes: dict[str, _Node], keyword: str, value: str, *, where: str, found: Conversion) -> None:
     def node_named(name: str) -> _Node:
-        if _unescaped(name) not in nodes:
+        if _unescape(name) not in nodes:
             raise InputError(keyword, name, "a node that the file defines")
-        return nodes[_unescaped(name)]
+        return nodes[_unescape(name)]
 
     parts = [each.strip() for each in _SEMICOLON.split(value, 2 if keyword == "display" else 1)]
     if keyword == "display" and len(parts) > 1:
@@ -200,7 +200,7 @@ def _apply_statement(nodes: dict[str, _Node], keyword: str, value: str, *, where
         for override in overrides:
             with found.skipping(where):
                 # Icinga escapes the operators in a member's name where it defines a node, but not here.
-                member, _, pairs = map(_unescaped, override.rpartition("|"))
+                member, _, pairs = map(_unescape, override.rpartition("|"))
                 if member not in members:
                     raise InputError(keyword, override, f"MEMBER|FROM-TO for a member of {name}")
                 members[member].states = _states(member, pairs, where, found)
@@ -223,5 +223,5 @@ def _states(member: str, pairs: str, where: str, found: Conversion) -> dict[str,
     return states
 
 
-def _unescaped(name: str) -> str:
+def _unescape(name: str) -> str:
     return _ESCAPE.sub(r"\1", name).strip()

@@ -41,12 +41,12 @@ def read(lines: Iterable[str]) -> Iterator[ParseResult]:
     kept = _host_definitions(lines, links)
     templates = Templates(kept)
     parents: dict[str, list[str]] = {}
-    for place, values in _registered(kept, "host", templates):
-        host = _required(place, values, "host_name")
+    for place, values in _registered_objects(kept, "host", templates):
+        host = _require_value(place, values, "host_name")
         parents[host] = names_in(values.get("parents", ""))
         for parent in parents[host]:
             links.add(place, parent, host)
-    for host, masters in _masters(_registered(kept, "hostdependency", templates), links).items():
+    for host, masters in _masters(_registered_objects(kept, "hostdependency", templates), links).items():
         _link_to_masters(links, host=host, masters=masters, parents=parents.get(host, []))
     for name, line in templates.missing.items():
         links.skip(f"line {line}", f"the template {name}", f"it is not in the file; {_USE_OBJECTS_CACHE}")
@@ -66,13 +66,15 @@ def _host_definitions(lines: Iterable[str], links: Links) -> list[Definition]:
     return kept
 
 
-def _registered(kept: list[Definition], kind: str, templates: Templates) -> Iterator[tuple[str, dict[str, str]]]:
+def _registered_objects(
+    kept: list[Definition], kind: str, templates: Templates
+) -> Iterator[tuple[str, dict[str, str]]]:
     for each in kept:
         if each.kind == kind and each.values.get("register") != "0":
             yield f"line {each.line}", templates.values(each)
 
 
-def _required(place: str, values: Mapping[str, str], name: str) -> str:
+def _require_value(place: str, values: Mapping[str, str], name: str) -> str:
     if not names_in(values.get(name, "")):
         raise InputError(f"{place}, {name}", values.get(name), "a name, or register 0 in a template")
     return values[name]
@@ -91,7 +93,7 @@ def _masters(dependencies: Iterable[tuple[str, Mapping[str, str]]], links: Links
             links.skip(place, "a dependency", reason)
             continue
         suppresses_notifications = _fails_when_down(values, "notification_failure_options")
-        names = (names_in(_required(place, values, each)) for each in ("dependent_host_name", "host_name"))
+        names = (names_in(_require_value(place, values, each)) for each in ("dependent_host_name", "host_name"))
         for host, master in product(*names):
             count += 1
             check_count(place, count)

@@ -74,7 +74,7 @@ def _ack_attachment(message: Message) -> dict[str, Any]:
 
 
 def _format_text(message: Message, settings: MattermostSettings) -> str:
-    headline = f"##### {_escaped(fitted(headline_of(message), _MAX_HEADLINE, _size))}"
+    headline = f"##### {_escape(fitted(headline_of(message), _MAX_HEADLINE, _size))}"
     links = [f"[{label}]({quote(url, safe=':/?&=#%[]')})" for label, url in buttons_of(message)]
     mention = settings.mention if message.needs_attention else ""
     footer = f"{mention} {' · '.join(fit_links(links, _MAX_LINKS))}".strip()
@@ -82,19 +82,19 @@ def _format_text(message: Message, settings: MattermostSettings) -> str:
     content = fit_content(message.content, _MAX_POST - _LAYOUT_SIZE - len(headline) - len(footer), _size)
     paragraphs = (
         headline,
-        _escaped(content.reason),
+        _escape(content.reason),
         content.output and _code_block(content.output),
-        "\n".join(f"**{label}:** {_escaped(value)}" for label, value in content.facts),
-        _escaped(content.next_step),
-        _escaped(content.list_title),
-        "\n".join(f"- {_escaped(item)}" for item in content.items),
-        _escaped(content.list_footer),
+        "\n".join(f"**{label}:** {_escape(value)}" for label, value in content.facts),
+        _escape(content.next_step),
+        _escape(content.list_title),
+        "\n".join(f"- {_escape(item)}" for item in content.items),
+        _escape(content.list_footer),
         footer,
     )
     return "\n\n".join(filter(None, paragraphs))
 
 
-def _escaped(text: str) -> str:
+def _escape(text: str) -> str:
     escaped = _MARKUP.sub(r"\\\g<0>", without_mentions(text))
     # Mattermost turns <a|b> into a link before it reads Markdown, so a backslash would not protect it.
     return _SLACK_LINK_SIGNS.sub(lambda sign: f"&#{ord(sign[0])};", escaped)
@@ -112,7 +112,7 @@ def _code_block(text: str) -> str:
 
 
 def _size(text: str) -> int:
-    return len(_escaped(text))
+    return len(_escape(text))
 
 
 NOTIFIER = Notifier("mattermost", "Mattermost, by an incoming webhook.", MattermostSettings, deliver)

@@ -51,7 +51,7 @@ def _build_post(message: Message, settings: SlackSettings, *, with_buttons: bool
 
     footer = [settings.mention] if settings.mention and message.needs_attention else []
     if not with_buttons:
-        footer += [f"<{_escaped(url)}|{label}>" for label, url in buttons]
+        footer += [f"<{_escape(url)}|{label}>" for label, url in buttons]
     # One section each, because a section's length is limited and URLs can be long.
     blocks += [
         {"type": "section", "text": {"type": "mrkdwn", "text": text}} for text in footer if len(text) <= _MAX_SECTION
@@ -60,7 +60,7 @@ def _build_post(message: Message, settings: SlackSettings, *, with_buttons: bool
         blocks.append({"type": "actions", "elements": [_button(button) for button in buttons]})
 
     # When a message has blocks, Slack uses the text for push notifications.
-    return {"text": _escaped(without_mentions(headline)), "blocks": blocks, "unfurl_links": False}
+    return {"text": _escape(without_mentions(headline)), "blocks": blocks, "unfurl_links": False}
 
 
 def _sections(*texts: str) -> list[dict[str, Any]]:
@@ -73,15 +73,15 @@ def _button(button: Button) -> dict[str, Any]:
 
 
 def _plain_text(text: str, limit: int) -> dict[str, Any]:
-    return {"type": "plain_text", "text": _escaped(fitted(text, limit, _size)), "emoji": False}
+    return {"type": "plain_text", "text": _escape(fitted(text, limit, _size)), "emoji": False}
 
 
-def _escaped(text: str) -> str:
+def _escape(text: str) -> str:
     return escape(text, quote=False)
 
 
 def _size(text: str) -> int:
-    return utf16_size(_escaped(text))
+    return utf16_size(_escape(text))
 
 
 NOTIFIER = Notifier("slack", "Slack, by an incoming webhook.", SlackSettings, deliver)

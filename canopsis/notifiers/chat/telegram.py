@@ -87,19 +87,19 @@ def _format_text(message: Message, links: str) -> str:
     headline = headline_of(message)
     content = fit_content(message.content, _MAX_TEXT - _LAYOUT_SIZE - _size(headline) - len(links), _size)
     paragraphs = (
-        f"<b>{_escaped(headline)}</b>",
-        _escaped(content.reason),
+        f"<b>{_escape(headline)}</b>",
+        _escape(content.reason),
         # Telegram finds no mentions, commands or links in <pre>.
         content.output and f"<pre>{escape(content.output, quote=False)}</pre>",
-        "\n".join(f"<b>{label}:</b> {_escaped(value)}" for label, value in content.facts),
-        _escaped(content.next_step),
-        _escaped("\n".join(content.list_lines)),
+        "\n".join(f"<b>{label}:</b> {_escape(value)}" for label, value in content.facts),
+        _escape(content.next_step),
+        _escape("\n".join(content.list_lines)),
         escape(links, quote=False),
     )
     return "\n\n".join(filter(None, paragraphs))
 
 
-def _escaped(text: str) -> str:
+def _escape(text: str) -> str:
     return escape(without_mentions(text), quote=False)
 
 

@@ -51,7 +51,7 @@ def deliver(message: Message, settings: JsmSettings) -> Receipt:
 
 def _act(message: Message, settings: JsmSettings, action: Action) -> Receipt:
     if action != "open":
-        note = {"source": _SOURCE, "note": _escaped(subject_of(message))}
+        note = {"source": _SOURCE, "note": _escape(subject_of(message))}
         return _call(settings, "POST", _alert_path(message, action), note).receipt
 
     created = _call(settings, "POST", "", _alert(message))
@@ -129,10 +129,10 @@ def _alert(message: Message) -> dict[str, Any]:
 
 def _fitted_html(text: str, limit: int) -> str:
     """HTML-escape a text, truncated so that the result fits in ``limit`` and no escape sequence is cut."""
-    return _escaped(fitted(text, limit, lambda part: utf16_size(_escaped(part))))
+    return _escape(fitted(text, limit, lambda part: utf16_size(_escape(part))))
 
 
-def _escaped(text: str) -> str:
+def _escape(text: str) -> str:
     """Escape a text for JSM, which renders titles, descriptions and notes as HTML."""
     return escape(text, quote=False)
 

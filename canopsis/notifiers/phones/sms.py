@@ -137,7 +137,7 @@ def _send(settings: SmsSettings, values: Mapping[str, str]) -> Receipt:
         fields = _render(settings.fields, values, "fields") | settings.secret_fields
     except RuleFailure as error:
         raise DeliveryError(str(error), again=False) from None
-    url, body, headers = _encoded(settings, fields)
+    url, body, headers = _encode_request(settings, fields)
     login = basic(settings.user, settings.password) if settings.user else {}
     response = request(settings, settings.method, url, body, headers | login | settings.headers).accepted()
     if settings.expect.encode() not in response.content:
@@ -158,7 +158,7 @@ def _reports_failure(response: HttpResponse) -> bool:
     )
 
 
-def _encoded(settings: SmsSettings, fields: Mapping[str, Any]) -> tuple[str, object, dict[str, str]]:
+def _encode_request(settings: SmsSettings, fields: Mapping[str, Any]) -> tuple[str, object, dict[str, str]]:
     """Encode the fields for the SMS gateway. Returns the URL, body and headers of the request."""
     if settings.format == "json":
         return settings.url, fields, {}

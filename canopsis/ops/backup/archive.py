@@ -159,7 +159,7 @@ class Archive:
             return blocks
         if not self._passphrase:
             raise SiteError(f"{self.path} is encrypted: add --passphrase-file FILE")
-        return cipher.decrypted(blocks, self._passphrase)
+        return cipher.decrypt_blocks(blocks, self._passphrase)
 
     def _damaged(self, why: str) -> SiteError:
         return SiteError(f"{self.path} is damaged, or is not a backup of Canopsis: {why}; use another backup")

@@ -69,8 +69,8 @@ def _await_stage(db: Store, amqp: AmqpSettings, queues: Sequence[str], end: floa
         try:
             marks.expect(db, host, mark, left)
             _send(amqp, mark, left)
-            until(lambda: not marks.waiting(db, host), min(_RESEND_SECONDS, end - time.monotonic()))
-            if not (left := marks.waiting(db, host)):
+            until(lambda: not marks.undrained_queues(db, host), min(_RESEND_SECONDS, end - time.monotonic()))
+            if not (left := marks.undrained_queues(db, host)):
                 return ""
             why = f"the engines had not caught up with {', '.join(left)}"
         except (StoreError, TransportError) as error:

@@ -35,7 +35,7 @@ _OWN_QUEUES = ("Engine_", "canopsis.")
 _IMPORT_SECONDS = 120.0
 
 
-def missing(
+def missing_definitions(
     wanted: Definitions, present: Definitions, skip_prefixes: tuple[str, ...] = _OWN_QUEUES
 ) -> dict[str, list[Any]]:
     """Return the RabbitMQ definitions in ``wanted`` that are not in ``present``, compared by name only.
@@ -55,7 +55,7 @@ def import_missing(prefix: Prefix, wanted: Definitions, skip_prefixes: tuple[str
     """Import the definitions that RabbitMQ does not have yet, and return how many were added. Raises SiteError."""
 
     def lacking() -> dict[str, list[Any]]:
-        return missing(wanted, rabbitmqctl.export_definitions(prefix), skip_prefixes)
+        return missing_definitions(wanted, rabbitmqctl.export_definitions(prefix), skip_prefixes)
 
     if added := lacking():
         rabbitmqctl.import_definitions(prefix, added)

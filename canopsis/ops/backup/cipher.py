@@ -51,7 +51,7 @@ def encryptor(passphrase: bytes, out: Callable[[bytes], object]) -> Cobblestone2
     return Cobblestone256Encryptor(_key(passphrase, salt), MAGIC)
 
 
-def decrypted(blocks: Iterator[bytes], passphrase: bytes) -> Iterator[bytes]:
+def decrypt_blocks(blocks: Iterator[bytes], passphrase: bytes) -> Iterator[bytes]:
     """Decrypt a file block by block. The first block must contain the complete header.
 
     Raises WrongPassphraseError and DamagedCiphertextError.

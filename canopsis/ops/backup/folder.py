@@ -56,7 +56,7 @@ def write(to: Destination, fill: Callable[[Writer], Origin]) -> WrittenArchive:
             path = unfinished.rename(to.folder / archive_name(manifest.origin, to.passphrase))
         sync_folder(to.folder)
         names = (each.name for each in to.folder.iterdir())
-        old = [to.folder / name for name in outdated(names, manifest.origin, to.keep, path.name)]
+        old = [to.folder / name for name in archives_to_delete(names, manifest.origin, to.keep, path.name)]
         for each in old:
             each.unlink(missing_ok=True)
         return WrittenArchive(str(path), path.stat().st_size, manifest, list(map(str, old)))
@@ -77,7 +77,7 @@ def archive_name(origin: Origin, passphrase: bytes) -> str:
     return f"canopsis-{origin.site[:8]}-{stamp}Z.tar{'.enc' if passphrase else ''}"
 
 
-def outdated(names: Iterable[str], origin: Origin, keep: int, new: str) -> list[str]:
+def archives_to_delete(names: Iterable[str], origin: Origin, keep: int, new: str) -> list[str]:
     """Return the names of this site's archives to delete, so that only the newest ``keep`` remain (0 keeps all).
 
     ``new``, the archive just written, is always kept, even if a wrong clock makes it look old.

@@ -117,7 +117,7 @@ def start(prefix: Prefix, say: ProgressCallback) -> None:
 
 
 def _writers(prefix: Prefix) -> list[str]:
-    return [service for service in _WRITERS if service in services.known(prefix)]
+    return [service for service in _WRITERS if service in services.service_names(prefix)]
 
 
 def _require_no_remote_engines(db: Store) -> None:

@@ -42,7 +42,7 @@ def write(address: str, keep: int, access: ArchiveAccess, fill: Callable[[Writer
         manifest = folder.write_and_verify(file, Destination(access.spool, keep, access.passphrase), fill)
         name, size = folder.archive_name(manifest.origin, access.passphrase), file.seek(0, os.SEEK_END)
         _upload_and_verify(place, name, file)
-    old = folder.outdated(place.names(), manifest.origin, keep, name) if keep else []
+    old = folder.archives_to_delete(place.names(), manifest.origin, keep, name) if keep else []
     for each in old:
         place.delete(each)
     return WrittenArchive(f"{place.url}/{name}", size, manifest, [f"{place.url}/{each}" for each in old])

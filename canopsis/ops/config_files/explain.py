@@ -123,7 +123,7 @@ def _section_of_engines() -> Section:
     return next(section for section in CHAIN.sections if section.name == ENGINE)
 
 
-def effective(values: ParsedFile) -> dict[str, dict[str, dict[str, str]]]:
+def effective_values(values: ParsedFile) -> dict[str, dict[str, dict[str, str]]]:
     """Return ``{section: {key: {"value": text, "from": "file" or "default"}}}`` for a file, with secrets masked."""
     shown: dict[str, dict[str, dict[str, str]]] = {}
     for name, found in values.sections.items():

@@ -107,13 +107,13 @@ def _read_value(key: Key, text: str) -> object:
         # Any character may be part of a password.
         return key.kind.read(text)
     # A # may also belong to the value, as in a list of LDAP groups.
-    for candidate in (_unquoted(_CLEAR_COMMENT.sub("", text)), text):
+    for candidate in (_unquote(_CLEAR_COMMENT.sub("", text)), text):
         with suppress(ValueError):
             return key.kind.read(candidate)
-    return key.kind.read(_unquoted(_POSSIBLE_COMMENT.sub("", text)))
+    return key.kind.read(_unquote(_POSSIBLE_COMMENT.sub("", text)))
 
 
-def _unquoted(text: str) -> str:
+def _unquote(text: str) -> str:
     quoted = _QUOTED.fullmatch(text.strip())
     return text.strip() if quoted is None else quoted[1] or quoted[2] or ""
 

@@ -64,14 +64,14 @@ def sections_of_host(prefix: Prefix) -> list[tuple[str, tuple[str, ...]]]:
     interrupted deployment may have updated only one of the two.
     """
     found = {name: tuple(each for each in names if each != _BACKUP) for name, names in files.sections_of_host(prefix)}
-    if _BACKUP in services.known(prefix):
+    if _BACKUP in services.service_names(prefix):
         found["middleware"] += (_BACKUP,)
     return list(found.items())
 
 
 def steps_of_host(prefix: Prefix) -> list[ServiceGroup]:
     """Return this host's service groups in start order. Raises ConfigError and SiteError."""
-    return plan(sections_of_host(prefix), services.known(prefix))
+    return plan(sections_of_host(prefix), services.service_names(prefix))
 
 
 def start(prefix: Prefix, say: ProgressCallback, timeout: float = services.START_TIMEOUT) -> bool:

@@ -51,7 +51,7 @@ class ProgramState:
     pid: int = 0
 
 
-def known(prefix: Prefix) -> list[str]:
+def service_names(prefix: Prefix) -> list[str]:
     """Return the names of the services of this host."""
     return programs.services(programs.read_all(prefix))
 
@@ -86,7 +86,7 @@ def stop(prefix: Prefix, service: str, say: ProgressCallback) -> list[ProgramOut
     if not daemon.answers(prefix):
         names = programs.members(service, files)
         ended = orphans.end(prefix, files, say, only=names)
-        return [_stopped(name, name in ended, 0.0) for name in names]
+        return [_stop_outcome(name, name in ended, 0.0) for name in names]
     supervisor = Supervisor(prefix.socket)
     # A program that has just been killed cannot be stopped, and supervisord would restart it a moment later.
     until(lambda: not any(_just_exited(program) for program in supervisor.programs()), _RESTART_GRACE_SECONDS + 1)
@@ -97,7 +97,7 @@ def stop(prefix: Prefix, service: str, say: ProgressCallback) -> list[ProgramOut
     for name in up:
         supervisor.stop(before[name].full_name)
     return [
-        _await_stop(supervisor, before, files, name, begin) if name in up else _stopped(name, False, 0.0)
+        _await_stop(supervisor, before, files, name, begin) if name in up else _stop_outcome(name, False, 0.0)
         for name in names
     ]
 
@@ -292,7 +292,7 @@ def _await_stop(
     if not until(lambda: _has_exited(old, supervisor.program(old.full_name)), stop_wait + 30.0):
         program = supervisor.program(old.full_name)
         raise SiteError(f"{name} does not stop: {program.state}, pid {program.pid}; see {' '.join(program.logs)}")
-    return _stopped(name, True, time.monotonic() - begin)
+    return _stop_outcome(name, True, time.monotonic() - begin)
 
 
 def _has_exited(old: Program, now: Program) -> bool:
@@ -300,7 +300,7 @@ def _has_exited(old: Program, now: Program) -> bool:
     return now.state in DOWN or bool(old.pid and now.pid not in (0, old.pid))
 
 
-def _stopped(name: str, changed: bool, seconds: float) -> ProgramOutcome:
+def _stop_outcome(name: str, changed: bool, seconds: float) -> ProgramOutcome:
     text = f"{name}: stopped ({seconds:.1f} s)" if changed else f"{name}: already stopped"
     return ProgramOutcome(name, text, changed, seconds)
 

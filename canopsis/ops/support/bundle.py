@@ -60,7 +60,7 @@ def gather(prefix: Prefix, given: Mapping[str, object]) -> Bundle:
     return bundle
 
 
-def packed(bundle: Bundle, folder: str, now: float) -> bytes:
+def pack_bundle(bundle: Bundle, folder: str, now: float) -> bytes:
     """Return the support bundle as ``.tar.gz`` bytes, with secrets masked and all files under ``folder``."""
     mask, packing = Mask(bundle.secrets), io.BytesIO()
     parts = bundle.parts | ({"missing.txt": "".join(f"{each}\n" for each in bundle.missing)} if bundle.missing else {})
@@ -92,7 +92,10 @@ def _configuration(prefix: Prefix) -> Iterator[tuple[str, object]]:
     Canopsis's own files are given as parsed values, and those of servers such as MongoDB as text without comments.
     """
     ours = (file for file in FILES.values() if prefix.etc(file.name).exists())
-    yield "configuration.json", {file.name: explain.effective(files.load_unchecked(prefix, file)) for file in ours}
+    yield (
+        "configuration.json",
+        {file.name: explain.effective_values(files.load_unchecked(prefix, file)) for file in ours},
+    )
     for pattern in _SERVER_CONFIG_FILES:
         for path in prefix.path.glob(pattern):
             yield prefix.shown(path), _COMMENT.sub("", secrets.read(path))

@@ -37,7 +37,7 @@ def problems(prefix: Prefix) -> list[Problem]:
 def check_mail_servers(db: Store) -> Iterator[Problem]:
     """Yield the mail servers that would not accept a message from this host. Raises StoreError."""
     kind = mail_server.KIND.name
-    stored = rules.changed(db, (kind,), {})
+    stored = rules.read_if_changed(db, (kind,), {})
     for document in stored.of_kind[kind] if stored else ():
         try:
             server = parse(mail_server.MailServer, document)

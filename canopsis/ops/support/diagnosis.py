@@ -50,7 +50,7 @@ class Finding:
         }
 
 
-def ordered(
+def order_by_cause(
     *,
     first: Sequence[Problem],
     servers: ServerProblems,

@@ -73,7 +73,7 @@ def collect_from_database(db: Store) -> set[str]:
     User passwords and API keys are not included, because only their hashes are stored.
     """
     fields = {name: kind.secrets for name, kind in kinds().items() if kind.secrets}
-    stored = rules.changed(db, fields, {})
+    stored = rules.read_if_changed(db, fields, {})
     return {
         text
         for kind, documents in (stored.of_kind if stored else {}).items()

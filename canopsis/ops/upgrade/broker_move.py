@@ -147,7 +147,7 @@ class Move:
 
     def _create_topology(self, wanted: Definitions) -> None:
         """Create all definitions except users. Engine queues are declared with arguments that suit the new brokers."""
-        rabbitmqctl.import_definitions(self.prefix, {"vhosts": wanted["vhosts"], "policies": unmirrored(wanted)})
+        rabbitmqctl.import_definitions(self.prefix, {"vhosts": wanted["vhosts"], "policies": without_mirroring(wanted)})
         with self._temporary_user(wanted) as settings, closing(connect(settings, _MIGRATION_USER)) as connection:
             topology.declare(connection, chain_of(wanted, settings.vhost))
         rest = {kind: found for kind, found in wanted.items() if kind not in _LOGINS}
@@ -175,7 +175,7 @@ def _spool_queue(settings: AmqpSettings, queue: Definitions, spool: Spool) -> in
     return verbatim.take(replace(settings, vhost=vhost), name, lambda taken: spool.add(Batch(vhost, name, taken)))
 
 
-def unmirrored(definitions: Definitions) -> list[Definitions]:
+def without_mirroring(definitions: Definitions) -> list[Definitions]:
     """Return the policies without the keys for mirrored queues, which RabbitMQ 4 rejects."""
     kept = (
         {**policy, "definition": {k: v for k, v in policy["definition"].items() if not k.startswith("ha-")}}

@@ -49,7 +49,7 @@ class OptionalDatabase:
         # A restored backup can have other settings under the same version numbers.
         if time.monotonic() - self._read_at > REREAD_INTERVAL:
             self._versions = {}
-        found = self._ask(lambda db: rules.changed(db, [kind.name for kind in KINDS], self._versions))
+        found = self._ask(lambda db: rules.read_if_changed(db, [kind.name for kind in KINDS], self._versions))
         inactive = None if found is None else self._ask(inactive_contacts.find_ids)
         if found is None or inactive is None:
             return None

@@ -44,14 +44,14 @@ def dead_letter_writes(dead: Iterable[tuple[str, RejectedMessage]], now: float) 
         document = _document(engine, dead_letter, now)
         key = document["_id"]
         if dead_letter.field:
-            merged[key] = _counted(document, merged.get(key))
+            merged[key] = _counting_upsert(document, merged.get(key))
         else:
             single[key] = Insert(document)
     operations: list[Operation] = [*merged.values(), *single.values()]
     return {COLLECTION: operations} if operations else {}
 
 
-def minimal(engine: str, body: bytes, reason: str, now: float, origin: tuple[str, str] = ("", "")) -> Insert:
+def minimal_insert(engine: str, body: bytes, reason: str, now: float, origin: tuple[str, str] = ("", "")) -> Insert:
     """Return the insert of a minimal dead letter, for when the complete one cannot be built or written.
 
     ``origin`` is the message's exchange and routing key.
@@ -61,7 +61,7 @@ def minimal(engine: str, body: bytes, reason: str, now: float, origin: tuple[str
     return Insert({"_id": uuid.uuid4().hex, "field": ""} | document | _times(now) | _body(body))
 
 
-def reduced(operation: Operation, problem: str, now: float) -> Insert:
+def reduce_to_minimal(operation: Operation, problem: str, now: float) -> Insert:
     """Convert a dead letter that the database rejected into a minimal one, and add ``problem`` to its reason."""
     document: Document = {}
     if isinstance(operation, Insert):
@@ -70,7 +70,7 @@ def reduced(operation: Operation, problem: str, now: float) -> Insert:
         document = operation.change.get("$setOnInsert", {})
     reason = f"{document.get('reason', '')} (without headers: {problem})"
     origin = str(document.get("exchange", "")), str(document.get("routing_key", ""))
-    return minimal(str(document.get("engine", "")), bytes(document.get("body", b"")), reason, now, origin)
+    return minimal_insert(str(document.get("engine", "")), bytes(document.get("body", b"")), reason, now, origin)
 
 
 def _document(engine: str, dead: RejectedMessage, now: float) -> Document:
@@ -99,7 +99,7 @@ def _body(body: bytes) -> Document:
     return {"body": body[:KEPT_BYTES]} | ({"cut_from_bytes": len(body)} if len(body) > KEPT_BYTES else {})
 
 
-def _counted(document: Document, before: Upsert | None) -> Upsert:
+def _counting_upsert(document: Document, before: Upsert | None) -> Upsert:
     """Return an upsert that stores a dead letter, or increments its count if it is already stored.
 
     ``before`` is an earlier upsert for the same id in this batch, if any. The result includes and replaces it.

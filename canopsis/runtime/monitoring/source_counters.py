@@ -39,11 +39,11 @@ def source_of(event: Event) -> str:
 
 def source_of_raw(raw: Mapping[str, Any]) -> str:
     """Return the source name for an event that failed validation, from its raw JSON fields."""
-    connector, name = _readable(raw.get("connector")), _readable(raw.get("connector_name"))
+    connector, name = _name_or_empty(raw.get("connector")), _name_or_empty(raw.get("connector_name"))
     return _cut(f"{connector}/{name}") if connector and name else UNKNOWN
 
 
-def _readable(value: object) -> str:
+def _name_or_empty(value: object) -> str:
     return name_of(value) if type(value) is str else ""
 
 

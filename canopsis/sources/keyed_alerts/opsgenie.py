@@ -75,7 +75,7 @@ def check_of(alert: OpsgenieAlert) -> Raw:
     }
 
 
-def updated(check: Raw, update: OpsgenieUpdate) -> Raw:
+def update_check(check: Raw, update: OpsgenieUpdate) -> Raw:
     """Return a copy of an alert's check event with the updated message, description or priority."""
     fields: Raw = {"output": update.message, "long_output": update.description}
     if update.priority:

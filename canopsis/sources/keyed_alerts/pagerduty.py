@@ -44,7 +44,7 @@ class PagerDutyEvent(PagerDutyChange, kw_only=True):
     client_url: str | None = None
 
 
-def _described(event: PagerDutyChange) -> tuple[PagerDutyPayload, Raw]:
+def _describe_event(event: PagerDutyChange) -> tuple[PagerDutyPayload, Raw]:
     payload = event.payload
     if payload is None or not payload.summary.strip():
         raise InputError("payload.summary", payload and payload.summary, "a text that says what happened")
@@ -60,7 +60,7 @@ def _described(event: PagerDutyChange) -> tuple[PagerDutyPayload, Raw]:
 
 def check_of(event: PagerDutyEvent) -> Raw:
     """Convert a PagerDuty ``trigger`` event to a check event. Raises InputError."""
-    payload, fields = _described(event)
+    payload, fields = _describe_event(event)
     labels = {
         "severity": payload.severity,
         "component": payload.component,
@@ -77,4 +77,4 @@ def check_of(event: PagerDutyEvent) -> Raw:
 
 def log_of(change: PagerDutyChange) -> Raw:
     """Convert a PagerDuty change event to a log event. Raises InputError."""
-    return _described(change)[1] | {"event_type": "log", "level": "change"}
+    return _describe_event(change)[1] | {"event_type": "log", "level": "change"}

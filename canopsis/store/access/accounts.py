@@ -12,7 +12,7 @@ from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User, revision
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, check_paging, date_of, fetch, given, search
+from canopsis.store.mongo.query import Listing, Page, Query, build_filter, check_paging, date_of, fetch, search
 
 _LIST = Listing(users.COLLECTION, {"id": "_id"}, "id", ("id",))
 _SEARCHED = ("_id", "full_name", "mail")
@@ -43,7 +43,9 @@ class KeyQuery(OwnKeyQuery, frozen=True):
 
 def listing(db: Store, query: UserQuery) -> Page:
     """Return a page of users by name. Raises InputError, StoreError."""
-    condition = given(roles=query.role, source=query.source, enabled=query.enabled) | search(query.search, _SEARCHED)
+    condition = build_filter(roles=query.role, source=query.source, enabled=query.enabled) | search(
+        query.search, _SEARCHED
+    )
     page = fetch(db, _LIST, condition, query.paging)
     return replace(page, data=list(map(_to_api, page.data)))
 
@@ -71,7 +73,7 @@ def facts_of(user: User) -> Document:
 def keys(db: Store, query: KeyQuery) -> Page:
     """Return a page of API keys, sorted by user and key name. Raises InputError, StoreError."""
     check_paging(query.paging)
-    having: Document = {"authkeys.0": {"$exists": True}} | given(_id=query.user)
+    having: Document = {"authkeys.0": {"$exists": True}} | build_filter(_id=query.user)
     with store_errors("reading users"):
         found = [key for each in db[users.COLLECTION].find(having).sort("_id") for key in _keys_of(each)]
     end = query.paging.skip + query.paging.limit

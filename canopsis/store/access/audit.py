@@ -18,7 +18,7 @@ from pymongo import ASCENDING, IndexModel
 from canopsis.core.parameters import moment, text
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, date_of, fetch, given, window
+from canopsis.store.mongo.query import Listing, Page, Query, build_filter, date_of, fetch, window
 
 COLLECTION = "audit"
 
@@ -88,7 +88,7 @@ def conclude(db: Store, entry_id: str, status: int, reason: str, facts: Mapping[
 def listing(db: Store, query: AuditQuery) -> Page:
     """Return a page of audit entries, newest first. Raises InputError, StoreError."""
     facts: Document = {"user": query.user, "right": query.right, "path": query.path}
-    page = fetch(db, _LIST, given(**facts, at=window(date_of(query.since), date_of(query.until))), query.paging)
+    page = fetch(db, _LIST, build_filter(**facts, at=window(date_of(query.since), date_of(query.until))), query.paging)
     return replace(page, data=[_to_api(each) for each in page.data])
 
 

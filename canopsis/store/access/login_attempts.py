@@ -42,10 +42,10 @@ def find(db: Store, keys: Sequence[str]) -> dict[str, ThrottleState]:
     shown: Document = {"count": 1, "left": {"$subtract": ["$until", "$$NOW"]}}
     alive: Document = {"_id": {"$in": list(keys)}, "$expr": {"$gt": ["$expires", "$$NOW"]}}
     with store_errors("reading login attempts"):
-        return {each["_id"]: _found(each) for each in db[COLLECTION].find(alive, shown)}
+        return {each["_id"]: _to_state(each) for each in db[COLLECTION].find(alive, shown)}
 
 
-def failed(db: Store, key: str, rule: BackoffPolicy) -> bool:
+def count_failure(db: Store, key: str, rule: BackoffPolicy) -> bool:
     """Count a failed login. If ``key`` is still throttled, count nothing and return False. Raises StoreError.
 
     The update is atomic, so concurrent attempts cannot exceed ``rule.free`` without a delay.
@@ -81,5 +81,5 @@ def remember(db: Store, key: str) -> None:
         db[COLLECTION].update_one({"_id": key}, [{"$set": facts}], upsert=True)
 
 
-def _found(document: Document) -> ThrottleState:
+def _to_state(document: Document) -> ThrottleState:
     return ThrottleState(int(document["count"]), max(0.0, float(document["left"]) / 1000))

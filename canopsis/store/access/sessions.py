@@ -10,7 +10,7 @@ from pymongo import ASCENDING, DESCENDING, IndexModel
 from canopsis.core.parameters import text
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import Listing, Page, Query, fetch, given
+from canopsis.store.mongo.query import Listing, Page, Query, build_filter, fetch
 
 COLLECTION = "sessions"
 
@@ -51,7 +51,7 @@ def find(db: Store, token_sha256: str) -> Document | None:
 
 def listing(db: Store, query: SessionQuery) -> Page:
     """Return a page of the active sessions, newest first. Raises InputError, StoreError."""
-    page = fetch(db, query.LIST, given(user=query.user) | _ALIVE, query.paging)
+    page = fetch(db, query.LIST, build_filter(user=query.user) | _ALIVE, query.paging)
     return replace(page, data=list(map(_to_api, page.data)))
 
 
@@ -78,7 +78,7 @@ def end(db: Store, user: str | None, but: str = "", bound_to: str | None = None)
 
     The session with the id ``but`` is kept, as are those whose credential fingerprint equals ``bound_to``.
     """
-    condition = {"_id": {"$ne": but}} | given(user=user)
+    condition = {"_id": {"$ne": but}} | build_filter(user=user)
     if bound_to is not None:
         condition["binding"] = {"$ne": bound_to}
     with store_errors("writing sessions"):

@@ -134,7 +134,7 @@ def _count_followers(db: Store, query: AlarmQuery, found: Collection[str]) -> in
         return db[COLLECTION].count_documents(wanted) if found else 0
 
 
-def selected(db: Store, query: AlarmQuery) -> Condition:
+def scoped_filter(db: Store, query: AlarmQuery) -> Condition:
     """Return the MongoDB filter for ``query``, limited to the user's access scope. Raises InputError, StoreError."""
     query, within = _resolve_problem_states(db, query), query.paging.within
     return restrict_to_scope(ALARM_LIST, condition(query, causes(db, query, within)), within)
@@ -148,9 +148,9 @@ def followers(db: Store, cause_ids: Collection[str], within: Scope | None, most:
     return [msgspec.convert(document, Alarm) for document in found]
 
 
-def matching(db: Store, query: AlarmQuery, most: int) -> list[str]:
+def matching_ids(db: Store, query: AlarmQuery, most: int) -> list[str]:
     """Return the ids of up to ``most`` alarms that match a query, unordered. Raises InputError, StoreError."""
-    wanted = selected(db, query)
+    wanted = scoped_filter(db, query)
     with store_errors("reading alarms"):
         return [found["_id"] for found in db[COLLECTION].find(wanted, ["_id"], limit=most)]
 
@@ -163,7 +163,7 @@ def get(db: Store, alarm_id: str) -> Document | None:
         return db[COLLECTION].find_one({"_id": alarm_id})
 
 
-def listed(db: Store, alarm_ids: Sequence[str], session: ClientSession | None = None) -> dict[str, Document]:
+def list_by_ids(db: Store, alarm_ids: Sequence[str], session: ClientSession | None = None) -> dict[str, Document]:
     """Return the alarms with these ids, keyed by id, with the fields of the alarm list. Raises StoreError."""
 
     def read(ids: Sequence[str], without: Sequence[str]) -> list[Document]:

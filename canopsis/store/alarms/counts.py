@@ -79,15 +79,15 @@ def listing(db: Store, query: GroupQuery) -> Page:
     order = dict(sort_order(paging.sort or _LIST.default_sort, _LIST))
     order |= {} if paging.sort.endswith("value") else {"_id": 1}
     page: list[Document] = [{"$sort": order}, {"$skip": paging.skip}, {"$limit": paging.limit or 1}]
-    stages = [{"$match": alarms.selected(db, query)}, *_grouping(query)]
+    stages = [{"$match": alarms.scoped_filter(db, query)}, *_group_stages(query)]
     with store_errors("counting alarms"):
         [found] = db[_LIST.collection].aggregate([*stages, {"$facet": {"page": page, "all": [{"$count": "n"}]}}])
     total, end = sum(each["n"] for each in found["all"]), paging.skip + paging.limit
-    data = [_shown(each) for each in found["page"][: paging.limit]]
+    data = [_show_group(each) for each in found["page"][: paging.limit]]
     return Page(total, data, next=end if data and end < total else None)
 
 
-def _grouping(query: GroupQuery) -> list[Document]:
+def _group_stages(query: GroupQuery) -> list[Document]:
     """Return the aggregation stages that count alarms by the values of the field ``query.by``.
 
     Array values, such as tags, are unwound only after a first grouping, when there are fewer documents.
@@ -109,6 +109,6 @@ def _grouping(query: GroupQuery) -> list[Document]:
     ]
 
 
-def _shown(found: Document) -> Document:
+def _show_group(found: Document) -> Document:
     group = Group(found["_id"], found["count"], _BY_SEVERITY[found["badness"]], found["unhandled"])
     return msgspec.structs.asdict(group)

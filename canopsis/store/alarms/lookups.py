@@ -18,7 +18,7 @@ from canopsis.store.alarms.collection import (
 )
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.prefilter import narrowed
+from canopsis.store.mongo.prefilter import build_prefilter
 
 _LOG = logging.getLogger(__name__)
 
@@ -63,7 +63,7 @@ def latest(db: Store, entity_ids: Sequence[str], count: int = 5) -> list[Alarm]:
     return [msgspec.convert(document, Alarm) for document in found]
 
 
-def due(db: Store, now: float, limit: int = 1000, but: Collection[tuple[str, float]] = ()) -> list[Alarm]:
+def find_due(db: Store, now: float, limit: int = 1000, but: Collection[tuple[str, float]] = ()) -> list[Alarm]:
     """Return the alarms whose timer is due at ``now``, earliest first, without large fields such as the history.
 
     ``but`` lists (id, ``wake_at``) pairs to skip, which still count towards ``limit``. A document that is not a valid
@@ -91,7 +91,7 @@ def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, FlapHistory]:
     return {each["_id"]: msgspec.convert(each["swings"], FlapHistory) for each in found if each.get("swings")}
 
 
-def coverable(
+def find_for_windows(
     db: Store, patterns: Sequence[Document], windows: Sequence[str] | None, fields: Collection[str]
 ) -> list[Document]:
     """Return the open alarms that maintenance windows may affect, with only some of their fields.
@@ -99,7 +99,7 @@ def coverable(
     An alarm is included if it may match one of ``patterns``, or is already under one of ``windows`` (None: any). Only
     its entity's names, its ``maintenance`` field and the given ``fields`` are read. Raises StoreError.
     """
-    choices = [narrowed(each, stored_field) for each in patterns]
+    choices = [build_prefilter(each, stored_field) for each in patterns]
     choices.append({"maintenance.window": {"$gt": ""} if windows is None else {"$in": list(windows)}})
     # Repeating ``open`` in each branch of the ``$or`` lets each branch use its own index.
     wanted: Document = (

@@ -89,7 +89,7 @@ def listing(db: Store, query: ProblemQuery) -> Page:
         "page": [{"$sort": order}, {"$skip": paging.skip}, {"$limit": paging.limit or 1}],
         "totals": [{"$group": {"_id": "$weight", "causes": {"$sum": 1}, "alarms": {"$sum": "$unhandled"}}}],
     }
-    unhandled = alarms.selected(db, structs.replace(query, show="open", unhandled=True, fold=False))
+    unhandled = alarms.scoped_filter(db, structs.replace(query, show="open", unhandled=True, fold=False))
     with store_errors("counting alarms"):
         [found] = db[alarms.COLLECTION].aggregate([{"$match": unhandled}, {"$group": by_cause}, {"$facet": parts}])
         rows = found["page"][: paging.limit]
@@ -127,7 +127,7 @@ def _problem(row: Document, cause: Document | None) -> UnhandledProblem:
 def trend(db: Store, query: TrendQuery, now: float) -> list[TrendHour]:
     """Count the alarms opened and resolved in each recent hour, oldest first. Raises InputError, StoreError."""
     first = (int(now) // HOUR - query.hours + 1) * HOUR
-    matching = alarms.selected(db, structs.replace(query, show="all", fold=False))
+    matching = alarms.scoped_filter(db, structs.replace(query, show="all", fold=False))
 
     def by_hour(field: str, is_open: object) -> Counter[int]:
         # The indexes on both times begin with ``open``.

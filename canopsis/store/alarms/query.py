@@ -12,7 +12,7 @@ from canopsis.core import status, subject
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.matching import pattern
 from canopsis.core.matching.pattern import Matcher
-from canopsis.core.matching.search import any_of, like, named
+from canopsis.core.matching.search import any_of, like, name_pattern
 from canopsis.core.notifications.problem_state import STATE_NAMES
 from canopsis.core.parameters import choice, flag, moment, several, terms, text, texts, words
 from canopsis.errors import InputError
@@ -23,7 +23,7 @@ from canopsis.store.alarms.collection import (
 )
 from canopsis.store.filters import SubjectQuery, of_facts
 from canopsis.store.mongo.pages import Condition
-from canopsis.store.mongo.query import condition_of, given, window
+from canopsis.store.mongo.query import build_filter, condition_of, window
 
 SEARCHED = (*subject.ALL, "output")
 
@@ -114,19 +114,21 @@ def _visible_pattern(query: AlarmQuery, folded: Collection[str] | None) -> Condi
 
 
 def _pattern(query: AlarmQuery) -> Condition:
-    found = given(open=None if query.show == "all" else query.show == "open") | _filter_pattern(query)
+    found = build_filter(open=None if query.show == "all" else query.show == "open") | _filter_pattern(query)
     return found | ({"$nor": [_filter_pattern(each) for each in query.excluded]} if query.excluded else {})
 
 
 def _filter_pattern(query: AlarmQuery) -> Condition:
-    found = query.pattern(query.search, SEARCHED) | given(status=query.status, created=window(query.since, query.until))
-    found |= given(resolved=window(query.resolved_from, None))
+    found = query.pattern(query.search, SEARCHED) | build_filter(
+        status=query.status, created=window(query.since, query.until)
+    )
+    found |= build_filter(resolved=window(query.resolved_from, None))
     marks = {"ack": query.acked, "snooze": query.snoozed, "maintenance": query.maintenance}
     for name, wanted in (marks | {"pending_until": query.pending, "assignee": query.assigned}).items():
         if wanted is not None:
             found[name] = {"$ne": None} if wanted else None
     if query.acked_by is not None:
-        found["ack.author"] = named({"acked_by": query.acked_by}, literal=query.literal)["acked_by"]
+        found["ack.author"] = name_pattern({"acked_by": query.acked_by}, literal=query.literal)["acked_by"]
     if query.business_service is not None:
         found["business_services"] = query.business_service
     if query.cause is not None:
@@ -136,7 +138,7 @@ def _filter_pattern(query: AlarmQuery) -> Condition:
     every = [*found.get("$and", ()), *of_facts(query.team, query.owner, query.parent, query.infos)]
     for either in query.filters_or_tags:
         by_filter = [] if either.filter is None else [_filter_pattern(either.filter)]
-        every.append({"$or": [*by_filter, given(tags=either.tags)]})
+        every.append({"$or": [*by_filter, build_filter(tags=either.tags)]})
     if query.assignee:
         every.append(any_of("assignee.name", query.assignee))
     if query.unhandled is not None:
@@ -148,7 +150,7 @@ def _filter_pattern(query: AlarmQuery) -> Condition:
             # A delivery changes the state of a problem without changing its alarm, so a stream would miss it.
             allowed = "other filters in a live stream; for this one, poll the list of alarms"
             raise InputError("problem_state", ",".join(query.problem_state), allowed)
-        every.append(given(_id=query.ids_in_problem_state))
+        every.append(build_filter(_id=query.ids_in_problem_state))
     return found | ({"$and": every} if every else {})
 
 

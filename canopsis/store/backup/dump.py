@@ -22,7 +22,7 @@ from pymongo.read_concern import ReadConcern
 
 from canopsis.errors import SiteError, StoreError
 from canopsis.store.backup.oplog import WRITES, Position, write_mark
-from canopsis.store.backup.parts import RAW, Part, packed
+from canopsis.store.backup.parts import RAW, Part, pack_documents
 from canopsis.store.coordination import leases
 from canopsis.store.migrations import META
 from canopsis.store.mongo.client import Store, rejection_reason, store_errors
@@ -135,7 +135,7 @@ class _BackupRun:
                     yield bytes(last.raw)
 
         with cursor:
-            for part in packed(name, "insert", documents()):
+            for part in pack_documents(name, "insert", documents()):
                 self._put(part)
         return last if count == PAGE else None
 
@@ -176,7 +176,7 @@ class _BackupRun:
         self._put(Part(name, "delete", len(keys), b"".join(keys)))
         ids: list[Any] = [RawBSONDocument(key, RAW)["_id"] for key in keys]
         with self._raw[name].find({"_id": {"$in": ids}}, session=self._session) as cursor:
-            for part in packed(name, "insert", (bytes(document.raw) for document in cursor)):
+            for part in pack_documents(name, "insert", (bytes(document.raw) for document in cursor)):
                 self._put(part)
 
     def _finish(self) -> tuple[datetime, Position]:

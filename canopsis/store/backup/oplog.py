@@ -18,7 +18,7 @@ from pymongo.client_session import ClientSession
 from pymongo.errors import OperationFailure
 
 from canopsis.errors import SiteError
-from canopsis.store.backup.parts import PART_BYTES, RAW, Part, packed
+from canopsis.store.backup.parts import PART_BYTES, RAW, Part, pack_documents
 from canopsis.store.coordination import leases
 from canopsis.store.migrations import META, RESTORE
 from canopsis.store.mongo.client import Store, rejection_reason, store_errors
@@ -92,7 +92,7 @@ def write_of(change: RawBSONDocument) -> DeleteOne | ReplaceOne[Document] | Upda
 def _flush(buffered: dict[str, list[bytes]], put: Callable[[Part], None]) -> None:
     while buffered:
         name, changes = buffered.popitem()
-        for part in packed(name, "change", changes):
+        for part in pack_documents(name, "change", changes):
             put(part)
 
 

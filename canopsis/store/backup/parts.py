@@ -35,7 +35,7 @@ class Part:
         return decode_all(self.data, RAW)
 
 
-def packed(collection: str, kind: Kind, documents: Iterable[bytes]) -> Iterator[Part]:
+def pack_documents(collection: str, kind: Kind, documents: Iterable[bytes]) -> Iterator[Part]:
     """Group BSON documents into backup parts of a few megabytes each."""
     buffered: list[bytes] = []
     size = 0

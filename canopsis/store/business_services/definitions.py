@@ -13,7 +13,7 @@ from canopsis.store import rules
 from canopsis.store.business_services import states
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.pages import Condition
-from canopsis.store.mongo.query import Listing, Page, Query, given, search
+from canopsis.store.mongo.query import Listing, Page, Query, build_filter, search
 
 _LIST = Listing(rules.COLLECTION, {"id": "id", "updated": "updated"}, "id")
 
@@ -32,7 +32,7 @@ class BusinessServiceQuery(Query, frozen=True):
 def listing(db: Store, query: BusinessServiceQuery) -> Page:
     """Return a page of the business services in the caller's scope. Raises InputError, StoreError."""
     parts: list[Condition] = [
-        {"kind": KIND.name} | given(**{"rule.team": query.team}),
+        {"kind": KIND.name} | build_filter(**{"rule.team": query.team}),
         search(query.search, ("id", "rule.name", "rule.description")),
     ]
     if query.id:

@@ -25,6 +25,6 @@ def of_period(db: Store, versions: Mapping[str, Sequence[Version]], period: str,
     found = []
     for (name, frame), measured in zip(frames.items(), sums.measure(db, spans, versions, now), strict=True):
         revisions = frame.revisions(corrections.get(name, ()))
-        totals = sums.corrected(db, name, frame.measured, measured, corrections=revisions[-1], now=now)
+        totals = sums.apply_corrections(db, name, frame.measured, measured, corrections=revisions[-1], now=now)
         found.append(figures_of(name, frame, totals, revision=len(revisions), now=now))
     return found

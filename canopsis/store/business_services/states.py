@@ -48,7 +48,7 @@ def progress_update(done: Progress | None) -> Writes:
     return {PROGRESS: [Delete(_PROGRESS_ID) if done is None else Upsert(_PROGRESS_ID, {"$set": done._asdict()})]}
 
 
-def stored(db: Store, service_ids: Collection[str] | None = None) -> dict[str, State]:
+def read_states(db: Store, service_ids: Collection[str] | None = None) -> dict[str, State]:
     """Return the last stored state of each business service, by id. Raises StoreError."""
     wanted = {} if service_ids is None else {"_id": {"$in": list(service_ids)}}
     with store_errors("reading business services"):
@@ -57,7 +57,7 @@ def stored(db: Store, service_ids: Collection[str] | None = None) -> dict[str, S
 
 def current(db: Store, service_ids: Collection[str], now: float) -> dict[str, State]:
     """Return the state of each business service by id, or "no data" if the engine has stopped. Raises StoreError."""
-    found, done = stored(db, service_ids), progress(db)
+    found, done = read_states(db, service_ids), progress(db)
     gap_start = done and done.gap_start(now)
     return found if gap_start is None else dict.fromkeys(found, State(gap_start, NOT_EVALUATED))
 

@@ -49,7 +49,7 @@ def measure(db: Store, spans: Sequence[tuple[str, Period]], versions: Versions, 
     return [found[name, span.stop].totals - found[name, span.start].totals for name, span in spans]
 
 
-def corrected(
+def apply_corrections(
     db: Store, service_id: str, span: Period, totals: Totals, *, corrections: Sequence[Correction], now: float
 ) -> Totals:
     """Return a business service's uptime and downtime ``totals`` for ``span`` with manual SLA corrections applied.

@@ -18,13 +18,13 @@ def expect(db: Store, host: str, mark: str, queues: Iterable[str]) -> None:
         db[COLLECTION].replace_one({"_id": f"mark:{host}"}, {"mark": mark, "queues": list(queues)}, upsert=True)
 
 
-def waiting(db: Store, host: str) -> list[str]:
+def undrained_queues(db: Store, host: str) -> list[str]:
     """Return the queues that have not drained yet up to the marker message that ``host`` sent. Raises StoreError."""
     with store_errors("looking for a mark"):
         found = db[COLLECTION].find_one({"_id": f"mark:{host}"})
     return list(found["queues"]) if found else []
 
 
-def passed(marks: Iterable[tuple[str, str]]) -> Writes:
+def drained_writes(marks: Iterable[tuple[str, str]]) -> Writes:
     """Return the writes that record which queues have drained up to a marker message, from (marker id, queue) pairs."""
     return {COLLECTION: [Update({"mark": mark}, {"$pull": {"queues": queue}}) for mark, queue in marks]}

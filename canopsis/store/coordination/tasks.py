@@ -43,7 +43,7 @@ def get(db: Store, task_id: str) -> Document | None:
         return db[COLLECTION].find_one({"_id": task_id})
 
 
-def sent(db: Store, task_id: str, refused: Sequence[Refused]) -> None:
+def mark_sent(db: Store, task_id: str, refused: Sequence[Refused]) -> None:
     """Record that a bulk action's events were published, and which alarms were skipped. Raises StoreError."""
     facts = {"sent": True, "refused": msgspec.to_builtins(refused)}
     with store_errors("writing tasks"):

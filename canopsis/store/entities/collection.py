@@ -21,9 +21,17 @@ from canopsis.core.entities.edits import KINDS
 from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.scope import Scope
 from canopsis.core.entities.silence import SilenceTimeout
-from canopsis.core.facts import BUSINESS_SERVICES, INFOS, UNKNOWN, KnownEntity, host_of, inherited, parent_host_names
+from canopsis.core.facts import (
+    BUSINESS_SERVICES,
+    INFOS,
+    UNKNOWN,
+    KnownEntity,
+    host_of,
+    inherit_from_host,
+    parent_host_names,
+)
 from canopsis.core.health import SilentSource
-from canopsis.core.matching.search import named
+from canopsis.core.matching.search import name_pattern
 from canopsis.core.parameters import choice, flag, text, words
 from canopsis.core.subject import EntityType, names_in
 from canopsis.store.entities import members
@@ -32,7 +40,16 @@ from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.field_names import unescape
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
-from canopsis.store.mongo.query import Listing, Page, Paging, condition_of, fetch, given, restrict_to_scope, search
+from canopsis.store.mongo.query import (
+    Listing,
+    Page,
+    Paging,
+    build_filter,
+    condition_of,
+    fetch,
+    restrict_to_scope,
+    search,
+)
 
 COLLECTION = members.ENTITIES
 
@@ -132,30 +149,30 @@ class EntityQuery(TaggedQuery, frozen=True):
 
 def listing(db: Store, query: EntityQuery) -> Page:
     """Return a page of entities in the format of ``Entity``, by id by default. Raises InputError, StoreError."""
-    condition = matching(db, query, query.paging.within)
+    condition = scoped_filter(db, query, query.paging.within)
     # An empty filter makes the total cheap. It then includes deleted entities for the few seconds until their removal.
     page = fetch(db, _LIST, {} if condition == PRESENT else condition, replace(query.paging, within=None))
     documents = with_hosts(db, page.data)
     return replace(page, data=[_to_api(each, documents) for each in page.data])
 
 
-def matching(db: Store, query: EntityQuery, scope: Scope | None) -> Condition:
+def scoped_filter(db: Store, query: EntityQuery, scope: Scope | None) -> Condition:
     """Return the MongoDB filter for the entities in ``scope`` that match ``query``. Raises InputError, StoreError."""
     # A parent given as an entity id also matches that host's own services.
     is_by_id = any(each.startswith(KINDS) for each in query.parent)
     ids = [each if each.startswith(KINDS) else id_of(each) for each in query.parent] if is_by_id else None
-    condition = given(type=query.type, connectors=query.connector, parents=ids, origins=query.origin) | PRESENT
-    condition |= condition_of(named({"name": query.name, "component": query.component}, literal=query.literal))
+    condition = build_filter(type=query.type, connectors=query.connector, parents=ids, origins=query.origin) | PRESENT
+    condition |= condition_of(name_pattern({"name": query.name, "component": query.component}, literal=query.literal))
     condition |= search(query.search, ("_id",), literal=query.literal)
     if query.silent is not None:
         condition["silent_since"] = {"$gt": 0} if query.silent else None
     if query.enabled is not None:
-        condition["$nor" if query.enabled else "$or"] = _disabled(db)
+        condition["$nor" if query.enabled else "$or"] = _disabled_filters(db)
     facts = msgspec.structs.replace(query, parent=() if is_by_id else query.parent, paging=Paging(within=scope))
-    return restrict_to_scope(_LIST, condition, members.narrowed(db, facts).within)
+    return restrict_to_scope(_LIST, condition, members.narrow_scope(db, facts).within)
 
 
-def _disabled(db: Store) -> list[Condition]:
+def _disabled_filters(db: Store) -> list[Condition]:
     with store_errors("reading entities"):
         hosts = db[COLLECTION].distinct("component", {"type": "component", "enabled": False})
     return [{"enabled": False}, {"component": {"$in": hosts}}]
@@ -176,7 +193,7 @@ def pages(db: Store, condition: Condition, fields: Sequence[str], size: int) -> 
 
 def show(db: Store, entity_id: str) -> Document | None:
     """Return an entity in the format of ``Entity``, or None if it is unknown or deleted. Raises StoreError."""
-    documents = known(db, with_host_ids([entity_id]))
+    documents = by_ids(db, with_host_ids([entity_id]))
     found = documents.get(entity_id)
     return None if found is None or found.get("deleted") else _to_api(found, documents)
 
@@ -207,7 +224,7 @@ def get(db: Store, entity_id: str) -> Document | None:
         return db[COLLECTION].find_one({"_id": entity_id})
 
 
-def known(db: Store, entity_ids: Sequence[str]) -> dict[str, Document]:
+def by_ids(db: Store, entity_ids: Sequence[str]) -> dict[str, Document]:
     """Return the stored entities among ``entity_ids``, by id. Raises StoreError."""
     with store_errors("reading entities"):
         return {found["_id"]: found for found in db[COLLECTION].find({"_id": {"$in": list(entity_ids)}})}
@@ -246,7 +263,7 @@ _unescape_cached = lru_cache(10_000)(unescape)
 
 def facts_of(entity_id: str, documents: Mapping[str, Document]) -> KnownEntity:
     """Return an entity's attributes, such as team and tags, merged with its host's. ``documents`` holds both by id."""
-    return inherited(own_facts(documents.get(entity_id)), own_facts(documents.get(host_of(entity_id) or "")))
+    return inherit_from_host(own_facts(documents.get(entity_id)), own_facts(documents.get(host_of(entity_id) or "")))
 
 
 def with_host_ids(entity_ids: Iterable[str]) -> list[str]:
@@ -258,4 +275,4 @@ def with_hosts(db: Store, documents: Sequence[Document]) -> dict[str, Document]:
     """Return the given entities by id, plus the host of each service, read from the database. Raises StoreError."""
     found = {each["_id"]: each for each in documents}
     missing = {host for host in map(host_of, found) if host is not None} - found.keys()
-    return found | (known(db, sorted(missing)) if missing else {})
+    return found | (by_ids(db, sorted(missing)) if missing else {})

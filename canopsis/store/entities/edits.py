@@ -16,7 +16,7 @@ from pymongo.errors import BulkWriteError
 
 from canopsis.core.entities.edits import EDITABLE_FIELDS, Edit, error_at_position
 from canopsis.core.entities.entity import id_of
-from canopsis.core.entities.records import Difference, Origin, Record, apply_entity_edit, differences, flat, nested
+from canopsis.core.entities.records import Difference, Origin, Record, apply_entity_edit, differences, flat, nest_infos
 from canopsis.core.facts import INFOS, host_of
 from canopsis.core.subject import names_in
 from canopsis.errors import InputError, StoreError
@@ -71,7 +71,7 @@ def apply(
     weigh(_size(db, list(wanted)))
     outcomes: dict[str, EntityOutcome] = {}
     for _ in range(_ATTEMPTS):
-        steps = list(_steps(wanted, entities.known(db, list(wanted)), terms))
+        steps = list(_steps(wanted, entities.by_ids(db, list(wanted)), terms))
         earlier = outcomes
         outcomes = {each.id: earlier.get(each.id, each) if write is None else each for each, write in steps}
         if terms.dry_run or _write_all(db, [write for _, write in steps if write is not None]):
@@ -136,7 +136,7 @@ def _fields(entity_id: str, record: Record | None) -> Document:
     Its attributes are then cleared, so that they do not come back if a new event restores the entity.
     """
     own = record or Record()
-    found = nested(own.facts)
+    found = nest_infos(own.facts)
     parents = [*filter(None, [host_of(entity_id)]), *map(id_of, found.get("parents", ()))]
     optional = {
         INFOS: {_escaped(name): value for name, value in found.get(INFOS, {}).items()},

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from canopsis.core.entities.edits import EDITABLE_FIELDS, as_parent
-from canopsis.core.entities.records import flat, nested
+from canopsis.core.entities.records import flat, nest_infos
 from canopsis.core.facts import INFOS
 from canopsis.core.subject import names_in
 from canopsis.store import entities
@@ -32,12 +32,12 @@ def pages(db: Store, condition: Condition) -> Iterator[list[dict[str, Any]]]:
     Event sources (connectors) are omitted unless they have attributes, such as a team or tags.
     """
     for page in entities.pages(db, condition, EDITABLE_FIELDS, _PAGE):
-        yield [found for each in page if (found := _exported(each))]
+        yield [found for each in page if (found := _export_entity(each))]
 
 
-def _exported(document: Document) -> dict[str, Any] | None:
+def _export_entity(document: Document) -> dict[str, Any] | None:
     kind, host, service = names_in(document["_id"])
-    facts = nested(flat(entities.own_facts(document)))
+    facts = nest_infos(flat(entities.own_facts(document)))
     if "parents" in facts:
         facts["parents"] = list(map(as_parent, facts["parents"]))
     if kind == "connector":

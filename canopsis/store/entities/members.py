@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from canopsis.core.entities.entity import id_of, quoted
+from canopsis.core.entities.entity import id_of, quote_name
 from canopsis.core.entities.scope import Scope, intersect_scopes
 from canopsis.core.entities.selection import Members, Selection, Term
 from canopsis.core.entities.silence import alarm_entity_of_source
@@ -48,10 +48,10 @@ def find(db: Store, selection: Selection) -> Members:
     if any(term.field == "team" for term in terms):
         # The alarm of a silent source has the source's team, so that team must be able to see it.
         also += map(alarm_entity_of_source, sources)
-    return Members(frozenset(map(quoted, hosts)), frozenset(but), frozenset(also))
+    return Members(frozenset(map(quote_name, hosts)), frozenset(but), frozenset(also))
 
 
-def narrowed(db: Store, query: FactQuery) -> Paging:
+def narrow_scope(db: Store, query: FactQuery) -> Paging:
     """Return the query's paging options, with their access scope narrowed to the entities that pass its filters.
 
     This lets a list filter on team, owner and so on when its documents lack those fields. Raises InputError,
@@ -89,11 +89,11 @@ def _inherits(term: Term, hosts: list[str]) -> Condition:
 
 def _differs(term: Term) -> Condition:
     # ``$exists`` is redundant, but lets MongoDB use an index.
-    return {_stored(term): {"$exists": True}, "$nor": [_lacks(term), _own_match(term)]}
+    return {_stored_field(term): {"$exists": True}, "$nor": [_lacks(term), _own_match(term)]}
 
 
 def _lacks(term: Term) -> Condition:
-    return {_stored(term): {"$exists": False} if _info(term) else _UNSET}
+    return {_stored_field(term): {"$exists": False} if _info(term) else _UNSET}
 
 
 def _own_match(term: Term) -> Condition:
@@ -123,5 +123,5 @@ def _info(term: Term) -> str:
     return term.field.partition(".")[2]
 
 
-def _stored(term: Term) -> str:
+def _stored_field(term: Term) -> str:
     return f"{INFOS}.{escape(_info(term))}" if _info(term) else term.field

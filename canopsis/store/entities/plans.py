@@ -99,16 +99,16 @@ def complete(db: Store, plan: Plan) -> list[Edit]:
     links = ((child, parent) for child, above in plan.parents.items() for parent in above)
     new = dict.fromkeys(link for link in links if link[1] not in stored.get(link[0], ()))
     _check_links(db, plan, new)
-    needed = _needed(plan)
+    needed = _needed_hosts(plan)
     removes_unlisted = plan.origin.whole and plan.is_complete
-    deleted, released = _dropped(db, plan, needed) if removes_unlisted else (set(), set())
+    deleted, released = _dropped_entities(db, plan, needed) if removes_unlisted else (set(), set())
     services = {each["_id"] for each in _services_of(db, plan.deleted)} - plan.deleted
     gone = plan.deleted | deleted | services
     if plan.scope is not None:
         _check_services(db, plan, plan.places.keys() | released)
     return [
-        *_missing(db, plan, _hosts(plan) | {parent: child for child, parent in new}),
-        *_unlinked(db, plan, gone),
+        *_create_missing_hosts(db, plan, _hosts(plan) | {parent: child for child, parent in new}),
+        *_unlink_children(db, plan, gone),
         *(Edit(each, "release") for each in sorted(released - gone)),
         # Delete services before hosts, so that an interrupted import can still find the rest through their host.
         *(Edit(each, "delete") for each in sorted(deleted | services, reverse=True)),
@@ -182,7 +182,7 @@ def _hosts(plan: Plan) -> dict[str, str]:
     return {host: each for each in plan.places if each not in plan.deleted and (host := host_of(each))}
 
 
-def _needed(plan: Plan) -> dict[str, str]:
+def _needed_hosts(plan: Plan) -> dict[str, str]:
     """Map each host that an edit needs, as a parent or as a service's host, to one entity that needs it."""
     found = _hosts(plan) | {parent: child for child, above in plan.parents.items() for parent in above}
     for host in sorted(plan.deleted & found.keys()):
@@ -190,7 +190,7 @@ def _needed(plan: Plan) -> dict[str, str]:
     return found
 
 
-def _missing(db: Store, plan: Plan, needed: Mapping[str, str]) -> Iterator[Edit]:
+def _create_missing_hosts(db: Store, plan: Plan, needed: Mapping[str, str]) -> Iterator[Edit]:
     unlisted = needed.keys() - plan.places.keys()
     for host in sorted(unlisted - _parents_of(db, unlisted).keys()):
         child = needed[host]
@@ -199,7 +199,7 @@ def _missing(db: Store, plan: Plan, needed: Mapping[str, str]) -> Iterator[Edit]
         yield Edit(host, "ensure")
 
 
-def _dropped(db: Store, plan: Plan, needed: Collection[str]) -> tuple[set[str], set[str]]:
+def _dropped_entities(db: Store, plan: Plan, needed: Collection[str]) -> tuple[set[str], set[str]]:
     """Return two sets of entities that an earlier run of this import listed and this one does not.
 
     The first is to be deleted. The second stays, for example because another import or a service still needs them.
@@ -217,7 +217,7 @@ def _dropped(db: Store, plan: Plan, needed: Collection[str]) -> tuple[set[str], 
     return deleted - in_use, released | in_use
 
 
-def _unlinked(db: Store, plan: Plan, gone: set[str]) -> Iterator[Edit]:
+def _unlink_children(db: Store, plan: Plan, gone: set[str]) -> Iterator[Edit]:
     children = {each["_id"]: each["parents"] for each in _find(db, "parents", filter(_is_host, gone), "parents")}
     for child, above in sorted(children.items()):
         lost = [each for each in above if each in gone]

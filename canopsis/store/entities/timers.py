@@ -69,7 +69,7 @@ def progress_update(fields: Document) -> Writes:
     return {PROGRESS: [Upsert(_JOB_ID, {"$set": fields})]} if fields else {}
 
 
-def due(db: Store, now: float, limit: int) -> list[Document]:
+def find_due(db: Store, now: float, limit: int) -> list[Document]:
     """Return the entities whose timer is due, earliest first. Raises StoreError."""
     wanted = {"wake_at": {"$gt": 0, "$lte": now}}
     with store_errors("reading the timers of entities"):
@@ -118,7 +118,7 @@ def deletion(entity_ids: Collection[str]) -> Update:
     return Update({"_id": {"$in": sorted(entity_ids)}}, {"$set": {"deleted": True} | CHANGED, "$inc": {"rev": 1}})
 
 
-def removed(document: Document) -> Delete:
+def removal_write(document: Document) -> Delete:
     """Return the write that removes an entity marked as deleted, unless a new event has restored it."""
     return Delete(document["_id"], {"deleted": True})
 

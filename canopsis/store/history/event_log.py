@@ -199,7 +199,7 @@ def _get(db: Store, event_id: str, hours: Iterable[int]) -> Document | None:
         for group in segments.raw_groups(segment):
             for event in segments.events(group, needle):
                 if event.event_id == event_id:
-                    return shown(event, group)
+                    return show_event(event, group)
     return None
 
 
@@ -235,7 +235,7 @@ def without_gap(db: Store, hours: range) -> range:
     return hours[first:]
 
 
-def shown(event: Event, group: RawGroup) -> Document:
+def show_event(event: Event, group: RawGroup) -> Document:
     """Return an event as the API shows it, with its arrival time and the decisions that the engines made about it."""
     document = to_document(event)
     document["received"] = datetime.fromtimestamp(group.received, UTC)

@@ -25,17 +25,17 @@ from canopsis.core.events.event import Event
 from canopsis.core.events.perfdata import PerfData
 from canopsis.core.matching import pattern
 from canopsis.core.matching.pattern import Matcher
-from canopsis.core.matching.search import named
+from canopsis.core.matching.search import name_pattern
 from canopsis.core.parameters import moment, several, terms, words
 from canopsis.errors import InputError
 from canopsis.store.entities import members
 from canopsis.store.filters import SubjectQuery
 from canopsis.store.history import event_log, segments
-from canopsis.store.history.event_log import COLLECTION, shown
+from canopsis.store.history.event_log import COLLECTION, show_event
 from canopsis.store.history.segments import RawGroup
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.mongo.query import MAX_LIMIT, PAGE_BYTES, Listing, Page, check_paging, given, window
+from canopsis.store.mongo.query import MAX_LIMIT, PAGE_BYTES, Listing, Page, build_filter, check_paging, window
 
 _LIST = Listing(
     COLLECTION,
@@ -209,7 +209,7 @@ class _Scan:
 
 def _matcher(db: Store, query: EventQuery) -> Matcher:
     """Return a predicate that applies the query's filters and scope to an event. Raises InputError, StoreError."""
-    matches, scope = pattern.compile(_pattern(query)), members.narrowed(db, query).within
+    matches, scope = pattern.compile(_pattern(query)), members.narrow_scope(db, query).within
     excluded = [_matcher(db, each) for each in query.excluded]
     if scope is None and not excluded:
         return matches
@@ -223,8 +223,8 @@ def _pattern(query: EventQuery) -> Document:
     if query.state is not None:
         # For other event types, the pattern would match a ``state`` among their extra fields.
         types = [name for name in _WITH_STATE if types is None or name in types]
-    found = query.pattern(query.search, _SEARCHED) | named({"entity_id": query.entity_id}, literal=query.literal)
-    found |= given(event_type=types, timestamp=window(query.since, query.until or None))
+    found = query.pattern(query.search, _SEARCHED) | name_pattern({"entity_id": query.entity_id}, literal=query.literal)
+    found |= build_filter(event_type=types, timestamp=window(query.since, query.until or None))
     if query.resource and not query.resource.strip("*") and not query.literal:
         # Saved views rely on it: here ``resource:*`` also finds the events without a resource.
         del found["resource"]
@@ -260,7 +260,7 @@ def _page(found: Iterator[_Candidate | _Cursor], scan: _Scan, matches: Matcher) 
             count += 1
             if not limit:
                 continue
-            document = shown(each.event, each.group)
+            document = show_event(each.event, each.group)
             size += len(bson.encode(document))
             if count > limit or (data and size > PAGE_BYTES):
                 return Page(count, data, exact=False, next=None if last is None else last.text())

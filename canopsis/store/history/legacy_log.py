@@ -12,7 +12,7 @@ from canopsis.core.event_types import AnyEvent
 from canopsis.core.events.event import Event
 from canopsis.store.history import segments
 from canopsis.store.mongo.client import Store, store_errors
-from canopsis.store.mongo.field_names import unescaped
+from canopsis.store.mongo.field_names import unescape_keys
 from canopsis.store.mongo.operations import Document, Insert
 
 EVENTS, METRICS = "events", "metrics"
@@ -49,7 +49,7 @@ def read(documents: Sequence[Document]) -> tuple[list[tuple[float, Event]], list
     found, unreadable = [], []
     for document in documents:
         fields = {name: value for name, value in document.items() if name not in _NOT_SENT}
-        fields |= {"event_id": document["_id"], "extra": unescaped(document.get("extra", {}))}
+        fields |= {"event_id": document["_id"], "extra": unescape_keys(document.get("extra", {}))}
         try:
             event: Event = msgspec.convert(fields, AnyEvent)
             found.append((document["received"].timestamp(), event))

@@ -291,7 +291,7 @@ def series_of(packed: Iterable[bytes]) -> dict[str, list[Value]]:
     return found
 
 
-def merged(parts: Sequence[Mapping[str, Any]], *, values: bool = True) -> Document:
+def merge_documents(parts: Sequence[Mapping[str, Any]], *, values: bool = True) -> Document:
     """Merge consecutive event log documents into one.
 
     Pass ``values=False`` to drop their metric values, if these have already been copied to the metrics collection.

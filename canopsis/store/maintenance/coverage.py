@@ -28,7 +28,7 @@ from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.field_names import escape
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.pages import Condition
-from canopsis.store.mongo.prefilter import narrowed
+from canopsis.store.mongo.prefilter import build_prefilter
 
 MAX_ALARMS_SHOWN = 100
 
@@ -59,7 +59,7 @@ class Coverage:
         return {name for kind, name, _ in map(names_in, self.entities) if kind != "connector"}
 
 
-def covered(
+def find_covered(
     db: Store,
     pattern: Mapping[str, Any],
     seconds: float,
@@ -135,7 +135,7 @@ def _severity_key(state: int, entity_id: str) -> tuple[int, str]:
     return (3, 2, 0, 1)[state], entity_id
 
 
-def missing(db: Store, entity_ids: Sequence[str]) -> list[str]:
+def unknown_ids(db: Store, entity_ids: Sequence[str]) -> list[str]:
     """Return the ids in ``entity_ids`` that belong to no stored entity, in order. Raises StoreError."""
     with store_errors("reading entities"):
         found = db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}, "deleted": None}, ["_id"])
@@ -147,7 +147,7 @@ def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Ala
     """Yield the matching open alarms. They are matched as ``Alarm`` structs with defaults, as in the engine."""
     matches = patterns.compile(pattern)
     fields = {name.partition(".")[0] for name in _tested_fields(pattern)} & set(Alarm.__struct_fields__)
-    wanted = narrowed(pattern, alarms.stored_field)
+    wanted = build_prefilter(pattern, alarms.stored_field)
     for batch in _batches(db, alarms.COLLECTION, {"open": True} | wanted, {*_NEEDED, *fields}, until):
         yield from filter(matches, msgspec.convert(batch, list[Alarm]))
 
@@ -158,10 +158,10 @@ def matching_entities(db: Store, pattern: Mapping[str, Any], until: float) -> It
     Raises TimeoutError at the monotonic time ``until``.
     """
     matches = patterns.compile(pattern)
-    fields = {stored for name in _tested_fields(pattern) for stored in _stored(name)}
+    fields = {stored for name in _tested_fields(pattern) for stored in _fields_to_read(name)}
     fields = {name for name in fields if INFOS not in fields or not name.startswith(f"{INFOS}.")}
     inherits = bool(fields - {"connectors"})
-    wanted = {"deleted": None, "$and": [narrowed(pattern, _OF_ENTITY.get), *_by_facts(db, pattern, until)]}
+    wanted = {"deleted": None, "$and": [build_prefilter(pattern, _OF_ENTITY.get), *_by_facts(db, pattern, until)]}
     for batch in _batches(db, entities.COLLECTION, wanted, {"_id", *fields}, until):
         known = {each["_id"]: each for each in batch}
         hosts = {host for host in map(host_of, known) if inherits and host and host not in known}
@@ -179,7 +179,9 @@ def _by_facts(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[C
     merged with its host's, so the pattern can match the merged list without matching either one.
     """
     for name in dict.fromkeys(_tested_fields(pattern)):
-        if (name in ("team", "owner") or _info_in(name)) and (own := narrowed(pattern, {name: _stored(name)[0]}.get)):
+        if (name in ("team", "owner") or _info_in(name)) and (
+            own := build_prefilter(pattern, {name: _fields_to_read(name)[0]}.get)
+        ):
             found = _batches(db, entities.COLLECTION, {"type": "component"} | own, {"component"}, until)
             yield {"$or": [own, {"component": {"$in": [each["component"] for batch in found for each in batch]}}]}
 
@@ -190,7 +192,7 @@ def _info_in(name: str) -> str:
     return rest if first == INFOS and "." not in rest and not rest.startswith("$") else ""
 
 
-def _stored(name: str) -> list[str]:
+def _fields_to_read(name: str) -> list[str]:
     """Return the fields of an entity document, besides its id, that are needed to evaluate a pattern field."""
     if info := _info_in(name):
         return [f"{INFOS}.{escape(info)}"]

@@ -23,8 +23,8 @@ from canopsis.store.mongo.query import (
     Query,
     SizeCheck,
     allow_any_size,
+    build_filter,
     date_of,
-    given,
     scope_expression,
     search,
 )
@@ -76,7 +76,7 @@ def listing(db: Store, query: WindowQuery) -> Page:
     """Return a page of maintenance windows. Raises InputError, StoreError."""
     types = {"$in": [query.type, None]} if query.type == DEFAULT_TYPE else query.type
     parts = [
-        {"kind": KIND.name} | given(**{"rule.enabled": query.enabled, "rule.type": types}),
+        {"kind": KIND.name} | build_filter(**{"rule.enabled": query.enabled, "rule.type": types}),
         search(query.search, _SEARCHED),
         _in_scope(query.paging.within),
         {} if query.when is None else _at(db, query.when),
@@ -98,9 +98,9 @@ def _at(db: Store, when: TimeFilter) -> Condition:
     return current | {"rule.enabled": True, "$or": [once, {"id": {"$in": recurring}}]}
 
 
-def overlapping(db: Store, since: float, until: float, scope: Scope | None) -> list[Document]:
+def find_overlapping(db: Store, since: float, until: float, scope: Scope | None) -> list[Document]:
     """Return the schedule and description of each maintenance window that may overlap a range. Raises StoreError."""
-    return _read(db, _during(since, until) | _in_scope(scope), (*TIME_FIELDS, "type", "reason", "description"))
+    return _read(db, _overlap_filter(since, until) | _in_scope(scope), (*TIME_FIELDS, "type", "reason", "description"))
 
 
 class WindowVersion(NamedTuple):
@@ -123,8 +123,8 @@ def covering_versions(db: Store, entity_id: str, business_services: Sequence[str
     listed += [{"rule.business_services": {"$in": list(business_services)}, "rule.with_members": {"$ne": False}}]
     matching = {"$nor": listed, "rule.pattern": {"$exists": True}}
     return [
-        *_versions(db, _during(*span) | {"$or": listed}, (), {"listed": True}),
-        *_versions(db, _during(*span) | matching, ("pattern",), {}),
+        *_versions(db, _overlap_filter(*span) | {"$or": listed}, (), {"listed": True}),
+        *_versions(db, _overlap_filter(*span) | matching, ("pattern",), {}),
     ]
 
 
@@ -146,7 +146,7 @@ def planned_for(db: Store, service_ids: Sequence[str], since: float, until: floa
     Raises StoreError.
     """
     is_planned_work = {"rule.type": {"$in": [None, DEFAULT_TYPE]}, "rule.excuses_downtime": {"$ne": False}}
-    wanted = _during(since, until) | is_planned_work | {"rule.business_services": {"$in": list(service_ids)}}
+    wanted = _overlap_filter(since, until) | is_planned_work | {"rule.business_services": {"$in": list(service_ids)}}
     return _read(db, wanted, (*TIME_FIELDS, "business_services"))
 
 
@@ -166,7 +166,7 @@ def current_ids(db: Store, now: float, expression: str) -> list[str]:
     return [each["id"] for each in _read(db, wanted, ())]
 
 
-def _during(since: float, until: float) -> Condition:
+def _overlap_filter(since: float, until: float) -> Condition:
     return {"ends": {"$gt": since}, "rule.start": {"$not": {"$gte": date_of(until)}}, "rule.enabled": True}
 
 

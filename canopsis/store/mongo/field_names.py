@@ -27,19 +27,19 @@ def unescape(key: str) -> str:
     return _ESCAPED.sub(lambda found: _SIGNS[found[1]], key) if key != _EMPTY else ""
 
 
-def escaped(value: Any) -> Any:  # noqa: ANN401 - JSON
+def escape_keys(value: Any) -> Any:  # noqa: ANN401 - JSON
     """Return a JSON value with all its keys escaped for MongoDB, recursively."""
-    return _renamed(value, escape)
+    return _rename_keys(value, escape)
 
 
-def unescaped(value: Any) -> Any:  # noqa: ANN401 - JSON
+def unescape_keys(value: Any) -> Any:  # noqa: ANN401 - JSON
     """Return a JSON value with all its escaped keys restored, recursively."""
-    return _renamed(value, unescape)
+    return _rename_keys(value, unescape)
 
 
-def _renamed(value: Any, rename: Callable[[str], str]) -> Any:  # noqa: ANN401 - JSON
+def _rename_keys(value: Any, rename: Callable[[str], str]) -> Any:  # noqa: ANN401 - JSON
     if type(value) is dict:
-        return {rename(key): _renamed(item, rename) for key, item in value.items()}
+        return {rename(key): _rename_keys(item, rename) for key, item in value.items()}
     if type(value) is list:
-        return [_renamed(item, rename) for item in value]
+        return [_rename_keys(item, rename) for item in value]
     return value

@@ -12,7 +12,7 @@ Fields = Callable[[str], str | None]
 """Maps a pattern's field to its path in the document, or to None if MongoDB cannot filter on it."""
 
 
-def narrowed(pattern: Mapping[str, Any], fields: Fields) -> Condition:
+def build_prefilter(pattern: Mapping[str, Any], fields: Fields) -> Condition:
     """Return a MongoDB filter that selects all documents that match a valid rule ``pattern``, and possibly others.
 
     The filter is empty if MongoDB can evaluate no part of the pattern.
@@ -23,9 +23,9 @@ def narrowed(pattern: Mapping[str, Any], fields: Fields) -> Condition:
 
 def _parts(name: str, wanted: Any, fields: Fields) -> Iterator[Condition]:  # noqa: ANN401 - JSON
     if name == "$and":
-        yield from (narrowed(each, fields) for each in wanted)
+        yield from (build_prefilter(each, fields) for each in wanted)
     elif name == "$or":
-        choices = [narrowed(each, fields) for each in wanted]
+        choices = [build_prefilter(each, fields) for each in wanted]
         yield {"$or": choices} if all(choices) else {}
     elif name[0] != "$" and (path := fields(name)) is not None:
         operators = wanted if isinstance(wanted, dict) else {"$eq": wanted}

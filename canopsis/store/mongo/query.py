@@ -135,7 +135,7 @@ def fetch(db: Store, listing: Listing, condition: Condition, paging: Paging) -> 
     with store_errors(f"reading {listing.collection}"):
         wanted = pages.after_cursor(condition | listing.always, order, place)
         rows = _rows(db, listing, wanted, paging, order) if paging.limit else []
-        kept = _fitting([row["size"] for row in rows], paging.limit)
+        kept = _count_fitting([row["size"] for row in rows], paging.limit)
         paging.weigh(sum(row["size"] for row in rows[:kept]))
         data = _read(db, listing, [row["_id"] for row in rows[:kept]])
         page = _page_with_total(db, listing.collection, condition, paging, len(rows))
@@ -216,7 +216,7 @@ def _rows(db: Store, listing: Listing, conditions: Sequence[Condition], paging: 
     return rows
 
 
-def _fitting(sizes: Sequence[int], limit: int) -> int:
+def _count_fitting(sizes: Sequence[int], limit: int) -> int:
     """Return how many documents fit in a page, by count and total size. The first one always fits."""
     total = 0
     for count, size in enumerate(sizes[:limit]):
@@ -261,7 +261,7 @@ def check_paging(paging: Paging) -> None:
         raise InputError("skip", paging.skip, f"0 to {MAX_SKIP}")
 
 
-def given(**fields: object) -> Condition:
+def build_filter(**fields: object) -> Condition:
     """Build a MongoDB filter from the arguments that are not None. A list, tuple or set becomes ``$in``."""
     condition: Condition = {}
     for name, value in fields.items():
@@ -289,7 +289,7 @@ def window(since: object | None, until: object | None) -> Condition | None:
 
 def condition_of(pattern: Condition) -> Condition:
     """Translate a search pattern into a MongoDB filter: ``$like`` and ``$word`` become ``$regex``."""
-    found = {field: _translated(field, wanted) for field, wanted in pattern.items()}
+    found = {field: _translate(field, wanted) for field, wanted in pattern.items()}
     dotted = [_of_dotted(field, found.pop(field)) for field in pattern if _is_dotted_info(field)]
     return found | ({"$expr": {"$and": dotted}} if dotted else {})
 
@@ -326,7 +326,7 @@ def _of_dotted(field: str, wanted: object) -> Document:
     return {"$anyElementTrue": [{"$map": {"input": as_list(value_of(field)), "in": holds}}]}
 
 
-def _translated(field: str, wanted: object) -> object:
+def _translate(field: str, wanted: object) -> object:
     if isinstance(wanted, list):
         return list(map(condition_of, wanted))
     for operator, expression in wildcards.OPERATORS.items():

@@ -108,7 +108,7 @@ def _session_of(db: Store, claim: Claim) -> AbstractContextManager[ClientSession
 def _write_in_transaction(db: Store, writes: Writes, claim: Claim, session: ClientSession) -> None:
     fences.hold(db, claim, session)
     for collection, operations in writes.items():
-        updates = [_guarded(each) for each in operations if isinstance(each, Guarded)]
+        updates = [_guarded_update(each) for each in operations if isinstance(each, Guarded)]
         inserts = [each.document for each in operations if isinstance(each, Insert) and not each.may_exist]
         if_absent = [_if_absent(each) for each in operations if isinstance(each, Insert) and each.may_exist]
         try:
@@ -129,7 +129,7 @@ def _if_absent(operation: Insert) -> UpdateOne:
     return UpdateOne({"_id": operation.document["_id"]}, {"$setOnInsert": operation.document}, upsert=True)
 
 
-def _guarded(operation: Guarded) -> UpdateOne:
+def _guarded_update(operation: Guarded) -> UpdateOne:
     # Filter by ``_id`` only: any other field in the filter doubles the cost for the database (measured).
     return UpdateOne(
         {"_id": operation.id}, {**operation.change, "$inc": {**operation.change.get("$inc", {}), "rev": 1}}

@@ -36,5 +36,5 @@ def get(db: Store) -> AppliedConfig | None:
     return None if document is None else msgspec.convert(document, AppliedConfig)
 
 
-def saved(config: AppliedConfig) -> Upsert:
+def build_upsert(config: AppliedConfig) -> Upsert:
     return Upsert(_ID, {"$set": msgspec.to_builtins(config)})

@@ -3,7 +3,7 @@
 A digest is an outbox entry with its messages (``lines``), their alarm ids (``alarms``) and the first one's ``alert``.
 It names no rule, alarm or entity, so users who may see only some entities do not see it.
 Creating a digest takes two writes and no transaction. First ``add`` stores it, which holds back other messages about
-its alarms. Then, before any sender can claim the digest, ``unsent`` marks the original notifications as included.
+its alarms. Then, before any sender can claim the digest, ``find_pending`` marks the original notifications as included.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ def has_several_handovers(db: Store, lane: Lane) -> bool:
         return db[COLLECTION].count_documents(lane.waiting | {"handover": True}, limit=2, hint="by_receiver") > 1
 
 
-def foldable(db: Store, lane: Lane, without: Collection[str]) -> list[DigestCandidate]:
+def find_candidates(db: Store, lane: Lane, without: Collection[str]) -> list[DigestCandidate]:
     """Return a receiver's oldest pending notifications, except for the alarms in ``without``. Raises StoreError."""
     condition = lane.waiting | {"alarm_id": {"$nin": ["", *sorted(without)]}}
     with store_errors("reading notifications"):
@@ -68,7 +68,7 @@ def foldable(db: Store, lane: Lane, without: Collection[str]) -> list[DigestCand
 
 def add(db: Store, lane: Lane, digest: Message, now: float) -> None:
     """Queue a digest of several notifications for delivery to a receiver. Raises StoreError."""
-    write = notifications.waiting("", {**digest.alert, "people": digest.people}, digest.happened, now, lane.name)
+    write = notifications.build_insert("", {**digest.alert, "people": digest.people}, digest.happened, now, lane.name)
     # The dispatcher needs its result, which is also the result of every notification in it.
     write.document["watched"] = True
     lines, alarms = msgspec.to_builtins(digest.folded), sorted({each.alarm_id for each in digest.folded})
@@ -77,7 +77,7 @@ def add(db: Store, lane: Lane, digest: Message, now: float) -> None:
     notifications.add(db, write)
 
 
-def unsent(db: Store, lane: Lane) -> list[PendingDigest]:
+def find_pending(db: Store, lane: Lane) -> list[PendingDigest]:
     """Return a receiver's pending digests (combined notifications) in order. Raises StoreError.
 
     The notifications in each new digest are first marked as included, so that they are not also sent one by one.

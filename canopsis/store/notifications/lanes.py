@@ -73,12 +73,12 @@ def take(db: Store, lanes: Sequence[Lane], holder: str, now: float, seconds: flo
     updates = [UpdateOne({"_id": key, "until": {"$lte": now}}, [{"$set": change}], upsert=True) for key in by_key]
     with store_errors("taking a lane"):
         try:
-            _unconfirmed(db).bulk_write(updates, ordered=False)
+            _lock_collection(db).bulk_write(updates, ordered=False)
         except BulkWriteError as error:
             # The upsert of a lane that is locked fails as a duplicate.
             if not has_only_duplicates(error):
                 raise
-        rows = list(_unconfirmed(db).find({"_id": {"$in": list(by_key)}, "holder": holder}))
+        rows = list(_lock_collection(db).find({"_id": {"$in": list(by_key)}, "holder": holder}))
 
     locks = {}
     for row in rows:
@@ -109,10 +109,10 @@ def release(db: Store, locks: Sequence[LaneLock]) -> None:
         updates.append(UpdateOne({"_id": held.key, "holder": held.holder}, {"$set": free | counts}))
     if updates:
         with store_errors("releasing a lane"):
-            _unconfirmed(db).bulk_write(updates, ordered=False)
+            _lock_collection(db).bulk_write(updates, ordered=False)
 
 
-def _unconfirmed(db: Store) -> Collection[Document]:
+def _lock_collection(db: Store) -> Collection[Document]:
     """Return the collection of locks, set up so that writes wait for neither the disk nor replication.
 
     This is safe because a sender's next write, which claims a notification, does wait, and so makes the earlier lock

@@ -69,7 +69,7 @@ def any_open(db: Store) -> bool:
         return db[COLLECTION].find_one({"phase": {"$in": _OPEN_PHASES}}, ["_id"]) is not None
 
 
-def due(db: Store, now: float, limit: int) -> list[str]:
+def find_due(db: Store, now: float, limit: int) -> list[str]:
     """Return the alarm id of each notification timer that is due, the earliest first. Raises StoreError."""
     condition = {"wake_at": {"$gte": 0, "$lte": now}}
     with store_errors("reading notices"):
@@ -95,7 +95,7 @@ def _problem_of(document: Document) -> Problem:
     return legacy_notices.convert_problem(document)
 
 
-def saved(notice: Notice, now: float, *, is_new: bool) -> Upsert:
+def build_upsert(notice: Notice, now: float, *, is_new: bool) -> Upsert:
     document: Document = msgspec.to_builtins(notice, builtin_types=(bytes, datetime))
     del document["_id"]
     kept = notifications.KEPT if notice.phase is Phase.CLOSED else KEPT_OPEN
@@ -106,12 +106,12 @@ def saved(notice: Notice, now: float, *, is_new: bool) -> Upsert:
 
 def waking_notifying(now: float) -> Update:
     """Return the write that makes the dispatcher re-examine now every escalation and acknowledged alarm."""
-    return _waking({"phase": {"$in": [Phase.NOTIFYING.value, Phase.HANDLED.value]}}, now)
+    return _wake_update({"phase": {"$in": [Phase.NOTIFYING.value, Phase.HANDLED.value]}}, now)
 
 
 def waking_rules(rule_ids: Collection[str], now: float) -> Update:
     """Return the write that makes the dispatcher re-examine now the alarms that these rules are still handling."""
-    return _waking({"phase": {"$in": _OPEN_PHASES}, "rule": {"$in": sorted(rule_ids)}}, now)
+    return _wake_update({"phase": {"$in": _OPEN_PHASES}, "rule": {"$in": sorted(rule_ids)}}, now)
 
 
 def waking_legacy(now: float) -> Update:
@@ -119,8 +119,8 @@ def waking_legacy(now: float) -> Update:
 
     Those releases set no timer for the next on-call handover.
     """
-    return _waking({"phase": {"$exists": False}, "over": {"$ne": True}}, now)
+    return _wake_update({"phase": {"$exists": False}, "over": {"$ne": True}}, now)
 
 
-def _waking(condition: Document, now: float) -> Update:
+def _wake_update(condition: Document, now: float) -> Update:
     return Update(condition, {"$min": {"wake_at": now}})

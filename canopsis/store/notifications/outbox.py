@@ -26,7 +26,7 @@ from canopsis.store.entities import members
 from canopsis.store.filters import TaggedQuery
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Insert, Update
-from canopsis.store.mongo.query import Listing, Page, date_of, fetch, given, window
+from canopsis.store.mongo.query import Listing, Page, build_filter, date_of, fetch, window
 
 COLLECTION = "notifications"
 
@@ -213,7 +213,7 @@ def key_of(rule: str, alarm_id: str, event_id: str) -> str:
     return notification_id(rule, alarm_id, event_id)
 
 
-def waiting(
+def build_insert(
     rule: str,
     alert: Mapping[str, Any],
     happened: Sequence[str],
@@ -240,7 +240,7 @@ def waiting(
     return Insert(document, guarded=True, may_exist=True)
 
 
-def withdrawing(notification_ids: Collection[str]) -> Update:
+def build_withdrawal(notification_ids: Collection[str]) -> Update:
     """Return the write that stops the delivery of these notifications, if they are still waiting."""
     fields = {"state": "withdrawn", "reason": "the problem ended first, and was reported as past"}
     unsent = {"_id": {"$in": sorted(notification_ids)}, "state": "waiting"}
@@ -374,7 +374,7 @@ def schedule_retry(
     return _record_result(db, claimed, {"$set": {"reason": reason, "wake_at": at}} | have)
 
 
-def failed(db: Store, claimed: ClaimedNotification, reason: str) -> bool:
+def mark_failed(db: Store, claimed: ClaimedNotification, reason: str) -> bool:
     """Mark a notification as permanently failed. Return False if another sender has claimed it since."""
     change: Document = {"$set": {"state": "failed", "reason": reason}, "$currentDate": {"failed": True}}
     return _record_result(db, claimed, change | {"$unset": {"wake_at": True}})
@@ -419,8 +419,8 @@ def listing(db: Store, query: NotificationQuery) -> Page:
     """Return a page of notifications, the newest first. Raises InputError, StoreError."""
     names = {"state": query.state, "rule": query.rule, "alarm_id": query.alarm_id, "entity_id": query.entity_id}
     created = window(date_of(query.since), date_of(query.until))
-    condition = given(**names, receiver=query.receiver, digest=query.digest, created=created)
-    return fetch(db, _LIST, condition, members.narrowed(db, query))
+    condition = build_filter(**names, receiver=query.receiver, digest=query.digest, created=created)
+    return fetch(db, _LIST, condition, members.narrow_scope(db, query))
 
 
 def get(db: Store, notification_id: str) -> Document | None:

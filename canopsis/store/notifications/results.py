@@ -16,7 +16,7 @@ from canopsis.store.notifications import COLLECTION, UNREPORTED
 _RESULTS = {"sent": DeliveryResult.DELIVERED, "failed": DeliveryResult.FAILED, "withdrawn": DeliveryResult.FAILED}
 
 
-def unreported(db: Store, limit: int) -> dict[str, list[str]]:
+def find_unreported(db: Store, limit: int) -> dict[str, list[str]]:
     """Return the alarm ids of each notification whose result the dispatcher has not seen, by notification id.
 
     Each alarm of a digest counts towards ``limit``. Raises StoreError.
@@ -35,7 +35,7 @@ def unreported(db: Store, limit: int) -> dict[str, list[str]]:
     return found
 
 
-def reported(notification_ids: Collection[str]) -> Update:
+def seen_update(notification_ids: Collection[str]) -> Update:
     """Return the write that marks these delivery results as seen, except for notifications retried in the meantime."""
     return Update(UNREPORTED | {"_id": {"$in": sorted(notification_ids)}}, {"$unset": {"watched": True}})
 

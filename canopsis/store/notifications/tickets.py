@@ -83,13 +83,13 @@ def _set(db: Store, mark: str, fields: Document) -> None:
         db[COLLECTION].update_one({"_id": mark}, {"$set": fields}, upsert=True)
 
 
-def unannounced(db: Store) -> list[TicketAnnouncement]:
+def pending_events(db: Store) -> list[TicketAnnouncement]:
     """Return the events that attach new tickets to their alarms and may not be published yet. Raises StoreError."""
     with store_errors("reading tickets"):
         found = db[COLLECTION].find(_UNANNOUNCED, ["news"], limit=MAX_ANNOUNCED)
         return [msgspec.convert(each["news"], TicketAnnouncement) for each in found]
 
 
-def announced(news: list[TicketAnnouncement]) -> Update:
+def published_update(news: list[TicketAnnouncement]) -> Update:
     """Return the write that records these ticket events as published."""
     return Update({"news.event_id": {"$gt": "", "$in": [each.event_id for each in news]}}, {"$unset": {"news": True}})

@@ -14,7 +14,7 @@ from canopsis.core.alarms.alarm import UnnotifiedMark
 from canopsis.store.mongo.operations import Operation, Update
 
 
-def marking(via: str, marks: Mapping[str, UnnotifiedMark]) -> list[Operation]:
+def mark_writes(via: str, marks: Mapping[str, UnnotifiedMark]) -> list[Operation]:
     """Return the writes that flag the alarms in ``marks`` as "nobody notified".
 
     ``via`` is the id of the alarm whose notifications reached nobody: the flagged alarm itself, or its root cause.

@@ -74,7 +74,7 @@ def entity_fields(db: Store, entity_ids: Collection[str]) -> dict[str, Document]
     ids, found = sorted(entity_ids), {}
     for start in range(0, len(ids), _ENTITIES_PER_QUERY):
         part = ids[start : start + _ENTITIES_PER_QUERY]
-        stored = entities.known(db, entities.with_host_ids(part))
+        stored = entities.by_ids(db, entities.with_host_ids(part))
         for entity_id in part:
             facts = entities.facts_of(entity_id, stored)
             found[entity_id] = fields_of(facts) | {BUSINESS_SERVICES: facts.business_services}

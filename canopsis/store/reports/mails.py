@@ -32,5 +32,5 @@ def outbox_entry(
     """
     rule = OUTBOX_PREFIX + schedule_id
     content = {"alarm_id": rule, "entity_id": "", "event_id": occasion, "text": text, "query": query}
-    entry = notifications.waiting(rule, content, [REPORT], now).document
+    entry = notifications.build_insert(rule, content, [REPORT], now).document
     return Insert(entry | {"subject": subject, "attachments": [structs.asdict(each) for each in attachments]})

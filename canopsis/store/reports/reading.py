@@ -31,10 +31,10 @@ from canopsis.store.reports import progress, sums
 
 
 def settings(db: Store) -> ReportSettings:
-    return _parsed(db, report_settings.KIND).get(DEFAULT, DEFAULT_SETTINGS)
+    return _read_rules(db, report_settings.KIND).get(DEFAULT, DEFAULT_SETTINGS)
 
 
-def _parsed(db: Store, kind: ConfigKind[D]) -> dict[str, D]:
+def _read_rules(db: Store, kind: ConfigKind[D]) -> dict[str, D]:
     stored = rules.of_kind(db, kind.name, 0)
     return {name: parse(kind.struct, rules.without_metadata(x)) for name, x in stored.items() if not x.get("unusable")}
 
@@ -99,8 +99,8 @@ def workloads(db: Store, request: ReportRequest) -> list[Workload]:
     (current, listed), (previous, _) = with_on_call(request.period), with_on_call(earlier)
     if not subject.kind:
         listed = set(current.people)
-    elif subject.kind == "team" and (own := _parsed(db, team.KIND).get(subject.name)):
+    elif subject.kind == "team" and (own := _read_rules(db, team.KIND).get(subject.name)):
         listed |= set(own.members)
     since = _coverage(db, request.settings).pages_since
     has_previous = since is not None and since < earlier.in_zone(request.settings.zone).stop
-    return build_workloads(listed, current, previous if has_previous else None, _parsed(db, contact.KIND))
+    return build_workloads(listed, current, previous if has_previous else None, _read_rules(db, contact.KIND))

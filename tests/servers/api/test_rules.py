@@ -14,7 +14,7 @@ RULE: dict[str, Any] = {"id": "r", "type": "drop", "pattern": {"$or": [{"compone
 
 
 def version(db: Store) -> int:
-    found = rules.changed(db, (KIND.name,), {})
+    found = rules.read_if_changed(db, (KIND.name,), {})
     assert found is not None
     return found.versions[KIND.name]
 

@@ -36,7 +36,7 @@ def _site(web, site_db):
 @pytest.fixture
 def heard(site_db):
     site_db[change_feed.COLLECTION].delete_many({})
-    return lambda: change_feed.unread(site_db, change_feed.NOTICES, AlarmChange, 10)[0]
+    return lambda: change_feed.read_oldest(site_db, change_feed.NOTICES, AlarmChange, 10)[0]
 
 
 def send(web, alarm: str, receiver: str = "desk", role: str = "operator"):

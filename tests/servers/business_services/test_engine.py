@@ -218,7 +218,7 @@ def test_deleting_all_business_services_leaves_only_their_history(shop):
     shop.wait(5)
     assert (shop.open_alarm(), shop.entity("resource:business-services/shop")) == (None, None)
     assert shop.open_alarm("postgres", "db1")["impact"] == 0
-    assert (states.stored(shop.db), states.progress(shop.db)) == ({}, None)
+    assert (states.read_states(shop.db), states.progress(shop.db)) == ({}, None)
     assert shop.seconds()["down"] == 6
 
 
@@ -289,7 +289,7 @@ def test_after_fifty_kills_the_states_equal_an_evaluation_from_scratch(shop, mon
             stored = rules.of_kind(shop.db, "business-service", 0).values()
             definitions = [parse(BusinessService, rules.without_metadata(each)) for each in stored]
             for name, node in members.evaluate(shop.db, definitions, shop.now, 60).graph.nodes.items():
-                health, alarm = states.stored(shop.db)[name].health, shop.open_alarm(name)
+                health, alarm = states.read_states(shop.db)[name].health, shop.open_alarm(name)
                 assert (health.status, health.total, health.failing) == (node.status, node.total, len(node.failing))
                 assert interval_key(history.last_transitions(shop.db)[name].status) == interval_key(node.status)
                 assert health.maintenance or (alarm["state"] if alarm else 0) == health.state

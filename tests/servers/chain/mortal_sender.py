@@ -122,7 +122,7 @@ def _live(store: StoreSettings, clock: Clock, points: Points):
                 return False
             # Skip retry delays and rate limits, but only while idle: a delivery in progress would miss the jump.
             clock.skip(45)
-            is_told = not db[change_feed.COLLECTION].find_one() and not notices.due(db, clock.now() + 3600, 1)
+            is_told = not db[change_feed.COLLECTION].find_one() and not notices.find_due(db, clock.now() + 3600, 1)
             return is_told and not notifications.count_waiting(db)
 
         # The last sender inherits thousands of messages. Fail if it stalls, not if the machine is slow.

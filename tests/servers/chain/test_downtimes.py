@@ -48,10 +48,10 @@ def test_alarms_follow_downtimes_that_two_workers_take_from_the_broker(site, fee
 
 def test_redelivery_repairs_a_crash_before_the_rule_version_is_incremented(site):
     sent = downtime("web1")
-    versions = rules.changed(site.db, [KIND.name], {}).versions
+    versions = rules.read_if_changed(site.db, [KIND.name], {}).versions
     write.apply_guarded(site.db, write.split(processed(site, sent).write)[0], UNFENCED)
     write.apply(site.db, processed(site, sent).write)
-    assert len(rules.changed(site.db, [KIND.name], versions).of_kind[KIND.name]) == 1
+    assert len(rules.read_if_changed(site.db, [KIND.name], versions).of_kind[KIND.name]) == 1
     assert [each["rev"] for each in windows(site)] == [1]
 
 

@@ -122,7 +122,7 @@ class Alarms:
             self.owed[lane].add((alarm.id, word))
             if lane == "direct":
                 alert = snapshot_alert(alarm) | {"event_id": event_id, "kind": word, "steps": [{"type": word}]}
-                notifications.add(self._db, notifications.waiting(lane, alert, [word], now))
+                notifications.add(self._db, notifications.build_insert(lane, alert, [word], now))
             elif word == "opened":
                 heard.append(AlarmChange(alarm.id, event_id, (word,), (lane,), state=2, at=now))
             else:

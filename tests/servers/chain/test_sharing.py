@@ -175,7 +175,7 @@ class TestReads:
         ]
         events[2].timestamp = NOW - 90
         write.apply(site.db, AlarmEngine(AlarmOptions(), 4).process(Batch(events), StoreContext(site.db)).write)
-        due = alarms.due(site.db, NOW)
+        due = alarms.find_due(site.db, NOW)
         assert [alarm.component for alarm in due] == ["over"]
         effects = AlarmEngine(AlarmOptions(resolve_delay=60), 4).beat(NOW, StoreContext(site.db))
         assert [json.loads(message.body)["component"] for message in effects.publish] == ["over"]

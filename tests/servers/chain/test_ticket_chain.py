@@ -40,4 +40,4 @@ def test_two_rules_share_one_ticket_an_operator_opens_another_and_resolution_clo
 
         feed.events([check("web", 0, resource="disk")])
         eventually(lambda: [each.end for each in (*jira.tickets, *glpi.tickets)] == ["Done", "solved"])
-        assert tickets.unannounced(site.db) == []
+        assert tickets.pending_events(site.db) == []

@@ -42,9 +42,9 @@ def test_a_digest_is_one_page_for_the_owner_of_its_receiver(site):
     site.checks(2, "a", "b", "c")
     site.wait(MINUTE)
     lane = Lane("receiver", "first")
-    waiting = digests.foldable(site.db, lane, ())
+    waiting = digests.find_candidates(site.db, lane, ())
     digests.add(site.db, lane, build_digest([DEFAULT_RULE.message(x.id, x.alert) for x in waiting]), site.now)
-    [digest] = digests.unsent(site.db, lane)
+    [digest] = digests.find_pending(site.db, lane)
     sent = {"state": "sent", "sent": datetime.fromtimestamp(site.now, UTC)}
     site.db[notifications.COLLECTION].update_one({"_id": digest.id}, {"$set": sent})
     site.catch_up()

@@ -129,7 +129,7 @@ class Clockwork:
         return [f"{step['type']} {step['value']}" for step in self.alarm(name)["steps"]]
 
     def entity(self, entity_id: str) -> dict[str, Any] | None:
-        return entities.known(self.db, [entity_id]).get(entity_id)
+        return entities.by_ids(self.db, [entity_id]).get(entity_id)
 
     def told(self) -> list[str]:
         """Return the changes that each notification reports, excluding notifications about the source."""

@@ -56,7 +56,7 @@ class PagingSite(Clockwork):
         for row in rows:
             claimed = notifications.claim_one(self.db, row["_id"], self.now)
             if row.get("receiver", row["rule"]) in self.rejecting:
-                notifications.failed(self.db, claimed, "HTTP 404")
+                notifications.mark_failed(self.db, claimed, "HTTP 404")
                 continue
             mark_sent(self.db, claimed, "HTTP 200")
             alert = msgspec.json.decode(row["alert"])

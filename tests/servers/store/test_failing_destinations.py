@@ -27,7 +27,7 @@ def attempt(db, alarm, *, receiver="", age=0.0, rule="night"):
     """Queue a notification, and claim it as a sender would."""
     now = time.time()
     alert = {"alarm_id": alarm, "entity_id": f"component:{alarm}", "event_id": alarm}
-    write = notifications.waiting(rule, alert, ["opened"], now - age, receiver)
+    write = notifications.build_insert(rule, alert, ["opened"], now - age, receiver)
     notifications.add(db, write)
     return notifications.claim_one(db, write.document["_id"], now + 60)
 
@@ -38,11 +38,11 @@ def failing(db):
 
 def test_each_destination_has_its_latest_error(store):
     notifications.schedule_retry(store, attempt(store, "a", receiver="chat", age=LONG_AGO), "503", time.time() + 60)
-    notifications.failed(store, attempt(store, "b", receiver="chat"), "404")
-    notifications.failed(store, attempt(store, "c"), "410")
-    notifications.failed(store, attempt(store, "d", receiver="ann@example.org", age=3 * 86_400), "550")
+    notifications.mark_failed(store, attempt(store, "b", receiver="chat"), "404")
+    notifications.mark_failed(store, attempt(store, "c"), "410")
+    notifications.mark_failed(store, attempt(store, "d", receiver="ann@example.org", age=3 * 86_400), "550")
     save(store, "report-schedule", "weekly")
-    notifications.failed(store, attempt(store, "e", rule=f"{OUTBOX_PREFIX}weekly"), "552")
+    notifications.mark_failed(store, attempt(store, "e", rule=f"{OUTBOX_PREFIX}weekly"), "552")
     assert failing(store) == {
         "report schedule weekly": ("552", False),
         "receiver chat": ("404", False),
@@ -53,8 +53,8 @@ def test_each_destination_has_its_latest_error(store):
 
 def test_a_new_retry_an_old_failure_and_a_first_attempt_are_not_reported(store):
     notifications.schedule_retry(store, attempt(store, "a", receiver="chat", age=5), "503", time.time() + 60)
-    notifications.failed(store, attempt(store, "b", receiver="chat", age=failures.RECEIVER_LOOKBACK + 1), "404")
-    notifications.failed(store, attempt(store, "c", age=failures.RULE_LOOKBACK + 1), "404")
+    notifications.mark_failed(store, attempt(store, "b", receiver="chat", age=failures.RECEIVER_LOOKBACK + 1), "404")
+    notifications.mark_failed(store, attempt(store, "c", age=failures.RULE_LOOKBACK + 1), "404")
     attempt(store, "d", receiver="chat", age=LONG_AGO)
     assert failing(store) == {}
 
@@ -69,7 +69,7 @@ def test_a_later_delivery_ends_the_warning_of_its_destination_only(store):
 
 def test_correcting_an_address_or_deleting_a_destination_ends_its_warning(store):
     for receiver in ("ann@example.org", "chat", ""):
-        notifications.failed(store, attempt(store, "a", receiver=receiver), "550")
+        notifications.mark_failed(store, attempt(store, "a", receiver=receiver), "550")
     save(store, "contact", "ann", to=["ann.lee@example.org"])
     rules.delete(store, "receiver", "chat")
     rules.delete(store, "notification-rule", "night")

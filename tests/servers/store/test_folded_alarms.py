@@ -82,7 +82,7 @@ def test_a_grouped_alarm_is_hidden_only_if_its_root_cause_is_listed(store, store
     page = alarms.listing(store, query)
     assert (ids(page.data), page.total, page.counts) == (lines, len(lines), {"alarms": count})
     assert ids(filter(alarms.compile_matcher(query, alarms.causes(store, query, None)), stored)) == lines
-    assert sorted(alarms.matching(store, query, 100)) == sorted(lines)
+    assert sorted(alarms.matching_ids(store, query, 100)) == sorted(lines)
 
 
 def test_grouped_alarms_are_all_listed_unless_folding_is_requested(store):

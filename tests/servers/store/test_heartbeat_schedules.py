@@ -105,7 +105,7 @@ def test_a_stored_duration_with_a_capital_m_is_reported_once_and_stays_in_force(
     site.db[rules.COLLECTION].update_many({}, {"$unset": {"ambiguous": ""}})
     [report] = rules.mark_unusable(site.db)
     assert report.startswith("heartbeat/export stays in force, but check every: '1M'; write 1m for minutes")
-    assert (rules.mark_unusable(site.db), rules.unusable(site.db)) == ([], [])
+    assert (rules.mark_unusable(site.db), rules.find_unusable(site.db)) == ([], [])
     assert "ambiguous" in rules.RuleStore("heartbeat").get(site.db, "export")
     assert_alarm_opens_between(site, 0.05, 0.25)
 

@@ -15,7 +15,7 @@ from canopsis.errors import InputError
 from canopsis.store import alarms, entities, metrics, notifications
 from canopsis.store.entities import members
 from canopsis.store.history import events
-from canopsis.store.mongo.field_names import escaped
+from canopsis.store.mongo.field_names import escape_keys
 from canopsis.store.mongo.query import Listing, restrict_to_scope, scope_expression
 from tests.support.logged import log, made
 
@@ -32,7 +32,7 @@ def some_entity(chance: random.Random, host: str, service: str | None) -> dict:
         "team": chance.choice(["a", "b", "", None]),
         "owner": "ann",
         "tags": chance.sample(["x", "y"], chance.randrange(3)),
-        "infos": escaped({name: value for name, value in infos.items() if chance.random() < 0.6}),
+        "infos": escape_keys({name: value for name, value in infos.items() if chance.random() < 0.6}),
     }
     parents = [id_of(each) for each in chance.sample(HOSTS[:3], chance.randrange(2))] + [id_of(host)] * bool(service)
     named = {"_id": id_of(host, service), "name": service or host, "component": host, "parents": parents}

@@ -22,7 +22,7 @@ def db(store):
 
 def put(db: Store, event: str, alarm: str = "a", rule: str = "r", at: float = NOW) -> str:
     alert = {"alarm_id": alarm, "entity_id": f"component:{alarm}", "event_id": event, "n": event}
-    write = notifications.waiting(rule, alert, ["opened"], at)
+    write = notifications.build_insert(rule, alert, ["opened"], at)
     notifications.add(db, write)
     return str(write.document["_id"])
 
@@ -96,7 +96,7 @@ def test_outbox_queries_examine_only_the_documents_they_return(db):
 def test_retrying_a_failed_notification_resets_its_attempts(db):
     key = put(db, "e1")
     assert not notifications.retry(db, key, "ann", NOW)
-    assert notifications.failed(db, claim(db), "400")
+    assert notifications.mark_failed(db, claim(db), "400")
     found = stored(db, key)
     assert (found["state"], found["reason"], "wake_at" in found) == ("failed", "400", False)
     assert notifications.listing(db, NotificationQuery(state="failed", paging=Paging())).total == 1

@@ -222,16 +222,16 @@ def test_due_returns_the_alarms_whose_wake_time_has_passed(filled):
     filled.alarms.update_many({"_id": {"$in": ["a004", "a006"]}}, {"$set": {"wake_at": 1009.0}})
     filled.alarms.update_one({"_id": "a002"}, {"$set": {"wake_at": 1008.0}})
     filled.alarms.update_one({"_id": "a008"}, {"$set": {"wake_at": 1010.0}})
-    assert [alarm.id for alarm in alarms.due(filled, 1009.0)] == ["a002", "a004", "a006"]
-    assert [alarm.id for alarm in alarms.due(filled, 1009.0, limit=1)] == ["a002"]
-    assert alarms.due(filled, 0.0) == []
+    assert [alarm.id for alarm in alarms.find_due(filled, 1009.0)] == ["a002", "a004", "a006"]
+    assert [alarm.id for alarm in alarms.find_due(filled, 1009.0, limit=1)] == ["a002"]
+    assert alarms.find_due(filled, 0.0) == []
 
 
 def test_the_due_alarm_query_uses_the_wake_time_index(watched):
     store, commands = watched
     store.alarms.insert_many([alarm(number, wake_at=1000.0 + number if number % 2 else None) for number in range(600)])
     commands.sent.clear()
-    assert len(alarms.due(store, 1009.0, but={("a001", 1001.0), ("a003", 7.0)})) == 4
+    assert len(alarms.find_due(store, 1009.0, but={("a001", 1001.0), ("a003", 7.0)})) == 4
     command, _by_id = [command for command in commands.sent if command["command"] == "find"]
     asked = {"find": command["find"]} | {k: command[k] for k in EXPLAINED if k in command}
     plan = store.command("explain", asked, verbosity="executionStats")
@@ -293,7 +293,7 @@ def test_entity_filters_return_only_matching_entities(things, filters, expected)
 
 
 def test_entity_lookups_return_only_existing_entities(things):
-    assert sorted(entities.known(things, ["component:h1", "component:h2"])) == ["component:h1"]
+    assert sorted(entities.by_ids(things, ["component:h1", "component:h2"])) == ["component:h1"]
     assert entities.get(things, "connector:c/n") is not None
     assert entities.get(things, "connector:d/n") is None
 
@@ -410,7 +410,7 @@ INDEXED: dict[str, Call] = {
     "alarms of an entity": lambda db: alarms.listing(db, AlarmQuery(show="all", entity_id="component:h")),
     "alarms of a component": lambda db: alarms.listing(db, AlarmQuery(component="h", search="x")),
     "open alarms of entities": lambda db: alarms.open_alarms(db, ["component:h"]),
-    "due alarms": lambda db: alarms.due(db, 1.0),
+    "due alarms": lambda db: alarms.find_due(db, 1.0),
     "perhaps mistimed alarms": alarms.with_timers,
     "count of open alarms": alarms.count_open_by_state,
     "count of notifications that wait": notifications.count_waiting,
@@ -418,7 +418,7 @@ INDEXED: dict[str, Call] = {
     "entities of a type": lambda db: entities.listing(db, EntityQuery(type="resource", paging=Paging(sort="name"))),
     "entities of a component": lambda db: entities.listing(db, EntityQuery(component="h")),
     "children": lambda db: entities.listing(db, EntityQuery(parent=["component:h"])),
-    "known entities": lambda db: entities.known(db, ["a", "b"]),
+    "known entities": lambda db: entities.by_ids(db, ["a", "b"]),
     "dead letters": lambda db: dead_letters.listing(db, DeadLetterQuery()),
     "dead letters of an engine": lambda db: dead_letters.listing(db, DeadLetterQuery(engine="alarm")),
     "names": lambda db: metrics.names(db, metrics.MetricQuery()),

@@ -46,14 +46,14 @@ def test_a_rule_is_made_replaced_and_deleted_by_its_revision(store):
 
 def test_several_rules_are_stored_at_once_and_seen_as_one_change(store):
     put(store, "b", description="old")
-    before = rules.changed(store, KINDS, {})
+    before = rules.read_if_changed(store, KINDS, {})
     done = rules.put_all(store, FILTER, [RuleUpdate(FILTER, rule(name, description="new"), "bob") for name in "abb"])
     assert [(old and old["rev"], new["rev"], new["author"]) for old, new in done] == [
         (None, 1, "bob"),
         (1, 2, "bob"),
         (2, 3, "bob"),
     ]
-    after = rules.changed(store, KINDS, {})
+    after = rules.read_if_changed(store, KINDS, {})
     assert after.versions[FILTER] == before.versions[FILTER] + 1
     assert sorted(each["id"] for each in after.of_kind[FILTER] if each["description"] == "new") == ["a", "b"]
     assert rules.put_all(store, FILTER, []) == []
@@ -91,25 +91,25 @@ def test_rules_of_an_earlier_release_are_listed_in_priority_order(store):
 
 
 def test_rules_are_reloaded_only_when_their_version_changes(store):
-    assert rules.changed(store, KINDS, {FILTER: 0, table.KIND.name: 0}) is None
+    assert rules.read_if_changed(store, KINDS, {FILTER: 0, table.KIND.name: 0}) is None
     put(store, "a")
-    found = rules.changed(store, KINDS, {})
+    found = rules.read_if_changed(store, KINDS, {})
     assert found is not None
     assert found.of_kind == {FILTER: [rule("a")], table.KIND.name: []}
-    assert rules.changed(store, KINDS, found.versions) is None
+    assert rules.read_if_changed(store, KINDS, found.versions) is None
     rules.delete(store, FILTER, "a")
-    again = rules.changed(store, KINDS, found.versions)
+    again = rules.read_if_changed(store, KINDS, found.versions)
     assert again is not None
     assert again.of_kind[FILTER] == []
     refused = rules.put(store, RuleUpdate(FILTER, rule("a")), rev=7)
     assert refused is None
-    assert rules.changed(store, KINDS, again.versions) is None
+    assert rules.read_if_changed(store, KINDS, again.versions) is None
 
 
 def test_times_come_back_as_they_were_stored(store):
     start = datetime(2026, 5, 1, 22, tzinfo=UTC)
     put(store, "a", start=start)
-    found = rules.changed(store, KINDS, {})
+    found = rules.read_if_changed(store, KINDS, {})
     assert found is not None
     assert build_rule_set(KIND, found.of_kind[FILTER], {}).rules[0].schedule.next(0).start == start.timestamp()
 
@@ -177,11 +177,11 @@ def test_a_rule_that_this_release_cannot_use_is_marked_until_it_is_corrected(sto
     rules.put(store, RuleUpdate("role", {"id": "odd", "rights": ["alarms:fly"]}))
     assert len(migrations.ensure(store)) == 3
     assert migrations.ensure(store) == []
-    assert [(each.kind, each.id) for each in rules.unusable(store)] == [(FILTER, "ahead"), ("role", "odd")]
+    assert [(each.kind, each.id) for each in rules.find_unusable(store)] == [(FILTER, "ahead"), ("role", "odd")]
     found = rules.get(store, FILTER, "ahead")
     assert found["unusable"].startswith("pattern.component.$regex: '^web(?!test)' is not valid")
     assert rules.without_metadata(found) == rule("ahead", pattern=ahead)
     assert "unusable" not in put(store, "ahead")
     store[rules.COLLECTION].update_one({"id": "odd"}, {"$set": {"rule.rights": ["alarms:act"]}})
     assert migrations.ensure(store) == ["role/odd works again"]
-    assert rules.unusable(store) == []
+    assert rules.find_unusable(store) == []

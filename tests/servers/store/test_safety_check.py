@@ -140,7 +140,7 @@ def test_a_lost_page_is_found_among_more_alarms_than_one_check_examines(site, mo
 def test_a_message_in_a_digest_counts_once_the_digest_is_delivered(store):
     def queue(name, *happened):
         alert = {"alarm_id": name, "entity_id": name, "event_id": ""}
-        entry = notifications.waiting("page", alert, happened, 1000.0, "first")
+        entry = notifications.build_insert("page", alert, happened, 1000.0, "first")
         notifications.add(store, entry)
         return entry.document["_id"]
 
@@ -157,7 +157,7 @@ def test_a_message_in_a_digest_counts_once_the_digest_is_delivered(store):
     alert = {"alarm_id": "", "entity_id": "", "event_id": ""}
     lane = Lane("receiver", "first")
     digests.add(store, lane, Message("digest", "", ("digest",), "", None, alert, folded=(line,)), 1000.0)
-    digests.unsent(store, lane)
+    digests.find_pending(store, lane)
     assert named() == {"alone"}
     deliver("digest")
     assert named() == {"alone", "folded"}

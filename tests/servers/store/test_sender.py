@@ -76,7 +76,7 @@ class Sending:
         alert = {"alarm_id": host, "entity_id": f"component:{host}", "event_id": f"e{number}", "component": host}
         facts = {"resource": None, "kind": word, "steps": [] if word == "opened" else [{"type": word}]}
         facts |= {"state": 0 if word == "resolve" else 2} | more
-        write = notifications.waiting(rule, alert | facts, [word], self.now - 1 + number * 1e-4, to)
+        write = notifications.build_insert(rule, alert | facts, [word], self.now - 1 + number * 1e-4, to)
         if more.get("context") == HANDOVER:
             write.document["handover"] = True
         notifications.add(self.db, write)
@@ -534,7 +534,7 @@ def test_a_digest_that_an_older_release_stored_is_delivered(out):
         for host in "ab"
     ]
     alert = {"alarm_id": "a", "entity_id": "component:a", "event_id": "e", "people": []}
-    write = notifications.waiting("", alert, ["digest"], NOW - 1, "room")
+    write = notifications.build_insert("", alert, ["digest"], NOW - 1, "room")
     write.document.update(alarm_id="", subject="2 messages: 2 critical", folded=2, lines=lines, alarms=["a", "b"])
     notifications.add(out.db, write)
     assert out.after() == ["2 messages: 2 critical"]
@@ -600,7 +600,7 @@ def test_sender_queries_do_not_scan_past_notifications(out, watched):
 
     def read(db: Store):
         notifications.due_lanes(db, NOW), notifications.only_pending(db, [ROOM])
-        digests.is_crowded(db, ROOM, 10), digests.foldable(db, ROOM, ()), digests.unsent(db, ROOM)
+        digests.is_crowded(db, ROOM, 10), digests.find_candidates(db, ROOM, ()), digests.find_pending(db, ROOM)
         for lane in (ROOM, Lane("rule", "r")):
             assert notifications.claim(db, lane, NOW, 15.0, set())
         for asked in ({"receiver": "other"}, {"digest": "new"}, {"state": "failed"}):

@@ -8,7 +8,7 @@ import pytest
 from canopsis.api.http.arguments import read_object
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.entities.scope import Scope
-from canopsis.core.event_types.check import opened
+from canopsis.core.event_types.check import open_alarm
 from canopsis.core.matching import pattern
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.context import StoreContext
@@ -35,7 +35,7 @@ def find(store):
     """Return a function that gives the ids of the alarms and of the events that a view's parameters find."""
     apply(store, EventStore().process(Batch(EVENTS), StoreContext(store, NOW)).write)
     store.alarms.insert_many(
-        msgspec.to_builtins(opened(each, NOW).alarm) | {"_id": each.event_id} for each in EVENTS[:-1]
+        msgspec.to_builtins(open_alarm(each, NOW).alarm) | {"_id": each.event_id} for each in EVENTS[:-1]
     )
 
     def found(view, scope=None):

@@ -37,7 +37,7 @@ def send(db: Store, hook: TicketHook, sent: Message, to: str = "desk", notifier:
 
 def beat(db: Store, *, dies: bool = False) -> list[dict[str, object]]:
     """Run the periodic task and return its events. With ``dies``, it stops right after publishing them."""
-    effects = ticket_numbers.announced(NOW, StoreContext(db, NOW))
+    effects = ticket_numbers.events_for_new_tickets(NOW, StoreContext(db, NOW))
     for update in () if dies else effects.afterwards.get(COLLECTION, ()):
         db[COLLECTION].update_many(update.where, update.change)
     return [json.loads(each.body) for each in effects.publish]

@@ -47,7 +47,7 @@ def test_lists_streams_and_bulk_actions_select_the_same_alarms(store, parameters
     names = {each["_id"]: each["component"] for each in store.alarms.find()}
     assert {each["component"] for each in alarms.listing(store, query).data} == expected
     assert {each["component"] for each in filter(alarms.compile_matcher(query), store.alarms.find())} == expected
-    assert {names[each] for each in alarms.matching(store, query, 10)} == expected
+    assert {names[each] for each in alarms.matching_ids(store, query, 10)} == expected
 
 
 @pytest.mark.usefixtures("marked")

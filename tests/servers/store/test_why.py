@@ -129,7 +129,7 @@ def test_why_shows_who_was_notified_who_is_next_and_which_rules_matched(site, ru
     site.check(2, event_id="e1")
     site.run(6)
     site.deliver("ann@example.org", mark_sent, "250 queued")
-    site.deliver("", notifications.failed, "HTTP 404: \x1b[2Jno\nsuch hook")
+    site.deliver("", notifications.mark_failed, "HTTP 404: \x1b[2Jno\nsuch hook")
     site.run(1)
     name = site.alarm()["display_name"]
     code, text = run("why", "web/disk")
@@ -179,7 +179,7 @@ def test_why_shows_who_was_notified_through_the_root_cause_within_the_users_scop
     lines = (Folded(row["_id"], row["alarm_id"], first.subject, first.happened),)
     lane = Lane("receiver", "chat")
     digests.add(site.db, lane, Message("digest", "", (), "many", None, first.alert, folded=lines), site.now)
-    digests.unsent(site.db, lane)
+    digests.find_pending(site.db, lane)
     site.deliver("chat", mark_sent, "HTTP 200")
 
     text = run("why", "web")[1]
@@ -255,7 +255,7 @@ def test_a_live_stream_rejects_the_filter_on_the_state():
 
 def test_a_long_notification_history_keeps_its_first_and_last_entries(store):
     alert = {"alarm_id": "a", "entity_id": "x"}
-    rows = [notifications.waiting("r", alert | {"event_id": str(n)}, ["reminder"], START + n) for n in range(200)]
+    rows = [notifications.build_insert("r", alert | {"event_id": str(n)}, ["reminder"], START + n) for n in range(200)]
     store[notifications.COLLECTION].insert_many([each.document for each in rows])
     found, is_cut = about_alarm.deliveries(store, "a")
     assert ([each.t - START for each in found], is_cut) == ([*range(25), *range(175, 200)], True)

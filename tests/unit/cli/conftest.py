@@ -89,5 +89,5 @@ def database(prefix, trail, monkeypatch):
     monkeypatch.setattr(users, "listing", lambda db: list(db.values()))
     monkeypatch.setattr(users, "change", change)
     monkeypatch.setattr(inactive_contacts, "find_in_use", lambda _db, _now: [])
-    monkeypatch.setattr(rules, "changed", lambda *_kinds: None)
+    monkeypatch.setattr(rules, "read_if_changed", lambda *_kinds: None)
     return kept

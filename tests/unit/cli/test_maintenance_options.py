@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from canopsis.cli.maintenance import planning, times
-from canopsis.cli.maintenance.where import covered
+from canopsis.cli.maintenance.where import read_coverage
 from canopsis.errors import InputError
 
 PARIS = ZoneInfo("Europe/Paris")
@@ -62,7 +62,7 @@ def test_missing_or_ambiguous_options_are_rejected(argv, field):
 
 
 def test_names_are_hosts_services_or_wildcards():
-    assert covered(["web1,web2", "db1//var", "par-*", "db*/backup"], None) == {
+    assert read_coverage(["web1,web2", "db1//var", "par-*", "db*/backup"], None) == {
         "hosts": ["web1", "web2"],
         "entities": ["resource:db1/%2Fvar"],
         "pattern": {"$or": [{"component": {"$like": "par-*"}}, {"component": {"$like": "db*"}, "resource": "backup"}]},
@@ -70,7 +70,7 @@ def test_names_are_hosts_services_or_wildcards():
 
 
 def test_a_search_becomes_a_pattern():
-    assert covered([], "infos.site:paris team:network tag:a tag:b -host:core*")["pattern"] == {
+    assert read_coverage([], "infos.site:paris team:network tag:a tag:b -host:core*")["pattern"] == {
         "infos.site": "paris",
         "team": "network",
         "tags": "a",

@@ -63,7 +63,7 @@ def make(prefix, api, monkeypatch, tmp_path):
     monkeypatch.setattr(deliveries, "problems", lambda _prefix: [])
     monkeypatch.setattr(advisories, "problems", lambda _prefix, _service: [])
     monkeypatch.setattr(
-        rules, "changed", lambda _db, kinds, _known: rules.Rules({}, {k: RULES.get(k, []) for k in kinds})
+        rules, "read_if_changed", lambda _db, kinds, _known: rules.Rules({}, {k: RULES.get(k, []) for k in kinds})
     )
     monkeypatch.setattr(statistics, "sizes", lambda _db: {"version": "6.0"})
     api.answer([{"problems": [{"severity": "down", "where": "x", "what": " ".join(ALL)}]}])
@@ -105,7 +105,7 @@ def test_likely_secrets_are_masked_when_the_database_is_unavailable(make, monkey
     def away(*_given):
         raise StoreError("it is away")
 
-    monkeypatch.setattr(rules, "changed", away)
+    monkeypatch.setattr(rules, "read_if_changed", away)
     found = make("\n".join((*UNKNOWN, "no API at http://web1:8082/api/v1/status", "")))
     log = found["var/log/engines/worker.log"]
     assert "Unkn0wn" not in log
@@ -138,7 +138,7 @@ def test_bundle_never_overwrites_a_file_or_leaves_a_partial_archive(tmp_path, mo
     def fail(*_given):
         raise SiteError("no")
 
-    monkeypatch.setattr(bundle, "packed", fail)
+    monkeypatch.setattr(bundle, "pack_bundle", fail)
     monkeypatch.chdir(tmp_path)
     assert support_bundle.main([]) == 1
     assert list(tmp_path.glob("*.tar.gz")) == []

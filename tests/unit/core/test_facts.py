@@ -12,7 +12,7 @@ from canopsis.core.entities.silence import (
     silence_output,
     source_of_alarm,
 )
-from canopsis.core.facts import UNKNOWN, KnownEntity, inherited, subject_of
+from canopsis.core.facts import UNKNOWN, KnownEntity, inherit_from_host, subject_of
 
 OWN = KnownEntity({"site": "paris", "apps": ["a", "b"]}, team="net", parents=("sw",))
 
@@ -20,8 +20,8 @@ OWN = KnownEntity({"site": "paris", "apps": ["a", "b"]}, team="net", parents=("s
 def test_service_inherits_unset_facts_from_its_host():
     host = KnownEntity({"site": "lyon", "rack": 1}, enabled=False, tags=("prod",), team="other", owner="ann")
     infos = {"site": "paris", "rack": 1, "apps": ["a", "b"]}
-    assert inherited(OWN, host) == KnownEntity(infos, False, "", 1, ("prod",), "net", "ann", ("sw",))
-    assert (inherited(OWN, UNKNOWN), inherited(UNKNOWN, host)) == (OWN, host)
+    assert inherit_from_host(OWN, host) == KnownEntity(infos, False, "", 1, ("prod",), "net", "ann", ("sw",))
+    assert (inherit_from_host(OWN, UNKNOWN), inherit_from_host(UNKNOWN, host)) == (OWN, host)
 
 
 def test_entity_exposes_the_same_pattern_fields_as_its_alarm():

@@ -15,7 +15,7 @@ from canopsis.cli import deploy
 from canopsis.deploy import vault as vaults
 from canopsis.deploy.folder import SECRETS
 from canopsis.deploy.home import Site
-from canopsis.deploy.secrets import Inventory, Specs, defaults_of, load_planner, missing
+from canopsis.deploy.secrets import Inventory, Specs, defaults_of, find_missing, load_planner
 from canopsis.deploy.vault import Vault
 from tests.support.checkout import ROOT
 
@@ -225,4 +225,4 @@ def test_role_defaults_are_read_to_find_secrets_that_need_no_value():
 def test_a_secret_declared_only_in_a_role_spec_is_reported_as_missing():
     specs = Specs({"collectd": frozenset({"collectd_token"})}, frozenset())
     inventory = Inventory({"h": {"rabbitmq_collectd_password": "x"}}, {"h": frozenset({"collectd"})})
-    assert missing(PLANNER, specs, inventory) == {"collectd_token": ["h"]}
+    assert find_missing(PLANNER, specs, inventory) == {"collectd_token": ["h"]}

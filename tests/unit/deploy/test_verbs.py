@@ -9,7 +9,7 @@ import pytest
 
 from canopsis.cli import deploy
 from canopsis.deploy.home import Site, locale_for
-from canopsis.deploy.playbooks import Playbook, about, call, playbooks
+from canopsis.deploy.playbooks import Playbook, call, playbooks, read_description
 from tests.support.checkout import ROOT
 
 FOUND = playbooks(ROOT)
@@ -57,7 +57,7 @@ def test_built_in_subcommands_have_help_with_examples(verb, capsys):
 def test_one_command_makes_a_site_on_this_machine(tmp_path, monkeypatch):
     called = []
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(deploy, "become", lambda made, _environ: called.append((Path.cwd(), made.arguments)))
+    monkeypatch.setattr(deploy, "exec_ansible", lambda made, _environ: called.append((Path.cwd(), made.arguments)))
     deploy.main(["local", "-e", "canopsis_prefix=/srv/canopsis"])
     ((folder, arguments),) = called
     assert folder == tmp_path / "canopsis-local"
@@ -69,7 +69,7 @@ def test_one_command_makes_a_site_on_this_machine(tmp_path, monkeypatch):
 def test_local_finds_a_variables_file_relative_to_the_callers_folder(option, tmp_path, monkeypatch):
     called = []
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(deploy, "become", lambda made, _environ: called.append(made.arguments))
+    monkeypatch.setattr(deploy, "exec_ansible", lambda made, _environ: called.append(made.arguments))
     deploy.main(["local", *(word.format("vars.yml") for word in option)])
     assert called[0][-1] == option[-1].format(tmp_path / "vars.yml")
 
@@ -79,8 +79,8 @@ def test_a_playbook_description_comes_only_from_its_leading_comment(tmp_path):
     path.write_text(
         "---\n# Purpose    One thing, and\n#            another. Two.\n# Usage      x\n- name: X\n# three\n"
     )
-    assert about(path) == "Purpose    One thing, and\n           another. Two.\nUsage      x"
-    assert Playbook("x", path, about(path)).purpose == "One thing, and another"
+    assert read_description(path) == "Purpose    One thing, and\n           another. Two.\nUsage      x"
+    assert Playbook("x", path, read_description(path)).purpose == "One thing, and another"
     assert (
         Playbook("x", path, "Purpose    Looks at\n           every host.\nUsage      y").purpose
         == "Looks at every host"

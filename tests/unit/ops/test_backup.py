@@ -197,7 +197,7 @@ def test_restore_adds_only_missing_broker_definitions_and_no_engine_queues():
         "bindings": [{"destination": "Engine_alarm.01"}, {"destination": "tickets"}],
         "policies": [{"name": "mirrors"}],
     }
-    assert broker.missing(wanted, {"users": [{"name": "engines", "password_hash": "new"}]}) == {
+    assert broker.missing_definitions(wanted, {"users": [{"name": "engines", "password_hash": "new"}]}) == {
         "users": [{"name": "nagios"}],
         "queues": [{"name": "tickets"}],
         "bindings": [{"destination": "tickets"}],

@@ -195,7 +195,7 @@ def test_an_alarm_may_resolve_only_after_its_delay(events, may):
 def seen_of(events: Sequence[Event], resolved_before: int) -> list[Alarm]:
     """Return the alarms when the site resolves before event number ``resolved_before``."""
     entity = after(*events[:resolved_before])
-    entity = explain.resolved(entity, resolve(events[resolved_before - 1]["timestamp"], entity.alarms[-1].state))
+    entity = explain.apply_resolve(entity, resolve(events[resolved_before - 1]["timestamp"], entity.alarms[-1].state))
     return list(reduce(Entity.take, events[resolved_before:], entity).alarms)
 
 
@@ -235,7 +235,7 @@ SNOOZED = [check(1, 2), event("snooze", 2, duration=3.0), event("comment", 4, ou
 def slept(ends: float, before: int, value: int = 2) -> list[Alarm]:
     """Return the alarms when the site ends the snooze of ``SNOOZED`` at ``ends``, before that event."""
     entity = after(*SNOOZED[:before])
-    entity = explain.unsnoozed(entity, Step("unsnooze", value, "canopsis", "", ends, "u"))
+    entity = explain.apply_unsnooze(entity, Step("unsnooze", value, "canopsis", "", ends, "u"))
     return list(reduce(Entity.take, SNOOZED[before:], entity).alarms)
 
 
@@ -255,8 +255,8 @@ def test_a_snooze_that_ends_too_early_or_twice_is_wrong():
 
 def test_a_snooze_and_the_alarm_may_end_one_after_the_other():
     events = [*SNOOZED[:2], check(3, 0)]
-    entity = explain.unsnoozed(after(*events), Step("unsnooze", 0, "canopsis", "", 6.0, "u"))
-    seen = explain.resolved(entity, resolve(7.0)).alarms
+    entity = explain.apply_unsnooze(after(*events), Step("unsnooze", 0, "canopsis", "", 6.0, "u"))
+    seen = explain.apply_resolve(entity, resolve(7.0)).alarms
     assert not differences(events, seen, Delays())
 
 

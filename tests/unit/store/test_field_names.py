@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from canopsis.store.mongo.field_names import escape, escaped, unescape, unescaped
+from canopsis.store.mongo.field_names import escape, escape_keys, unescape, unescape_keys
 
 KEYS = st.text(alphabet=".%$245Ea", max_size=8) | st.text(max_size=8)
 JSON = st.recursive(
@@ -42,4 +42,4 @@ def test_escaped_key_round_trips(key):
 
 @given(JSON)
 def test_escaped_nested_value_round_trips(value):
-    assert unescaped(escaped(value)) == value
+    assert unescape_keys(escape_keys(value)) == value

@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.store.mongo.prefilter import narrowed
+from canopsis.store.mongo.prefilter import build_prefilter
 
 HOST = {"component": {"$in": ["web1"]}}
 
@@ -24,4 +24,4 @@ def stored(name):
     ],
 )
 def test_query_contains_only_conditions_that_every_match_satisfies(pattern, condition):
-    assert narrowed(pattern, stored) == condition
+    assert build_prefilter(pattern, stored) == condition

@@ -26,8 +26,8 @@ from canopsis.store.mongo.query import (
     MAX_SKIP,
     Listing,
     Paging,
+    build_filter,
     check_paging,
-    given,
     search,
     sort_order,
     window,
@@ -38,7 +38,7 @@ LISTING = Listing("things", {"id": "_id", "created": "created", "state": "state"
 
 
 def test_query_filter_omits_only_none_values():
-    assert given(a=None, b=0, c="", d=False) == {"b": 0, "c": "", "d": False}
+    assert build_filter(a=None, b=0, c="", d=False) == {"b": 0, "c": "", "d": False}
 
 
 @pytest.mark.parametrize(
@@ -102,13 +102,13 @@ POINTS = [(0.0, 1.0), (5.0, 3.0), (10.0, 5.0), (25.0, 7.0)]
     ],
 )
 def test_points_are_aggregated_per_interval(aggregate, expected):
-    assert metrics.aggregated(POINTS, 10.0, aggregate) == expected
+    assert metrics.aggregate_points(POINTS, 10.0, aggregate) == expected
 
 
 @forall(st.lists(st.tuples(st.floats(0, 1e9), st.floats(-1e6, 1e6))), st.integers(1, 10**6))
 def test_aggregation_keeps_all_points(points, interval):
     ordered = sorted(points)
-    counts = metrics.aggregated(ordered, interval, "count")
+    counts = metrics.aggregate_points(ordered, interval, "count")
     assert sum(count for _, count in counts) == len(points)
     assert [moment for moment, _ in counts] == sorted({moment for moment, _ in counts})
     assert all(moment % interval == 0 for moment, _ in counts)

@@ -79,7 +79,7 @@ def test_events_are_records_with_their_routing_key(api):
 
 
 def test_metric_ids_from_the_context_endpoint_can_be_used_to_fetch_points(api):
-    api.database.answers[entities.known] = lambda ids: dict.fromkeys(ids, ENTITY)
+    api.database.answers[entities.by_ids] = lambda ids: dict.fromkeys(ids, ENTITY)
     api.database.page = Page(1, [{"_id": {"e": ENTITY["_id"], "m": "usage"}, "u": "%"}])
     found = api.post("/context/metric", {"_filter": {"component": "web1", "resource": "disk"}}).json["data"]
     assert api.database.calls_of(metrics.names)[0][0].entity_id == ENTITY["_id"]

@@ -19,7 +19,7 @@ STORED = [{"id": "backup", "every": "1d", "component": "db1", "state": 1, "team"
 def with_heartbeat():
     api = Api()
     found = rules.Rules({"heartbeat": 1}, {"heartbeat": STORED})
-    api.database.answers[rules.changed] = lambda _kinds, known: None if known == found.versions else found
+    api.database.answers[rules.read_if_changed] = lambda _kinds, known: None if known == found.versions else found
     return api
 
 

@@ -34,10 +34,10 @@ def group(api):
         alarms.followers: lambda ids, _scope, most: [convert(stored[each], Alarm) for each in "abc" if "sw" in ids][
             :most
         ],
-        alarms.matching: lambda *_query: ["sw", "other"],
+        alarms.matching_ids: lambda *_query: ["sw", "other"],
         tasks.get: kept.get,
         tasks.create: lambda task: kept.update({task["_id"]: task}),
-        tasks.sent: lambda *_facts: None,
+        tasks.mark_sent: lambda *_facts: None,
         event_log.outcomes: lambda *_events: {},
     }
 

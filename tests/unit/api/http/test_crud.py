@@ -11,7 +11,7 @@ from werkzeug.test import TestResponse
 
 from canopsis.api.app import RESOURCES
 from canopsis.api.http.body import text
-from canopsis.api.http.crud import Crud, merged
+from canopsis.api.http.crud import Crud, merge_patch
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.core import parameters
 from canopsis.errors import InputError
@@ -246,6 +246,9 @@ def test_allow_header_lists_the_supported_methods(api):
 
 
 def test_merge_patch_follows_the_rfc_examples():
-    assert merged({"a": "b", "c": {"d": "e", "f": "g"}}, {"a": "z", "c": {"f": None}}) == {"a": "z", "c": {"d": "e"}}
-    assert merged({"a": {"b": "c"}}, {"a": [1]}) == {"a": [1]}
-    assert merged({"a": "b"}, {"a": {"bb": {"ccc": None}}}) == {"a": {"bb": {}}}
+    assert merge_patch({"a": "b", "c": {"d": "e", "f": "g"}}, {"a": "z", "c": {"f": None}}) == {
+        "a": "z",
+        "c": {"d": "e"},
+    }
+    assert merge_patch({"a": {"b": "c"}}, {"a": [1]}) == {"a": [1]}
+    assert merge_patch({"a": "b"}, {"a": {"bb": {"ccc": None}}}) == {"a": {"bb": {}}}

@@ -45,7 +45,7 @@ def stored(api):
     api.database.answers |= {
         mappers.MAPPERS.put: put,
         mappers.MAPPERS.thing.get: lambda _name: None,
-        rules.changed: changed,
+        rules.read_if_changed: changed,
     }
     return found
 
@@ -137,7 +137,7 @@ def test_a_list_that_would_become_too_many_events_is_refused(api, stored):
 
 def test_mapper_changes_take_effect_after_a_second(api, stored):
     stored.append(mapper())
-    asked = lambda: sum(each[0] is rules.changed for each in api.database.asked)  # noqa: E731
+    asked = lambda: sum(each[0] is rules.read_if_changed for each in api.database.asked)  # noqa: E731
     for _ in range(5):
         assert api.post(SEND, BAD, "operator").status_code == 202
     assert asked() == 1

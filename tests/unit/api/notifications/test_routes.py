@@ -47,9 +47,9 @@ def stored(api):
     found: list[Document] = []
     api.database.answers |= {
         notification_rules_routes.RULES.thing.get: lambda name: next(
-            (notifier_settings.shown(each | FACTS) for each in found if each["id"] == name), None
+            (notifier_settings.mask_settings(each | FACTS) for each in found if each["id"] == name), None
         ),
-        rules.changed: lambda _kinds, _known: Rules({}, {"notification-rule": found} | DIRECTORY),
+        rules.read_if_changed: lambda _kinds, _known: Rules({}, {"notification-rule": found} | DIRECTORY),
         alarms.by_ids: lambda ids: [stored_alarm()] if "a1" in ids else [],
         inactive_contacts.find_ids: lambda: (),
         notifications.add: lambda _write: None,

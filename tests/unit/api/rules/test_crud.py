@@ -39,7 +39,7 @@ def stored(api):
         event_filters_routes.RULES.put: put,
         event_filters_routes.RULES.thing.get: lambda _name: None,
         tables_routes.ROWS.put: lambda sent, _author, _rev: rules.document_of(sent) | FACTS,
-        rules.changed: lambda _kinds, _known: Rules({}, found),
+        rules.read_if_changed: lambda _kinds, _known: Rules({}, found),
         event_log.get: lambda name: (
             {"_id": name, "received": TIME, "entity_id": "x", **event(component="stored")} if name == "e9" else None
         ),
@@ -127,7 +127,7 @@ class TestDryRun:
         )
 
     def test_dry_run_works_without_stored_rules(self, api, stored):
-        api.database.answers[rules.changed] = lambda _kinds, _known: None
+        api.database.answers[rules.read_if_changed] = lambda _kinds, _known: None
         assert self.dry_run(api, events=[event()])[0]["trail"] == []
         assert stored["event-filter"] == []
 

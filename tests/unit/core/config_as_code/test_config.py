@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from canopsis.core.config_as_code.differences import Difference, differences, is_same
 from canopsis.core.config_as_code.items import Item, canonical_form, item_of, kind_names
 from canopsis.core.config_as_code.plan import ItemChange, Plan
-from canopsis.core.config_as_code.references import reject_references, resolved
+from canopsis.core.config_as_code.references import reject_references, resolve_references
 from canopsis.core.config_as_code.yaml_text import yaml_of
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import parse
@@ -149,7 +149,7 @@ def test_plan_renders_as_text_and_round_trips_through_json():
 def test_file_references_are_recognised_only_in_secret_fields():
     reference = {"$file": "key"}
     rule = Item("notification-rule", {"pattern": reference, "settings": {"headers": {"Key": reference}, "timeout": 1}})
-    assert resolved(rule, lambda *named: " ".join(named)).fields == {
+    assert resolve_references(rule, lambda *named: " ".join(named)).fields == {
         "pattern": reference,
         "settings": {"headers": {"Key": "settings.headers.Key $file key"}, "timeout": 1},
     }

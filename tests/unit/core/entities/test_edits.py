@@ -4,7 +4,7 @@ import pytest
 
 from canopsis.core.entities.cycles import find_closing_links, find_cycle_link
 from canopsis.core.entities.edits import Edit, as_parent, edit_of, error_at_position, host_named
-from canopsis.core.entities.records import Difference, Origin, Record, apply_entity_edit, differences, flat, nested
+from canopsis.core.entities.records import Difference, Origin, Record, apply_entity_edit, differences, flat, nest_infos
 from canopsis.core.facts import MAX_INFOS, KnownEntity
 from canopsis.errors import InputError
 
@@ -76,7 +76,7 @@ def test_any_host_can_be_written_as_a_parent(name):
 def test_facts_convert_between_flat_and_nested_form():
     known = KnownEntity({"a.b": 0}, enabled=False, tags=("b", "a"), team="web")
     assert flat(known) == {"enabled": False, "team": "web", "tags": ["a", "b"], "infos.a.b": 0}
-    assert nested(flat(known)) == {"enabled": False, "team": "web", "tags": ["a", "b"], "infos": {"a.b": 0}}
+    assert nest_infos(flat(known)) == {"enabled": False, "team": "web", "tags": ["a", "b"], "infos": {"a.b": 0}}
 
 
 def test_diff_distinguishes_true_from_1_and_defaults_enabled_to_true():

@@ -33,7 +33,7 @@ def run_validator(check: Any, value: object) -> tuple[Any, list[str]]:
 
 
 def storable(value: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
-    return run_validator(extra_fields.storable, value)
+    return run_validator(extra_fields.make_storable, value)
 
 
 @pytest.mark.parametrize(
@@ -298,13 +298,13 @@ def test_valid_timestamp_keeps_its_precision(value):
 )
 def test_state_scale_maps_each_state(scale, states):
     assert fields.is_scale(scale)
-    assert [fields.rescaled(state, scale) for state in range(4)] == states
+    assert [fields.rescale_state(state, scale) for state in range(4)] == states
 
 
 @pytest.mark.parametrize("scale", ["", "icinga", "ok,warning,critical", "ok,ok,ok,ok,ok", "a,b,c,d", 5, [], "x" * 300])
 def test_invalid_state_scale_is_rejected(scale):
     with pytest.raises(InvalidEvent) as caught:
-        fields.rescaled(2, scale)
+        fields.rescale_state(2, scale)
     assert caught.value.field == "state_scale"
     assert "nagios, severity" in caught.value.allowed
 

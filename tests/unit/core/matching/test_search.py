@@ -100,7 +100,7 @@ def test_terms_that_may_be_tags_are_split_off_unless_they_are_negated():
 
 @pytest.mark.parametrize(("literal", "expected"), [(True, ["db*"]), (False, ["db*", "db1"])])
 def test_a_star_is_a_wildcard_unless_the_search_is_literal(literal, expected):
-    by_name = search.named({"component": "db*", "resource": None}, literal=literal)
+    by_name = search.name_pattern({"component": "db*", "resource": None}, literal=literal)
     by_word = search.all_words("DB*", ["component"], literal=literal)
     for matches in map(pattern.compile, (by_name, by_word)):
         assert [name for name in ("db*", "db1", "web") if matches({"component": name})] == expected

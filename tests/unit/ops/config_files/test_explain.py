@@ -70,17 +70,17 @@ def test_secrets_are_marked():
 
 @pytest.mark.parametrize("name", FILES)
 def test_effective_values_mask_secrets(prefix, name):
-    shown = str(explain.effective(files.load(prefix, FILES[name])))
+    shown = str(explain.effective_values(files.load(prefix, FILES[name])))
     assert not [secret for secret in SECRETS if secret in shown]
 
 
 def test_effective_values_say_where_they_come_from(prefix):
-    shown = explain.effective(files.load(prefix, FILES["amqp2engines.conf"]))
+    shown = explain.effective_values(files.load(prefix, FILES["amqp2engines.conf"]))
     assert shown["chain"]["partitions"] == {"value": "4", "from": "file"}
     assert shown["engine:alarm"]["resolve_delay"] == {"value": "5m", "from": "file"}
     assert shown["engine:alarm"]["cancel_resolve_delay"] == {"value": "1h", "from": "default"}
     assert shown["engine:cleaner_events"]["beat_interval"] == {"value": "30s", "from": "file"}
-    master = explain.effective(files.load(prefix, FILES["amqp.conf"]))["master"]
+    master = explain.effective_values(files.load(prefix, FILES["amqp.conf"]))["master"]
     assert master["hosts"]["value"] == "127.0.0.1:8083,broker2:8083"
     assert master["tls"] == {"value": "false", "from": "default"}
 

@@ -189,7 +189,7 @@ class TestStatus:
             ("mongodb", "STOPPED", False),
         ]
         assert [s.program for s in services.status(prefix, "amqp2engines")] == ["engine-worker"]
-        assert services.known(prefix) == ["amqp2engines", "mongodb"]
+        assert services.service_names(prefix) == ["amqp2engines", "mongodb"]
 
 
 class TestProbes:

@@ -36,8 +36,8 @@ class TestDeadLetterWrites:
         document = as_stored(operation)
         assert bson.decode(bson.encode(document))["body"] == raw.body
         for minimal in (
-            dead_letters.reduced(operation, "why", now),
-            dead_letters.minimal("e", raw.body, reason, now, (raw.exchange, raw.routing_key)),
+            dead_letters.reduce_to_minimal(operation, "why", now),
+            dead_letters.minimal_insert("e", raw.body, reason, now, (raw.exchange, raw.routing_key)),
         ):
             assert bson.decode(bson.encode(minimal.document))["body"] == raw.body
 
