@@ -47,7 +47,10 @@ STAYED_DOWN_AFTER = 300.0
 """Seconds that a flapping alarm must stay down to be paged again."""
 
 RECURRING_STAYED_DOWN_AFTER = 660.0
-"""Seconds that a new alarm of a crash loop must stay down to be paged again. The safety check expects it by then."""
+"""In a crash loop, a new alarm inherits the previous alarm's page. It gets its own after failing for this many seconds.
+
+This must be less than the 15 minutes after which the safety check reports a critical alarm without a recent page.
+"""
 
 MIN_GROUP_GROWTH = 5
 MIN_GROWTH_INTERVAL = 60.0
@@ -99,6 +102,9 @@ class Escalator:
         self._owners = run.owners or ()
         self._severity = max(problem.severity for problem in problems)
         self._last_joined_at = max(problem.joined_at for problem in problems)
+        is_alarm_due = any(problem.alarm_id == notice.alarm_id for problem in problems)
+        self._began_at = notice.began_at if is_alarm_due else 0.0
+        """When the alarm's own problem began. Followers can keep an escalation going from one problem to the next."""
         self._previous_step = run.step if run.started_at < self._now else -1
         self._responsible: dict[str, Destination] = {}
         self._counting: set[str] = set()
@@ -133,9 +139,10 @@ class Escalator:
         addresses = self._situation.directory.fallback
         audience = self._resolve(addresses)
         self._note_obstacles(*audience.missing)
+        is_first_use = not any(run.used_fallback for run in self.notice.runs)
         for name, destination in audience.destinations.items():
             # A chat room that got the page beside a person must still learn that the person did not.
-            was_bystander = name in self._responsible and name not in self._counting and not self.run.used_fallback
+            was_bystander = name in self._responsible and name not in self._counting and is_first_use
             if was_bystander or self._occasion_for(destination, step=0) is not None:
                 self._page(destination, audience, occasion="fallback")
         self.run.used_fallback = self.run.used_fallback or bool(audience.destinations)
@@ -168,13 +175,12 @@ class Escalator:
         """Return the alarms that are worse than, or joined long after, each page delivered to the recipients."""
         recipients = (self.notice.find_recipient(name) for name in self._counting)
         delivered = [each.delivered for each in recipients if each and each.is_current and each.delivered]
-        return [
-            problem
-            for problem in self.problems
-            if not any(
-                problem.severity <= page.severity and page.covers_joining(problem.joined_at) for page in delivered
-            )
-        ]
+        return [problem for problem in self.problems if not any(self._covers(page, problem) for page in delivered)]
+
+    def _covers(self, page: Page, problem: Problem) -> bool:
+        if problem.alarm_id == self.notice.alarm_id and page.at < self._began_at:
+            return False
+        return problem.severity <= page.severity and page.covers_joining(problem.joined_at)
 
     # Who needs a page
 
@@ -213,7 +219,7 @@ class Escalator:
 
     def _occasion_for(self, destination: Destination, step: int) -> Occasion | None:
         """Return the reason to page a destination now, such as a handover, or None if its last page is sufficient."""
-        page = self._counting_page(destination.name)
+        page = self._counting_page(destination.name) or self._reuse_page(destination.name, step)
         if page is None:
             if step <= self._previous_step:
                 return "handover" if destination.via_rota else "problem"
@@ -222,7 +228,7 @@ class Escalator:
             return None
         if page.step < step:
             return "escalation"
-        if page.severity < self._severity and self.reports_worse:
+        if page.at < self._began_at or (page.severity < self._severity and self.reports_worse):
             return "worse"
         if not page.covers_joining(self._last_joined_at):
             return "new_followers"
@@ -232,6 +238,21 @@ class Escalator:
                 return "stayed_down"
             self.notice.wake_by(stayed_down_at)
         return self._flapping_occasion(page) if self.run.flapping else None
+
+    def _reuse_page(self, name: str, step: int) -> Page | None:
+        """Adopt and return an earlier page that counted the followers while they waited for the rule's ``after``."""
+        recipient = self.notice.find_recipient(name)
+        page = None if recipient is None else recipient.page
+        if recipient is None or page is None or page.is_past or page.result is DeliveryResult.FAILED:
+            return None
+        if self.run.occasion != "new_followers" or page.step != step:
+            return None
+        due_at = max(problem.due_at for problem in self.problems)
+        has_just_come_due = page.at < due_at <= self.run.started_at and self._now < due_at + DUPLICATE_WINDOW
+        if not has_just_come_due or any(problem.changed_at > page.at for problem in self.problems):
+            return None
+        recipient.is_current = True
+        return page
 
     def _flapping_occasion(self, page: Page) -> Occasion | None:
         """Return why a flapping alarm needs another page (it stayed down, or its group grew a lot), or None."""
@@ -255,8 +276,13 @@ class Escalator:
         if repeat is None or self._now < self.run.reminded_at + repeat:
             return
         self.run.reminded_at = self._now
+        if not any(audience.destinations for audience in audiences):
+            # The rule names nobody, so it reminds those of the fallback who already know of the alarm.
+            audiences = [self._resolve(self._situation.directory.fallback)]
         for audience in audiences:
             for destination in audience.destinations.values():
+                if not self._situation.recipients_named(destination.name):
+                    continue
                 recipient = self.notice.ensure_recipient(destination.name)
                 # A reminder would only queue up behind a page that is still being retried.
                 is_waiting = recipient.page is not None and recipient.page.result is DeliveryResult.PENDING
@@ -290,6 +316,8 @@ class Escalator:
             self._mark_as_fallback(page, occasion)
         elif (other := self._page_of_other_rule(destination.name, is_first=not recipient.is_current)) is not None:
             page = structs.replace(other, step=step, shared=True)
+            if self.run.started_at == self._now:
+                self.run.reminded_at = min(self.run.reminded_at, page.at)
             recipient.contact, recipient.via_rota = destination.contact, destination.via_rota
             self.notice.record(self._now, Verdict("twice", destination.name))
         else:
@@ -376,7 +404,7 @@ class Escalator:
             return ((OPENED, FLAPS) if self._situation.is_flapping else (OPENED,)), ""
         if context.occasion == "fallback":
             return (ESCALATED,), ""
-        if page.severity < self._severity:
+        if page.severity < self._severity or context.occasion == "worse":
             for change in reversed(self._situation.changes):
                 if words := tuple(word for word in change.words if word in STATE_WORDS and word in self.rule.on):
                     return words, change.event_id
@@ -441,6 +469,8 @@ class Escalator:
     def _is_sufficient(self, delivered: Page, step: int) -> bool:
         if not self.run.escalates:
             return True
+        if delivered.at < self._began_at:
+            return False
         reports_severity = delivered.severity >= self._severity or not self.reports_worse
         return reports_severity and delivered.step >= step and delivered.covers_joining(self._last_joined_at)
 

@@ -93,6 +93,12 @@ def run_round(
     return _Round(records, rules=rules, directory=directory, now=now, grouped_until=grouped_until).run(changes, woken)
 
 
+def _is_cause_ruled_out(alarm: Alarm, cause: Alarm) -> bool:
+    """Whether a follower has been OK and failed again since its cause began. Grouping misses a very short failure."""
+    is_manual = alarm.cause is not None and alarm.cause.by == "hand"
+    return not is_manual and alarm.last_ok > (cause.failed_at or cause.updated)
+
+
 class _Round:
     def __init__(
         self,
@@ -302,6 +308,9 @@ class _Round:
         self, alarm: Alarm, notices: Sequence[Notice], *, former_cause_ids: Collection[str]
     ) -> dict[str, UnnotifiedMark]:
         cause = None if alarm.cause is None else self._result.alarms.get(alarm.cause.alarm_id)
+        is_independent = keeps_own_escalation(alarm, cause, notices, self._rules)
+        if cause is not None and _is_cause_ruled_out(alarm, cause):
+            cause = None
         cause_ids = [*([] if cause is None else [cause.id]), *sorted(former_cause_ids)]
         later_openings = (each.at for each in self._openings.get(alarm.entity_id, ()) if each.alarm_id in self._changes)
         messages = self._messages.setdefault(alarm.id, [])
@@ -313,7 +322,7 @@ class _Round:
             cause=cause,
             former_causes=[self._result.alarms[name] for name in former_cause_ids if name in self._result.alarms],
             cause_notices=[each for name in dict.fromkeys(cause_ids) for each in self._notices[name].values()],
-            is_independent=keeps_own_escalation(alarm, cause, notices, self._rules),
+            is_independent=is_independent,
             next_alarm_at=None if alarm.open else min(later_openings, default=None),
             notices=notices,
             directory=self._directory,

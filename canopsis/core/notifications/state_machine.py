@@ -259,6 +259,9 @@ class _Transition:
 
         own_hold = self._own_hold()
         group_hold = self._group_hold(own_hold) if self._followers else None
+        for hold in (own_hold, group_hold):
+            if hold is not None and hold.reason in ("young", "recovering") and hold.until is not None:
+                notice.wake_by(hold.until)
         if own_hold is not None and (not self._followers or group_hold is not None):
             self._hold(group_hold or own_hold)
             return []
@@ -275,9 +278,6 @@ class _Transition:
             return []
 
         notice.phase = Phase.NOTIFYING
-        for hold in (own_hold, group_hold):
-            if hold is not None and hold.reason in ("young", "recovering") and hold.until is not None:
-                notice.wake_by(hold.until)
         period = self._rule.schedule.at(self._now)
         notice.wake_by(inf if period is None else period.stop)
         return escalators
@@ -522,24 +522,23 @@ class _Transition:
 
     def _continue_earlier_escalation(self, run: EscalationRun, demand: _Demand) -> None:
         """Start a new escalation at the step that its problems had reached under an earlier alarm or cause."""
-        # A follower's record is out of date once the group's own escalation has run and ended.
+        # A follower's record is out of date once the group's own escalation has paged for it and ended.
         is_first = run.owners not in self._notice.announced
-        known = (each.progress for each in demand.active if is_first or each.alarm_id == self._alarm.id)
+        paged_at = max((each.page.at for each in self._notice.recipients if each.page is not None), default=0.0)
+        known = (
+            each.progress
+            for each in demand.active
+            if is_first or each.alarm_id == self._alarm.id or each.joined_at > paged_at
+        )
         interrupted = (each.progress for each in self._interrupted if each.owners == run.owners and not each.paused_at)
         if progress := Progress.furthest([*known, *interrupted]):
             run.step, run.step_at = progress
         self._notice.progress = None
 
     def _replace_run(self, old: EscalationRun, owners: Owners, demand: _Demand) -> EscalationRun:
-        was_current = [each for each in self._notice.recipients if each.is_current and each.name in old.audience]
         _end_runs(self._notice, [old])
         run = self._start_run(owners, escalates=bool(demand.active))
         if demand.active:
-            # A message that has counted these followers covers them.
-            changed_at = max(each.changed_at for each in demand.active)
-            for recipient in was_current:
-                if recipient.delivered is not None and recipient.delivered.at > changed_at:
-                    recipient.is_current = True
             # The acknowledged alarms have still reached nobody, so a late follower must not postpone their mark.
             run.unreached_since, run.unnotified = old.unreached_since, old.unnotified
         return run

@@ -111,11 +111,11 @@ class Updater:
     def _find_subscribers(self) -> dict[str, Destination]:
         """Return who gets updates: the earlier recipients, with the current on-call person replacing earlier ones."""
         notice, directory = self._notice, self._situation.directory
-        subscribers = {
-            each.name: Destination(each.name, each.name, each.contact, each.via_rota)
-            for each in notice.recipients
-            if each.name != PRIVATE_RECEIVER and (not each.via_rota or each.name in directory.tracking)
-        }
+        subscribers = {}
+        for each in notice.recipients:
+            is_still_named = not each.via_rota and each.contact not in directory.inactive
+            if each.name != PRIVATE_RECEIVER and (is_still_named or each.name in directory.tracking):
+                subscribers[each.name] = Destination(each.name, each.name, each.contact, each.via_rota)
         if notice.addresses:
             audience = directory.audience(notice.addresses, notice.owners, self._situation.now)
             for name, destination in audience.destinations.items():
