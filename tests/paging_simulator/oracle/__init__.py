@@ -12,6 +12,7 @@ from tests.paging_simulator.oracle import truthfulness
 from tests.paging_simulator.oracle.facts import Facts
 from tests.paging_simulator.oracle.guarantee import check_guarantee
 from tests.paging_simulator.oracle.problems import find_problems
+from tests.paging_simulator.oracle.recipients import check_recipients
 from tests.paging_simulator.oracle.upper_bound import check_upper_bound
 from tests.paging_simulator.oracle.violation import VIOLATION_KINDS, Violation
 from tests.paging_simulator.scenario import Day
@@ -25,6 +26,7 @@ def check_day(day: Day, observations: Observations) -> list[Violation]:
     return [
         *(violation for problem in problems for violation in check_guarantee(facts, problem, problems)),
         *check_upper_bound(facts, problems),
+        *check_recipients(facts, problems),
         *truthfulness.check_messages(facts),
         *truthfulness.check_explanations(facts),
     ]

@@ -10,6 +10,8 @@ VIOLATION_KINDS = {
     "past_unreported": "A problem was due for a page, ended before anybody was reached, and was never reported.",
     "flood": "A destination got a page that is not a first page, step, reminder, handover or summary.",
     "page_without_reason": "A page was sent while no problem was due and unmuted, or to somebody not responsible.",
+    "step_too_early": "A step was taken before its delay had passed, although the step before it was reachable.",
+    "update_off_call": "An update went to somebody who was not on call.",
     "follower_paged_alone": "A problem was paged by itself although it had a cause from its start.",
     "needless_mark": "An alarm kept the mark `nobody notified` although every delivery worked.",
     "resolved_while_open": "A message called an open alarm resolved.",

@@ -1,0 +1,62 @@
+"""Nobody is disturbed out of turn: a step waits for its delay, and updates go only to those who are on call."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from tests.paging_simulator.observations import Message
+from tests.paging_simulator.oracle.facts import Facts
+from tests.paging_simulator.oracle.guarantee import ON_TIME
+from tests.paging_simulator.oracle.periods import NEVER, Periods, between, union
+from tests.paging_simulator.oracle.problems import Problem
+from tests.paging_simulator.oracle.staff import people_in
+from tests.paging_simulator.oracle.violation import Violation
+from tests.paging_simulator.scenario import SaveRule
+
+
+def check_recipients(facts: Facts, problems: list[Problem]) -> Iterator[Violation]:
+    edited = {each.rule.id for each in facts.day.operations_of(SaveRule)}
+    for message in facts.observations.messages:
+        of_rule = [each for each in problems if each.rule.id == message.rule]
+        group = [each for each in of_rule if message.entity in (each.check.entity, *each.check.listed_under)]
+        if not group or message.rule in edited:
+            continue
+        about = (message.created, message.entity, message.rule, f"to {message.destination}")
+        if not message.is_page:
+            # A pager keeps its incident open until it gets the resolution.
+            is_meant = any(is_named(facts, message, (*each.addresses, *facts.site.fallback), each) for each in group)
+            if not is_meant and message.destination not in facts.site.pagers:
+                yield Violation("update_off_call", *about)
+        elif "escalation" in message.happened and "(fallback)" not in message.subject:
+            began_at = find_escalation_start(message, group, of_rule)
+            if not any(is_step_due(facts, message, each, began_at) for each in group):
+                yield Violation("step_too_early", *about)
+
+
+def is_named(facts: Facts, message: Message, addresses: tuple[str, ...], problem: Problem) -> bool:
+    on_call = facts.staff.roster(addresses, problem.check.team).get(message.destination, NEVER)
+    return on_call.overlaps(message.created - ON_TIME, message.created)
+
+
+def find_escalation_start(page: Message, group: list[Problem], of_rule: list[Problem]) -> float:
+    """Return since when a page has been due. Followers bring their escalation along from their earlier groups."""
+    causes = {page.entity}.union(*(each.check.listed_under for each in group))
+    related = (each for each in of_rule if not causes.isdisjoint((each.check.entity, *each.check.listed_under)))
+    due = Periods(((each.lasted | (each.failing & each.check.flapping)).first_from(0), each.end) for each in related)
+    span = due.shifted(ends_by=ON_TIME).span_at(page.created)
+    return page.created if span is None else span[0]
+
+
+def is_step_due(facts: Facts, page: Message, problem: Problem, began_at: float) -> bool:
+    """Whether a step that names the page's destination was due. It follows at once if the one before reaches nobody."""
+    due_at, team = began_at, problem.check.team
+    for previous, step in zip(problem.steps, problem.rule.escalate, strict=False):
+        roster = facts.staff.roster(people_in(previous, team) or previous, team)
+        had_gap = between(began_at, page.created + 1) - union(roster.values())
+        sent = (each for each in facts.observations.messages if each.destination in roster)
+        undelivered = Periods((each.created + 1, each.delivered) for each in sent)
+        if not had_gap and not undelivered.overlaps(began_at, page.created):
+            due_at += step.after
+        if is_named(facts, page, step.to, problem):
+            return page.created >= due_at - ON_TIME
+    return False
