@@ -33,7 +33,7 @@ from canopsis.core.notifications.context import Occasion
 from canopsis.core.notifications.directory import owners_of
 from canopsis.core.notifications.escalation_and_handover import Escalator
 from canopsis.core.notifications.notice import EscalationRun, Muting, Notice, Phase, Problem, Progress, notice_id
-from canopsis.core.notifications.problem_clock import RECOVERY_TIME, update_clock
+from canopsis.core.notifications.problem_clock import RECOVERY_TIME, ends_at, update_clock
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule, Mode
 from canopsis.core.notifications.situation import Situation
 from canopsis.core.notifications.verdicts import Verdict
@@ -70,11 +70,13 @@ class _Demand:
         active: The alarms that nobody has muted.
         acknowledged: The grouped alarms that an acknowledgement or a snooze of the root cause covers.
         follower_muted_at: When a grouped alarm was last muted, not counting alarms covered by the root cause's mute.
+        cause_may_return: The root cause belongs here, and has recovered too recently for its problem to have ended.
     """
 
     active: list[Problem] = field(default_factory=list)
     acknowledged: list[Problem] = field(default_factory=list)
     follower_muted_at: float = 0.0
+    cause_may_return: bool = False
 
 
 def advance_notice(
@@ -478,6 +480,10 @@ class _Transition:
                 demand.acknowledged.append(problem)
             else:
                 demand.active.append(problem)
+
+        is_in_break = not self._notice.is_failing and self._now < ends_at(self._notice)
+        if is_in_break and muted_at is None and (shared := demands.get(self._relevant_owners(own.owners))):
+            shared.cause_may_return = True
         return demands
 
     def _relevant_owners(self, owners: Owners) -> Owners:
@@ -600,7 +606,7 @@ class _Transition:
 
 def _awaits_return(run: EscalationRun, demand: _Demand) -> bool:
     """Whether an escalation has no active alarms because they recovered, and not because somebody muted them."""
-    return run.escalates and demand.follower_muted_at <= run.follower_muted_at
+    return run.escalates and (demand.cause_may_return or demand.follower_muted_at <= run.follower_muted_at)
 
 
 def _last_mute_time(alarm: Alarm) -> float | None:
