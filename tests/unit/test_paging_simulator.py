@@ -44,6 +44,31 @@ def test_days_that_once_broke_the_guarantee_keep_it():
     assert run_days(seeds).violations == {}
 
 
+REGRESSIONS = {
+    "a cause is paged on time while its followers wait": 31804,
+    "a follower keeps its step under a cause that has paged before": 33161,
+    "a cause that fails again during the escalation of its followers is paged": 37623,
+    "muting a follower does not restart the steps of its cause": 210483,
+    "a stale link to a cause does not cover a short failure": 34470,
+    "a stale link to a cause does not mute a short failure": 40997,
+    "a page about the cause does not cover a follower that was OK": 36148,
+    "a follower that a delivered page counted gets no second one": 100709,
+    "a follower that a pending page counted gets no second one": 37451,
+    "a chat gets one fallback page for all teams": 100142,
+    "a rule that names nobody reminds the fallback that it paged": 101098,
+    "a rule that names nobody reminds the fallback that another rule paged": 40547,
+    "reminders count from the page that another rule sent": 103642,
+    "a disabled user gets no updates": 386,
+    "a finished escalation does not start again outside the hours of its rule": 210708,
+    "a follower does not inherit the step of alarms without a team": 213388,
+}
+
+
+@pytest.mark.parametrize("seed", REGRESSIONS.values(), ids=list(REGRESSIONS))
+def test_a_rare_coincidence_keeps_the_guarantee(seed):
+    assert run_days([seed]).violations == {}
+
+
 def test_generated_days_contain_every_incident_and_operation(summary):
     operations = {kind.__name__ for kind in scenario.Operation.__subclasses__()} - {"Act"}
     assert set(summary.operations) == INCIDENTS | ACTIONS | operations
@@ -142,6 +167,17 @@ class TestTamperedDay:
     def test_oracle_detects_a_page_to_the_previous_shift(self, day, seen):
         seen.messages.append(replace(self.first_to(seen, "alice-phone"), id="copy", created=self.START + 45 * MINUTE))
         assert self.kinds(day, seen) == {"page_without_reason"}
+
+    def test_oracle_detects_an_early_step(self, day, seen):
+        seen.explanations.clear()
+        step = self.first_to(seen, "boss-phone")
+        step.created = step.delivered = step.created - MINUTE
+        assert self.kinds(day, seen) == {"step_too_early"}
+
+    def test_oracle_detects_an_update_to_the_previous_shift(self, day, seen):
+        resolution = next(message for message in seen.messages if message.is_resolution)
+        seen.messages.append(replace(resolution, id="copy", destination="alice-phone"))
+        assert self.kinds(day, seen) == {"update_off_call"}
 
     def test_oracle_detects_an_active_alarm_labelled_resolved(self, day, seen):
         self.first_to(seen, "alice-phone").subject = "Resolved: switch"

@@ -21,7 +21,7 @@ harmless. An escalation that has ended starts again from its first step, with a 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from math import inf
 
@@ -90,8 +90,8 @@ def advance_notice(
     was_follower = bool(notice.under)
     muted_since = 0.0 if notice.problem is None else notice.problem.muted_at
     observed_before = notice.observed_at
-    _take_progress_from_cause(notice, situation)
     if rule is not None and rule.act.mode is not Mode.FORWARDING:
+        _take_progress_from_cause(notice, rule, situation)
         # A new problem may begin in the changes, so deliveries are first credited to the one before it.
         past_problems.note_if_reported(notice, situation)
         update_clock(notice, rule, situation)
@@ -147,11 +147,20 @@ def _paged_destinations(notices: Iterable[Notice], *, besides: str) -> set[str]:
     return {each.name for each in recipients if each.page is not None and not each.page.is_past}
 
 
-def _take_progress_from_cause(notice: Notice, situation: Situation) -> None:
+def _filter_owners(owners: Owners, rule: ActiveRule, situation: Situation) -> Owners:
+    """Filter an alarm's team, owner and assignee down to those that affect who is paged.
+
+    Grouped alarms for which this returns the same tuple share one escalation.
+    """
+    roles = rule.act.alarm_roles | situation.directory.contact_roles
+    return tuple(owner for owner in owners if owner.partition(":")[0] in roles) if roles else ()
+
+
+def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situation) -> None:
     """Note how far the group's escalation has come, so that a follower which leaves the group continues from there."""
-    owners = {*(() if notice.problem is None else notice.problem.owners)}
+    owners = () if notice.problem is None else _filter_owners(notice.problem.owners, rule, situation)
     for of_cause in (each for each in situation.cause_notices if each.id == notice.under):
-        for run in (each for each in of_cause.runs if owners.issuperset(each.owners or ())):
+        for run in (each for each in of_cause.runs if each.owners in (owners, None)):
             notice.progress = Progress.furthest([notice.progress, run.progress])
             if run.unreached_since is not None:
                 notice.waited = max(notice.waited, situation.now - run.unreached_since)
@@ -343,7 +352,7 @@ class _Transition:
         notice, steps = self._notice, self._rule.act.steps
         last_step = len(steps) - 1
         # The escalation may have begun under an earlier alarm or cause.
-        for progress in (notice.progress, *(problem.progress for problem in self._followers)):
+        for progress in (notice.progress, *self._earlier_progress(self._followers)):
             if progress is not None and progress.step < last_step:
                 next_step_at = progress.step_at + steps[progress.step + 1].delay
                 if self._now < next_step_at + RECOVERY_TIME + MAX_CAUSE_WAIT and not notice.runs:
@@ -487,12 +496,7 @@ class _Transition:
         return demands
 
     def _relevant_owners(self, owners: Owners) -> Owners:
-        """Filter an alarm's team, owner and assignee down to those that affect who is paged.
-
-        Grouped alarms for which this returns the same tuple share one escalation.
-        """
-        roles = self._rule.act.alarm_roles | self._situation.directory.contact_roles
-        return tuple(owner for owner in owners if owner.partition(":")[0] in roles) if roles else ()
+        return _filter_owners(owners, self._rule, self._situation)
 
     def _update_runs(self, demands: dict[Owners, _Demand]) -> list[Escalator]:
         """Start, continue, pause or end the escalation for each combination of team, owner and assignee."""
@@ -528,18 +532,22 @@ class _Transition:
 
     def _continue_earlier_escalation(self, run: EscalationRun, demand: _Demand) -> None:
         """Start a new escalation at the step that its problems had reached under an earlier alarm or cause."""
-        # A follower's record is out of date once the group's own escalation has paged for it and ended.
-        is_first = run.owners not in self._notice.announced
-        paged_at = max((each.page.at for each in self._notice.recipients if each.page is not None), default=0.0)
-        known = (
-            each.progress
-            for each in demand.active
-            if is_first or each.alarm_id == self._alarm.id or each.joined_at > paged_at
-        )
+        known = self._earlier_progress(demand.active)
         interrupted = (each.progress for each in self._interrupted if each.owners == run.owners and not each.paused_at)
         if progress := Progress.furthest([*known, *interrupted]):
             run.step, run.step_at = progress
         self._notice.progress = None
+
+    def _earlier_progress(self, problems: Iterable[Problem]) -> Iterator[Progress]:
+        """Yield how far these problems had escalated, except followers for which this alarm has been paged since."""
+        notice = self._notice
+        paged_at = max((each.page.at for each in notice.recipients if each.page is not None), default=0.0)
+        for problem in problems:
+            if problem.progress is None:
+                continue
+            was_paged_here = problem.joined_at <= paged_at and self._relevant_owners(problem.owners) in notice.announced
+            if problem.alarm_id == self._alarm.id or not was_paged_here:
+                yield problem.progress
 
     def _replace_run(self, old: EscalationRun, owners: Owners, demand: _Demand) -> EscalationRun:
         _end_runs(self._notice, [old])

@@ -689,7 +689,7 @@ def test_a_late_follower_turns_an_undelivered_announcement_into_an_escalation():
     desk.fail("pager", result=DeliveryResult.PENDING)
     assert desk.open("sw") + desk.open("early", **following()) + desk.ack("sw") + desk.wait(30) == []
     assert desk.open(**following(since=desk.now)) + desk.wait(30) == ["sw opened > pager"]
-    assert desk.wait(30) == ["sw reminder > pager"]
+    assert desk.wait(30) == [], "the waiting page already counts this follower"
     desk.fail()
     assert desk.wait(15 * MINUTE) == ["sw escalation > boss"]
 
