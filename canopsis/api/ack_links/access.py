@@ -20,7 +20,7 @@ from canopsis.errors import CanopsisError, RequestError
 from canopsis.store import alarms, rules
 from canopsis.store.access import users
 from canopsis.store.access.users import User
-from canopsis.store.notifications import ack_links
+from canopsis.store.notifications import ack_links, notices
 from canopsis.translations import Texts
 
 RIGHT = "alarms:act"
@@ -45,6 +45,7 @@ class Grant:
     """The permissions that a valid acknowledgement link currently grants.
 
     Attributes:
+        link: The link, with the id of the alarm that it acts on now.
         user: The user that the link was sent to, if the recipient has an account.
         alarms: The link's alarm, then the open alarms grouped under it, limited to the user's scope. Never empty.
     """
@@ -89,16 +90,30 @@ def authorize(call: Call, link: AckLink) -> Grant:
     user = _find_user(call, link)
     scope = None if user is None else _scope_of(call, user)
 
-    document = call.ask(alarms.get, link.alarm_id)
-    if document is None or not document["open"]:
-        raise LinkError(HTTPStatus.CONFLICT, "resolved")
-    alarm = msgspec.convert(document, Alarm)
+    alarm = _find_open_alarm(call, link.alarm_id)
     # A team can be paged about a root cause that belongs to another team. It then acts only on its own related alarms.
     group = [alarm] if scope is None or scope.holds(alarm.entity_id) else []
     group += call.ask(alarms.followers, [alarm.id], scope, members.MAX_ALARMS_PER_ACTION - 1)
     if not group:
         raise LinkError(HTTPStatus.FORBIDDEN, "not_allowed", name=user.name if user else "")
-    return Grant(link, user, group)
+    return Grant(msgspec.structs.replace(link, alarm_id=alarm.id), user, group)
+
+
+def _find_open_alarm(call: Call, alarm_id: str) -> Alarm:
+    """Return a link's alarm or, in a crash loop, the later alarm that continues its problem. Raises LinkError."""
+    document = call.ask(alarms.get, alarm_id)
+    if document is None:
+        raise LinkError(HTTPStatus.CONFLICT, "resolved")
+    alarm = msgspec.convert(document, Alarm)
+    if alarm.open:
+        return alarm
+
+    successor = call.ask(alarms.open_alarms, [alarm.entity_id]).get(alarm.entity_id)
+    if successor is not None:
+        for notice in call.ask(notices.of_alarms, [successor.id]):
+            if notice.is_recurring and notice.began_at < (alarm.resolved or 0.0):
+                return successor
+    raise LinkError(HTTPStatus.CONFLICT, "resolved")
 
 
 def _check_recipient_exists(call: Call, link: AckLink) -> None:

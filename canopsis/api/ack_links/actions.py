@@ -69,6 +69,7 @@ def _is_pending(alarm: Alarm, action: ActionName, link: AckLink) -> bool:
 
 def perform(call: Call, link: AckLink, choice: Choice) -> Grant:
     """Queue the action and mark the link as used. Every attempt is audited. Raises LinkError, StoreError."""
+    details = {"action": choice.action, "alarm_id": link.alarm_id, FROM_MESSAGE: link.destination}
     entry = entry_of(
         request,
         call.site.settings.trusted_proxies,
@@ -77,11 +78,12 @@ def perform(call: Call, link: AckLink, choice: Choice) -> Grant:
         user=recipient_of(link),
         via="link",
         right=RIGHT,
-        after={"action": choice.action, "alarm_id": link.alarm_id, FROM_MESSAGE: link.destination},
+        after=details,
     )
     try:
         grant = authorize(call, link)
         entry.user = author = grant.author(choice.typed_name)
+        entry.after = details | {"alarm_id": grant.link.alarm_id}
         events = [_build_event(call, grant, alarm, choice) for alarm in select_alarms(grant, choice.action)]
     except LinkError as error:
         entry.status, entry.reason = int(error.status), error.explain(ENGLISH)

@@ -40,7 +40,7 @@ class AckLink(msgspec.Struct, frozen=True, kw_only=True):
 
     Attributes:
         id: The first part of the token. It is no secret.
-        alarm_id: The only alarm that the link acts on, together with the alarms grouped under it.
+        alarm_id: The alarm whose problem the link acts on, together with the alarms grouped under it.
         destination: Where the message went: the id of a receiver, a mail address, or ``rule:ID`` for the mail
             addresses in a rule's own settings.
         contact: The id of the contact that the destination belongs to, if any.

@@ -29,7 +29,7 @@ from canopsis.runtime.context import StoreContext
 from canopsis.store import alarms, rules
 from canopsis.store.access import audit, users
 from canopsis.store.access.users import User
-from canopsis.store.notifications import ack_links
+from canopsis.store.notifications import ack_links, notices
 from tests.support.web import add_users, key_of, stored_alarm
 
 NOW = 1_800_000_000.0
@@ -344,3 +344,14 @@ def test_in_a_call_only_the_key_1_acknowledges_and_every_result_is_spoken(site):
     assert press("1").findtext("Say") == "Acquittée par alice."
     assert "déjà servi" in press("1").findtext("Say")
     assert site.published("event_type") == [("ack",)]
+
+
+@pytest.mark.parametrize(("began_at", "status", "acknowledged"), [(NOW - 900, 200, [("a2",)]), (NOW - 200, 409, [])])
+def test_the_link_of_a_resolved_alarm_acts_on_the_next_only_within_one_problem(site, began_at, status, acknowledged):
+    path = site.issue()
+    site.save_alarm(1, open=False, state=0, resolved=NOW - 600)
+    site.save_alarm(2, entity_id="resource:web1/disk", component="web1")
+    notice = {"_id": "a2/r", "alarm_id": "a2", "rule": "r", "phase": "notifying"}
+    site.db[notices.COLLECTION].insert_one(notice | {"is_recurring": True, "began_at": began_at})
+    assert site.client.post(path).status_code == status
+    assert site.published("alarm_id") == acknowledged
