@@ -43,6 +43,12 @@ _MAX_DELAY = 3.2e7
 MAX_CACHED_ENTITIES = 1_000_000
 """The cache is cleared when it holds this many entities."""
 
+ASSUMED_OK_BEFORE = 600.0
+"""A check whose history a restart has erased is assumed to have been OK this many seconds before it failed.
+
+An old alarm of its host then cannot hide it, while the alarms of an outage that has just begun are still grouped.
+"""
+
 _ENCODER = msgspec.json.Encoder()
 
 
@@ -225,7 +231,10 @@ class AlarmEngine(Engine):
                 _publish_alert(repeat_change, own, effects)
             return _with_outcome(own, alarm, repeat_change)
         entity = work.envelope.entity(own.entity_id)
-        around = AlarmContext(work.rules, entity, known.swings or None, known.last_ok, known.unrecovered)
+        last_ok = known.last_ok
+        if not last_ok and known.unrecovered is None:
+            last_ok = min(self._since, own.timestamp - ASSUMED_OK_BEFORE)
+        around = AlarmContext(work.rules, entity, known.swings or None, last_ok, known.unrecovered)
         change = apply(own, alarm, self._rules, now, known.newest, around=around)
         if type(own) is Check:
             own = _record_check(own, known, effects, now)
