@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from math import inf
 from operator import attrgetter
 from typing import TypeVar
 
@@ -56,6 +57,11 @@ def insert_entry(topic: str, items: Sequence[object], new_id: str, now: float) -
     """Return the insert that adds one batch's items to the change feed."""
     document = {"_id": new_id, "topic": topic, "at": now, "created": datetime.fromtimestamp(now, UTC)}
     return Insert(document | {"items": msgspec.json.encode(items)}, guarded=True)
+
+
+def insert_postponed(changes: Sequence[object], new_id: str, now: float, *, delay: float) -> Insert:
+    """Return the insert that offers changes to the notification dispatcher again after ``delay`` seconds."""
+    return Insert(insert_entry(NOTICES, changes, new_id, now).document | {"not_before": now + delay})
 
 
 def insert_alarms(topic: str, alarms: Sequence[Alarm], fields: Collection[str], new_id: str, now: float) -> Insert:
@@ -122,8 +128,9 @@ def _keep_newest(snapshots: dict[str, Document], ids: Sequence[str], entry: Docu
             snapshots[alarm_id] = snapshot
 
 
-def _entries(db: Store, topic: str) -> Cursor[Document]:
-    return db[COLLECTION].find({"topic": topic}, sort=[("at", ASCENDING)], limit=MAX_BATCHES)
+def _entries(db: Store, topic: str, now: float = inf) -> Cursor[Document]:
+    condition = {"topic": topic, "not_before": {"$not": {"$gt": now}}}
+    return db[COLLECTION].find(condition, sort=[("at", ASCENDING)], limit=MAX_BATCHES)
 
 
 def add(db: Store, news: Insert) -> None:
@@ -132,14 +139,14 @@ def add(db: Store, news: Insert) -> None:
         db[COLLECTION].insert_one(news.document)
 
 
-def read_oldest(db: Store, topic: str, kind: type[T], enough: int) -> tuple[list[T], list[Operation]]:
+def read_oldest(db: Store, topic: str, kind: type[T], enough: int, now: float = inf) -> tuple[list[T], list[Operation]]:
     """Return the oldest items of a change feed topic, and the writes that delete them. Raises StoreError.
 
-    Complete batches are read until there are at least ``enough`` items.
+    Complete batches are read until there are at least ``enough`` items. Those postponed beyond ``now`` are skipped.
     """
     items: list[T] = []
     done: list[Operation] = []
-    with store_errors("reading the change feed"), _entries(db, topic) as found:
+    with store_errors("reading the change feed"), _entries(db, topic, now) as found:
         for each in found:
             items += msgspec.json.decode(each["items"], type=list[kind])  # type: ignore[valid-type]
             done.append(Delete(each["_id"]))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 from canopsis.core.notifications import webhook_subjects
 from canopsis.core.notifications.digest_summary import digest_subject, summarize_alarm
@@ -44,7 +45,12 @@ class Digests:
         for each in self._waiting():
             if each.wake_at <= due and earlier.isdisjoint(each.alarms):
                 self._unsent = None
-                return self._ctx.ask(notifications.claim_one, each.id, until)
+                digest = self._ctx.ask(notifications.claim_one, each.id, until)
+                if digest is None or not self._ctx.ask(digests.record_withdrawals, digest):
+                    return digest
+                if digest.folded:
+                    return replace(digest, subject=digest_subject(digest.folded))
+                continue
             earlier |= each.alarms
         return None
 

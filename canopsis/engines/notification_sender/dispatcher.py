@@ -21,7 +21,7 @@ from canopsis.engines.notification_sender.config_changes import ConfigWatcher
 from canopsis.engines.notification_sender.records import StoredRecords
 from canopsis.notifiers.notifier import notifiers
 from canopsis.runtime.contract import Context, Effects
-from canopsis.runtime.failed_items import FailedItems
+from canopsis.runtime.failed_items import RETRY_SECONDS, FailedItems
 from canopsis.store import alarms, change_feed, inactive_contacts, notifications
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 from canopsis.store.mongo.operations import Document, Insert, Operation, Writes
@@ -58,14 +58,21 @@ class Dispatcher:
             edits.more = True
             return edits
 
-        changes, deleting_changes = ctx.ask(change_feed.read_oldest, change_feed.NOTICES, AlarmChange, MAX_INPUTS)
+        changes, deleting_changes = ctx.ask(change_feed.read_oldest, change_feed.NOTICES, AlarmChange, MAX_INPUTS, now)
         due = ctx.ask(notices.find_due, now, MAX_INPUTS)
         settled = ctx.ask(results.find_unreported, MAX_INPUTS)
         if not deleting_changes and not due and not settled:
             return Effects()
 
         settled_alarm_ids = [alarm_id for alarm_ids in settled.values() for alarm_id in alarm_ids]
-        effects = self._decide_each(changes, {*due, *settled_alarm_ids}, now, ctx)
+        decided, effects = self._decide_each(changes, {*due, *settled_alarm_ids}, now, ctx)
+
+        # The inputs of an alarm whose round failed return to the feed for the next attempt. Its timers stay due.
+        postponed = [each for each in changes if each.alarm_id not in decided]
+        postponed += [AlarmChange(alarm_id, event_id="") for alarm_id in settled_alarm_ids if alarm_id not in decided]
+        if postponed:
+            entry = change_feed.insert_postponed(postponed, ctx.new_id(), now, delay=RETRY_SECONDS)
+            effects.write[change_feed.COLLECTION] = [entry]
         effects.afterwards |= _without_empty(
             {
                 change_feed.COLLECTION: deleting_changes,
@@ -79,8 +86,10 @@ class Dispatcher:
         self._skips_next_beat = effects.more and not has_backlog
         return effects
 
-    def _decide_each(self, changes: Sequence[AlarmChange], woken: set[str], now: float, ctx: Context) -> Effects:
-        """Run a round for all alarms but those on which it fails. The status names them, as does the safety check."""
+    def _decide_each(
+        self, changes: Sequence[AlarmChange], woken: set[str], now: float, ctx: Context
+    ) -> tuple[set[str], Effects]:
+        """Run a round for all alarms but those on which it fails, which the status names. Return ids and writes."""
         # The worker may already have used a rule that is newer than the cache.
         rules = {each.rule.id: each for each in self._rules.current(ctx, fresh=True).rules}
         directory = self._current_directory(ctx)
@@ -103,8 +112,7 @@ class Dispatcher:
         alarm_ids = sorted(woken.union(each.alarm_id for each in changes))
         attempts = self._failed.attempt_batch("notifications of alarm", alarm_ids, decide)
         # Alarms of one group affect each other, so those that passed one at a time need a common round.
-        _, effects = attempts[0] if len(attempts) == 1 else decide([each for ids, _ in attempts for each in ids])
-        return effects
+        return attempts[0] if len(attempts) == 1 else decide([each for ids, _ in attempts for each in ids])
 
     def _current_directory(self, ctx: Context) -> Directory:
         declared = self._declared.current(ctx, fresh=True)
@@ -126,7 +134,7 @@ def _effects_of(result: RoundResult, now: float, ctx: Context) -> Effects:
         new_entries.setdefault(notice_id, []).append(entry)
 
     first: list[Operation] = []
-    outbox: list[Operation] = [notifications.build_withdrawal(result.withdrawn)] if result.withdrawn else []
+    outbox: list[Operation] = notifications.build_withdrawal(result.withdrawn) if result.withdrawn else []
     last: list[Operation] = []
     for notice in result.notices.values():
         is_new = notice.id in result.new_notice_ids

@@ -19,7 +19,7 @@ from canopsis.core.notifications.message import Message
 from canopsis.store import notifications
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
-from canopsis.store.notifications import COLLECTION, Lane
+from canopsis.store.notifications.outbox import COLLECTION, WITHDRAWAL, ClaimedNotification, Lane
 
 MAX_DIGEST_MESSAGES = 1000
 """The maximum number of messages in a digest, which keeps it far below MongoDB's document size limit."""
@@ -91,11 +91,23 @@ def find_pending(db: Store, lane: Lane) -> list[PendingDigest]:
     return [PendingDigest(each["_id"], each["wake_at"], frozenset(each["alarms"])) for each in found]
 
 
+def record_withdrawals(db: Store, digest: ClaimedNotification) -> bool:
+    """Mark the notifications that were taken out of a claimed digest, and the digest if none is left.
+
+    Returns whether the digest has shrunk since its last attempt. Raises StoreError.
+    """
+    remaining = [each.notification_id for each in digest.folded]
+    with store_errors("withdrawing notifications"):
+        db[COLLECTION].update_many({"digest": digest.id, "_id": {"$nin": remaining}}, WITHDRAWAL)
+        change = {"$set": {"folded": len(remaining)}} if remaining else WITHDRAWAL
+        return bool(db[COLLECTION].update_one({"_id": digest.id}, change).modified_count)
+
+
 def _mark_included(db: Store, digest: str) -> None:
     def folded(line: Document) -> UpdateOne:
         fields = {"state": "folded", "digest": digest, "subject": line["subject"]}
         change = {"$set": fields, "$unset": {"wake_at": True, "reason": True}}
         return UpdateOne({"_id": line["notification_id"], "state": "waiting"}, change)
 
-    if found := db[COLLECTION].find_one({"_id": digest}, ["lines"]):
+    if found := db[COLLECTION].find_one({"_id": digest, "lines": {"$ne": []}}, ["lines"]):
         db[COLLECTION].bulk_write([folded(line) for line in found["lines"]], ordered=False)

@@ -25,7 +25,7 @@ from canopsis.core.structs import prepare
 from canopsis.store.entities import members
 from canopsis.store.filters import TaggedQuery
 from canopsis.store.mongo.client import Store, store_errors
-from canopsis.store.mongo.operations import Document, Insert, Update
+from canopsis.store.mongo.operations import Document, Insert, Operation, Update
 from canopsis.store.mongo.query import Listing, Page, build_filter, date_of, fetch, window
 
 COLLECTION = "notifications"
@@ -52,6 +52,11 @@ _WAITING_FOR_RECEIVER = {
 
 UNREPORTED: Document = {"watched": True, "state": {"$in": ["sent", "failed"]}}
 """The notifications with a result that the dispatcher has not seen yet; see ``results.py``."""
+
+WITHDRAWAL: Document = {
+    "$set": {"state": "withdrawn", "reason": "the problem ended first, and was reported as past"},
+    "$unset": {"wake_at": True, "watched": True, "digest": True},
+}
 
 _BY_ID = "_id_"
 """Without this hint, the planner considers every index for each update."""
@@ -240,11 +245,15 @@ def build_insert(
     return Insert(document, guarded=True, may_exist=True)
 
 
-def build_withdrawal(notification_ids: Collection[str]) -> Update:
-    """Return the write that stops the delivery of these notifications, if they are still waiting."""
-    fields = {"state": "withdrawn", "reason": "the problem ended first, and was reported as past"}
-    unsent = {"_id": {"$in": sorted(notification_ids)}, "state": "waiting"}
-    return Update(unsent, {"$set": fields, "$unset": {"wake_at": True, "watched": True}})
+def build_withdrawal(notification_ids: Collection[str]) -> list[Operation]:
+    """Return the writes that stop the delivery of these notifications, if they still wait alone or in a digest."""
+    among_ids = {"$in": sorted(notification_ids)}
+    in_digest = {"alarm_id": "", "lines.notification_id": among_ids, **_DUE}
+    return [
+        Update({"_id": among_ids, "state": "waiting"}, WITHDRAWAL),
+        # The digest may be on its way, so its notifications keep their state until its next attempt.
+        Update(in_digest, {"$pull": {"lines": {"notification_id": among_ids}}}),
+    ]
 
 
 def add(db: Store, notification: Insert) -> None:

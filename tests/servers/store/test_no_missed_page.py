@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import random
+from unittest.mock import Mock
 
 import pytest
 
+from canopsis.core.notifications import rounds
+from canopsis.runtime import failed_items
 from canopsis.store import alarms, notifications
 from tests.servers.store.paging_site import CRITICAL, MINUTE, TO_SECOND, PagingSite, at
 
@@ -289,3 +292,34 @@ def test_a_page_still_queued_when_its_alarm_resolves_is_withdrawn(site):
     site.unreachable = set()
     assert site.run(10) == ["first web opened resolve"]
     assert sorted(site.db["notifications"].distinct("state")) == ["sent", "withdrawn"]
+
+
+def test_a_stale_host_alarm_does_not_hide_a_service_after_a_restart(site):
+    site.rule()
+    site.check(2, "web")
+    site.run(12 * MINUTE, step=4 * MINUTE)
+    site.check(0, "web/raid")
+    site.restart()
+    site.check(2, "web/raid")
+    assert site.run(10) == ["first web/raid opened"]
+
+
+def test_a_restart_early_in_an_outage_does_not_split_its_group(site):
+    site.rule()
+    site.check(2, "web")
+    assert site.run(5 * MINUTE, step=MINUTE) == ["first web opened"]
+    site.restart()
+    site.check(2, "web/raid")
+    assert site.run(10) == []
+
+
+def test_an_alarm_whose_round_failed_is_paged_at_the_next_attempt(site, monkeypatch):
+    monkeypatch.setattr(failed_items, "monotonic", lambda: site.now)
+    site.rule()
+    with monkeypatch.context() as broken:
+        broken.setattr(rounds, "advance_notice", Mock(side_effect=ValueError))
+        site.check(2, "web")
+        assert site.run(70, step=10) == []
+    site.check(2, "db")
+    assert site.run(10) == ["first db opened"]
+    assert site.run(MINUTE, step=10) == ["first web opened"]

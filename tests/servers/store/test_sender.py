@@ -26,6 +26,7 @@ from canopsis.runtime.partitions.assignment import Instance
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
+from canopsis.store.mongo.write import apply
 from canopsis.store.notifications import Lane, NotificationQuery, digests, lanes, tickets
 from canopsis.store.rules import RuleUpdate
 from canopsis.transport.settings import AmqpSettings
@@ -540,6 +541,19 @@ def test_a_digest_that_an_older_release_stored_is_delivered(out):
     assert out.after() == ["2 messages: 2 critical"]
     assert out.last.details == ["- [critical] a: opened", "- [critical] b: opened"]
     assert out.last.webhook_subject is None
+
+
+@pytest.mark.parametrize(("withdrawn", "subjects"), [("a", ["CRITICAL b (+1 critical)"]), ("abc", [])])
+def test_withdrawn_pages_leave_a_digest_that_is_being_retried(out, withdrawn, subjects):
+    out.receiver(per_minute=1)
+    ids = {host: out.put(host) for host in "abc"}
+    out.error = DeliveryError("503", again=True)
+    out.after()
+    out.error = None
+    apply(out.db, {notifications.COLLECTION: notifications.build_withdrawal([ids[host] for host in withdrawn])})
+    assert out.after(61) == subjects
+    assert [host for host in ids if out.row(ids[host])["state"] == "withdrawn"] == list(withdrawn)
+    assert notifications.count_waiting(out.db) == 0
 
 
 def test_a_digest_that_failed_can_be_retried(out):
