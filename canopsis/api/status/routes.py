@@ -77,6 +77,7 @@ class Status(msgspec.Struct):
     - ``waited``: the longest delay, in seconds, of the events now being processed.
     - ``forecasts``: when resources will run out. They never affect ``healthy`` or ``state``.
     - ``unnotified``: the number of alarms marked "nobody notified", by rule and reason.
+    - ``failing_destinations``: the number of receivers and addresses whose latest notification was not delivered.
     """
 
     version: str
@@ -92,6 +93,7 @@ class Status(msgspec.Struct):
     partitions: list[HeldPartition]
     queues: list[SiteQueue]
     forecasts: list[Forecast]
+    failing_destinations: int
 
 
 class HostLimits(msgspec.Struct, forbid_unknown_fields=True):
@@ -123,6 +125,7 @@ def status(call: Call) -> Response:
             partitions=_partitions(instances),
             queues=_queues(look),
             forecasts=call.site.readiness.forecasts() if facts.instances is not None else [],
+            failing_destinations=len(facts.failing),
         )
     )
 

@@ -191,6 +191,13 @@ class TestStatus:
         assert out.endswith("\n\nthe site is down:\n  queue q: does not exist; restart it\n")
         assert ["mongodb", "BLOCKED", "6.0.5", "127.0.0.1:1"] in [line.split() for line in out.splitlines()]
 
+    @pytest.mark.usefixtures("programs")
+    @pytest.mark.parametrize(("arguments", "code"), [([], 1), (["--ignore-deliveries"], 0)])
+    def test_status_exits_with_1_while_mail_bounces(self, api, arguments, code):
+        bounce = {"severity": "warning", "where": "mail to ann@example.org", "what": "550 no such user"}
+        api.answer([SITE | {"problems": [bounce], "failing_destinations": 1}])
+        assert status.main(arguments) == code
+
     def test_status_of_a_starting_site_exits_with_1(self, api, programs, capsys):
         assert programs == PROGRAMS
         api.answer([SITE | {"problems": [{"severity": "starting", "where": "worker", "what": "no partitions yet"}]}])

@@ -126,6 +126,7 @@ class TestStatus:
             "contact Bob: is not notified, because the user bob is disabled. This affects: notification rule night",
         ]
         assert found["healthy"]
+        assert found["failing_destinations"] == 2
 
     def test_addresses_are_masked_without_the_right_to_read_contacts(self):
         api = working()
