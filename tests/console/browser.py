@@ -15,7 +15,7 @@ from tests.console.console_site import ConsoleSite
 from tests.support.checkout import ROOT
 from tests.support.web import PASSWORD
 
-PATIENCE = 60_000
+TIMEOUT_MS = 60_000
 """The timeout of browser actions in milliseconds, long enough for a busy machine."""
 
 PLAIN = "console.test"
@@ -44,7 +44,7 @@ _EXAMINE = """async themes => {
   return found;
 }"""
 
-expect.set_options(timeout=PATIENCE)
+expect.set_options(timeout=TIMEOUT_MS)
 
 
 @dataclass
@@ -57,10 +57,10 @@ class Visitor:
 
     def listen(self):
         """Start recording the page's errors."""
-        self.page.on("console", self._hear)
+        self.page.on("console", self._record_message)
         self.page.on("pageerror", lambda error: self.log.append(str(error)))
 
-    def _hear(self, message: ConsoleMessage):
+    def _record_message(self, message: ConsoleMessage):
         if message.type in ("error", "warning") and not _REFUSED.search(message.text):
             self.log.append(f"{message.text} {message.location.get('url', '')}")
 
@@ -105,7 +105,7 @@ class Visitor:
         actions.get_by_text("More", exact=True).click()
         actions.get_by_role("button", name=name, exact=True).click()
 
-    def said(self, text: str) -> Locator:
+    def status_message(self, text: str) -> Locator:
         """Return the message that confirms an action."""
         return self.page.locator(".toast", has_text=text)
 
@@ -114,7 +114,7 @@ class Visitor:
         PICTURES.mkdir(parents=True, exist_ok=True)
         self.page.screenshot(path=PICTURES / f"{name}.png")
 
-    def barriers(self, themes: Sequence[str] = THEMES) -> list[str]:
+    def accessibility_violations(self, themes: Sequence[str] = THEMES) -> list[str]:
         """Return the accessibility violations that axe-core finds, checking colours in each theme."""
         self.page.evaluate(_AXE)
         return self.page.evaluate(_EXAMINE, themes)
@@ -124,7 +124,7 @@ class Visitor:
 def visiting(browser: Browser, site: ConsoleSite, *, strict: bool = True, **facts: Any) -> Iterator[Visitor]:
     """Open a separate browser context. With ``strict``, any browser error fails the test."""
     context = browser.new_context(**{"locale": "en-GB", "timezone_id": "Europe/Paris", **DESK, **facts})
-    context.set_default_timeout(PATIENCE)
+    context.set_default_timeout(TIMEOUT_MS)
     visitor = Visitor(context.new_page(), site)
     visitor.listen()
     try:

@@ -8,7 +8,7 @@ from playwright.sync_api import sync_playwright
 
 from canopsis.cli.main import main
 from tests.console.browser import PLAIN, visiting
-from tests.console.console_site import USUAL, check, ordinary_day, running
+from tests.console.console_site import SAMPLE_CHECKS, check, ordinary_day, running
 from tests.support.servers import HOST, eventually
 from tests.support.web import key_of
 
@@ -28,7 +28,7 @@ def site(tmp_path_factory, server_pool):
     with running(tmp_path_factory.mktemp("console"), server_pool) as found:
         found.send(*(check(f"host{number:02}", 1 + number % 3, perf_data="/=95%;80;90") for number in range(HOSTS)))
         found.send(*ordinary_day())
-        eventually(lambda: found.alarms() == HOSTS + len(USUAL))
+        eventually(lambda: found.alarms() == HOSTS + len(SAMPLE_CHECKS))
         yield found
 
 

@@ -40,7 +40,7 @@ beat_interval = 1
 """
 )
 
-USUAL = (
+SAMPLE_CHECKS = (
     ("web1", "http", 2, "HTTP CRITICAL: 502 Bad Gateway, 312 bytes in 0.034 s", "time=0.034s;1;5"),
     ("web2", "load", 1, "WARNING: load average 12.31, 9.80, 7.02", "load1=12.31;8;16"),
     ("db1", "replication", 2, "Replica is 341 s behind the primary", "lag=341s;60;300"),
@@ -77,8 +77,8 @@ class ConsoleSite:
 
     def send(self, *events: dict[str, Any]):
         """Publish events to the broker."""
-        answer = self.web.post("/api/v1/events", list(events))
-        assert answer.status == 202, answer.data
+        response = self.web.post("/api/v1/events", list(events))
+        assert response.status == 202, response.data
 
     def send_raw(self, body: bytes):
         """Publish raw bytes without validation."""
@@ -130,11 +130,11 @@ def running(folder: Path, pool: ServerPool, engines: tuple[str, ...] = ENGINES, 
             engine = start_engine(web.prefix, name)
             stack.callback(engine.wait, 60)
             stack.callback(engine.terminate)
-        eventually(lambda: _is_whole(web, engines))
+        eventually(lambda: _is_ready(web, engines))
         yield site
 
 
-def _is_whole(web: Web, engines: tuple[str, ...]) -> bool:
+def _is_ready(web: Web, engines: tuple[str, ...]) -> bool:
     [found] = web.get("/api/v1/status").json["data"]
     return {each["process"] for each in found["engines"] if each["alive"]} == {*engines} and len(
         found["partitions"]
@@ -145,7 +145,7 @@ def ordinary_day() -> list[dict[str, Any]]:
     """Return the events of an ordinary day."""
     return [
         check(component, state, resource, output=output, tags=["production"], perf_data=metrics)
-        for component, resource, state, output, metrics in USUAL
+        for component, resource, state, output, metrics in SAMPLE_CHECKS
     ]
 
 

@@ -75,7 +75,7 @@ def test_two_taps_lead_from_a_mail_to_an_acknowledged_alarm_without_a_login(brow
         expect(button).to_be_in_viewport(ratio=1)
         assert page.evaluate("document.documentElement.scrollWidth") == 390
         assert (visitor.log, stored_alarm(site, "db01")["ack"]) == ([], None)
-        assert visitor.barriers(["light"]) == []
+        assert visitor.accessibility_violations(["light"]) == []
         visitor.take_picture("ack-link-page")
         button.tap()
 

@@ -124,7 +124,7 @@ def test_groups_show_counts_and_collapse_without_reordering_rows(admin, site, da
     network = page.locator(".heading", has_text="network")
     expect(network).to_contain_text("Unhandled: 1")
     admin.take_picture("alarm-groups")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     network.locator(".fold").click()
     expect(page.locator(".row")).to_have_count(3)
     admin.press("j", "j")
@@ -175,7 +175,7 @@ def test_row_badges_explain_why_an_alarm_is_muted_and_link_to_its_window(admin, 
     expect(drawer.locator(".steps .what")).to_have_text(["maintenance began", "critical"])
     expect(drawer.locator("dl").last).to_contain_text("paris")
     admin.take_picture("alarm-in-maintenance")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     drawer.get_by_role("link", name="maintenance: Firmware update").click()
     expect(page.get_by_role("complementary")).to_contain_text("Firmware update")
     assert f"screen=maintenance&item={day}" in page.url

@@ -18,7 +18,7 @@ from tests.console.console_site import ConsoleSite, check
 from tests.support.servers import eventually
 
 SHIFT = 20
-MOST_KEYS = 60
+MAX_KEYSTROKES = 60
 
 
 @pytest.fixture
@@ -71,7 +71,7 @@ def test_a_shift_can_be_worked_with_the_keyboard_alone(admin, site, group):
     admin.open(f"search={group}&sort=component")
     expect(admin.page.locator(".row").first).to_contain_text(f"{group}-00")
     keys = ["j", *"J" * 9, "a", "Escape", "j", *"J" * 4, "s", "Enter", "Escape", "j", *"J" * 4, "d"]
-    assert len(keys) <= MOST_KEYS
+    assert len(keys) <= MAX_KEYSTROKES
     for key in keys:
         if key == "Enter":
             expect(admin.page.get_by_role("radio", name="1 hour")).to_be_focused()
@@ -100,7 +100,7 @@ def test_a_shift_can_be_worked_on_a_phone(browser, site, session, group):
             toolbar.get_by_role("button", name=action, exact=True).tap()
             if action == "Snooze":
                 dialog.get_by_role("button", name="Snooze").tap()
-            expect(visitor.said(f"{action}: {len(numbers)} done")).to_be_visible()
+            expect(visitor.status_message(f"{action}: {len(numbers)} done")).to_be_visible()
             toolbar.get_by_role("button", name="Clear the selection").tap()
     eventually(lambda: site.alarms(f"&search={group}&acked=true") == 10)
     eventually(lambda: site.alarms(f"&search={group}&snoozed=true") == 5)
@@ -135,7 +135,7 @@ def test_a_bulk_action_can_be_undone(admin, site, group):
     expect(admin.page.locator(".row")).to_have_count(5)
     admin.press("*")
     admin.page.get_by_role("toolbar").get_by_role("button", name="Acknowledge", exact=True).click()
-    expect(admin.said("Acknowledge: 5 done")).to_be_visible()
+    expect(admin.status_message("Acknowledge: 5 done")).to_be_visible()
     expect(admin.page.locator(".row .tag", has_text="some-admin")).to_have_count(5)
     expect(admin.page.locator(".row.chosen")).to_have_count(5)
     admin.press("u")
@@ -147,9 +147,9 @@ def test_a_rejected_action_shows_which_alarm_failed_and_why(admin, site, group):
     admin.open(f"search={group}&sort=component")
     expect(admin.page.locator(".row")).to_have_count(2)
     admin.press("j", "a")
-    expect(admin.said("Acknowledge: 1 done")).to_be_visible()
+    expect(admin.status_message("Acknowledge: 1 done")).to_be_visible()
     admin.press("*", "a")
-    expect(admin.said(f"{group}-00 disk: some-admin acknowledged it already")).to_be_visible()
+    expect(admin.status_message(f"{group}-00 disk: some-admin acknowledged it already")).to_be_visible()
 
 
 def test_search_offers_suggestions_narrows_by_facets_and_is_kept_in_the_url(admin, site):
@@ -313,7 +313,7 @@ def test_select_all_takes_every_matching_alarm_or_none_while_they_load(admin, si
     admin.open(f"search={group}")
     expect(admin.row(group).first).to_be_visible()
     admin.press("*")
-    expect(admin.said("still loading")).to_be_visible()
+    expect(admin.status_message("still loading")).to_be_visible()
     expect(admin.page.get_by_role("toolbar")).to_have_count(0)
     admin.page.unroute(later)
     admin.await_live()

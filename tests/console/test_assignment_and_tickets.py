@@ -78,9 +78,9 @@ def test_creating_a_ticket_shows_its_link_or_the_reason_it_failed(admin, site, n
     admin.open(f"tag={name}")
     admin.await_live()
     make_ticket(admin, f"{name}-0", desk, state="failed", reason="401 Unauthorized")
-    expect(admin.said(f"{desk} has refused the alarm.")).to_contain_text("401 Unauthorized")
+    expect(admin.status_message(f"{desk} has refused the alarm.")).to_contain_text("401 Unauthorized")
     make_ticket(admin, f"{name}-1", desk, state="sent")
-    expect(admin.said(f"{desk} has the alarm.")).to_be_visible()
+    expect(admin.status_message(f"{desk} has the alarm.")).to_be_visible()
     page = "https://glpi.example.org/front/ticket.form.php?id=17"
     tickets = [(desk, "17", page), ("other", "X-1", "javascript:alert(1)")]
     named = (dict(zip(("ticket_system", "ticket", "ticket_url"), each, strict=True)) for each in tickets)
@@ -89,4 +89,4 @@ def test_creating_a_ticket_shows_its_link_or_the_reason_it_failed(admin, site, n
         expect(place.locator(".tag")).to_have_text(["# 17", "# X-1"])
         expect(place.get_by_role("link")).to_have_attribute("href", page)
     admin.take_picture("ticket-link")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []

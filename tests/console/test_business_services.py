@@ -46,7 +46,7 @@ def press(visitor, name):
 
 def submit(visitor, button="Save"):
     dialog = visitor.page.get_by_role("dialog")
-    assert visitor.barriers(["light"]) == []
+    assert visitor.accessibility_violations(["light"]) == []
     dialog.get_by_role("button", name=button, exact=True).click()
     expect(dialog).to_have_count(0)
 
@@ -108,7 +108,7 @@ def test_the_tree_opens_down_to_the_failing_checks_also_after_they_recover(visit
     expect(tile(visitor, "Web servers")).to_contain_text("web1/http, web2/http")
     tile(visitor, "Shop").click()
     expect(members).to_contain_text("502 <b>Bad</b> Gateway")
-    assert visitor.barriers() == []
+    assert visitor.accessibility_violations() == []
     assert canopsis("business-services", "tree", "shop")[1].splitlines()[:3] == [
         "shop: critical",
         "  Web servers: critical",
@@ -232,7 +232,7 @@ def test_correcting_an_outage_of_a_closed_month_makes_a_revision(visitor, site, 
     submit(visitor)
     expect(drawer.get_by_label("Revision")).to_have_value("2")
     expect(drawer).to_contain_text(f"Outages {first['outage_count'] - 1}")
-    assert visitor.barriers() == []
+    assert visitor.accessibility_violations() == []
     drawer.get_by_label("Revision").select_option("1")
     expect(drawer.locator(".figure")).to_contain_text(f"{first['availability']:g}%")
 
@@ -272,7 +272,7 @@ def test_a_status_page_is_shared_by_link_and_shows_incident_updates(browser, vis
         expect(reader.page.locator(".message")).to_have_text(["The cause is found.", "We are <looking> into it."])
         expect(reader.page.locator(".services")).to_contain_text(re.compile(r"Online shop\s*Opérationnel"))
         assert reader.page.evaluate("document.documentElement.scrollWidth <= innerWidth")
-        assert reader.barriers(["light"]) == []
+        assert reader.accessibility_violations(["light"]) == []
 
 
 def test_a_computed_metric_shows_its_value_while_it_is_typed_and_opens_an_alarm(visitor, site, canopsis):

@@ -90,7 +90,7 @@ def test_visible_alarms_are_grouped_under_a_late_root_cause_that_sorts_first(adm
     details.get_by_role("link", name=f"{name}-sw").click()
     expect(details).to_contain_text("Probably the cause of 12 alarms on 4 other hosts.")
     admin.take_picture("cause")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     admin.press("o")
     expect(rows).to_have_count(2)
 
@@ -105,9 +105,9 @@ def test_an_action_on_a_cause_applies_to_its_group_and_undo_reverts_only_that_ac
     admin.open(f"search={storm}")
     expect(button(admin, "1 cause, 13 alarms")).to_be_visible()
     admin.press("j", "a")
-    expect(admin.said("Acknowledge: 12 done")).to_be_visible()
+    expect(admin.status_message("Acknowledge: 12 done")).to_be_visible()
     admin.press("u")
-    expect(admin.said("Remove acknowledgement: 12 done")).to_be_visible()
+    expect(admin.status_message("Remove acknowledgement: 12 done")).to_be_visible()
     assert [each["ack"]["author"] for each in alarms_of(site, f"search={storm}&acked=true")] == ["bob"]
 
 
@@ -252,7 +252,7 @@ def test_a_dead_switch_is_the_first_row_in_the_alarm_list_of_a_full_site(browser
         visitor.press("n")
         expect(rows).to_contain_text(["540 alarms", "db1", "mail1"])
         visitor.press("j", "a")
-        expect(visitor.said("Acknowledge: 541 done")).to_be_visible()
+        expect(visitor.status_message("Acknowledge: 541 done")).to_be_visible()
         assert [each["component"] for each in alarms_of(site, "acked=false")] == ["db1", "mail1"]
 
         site.send(*(each | {"state": 0} for each in (switch, *behind[9:])))
@@ -318,7 +318,7 @@ def test_new_alarms_under_an_acknowledged_cause_show_as_one_unhandled_row(admin,
     site.send(check(f"{name}-h0", 2, "late"))
     expect(rows).to_have_text([re.compile(f"13 new behind {name}-sw")])
     admin.press("a")
-    expect(admin.said("Acknowledge: 13 done")).to_be_visible()
+    expect(admin.status_message("Acknowledge: 13 done")).to_be_visible()
     eventually(lambda: site.alarms(f"&search={name}&unhandled=true") == 0)
 
 

@@ -33,7 +33,7 @@ def test_a_file_is_planned_applied_and_exported(admin, site):
     expect(changes).to_contain_text(["Change table as-code", "Create event-filter as-code"])
     expect(changes.first.locator("del")).to_contain_text(['"ops"'])
     admin.take_picture("config-plan")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     assert site.web.get(TABLE).json["data"][0]["rev"] == 1
     page.get_by_role("button", name="Apply", exact=True).click()
     expect(page.get_by_text("The changes are saved.")).to_be_visible()

@@ -89,7 +89,7 @@ def test_the_overview_counts_a_storm_once(visitor, site):
     expect(page.get_by_role("region", name="Running maintenance")).to_contain_text("Replace the disks")
     expect(page.locator(".trend .bars > div")).to_have_count(24)
     assert not site.web.get("/api/v1/safety-check").json["stale"]
-    assert visitor.barriers() == []
+    assert visitor.accessibility_violations() == []
     page.get_by_role("button", name="Wall board").click()
     expect(page.get_by_role("navigation")).to_have_count(0)
     expect(problems).to_have_count(7)
@@ -121,7 +121,7 @@ def test_a_dead_switch_shows_its_state_its_timeline_and_the_hosts_behind_it(visi
     expect(drawer.locator(".strip").first.locator("i").last).to_have_class("critical")
     expect(drawer.get_by_role("table", name="Open alarms")).to_be_visible()
     assert drawer.evaluate("box => box.scrollWidth <= box.clientWidth")
-    assert visitor.barriers() == []
+    assert visitor.accessibility_violations() == []
 
 
 def test_the_timeline_of_the_storm_is_the_same_in_the_console_and_from_the_command(visitor, site, canopsis):
@@ -145,7 +145,7 @@ def test_a_notification_rule_is_shown_as_a_sentence_with_its_escalation_steps(vi
     expect(page.locator(".ladder b")).to_have_text(
         ["On call for its team", "The second on call for its team", "The manager of its team"]
     )
-    assert visitor.barriers() == []
+    assert visitor.accessibility_violations() == []
     assert not INTERNAL_WORDS.search(page.locator("main").inner_text())
     page.get_by_role("button", name="Show as JSON").click()
     expect(page.locator(".drawer pre")).to_contain_text('"alarm:team/manager"')
@@ -183,7 +183,7 @@ def test_a_report_links_to_its_alarms_and_is_saved_as_pdf(visitor, site):
     page.get_by_label("Team, site or business service").select_option("team:demo-web")
     expect(page.get_by_role("region", name="People").get_by_role("rowheader")).to_have_count(4)
     expect(page.get_by_role("region", name="SLA")).to_contain_text("Storefront")
-    assert visitor.barriers() == []
+    assert visitor.accessibility_violations() == []
     with page.expect_download() as download:
         page.get_by_role("link", name="PDF").click()
     assert download.value.path().read_bytes().startswith(b"%PDF")
@@ -215,7 +215,7 @@ def test_a_suggestion_is_accepted_as_an_ordinary_rule_or_stays_rejected(visitor,
         ]
     )
     page.get_by_text("Examples").first.click()
-    assert visitor.barriers() == []
+    assert visitor.accessibility_violations() == []
     page.get_by_role("article", name="Mute db-par-1").get_by_role("button", name="Reject").click()
     expect(page.get_by_text("Rejected (1)")).to_be_visible()
     replayed = page.locator(".replay > ul").first.inner_text()

@@ -35,10 +35,10 @@ def test_a_file_is_shown_before_it_is_imported_and_comes_back_as_an_export(admin
     expect(dialog.get_by_role("row", name="facts-b")).to_contain_text("site (none) → lyon")
     assert site.web.get(PATH + "a").status == 404
     admin.take_picture("entities-import")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     page.route("**/entity-uploads/**", lambda route: route.fulfill(status=503), times=1)
     dialog.get_by_role("button", name="Import").click()
-    expect(admin.said("Added: 3")).to_be_visible()
+    expect(admin.status_message("Added: 3")).to_be_visible()
     expect(page.get_by_role("row", name="facts-a/disk /")).to_contain_text("paris")
     page.get_by_role("combobox", name="Search").fill("infos.site:lyon team:facts-*")
     admin.press("Enter")
@@ -67,9 +67,9 @@ def test_the_host_column_is_chosen_and_bad_rows_are_skipped(admin, site):
     preview.click()
     expect(dialog).to_contain_text("Skipped: line 3")
     admin.take_picture("entities-import-columns")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     dialog.get_by_role("button", name="Import").click()
-    expect(admin.said("Added: 1 · Skipped rows: 1")).to_be_visible()
+    expect(admin.status_message("Added: 1 · Skipped rows: 1")).to_be_visible()
     assert site.web.get(PATH + "a").json["data"][0]["infos"] == {"site": "lyon"}
 
 
@@ -84,7 +84,7 @@ def test_parents_come_from_the_definitions_of_nagios(admin, site):
     expect(dialog).to_contain_text("line 1: skipped the template elsewhere")
     admin.take_picture("entities-import-parents")
     dialog.get_by_role("button", name="Import").click()
-    expect(admin.said("Added: 2")).to_be_visible()
+    expect(admin.status_message("Added: 2")).to_be_visible()
     assert site.web.get(PATH + "a").json["data"][0]["parents"] == ["component:facts-sw"]
 
 
@@ -107,7 +107,7 @@ def test_a_host_is_made_changed_commented_disabled_and_deleted(admin, site):
     dialog.get_by_role("button", name="Save").click()
     expect(dialog.get_by_role("alert")).to_contain_text("cycle")
     admin.take_picture("entities-form")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     dialog.get_by_label("Parents").fill("facts-sw")
     dialog.get_by_role("button", name="Save").click()
     expect(drawer).to_contain_text("facts-sw")
@@ -121,7 +121,7 @@ def test_a_host_is_made_changed_commented_disabled_and_deleted(admin, site):
     expect(page.get_by_role("row", name="facts-a")).to_contain_text("Disabled")
     expect(drawer.get_by_role("region", name="Availability")).to_contain_text("Last 30 days")
     admin.take_picture("entities")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     drawer.get_by_role("button", name="Enable").click()
     expect(drawer.get_by_role("button", name="Disable")).to_be_visible()
     drawer.get_by_role("button", name="Delete", exact=True).click()

@@ -35,7 +35,7 @@ def test_the_checklist_leads_from_an_empty_site_to_an_escalated_mail(browser, si
             page.get_by_role("button", name=name, exact=True).click()
 
         def save():
-            assert visitor.barriers(["light"]) == []
+            assert visitor.accessibility_violations(["light"]) == []
             dialog.get_by_role("button", name="Save").click()
             expect(dialog).to_have_count(0)
 

@@ -36,7 +36,7 @@ def test_the_status_screen_says_what_runs_out_first(admin):
     )
     expect(admin.page.get_by_text("No problems found.")).to_have_count(0)
     admin.take_picture("forecasts")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
 
 
 @pytest.mark.usefixtures("filling")

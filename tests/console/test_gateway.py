@@ -64,13 +64,13 @@ def test_one_click_turns_an_unmatched_line_into_a_mapper(browser, site, gateway,
         visitor.open("screen=unmatched-messages")
         page.get_by_text("smartd: Device * has <b>failed</b>").click()
         expect(page.locator(".drawer pre")).to_contain_text("Device sdb2 has")
-        assert visitor.barriers() == []
+        assert visitor.accessibility_violations() == []
         visitor.take_picture("unmatched")
         page.get_by_role("button", name="Start a mapper from this").click()
         expect(page.get_by_role("dialog")).to_be_visible()
         visitor.take_picture("unmatched-mapper")
         page.get_by_role("dialog").get_by_role("button", name="Save").click()
-        expect(visitor.said("Saved.")).to_be_visible()
+        expect(visitor.status_message("Saved.")).to_be_visible()
 
     def opens_an_alarm():
         gateway.logger("--udp", "-t", "smartd", "Device sdc3 has <b>failed</b>")
@@ -96,10 +96,10 @@ def test_mibs_are_imported_after_their_problems_and_plan_were_shown(browser, sit
         expect(dialog.get_by_role("button", name="Import", exact=True)).to_be_disabled()
         choose(acme=MIB, smi=SMI, readme="<b>Read me</b>")
         expect(dialog).to_contain_text("Create table snmp-names")
-        assert visitor.barriers() == []
+        assert visitor.accessibility_violations() == []
         visitor.take_picture("import-mibs")
         dialog.get_by_role("button", name="Import", exact=True).click()
-        expect(visitor.said("Saved.")).to_be_visible()
+        expect(visitor.status_message("Saved.")).to_be_visible()
     assert site.web.get("/api/v1/tables/snmp-names").json["data"][0]["rows"][f"{ACME}.0.1"] == {"name": "fanFailed"}
 
 

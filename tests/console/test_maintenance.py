@@ -59,14 +59,14 @@ def test_weekly_work_is_planned_over_a_clock_change(admin, site):
     expect(preview).to_contain_text("Open alarms: 2, critical: 1")
     expect(preview).to_contain_text("The window also mutes every alarm that is grouped under an alarm that it covers.")
     admin.take_picture("window-form")
-    assert (admin.barriers(), stored(site)) == ([], [])
+    assert (admin.accessibility_violations(), stored(site)) == ([], [])
     dialog.get_by_role("button", name="Save").click()
     expect(day(page, "2041-03-31").locator(".period")).to_have_text("→ 06:00 Database patches")
     day(page, "2041-03-30").locator(".period").click()
     expect(page.get_by_label("Details")).to_contain_text("Every week, Europe/Paris")
     expect(page.get_by_label("Details")).to_contain_text("Next periods")
     admin.take_picture("window-details")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     page.get_by_role("button", name="Edit").click()
     dialog.get_by_role("button", name="Skip days").click()
     dialog.get_by_label("Skipped day").fill("2041-03-23")
@@ -78,7 +78,7 @@ def test_weekly_work_is_planned_over_a_clock_change(admin, site):
     share = sunday.locator("i").evaluate("bar => bar.offsetWidth / bar.parentNode.offsetWidth")
     assert share == pytest.approx(5 / 23, abs=0.01)
     admin.take_picture("week")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
 
 
 def test_the_last_day_of_a_month_with_thousands_of_periods_is_shown(admin, site):
@@ -105,9 +105,9 @@ def test_chosen_alarms_get_a_window_that_is_commented_and_ended(admin, site):
     dialog.get_by_label("Reason").fill("New disks")
     expect(dialog.get_by_label("Preview")).to_contain_text("Open alarms: 2, critical: 1")
     admin.take_picture("maintain-alarms")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     admin.press("Enter")
-    expect(admin.said("Maintenance saved: New disks")).to_be_visible()
+    expect(admin.status_message("Maintenance saved: New disks")).to_be_visible()
     [made] = stored(site)
     assert made["hosts"] == ["sql1"]
     assert before - 1 <= datetime.fromisoformat(made["stop"]).timestamp() - 4 * 3600 <= time.time()
@@ -118,7 +118,7 @@ def test_chosen_alarms_get_a_window_that_is_commented_and_ended(admin, site):
     admin.press("Enter")
     expect(page.get_by_label("Details")).to_contain_text("One to go")
     admin.take_picture("windows")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     page.get_by_role("button", name="End now").click()
     dialog.get_by_role("button", name="Confirm").click()
     expect(page.locator(".drawer header")).to_contain_text("Ended")
@@ -180,7 +180,7 @@ def test_the_calendar_works_on_a_phone_in_french(browser, site, session):
         visitor.open(MARCH)
         expect(page.get_by_role("button", name="Périodes : 1")).to_be_visible()
         visitor.take_picture("calendar-phone")
-        assert visitor.barriers() == []
+        assert visitor.accessibility_violations() == []
         page.get_by_role("button", name="Périodes : 1").tap()
         expect(page.get_by_role("row", name="fibre")).to_contain_text("09:00\N{EN DASH}11:30")
         page.get_by_role("button", name="Planifier une maintenance le").tap()

@@ -72,7 +72,7 @@ def test_an_operator_fills_a_gap_in_the_rota(browser, site):
         expect(day(page, "2041-03-26")).to_have_text("all day Ann <b>Lee</b> override")
         expect(page.locator(".overrides")).to_contain_text("added by some-operator")
         operator.take_picture("on-call-weeks")
-        assert operator.barriers() == []
+        assert operator.accessibility_violations() == []
         page.get_by_role("button", name="Remove").click()
         dialog.get_by_role("button", name="Confirm").click()
         expect(day(page, "2041-03-26")).to_have_text("all day Nobody")
@@ -112,7 +112,7 @@ def test_an_existing_user_joins_a_team_without_reentering_contact_details(admin,
     expect(dialog.locator(".recipients")).to_contain_text("Cy Young")
     dialog.get_by_label("Manager").select_option(label="Bo")
     admin.take_picture("team-form")
-    assert admin.barriers(["light"]) == []
+    assert admin.accessibility_violations(["light"]) == []
     dialog.get_by_role("button", name="Save").click()
     expect(page.get_by_role("row", name="duty-team")).to_have_text("duty-teamCy YoungBo")
     assert site.web.get(f"{API}/contacts/duty-cy").json["data"][0]["to"] == ["cy@example.org"]

@@ -74,9 +74,9 @@ def test_saving_a_rule_through_its_form_preserves_every_field(admin, site):
         assert site.web.call("PUT", path, body=rule).status == 201, rule
         before = site.web.get(path).json["data"][0]
         sent = admin.page.evaluate(UNTOUCHED, [FILTERS, rule["id"]])
-        answer = site.web.call("PUT", path, body=sent)
-        assert answer.status == 200, (answer.data, sent)
-        after = answer.json["data"][0]
+        response = site.web.call("PUT", path, body=sent)
+        assert response.status == 200, (response.data, sent)
+        after = response.json["data"][0]
         own = before.keys() - {"rev", "updated"}
         assert {name: after.get(name) for name in own} == {name: before[name] for name in own}
         assert "rrule" not in rule or after.get("timezone", "UTC") == rule.get("timezone", "UTC")
@@ -121,7 +121,7 @@ def test_a_rule_is_made_tried_changed_and_deleted(admin, site):
     dialog.get_by_role("button", name="Try").click()
     expect(dialog.get_by_role("row", name="Output")).to_have_text("Outputtoo hotcellar")
     admin.take_picture("form")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     dialog.get_by_role("button", name="Save").click()
     page.get_by_role("button", name="lab").click()
     page.get_by_role("button", name="Edit").click()
@@ -161,7 +161,7 @@ def test_a_delay_rule_applies_at_night_in_another_zone(admin, site):
     admin.take_picture("schedule")
     dialog.get_by_role("button", name="Save").click()
     expect(dialog.get_by_role("alert")).to_contain_text("soon")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     dialog.get_by_label("Problem delay").fill("10m")
     dialog.get_by_role("button", name="Save").click()
     page.get_by_role("button", name="nights").click()
@@ -184,7 +184,7 @@ def test_a_heartbeat_shows_the_command_that_calls_it(admin, site):
     expect(page.locator(".code")).to_contain_text(f":{site.web.port}/api/v1/heartbeats/nightly-dump")
     expect(page.locator(".drawer")).to_contain_text("Not called yet. A missed call opens an alarm: critical.")
     expect(page.locator(".state")).to_have_count(0)
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     site.web.call("DELETE", "/api/v1/heartbeats/nightly-dump")
 
 

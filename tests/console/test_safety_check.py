@@ -43,7 +43,7 @@ def test_the_nobody_notified_indicator_is_green_only_after_a_clean_safety_check(
         expect(tile).to_have_class("tile critical")
         expect(tile.locator("b")).to_have_text("12")
         expect(card.get_by_role("listitem").first).to_contain_text("No notification rule matches the alarm.")
-        assert visitor.barriers() == []
+        assert visitor.accessibility_violations() == []
         visitor.take_picture("safety-check")
         tile.click()
         card.get_by_role("button", name="2 more").click()

@@ -21,7 +21,7 @@ def test_every_screen_passes_the_accessibility_check(visitor, name, request):
     visitor.open(f"screen={name}")
     visitor.await_screen()
     visitor.take_picture(name)
-    assert visitor.barriers(themes) == []
+    assert visitor.accessibility_violations(themes) == []
 
 
 def test_alarm_details_pass_the_accessibility_check(visitor):
@@ -31,7 +31,7 @@ def test_alarm_details_pass_the_accessibility_check(visitor):
     expect(visitor.page.locator("figure canvas").first).to_be_visible()
     expect(visitor.page.locator("figure").first).to_contain_text("connections 412 warning 400 critical 480")
     visitor.take_picture("details")
-    assert visitor.barriers() == []
+    assert visitor.accessibility_violations() == []
 
 
 def test_the_login_page_passes_the_accessibility_check(browser, site):
@@ -39,4 +39,4 @@ def test_the_login_page_passes_the_accessibility_check(browser, site):
         found.open()
         expect(found.page.get_by_label("Password")).to_be_visible()
         found.take_picture("login")
-        assert found.barriers() == []
+        assert found.accessibility_violations() == []

@@ -24,7 +24,7 @@ def test_the_badge_warns_of_a_silent_source_and_links_to_the_status_page(admin):
     expect(warning).to_be_visible()
     assert "icinga/lyon has been silent since" in warning.get_attribute("title")
     admin.take_picture("silent-source")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     warning.click()
     expect(admin.page.locator(".problems")).to_contain_text("source icinga/lyon")
     expect(admin.page.get_by_role("table", name="Silent sources")).to_contain_text("lyon")

@@ -36,7 +36,7 @@ def test_the_unnotified_badge_and_banner_update_live(admin, set_mark):
     details = admin.page.locator(".unnotified-details")
     expect(details).to_contain_text("Nobody is on call for the rule night. Fill the gap in the rota")
     admin.take_picture("unnotified")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
 
     set_mark(None)
     expect(details).to_be_hidden()

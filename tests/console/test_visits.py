@@ -115,9 +115,9 @@ def test_a_view_can_be_saved_reopened_exported_and_imported(admin, tmp_path):
     expect(admin.page.get_by_role("button", name="My criticals")).to_have_count(0)
     (tmp_path / "other.json").write_text("[]")
     admin.page.get_by_label("Import views").set_input_files(tmp_path / "other.json")
-    expect(admin.said("other.json has no views")).to_be_visible()
+    expect(admin.status_message("other.json has no views")).to_be_visible()
     admin.page.get_by_label("Import views").set_input_files(tmp_path / "views.json")
-    expect(admin.said("1 view imported")).to_be_visible()
+    expect(admin.status_message("1 view imported")).to_be_visible()
 
 
 def test_columns_are_made_wider_and_moved(admin):

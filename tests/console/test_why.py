@@ -73,7 +73,7 @@ def test_a_new_user_makes_and_tries_a_rule_that_escalates(admin, site, alarm):
     plan = ["opened → why-phone (Ann)", "nobody is on call for rota:why-ops/2", "escalation → why-chat", "reminder"]
     expect(dialog.locator(".findings li")).to_contain_text(plan)
     admin.take_picture("stages")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     dialog.get_by_role("button", name="Save").click()
     page.get_by_role("button", name="why-ops", exact=True).click()
     page.get_by_role("button", name="Edit").click()
@@ -100,7 +100,7 @@ def test_stored_rules_can_be_dry_run_for_another_time(admin, site, alarm):
     expect(outcome.get_by_role("heading")).to_contain_text("notified")
 
 
-def told(site, alarm):
+def store_notifications(site, alarm):
     """Store one delivered and one failed notification, as the sender would."""
     rule = {"pattern": {"component": alarm["component"]}, "to": ["rota:why-ops", "why-chat"], "escalate": STEPS}
     assert site.web.call("PUT", RULE, body=rule).status == 201
@@ -126,7 +126,7 @@ def test_the_alarm_page_shows_who_was_notified_and_who_is_next(admin, site, alar
     admin.open(f"item={alarm['_id']}")
     part = admin.page.get_by_role("region", name="Who was notified, and why")
     expect(part).to_contain_text("No notification rule matches this alarm. Nobody was told.")
-    told(site, alarm)
+    store_notifications(site, alarm)
     admin.page.reload()
     expect(part).to_contain_text("Delivered to: why-phone. Delivery failed to: why-chat.")
     expect(part).to_contain_text("not delivered, and given up (HTTP 404: <b>no</b> room)")
@@ -134,7 +134,7 @@ def test_the_alarm_page_shows_who_was_notified_and_who_is_next(admin, site, alar
     part.get_by_text("Rules and decisions").click()
     expect(part.get_by_text("opened → why-phone, why-chat")).to_be_visible()
     admin.take_picture("why")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
     assert site.web.post(f"/api/v1/alarms/{alarm['_id']}/ack", {}).status < 300
     expect(part).to_contain_text("has acknowledged the alarm")
     expect(part).not_to_contain_text("escalation")
@@ -149,7 +149,7 @@ def deliver_to_ann(site, alarm):
 
 def test_the_list_and_the_details_follow_the_state_of_a_problem(admin, site, alarm):
     page, host = admin.page, alarm["component"]
-    told(site, alarm)
+    store_notifications(site, alarm)
     admin.open(f"component={host}&item={alarm['_id']}")
     expect(page.locator(".problem-state")).to_contain_text("Waiting no message has reached a responsible recipient yet")
     admin.open(f"component={host}")
@@ -161,11 +161,11 @@ def test_the_list_and_the_details_follow_the_state_of_a_problem(admin, site, ala
     admin.row(host).click()
     expect(page.locator(".problem-state")).to_contain_text("Paged delivered to Ann")
     admin.take_picture("problem-state")
-    assert admin.barriers() == []
+    assert admin.accessibility_violations() == []
 
 
 def test_the_alarm_page_shows_its_notification_history_in_french(browser, site, session, alarm):
-    told(site, alarm)
+    store_notifications(site, alarm)
     with visiting(browser, site, storage_state=session, locale="fr", **PHONE) as visitor:
         visitor.open(f"item={alarm['_id']}")
         part = visitor.page.get_by_role("region", name="Qui a été prévenu, et pourquoi")

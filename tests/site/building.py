@@ -20,7 +20,7 @@ CACHE = "var/cache"
 
 
 @dataclass(frozen=True, slots=True)
-class Ran:
+class BuildResult:
     """The result of a command. ``output`` combines stdout and stderr."""
 
     code: int
@@ -43,7 +43,7 @@ class Builder:
         script = str(self.checkout / "build-install.sh")
         return [*self.before, script, *args, "--prefix", str(self.prefix), *given]
 
-    def run(self, *args: str) -> Ran:
+    def run(self, *args: str) -> BuildResult:
         """Run a subcommand and return its result."""
         done = subprocess.run(
             self.command(*args),
@@ -55,7 +55,7 @@ class Builder:
             timeout=TIMEOUT,
             check=False,
         )
-        return Ran(done.returncode, done.stdout)
+        return BuildResult(done.returncode, done.stdout)
 
     def do(self, *args: str) -> str:
         """Run a subcommand that must succeed, and return its output."""

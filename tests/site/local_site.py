@@ -56,7 +56,7 @@ def quick() -> dict[str, object]:
 
 
 @dataclass(frozen=True, slots=True)
-class Done:
+class CommandResult:
     """The exit code, stdout and stderr of a finished command."""
 
     code: int
@@ -86,7 +86,7 @@ class LocalSite:
 
     # --- building
 
-    def build(self, *arguments: str) -> Done:
+    def build(self, *arguments: str) -> CommandResult:
         """Run ``build-install.sh`` with the test variables. It must succeed."""
         command = [str(CHECKOUT / "build-install.sh"), *arguments]
         # A private file, as the manual advises: the user of root's site cannot read it.
@@ -118,7 +118,9 @@ class LocalSite:
 
     # --- commands
 
-    def command(self, name: str, *arguments: str, given: str | None = None, timeout: float = COMMAND_SECONDS) -> Done:
+    def command(
+        self, name: str, *arguments: str, given: str | None = None, timeout: float = COMMAND_SECONDS
+    ) -> CommandResult:
         """Run a command from the site's ``bin/`` without the test's environment."""
         shell = {"PATH": "/usr/local/bin:/usr/bin:/bin", "HOME": os.environ.get("HOME", "/"), "LANG": "C.UTF-8"}
         return run([str(self.prefix.path / "bin" / name), *arguments], shell, timeout, given)
@@ -210,15 +212,15 @@ class LocalSite:
 
     def partitions_held(self) -> bool:
         """Return whether every partition has a worker."""
-        answer = self.ask("GET", "status")
-        if not answer.good:
+        response = self.ask("GET", "status")
+        if not response.good:
             return False
-        (found,) = answer.json()["data"]
+        (found,) = response.json()["data"]
         held = {each["partition"] for each in found["partitions"] if each["process"] == "worker"}
         return held == set(range(settings.chain(self.prefix).partitions))
 
 
-def run(command: Sequence[str], env: Mapping[str, str], timeout: float, given: str | None = None) -> Done:
+def run(command: Sequence[str], env: Mapping[str, str], timeout: float, given: str | None = None) -> CommandResult:
     """Run a command to its end."""
     source = {"stdin": subprocess.DEVNULL} if given is None else {"input": given}
     done = subprocess.run(
@@ -231,7 +233,7 @@ def run(command: Sequence[str], env: Mapping[str, str], timeout: float, given: s
         check=False,
         **source,
     )
-    return Done(done.returncode, done.stdout, done.stderr)
+    return CommandResult(done.returncode, done.stdout, done.stderr)
 
 
 def eventually(probe: Callable[[], object], timeout: float, what: str) -> Any:

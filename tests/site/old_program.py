@@ -75,11 +75,11 @@ class Program:
         """Return status, answer and cookie; with ``headers``, the site's key is left out."""
         headers = {"Content-Type": "application/json"} | (headers or {"X-Canopsis-Authkey": self.key})
         with closing(HTTPConnection(HOST, self.site.port, timeout=30)) as connection:
-            connection.request(method, _whole(path), None if body is None else json.dumps(body), headers)
-            answer = connection.getresponse()
-            text = answer.read().decode()
-        found = json.loads(text) if "json" in answer.getheader("Content-Type", "") else text
-        return answer.status, found, answer.getheader("Set-Cookie", "").partition(";")[0]
+            connection.request(method, _absolute_path(path), None if body is None else json.dumps(body), headers)
+            response = connection.getresponse()
+            text = response.read().decode()
+        found = json.loads(text) if "json" in response.getheader("Content-Type", "") else text
+        return response.status, found, response.getheader("Set-Cookie", "").partition(";")[0]
 
     def call(self, method, path, body=None, headers=None, status=None):
         """Make a call that must succeed or return ``status``, and return its data."""
@@ -90,7 +90,7 @@ class Program:
 
     def documented(self, path):
         """Return the OpenAPI path that matches ``path``, or None."""
-        asked = _whole(path).partition("?")[0]
+        asked = _absolute_path(path).partition("?")[0]
         fitting = [each for each in self.paths if re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", each), asked)]
         return min(fitting, key=lambda each: each.count("{"), default=None)
 
@@ -120,12 +120,12 @@ class Program:
         self.seen = {}
         self._commands(name)
         alarm = self._alarms(name)
-        self._letters(name)
+        self._dead_letters(name)
         self.call("POST", "logout", headers=self.log_in(name))
         if not self.is_first:
             self._rules(name, alarm)
             self._accounts(name)
-            self._other_doors(name, alarm)
+            self._other_endpoints(name, alarm)
         if "/api/v1/rotas" in self.paths:
             old_program_features.use_features(self, name)
         for path, methods in self.paths.items():
@@ -182,7 +182,7 @@ class Program:
             publisher.flush(15)
         return self.first(f"dead-letters?search={name}")["_id"]
 
-    def _letters(self, name):
+    def _dead_letters(self, name):
         letter = "dead-letters/" + self.dead_letter(name, b"\xff\xfe no event")
         self.call("GET", letter)
         self.call("POST", f"{letter}/replay", None if self.is_first else {"body": json.dumps(check(name, "mended"))})
@@ -258,7 +258,7 @@ class Program:
         self.call("GET", "login/oidc", status=404)
         self.call("GET", "login/oidc/callback", status=404)
 
-    def _other_doors(self, name, alarm):
+    def _other_endpoints(self, name, alarm):
         self.call("GET", f"alarms/{alarm}/steps")
         (task,) = self.call("POST", "alarms/actions", {"action": "ack", "alarm_ids": [alarm]})
         eventually(lambda: self.first(f"alarms/actions/{task['task_id']}")["applied"], 60, "the task is done")
@@ -314,7 +314,7 @@ class Program:
         return {query for query in asked if self.ask("GET", query)[0] == 200}
 
 
-def _whole(path):
+def _absolute_path(path):
     return path if path.startswith("/") else f"/api/v1/{path}"
 
 

@@ -18,7 +18,7 @@ def findings(site):
     return [each for each in found if each["severity"] != "warning" or "mode" in each["what"]]
 
 
-def mend(site, wanted):
+def follow_advice(site, wanted):
     """Wait until the first finding suggests ``wanted``, run that command, and wait until the site is healthy."""
 
     def first():
@@ -36,22 +36,22 @@ def mend(site, wanted):
 @pytest.mark.parametrize("service", ["webserver", "amqp2engines", "mongodb", "rabbitmq-server"])
 def test_doctor_finds_a_stopped_service_and_its_advice_fixes_it(site, service):
     site.good("service", service, "stop")
-    found = mend(site, f"service {service} start")
+    found = follow_advice(site, f"service {service} start")
     assert (found["severity"], bool(found["effects"])) == ("down", True)
 
 
 def test_doctor_advises_hypcontrol_start_when_everything_is_stopped(site):
     site.good("hypcontrol", "stop")
     assert site.command("canopsis", "doctor").code == 3
-    mend(site, "hypcontrol start")
+    follow_advice(site, "hypcontrol start")
 
 
 def test_doctor_finds_a_killed_keeper_and_its_advice_fixes_it(site):
     for keeper in daemon.keepers(site.prefix):
         os.kill(keeper.pid, signal.SIGKILL)
-    mend(site, "hypcontrol start")
+    follow_advice(site, "hypcontrol start")
 
 
 def test_doctor_advises_chmod_for_a_world_readable_secrets_file(site):
     site.prefix.etc("amqp.conf").chmod(0o644)
-    mend(site, f"chmod 0640 {site.prefix.etc('amqp.conf')}")
+    follow_advice(site, f"chmod 0640 {site.prefix.etc('amqp.conf')}")

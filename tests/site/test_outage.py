@@ -42,13 +42,13 @@ def check_refusal(site: LocalSite, server: str):
     """Assert that a request that needs the server gets a 503 with Retry-After."""
     if server == "mongodb":
         # API keys are stored in the database, so authentication fails too.
-        answer = site.ask("GET", "alarms")
+        response = site.ask("GET", "alarms")
     else:
         event = {"connector": "test", "connector_name": "away", "component": uuid.uuid4().hex, "state": 0}
-        answer = site.ask("POST", "events", json.dumps(event).encode())
-    assert answer.status == 503, f"{answer.status} {answer.content[:300]!r}"
-    assert answer.retry_after > 0
-    assert answer.content_type == "application/problem+json"
+        response = site.ask("POST", "events", json.dumps(event).encode())
+    assert response.status == 503, f"{response.status} {response.content[:300]!r}"
+    assert response.retry_after > 0
+    assert response.content_type == "application/problem+json"
 
 
 @pytest.mark.parametrize("server", SERVERS)

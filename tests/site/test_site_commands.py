@@ -33,8 +33,8 @@ def test_the_site_has_every_file_of_the_console(site, folder):
 
 def test_hypcontrol_status_names_every_program(site):
     for _ in range(2):
-        said = site.good("hypcontrol", "status")
-        assert not [name for names in PROGRAMS.values() for name in names if name not in said], said
+        output = site.good("hypcontrol", "status")
+        assert not [name for names in PROGRAMS.values() for name in names if name not in output], output
 
 
 def test_hypcontrol_start_does_not_restart_running_programs(site):
@@ -88,8 +88,8 @@ def test_service_commands_can_be_repeated_for_each_service(site, service):
 
 
 def test_service_status_all_lists_every_program(site):
-    said = site.good("service", "--status-all")
-    assert not [name for names in PROGRAMS.values() for name in names if name not in said], said
+    output = site.good("service", "--status-all")
+    assert not [name for names in PROGRAMS.values() for name in names if name not in output], output
 
 
 def test_an_unknown_service_is_a_usage_error_that_lists_the_valid_ones(site):

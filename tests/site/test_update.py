@@ -133,7 +133,7 @@ class OldSite(LocalSite):
         self.queries = self.program.queries()
         self.documents = self.program.documents()
 
-    def demand_whole(self, moment):
+    def assert_intact(self, moment):
         """Fail unless every document is there, and an old user's event becomes an alarm by the old rules."""
         events = [check(moment, resource) for resource in ("noise", "noise-kept")]
         self.program.call("POST", "events", events, self.key)
@@ -219,7 +219,7 @@ def test_an_update_that_is_interrupted_or_refused_leaves_the_site_as_it_was(old)
     with old.stopped():
         assert old.in_use() == before
         subprocess.run(["cp", "-a", old.prefix.path, old.prefix.path.with_name("copy")], check=True)
-    old.demand_whole("refused")
+    old.assert_intact("refused")
 
 
 def test_an_update_that_is_killed_after_the_switch_leaves_a_site_that_works(old):
@@ -230,7 +230,7 @@ def test_an_update_that_is_killed_after_the_switch_leaves_a_site_that_works(old)
         with old.stopped():
             link = "opt/canopsis/current"
             assert (old.prefix.path / link).readlink() != (copy / link).readlink()
-        old.demand_whole("killed")
+        old.assert_intact("killed")
     finally:
         with old.stopped():
             shutil.rmtree(old.prefix.path)
@@ -240,7 +240,7 @@ def test_an_update_that_is_killed_after_the_switch_leaves_a_site_that_works(old)
 def test_an_update_refuses_no_sender_and_keeps_every_document(old):
     with sending(old) as answered:
         old.screen = old.install("new", *old.given())
-    old.demand_whole("updated")
+    old.assert_intact("updated")
     assert {202} <= set(answered.values()) <= {202, 503}
     stored = {each["_id"] for each in old.listed("events", connector="sender", limit=1000)}
     assert {name for name, status in answered.items() if status == 202} <= stored
@@ -285,7 +285,7 @@ def _of_the_second(old):
     mongod = [*AS_USER, str(old.prefix.path / "opt/mongodb/current/bin/mongod")]
     assert "Wrong mongod version" in run([*mongod, "--config", str(old.prefix.etc("mongodb.conf"))], {}, 120).text
     assert "ready     mongodb 8.0" in old.install("new")
-    old.demand_whole("repaired")
+    old.assert_intact("repaired")
     assert "events=60d" in old.prefix.etc("storage.conf").read_text()
     assert old.prefix.etc("variables.json").stat().st_mode & 0o077 == 0
 

@@ -18,7 +18,7 @@ from canopsis.store import rules
 from canopsis.store.access import users
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.mongo.client import Store
-from tests.support.web import ROLES, Answer, key_of, violations
+from tests.support.web import ROLES, WebResponse, key_of, violations
 
 _SETTINGS = WebSettings(secret="a secret", services=frozenset(SERVICES))
 
@@ -58,19 +58,21 @@ class Clocked:
         key = AuthKey("main", hashlib.sha256(key_of(role).encode()).hexdigest())
         users.save(self.db, User(name=f"some-{role}", roles=[role], authkeys=[key]))
 
-    def call(self, method: str, path: str, body: object = None, role: str = "operator", headers: Any = None) -> Answer:
+    def call(
+        self, method: str, path: str, body: object = None, role: str = "operator", headers: Any = None
+    ) -> WebResponse:
         """Send a request to a path below ``/api/v1``, unless it begins with ``/api/``; bytes are sent as they are."""
         headers = {"X-Canopsis-Authkey": key_of(role)} | (headers or {})
         path = path if path.startswith("/api/") else f"/api/v1{path}"
         sent = {"data": body, "content_type": "application/json"} if isinstance(body, bytes) else {"json": body}
         got = self.client.open(path, method=method, headers=headers, **sent)
-        answer = Answer(got.status_code, dict(got.headers), got.data)
+        answer = WebResponse(got.status_code, dict(got.headers), got.data)
         assert violations(method, path, answer) == []
         return answer
 
     def data(self, method: str, path: str, body: object = None, role: str = "operator") -> list[Any]:
         """Return the ``data`` of a request that must succeed."""
-        answer = self.call(method, path, body, role)
-        assert answer.status < 300, answer.data
-        found: list[Any] = answer.json["data"]
+        response = self.call(method, path, body, role)
+        assert response.status < 300, response.data
+        found: list[Any] = response.json["data"]
         return found

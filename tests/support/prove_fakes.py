@@ -32,7 +32,7 @@ def check(number: int, state: int, output: str = "o", **fields: object) -> Event
     return event("check", number, state=state, output=output, **fields)
 
 
-def told(entity: Entity) -> list[tuple[int, str, int, str]]:
+def summarise_steps(entity: Entity) -> list[tuple[int, str, int, str]]:
     """Return the alarm index, type, value and event id of each step."""
     return [(number, step.type, step.value, step.e) for number, step in entity.steps]
 

@@ -27,7 +27,7 @@ class Rclone(Server):
         words = (locate("rclone", "bin/rclone"), "serve", protocol, self.folder / "files", *common, *options)
         return [str(word) for word in words]
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         return listening(self.port)
 
     def files(self, name: str) -> Path:

@@ -177,14 +177,14 @@ class Server:
         """Return the environment of the server."""
         return dict(os.environ)
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         """Return whether the server is ready for requests."""
         raise AssertionError("each server has its own question")
 
     def start(self):
         """Start the server and wait until it answers."""
         self.launch()
-        found = wait.until(lambda: "ended" if self.has_ended() else self.answers() and "answers", START_SECONDS)
+        found = wait.until(lambda: "ended" if self.has_ended() else self.is_responding() and "answers", START_SECONDS)
         if found != "answers":
             tail = (self.folder / "output.log").read_text(errors="replace")[-2000:]
             raise AssertionError(f"{self.folder.name} does not answer; its output ends in:\n{tail}")
@@ -315,7 +315,7 @@ class RabbitMQ(Server):
             f'ok = rabbit_auth_backend_internal:set_permissions(<<"guest">>, {vhost}, {everything}, <<"test">>).',
         )
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         if not listening(self.port):
             return False
         try:
@@ -390,7 +390,7 @@ class MongoDB(Server):
         hosts, database = ((HOST, self.port),), self.full_name("canopsis")
         return StoreSettings(hosts=hosts, database=database, selection_timeout=2.0, connect_timeout=1.0, timeout=10.0)
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         with pymongo.MongoClient(HOST, self.port, directConnection=True, serverSelectionTimeoutMS=1000) as client:
             try:
                 hello = client.admin.command("hello")
@@ -404,7 +404,7 @@ class MongoDB(Server):
     @contextmanager
     def database(self, name: str) -> Iterator[Store]:
         """Yield an empty database, and drop it afterwards."""
-        with opened(patient(self.settings())) as db:
+        with opened(with_long_timeout(self.settings())) as db:
             empty = db.client[self.full_name(name)]
             drop(empty)
             yield empty
@@ -413,14 +413,14 @@ class MongoDB(Server):
     @contextmanager
     def migrated_database(self, name: str) -> Iterator[Store]:
         """Yield a database with the current schema and no documents. It is kept, so that its next use is quick."""
-        with opened(patient(self.settings())) as db:
+        with opened(with_long_timeout(self.settings())) as db:
             yield emptied(db.client[self.full_name(name)])
 
 
 class Member(MongoDB):
     """A member of a replica set that ``replica_set`` initiates."""
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         return listening(self.port)
 
     def client(self) -> pymongo.MongoClient:
@@ -494,7 +494,7 @@ def add_database_user(db: Store, name: str, password: str):
             raise
 
 
-def patient(settings: StoreSettings) -> StoreSettings:
+def with_long_timeout(settings: StoreSettings) -> StoreSettings:
     """Return ``settings`` with a long timeout, for the test's own queries."""
     return replace(settings, selection_timeout=30.0, connect_timeout=10.0, timeout=60.0)
 

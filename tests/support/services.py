@@ -29,7 +29,7 @@ class Request(NamedTuple):
     body: bytes
 
 
-class Said(Exception):  # noqa: N818 - an answer, of any status
+class ScriptedResponse(Exception):  # noqa: N818 - an answer, of any status
     """A scripted response. A string is sent unchanged, and any other body as JSON."""
 
     def __init__(self, status: int, content: object = "", headers: dict[str, str] | None = None):
@@ -39,7 +39,7 @@ class Said(Exception):  # noqa: N818 - an answer, of any status
 
 def demand(is_good: object, status: int, content: object):
     if not is_good:
-        raise Said(status, content)
+        raise ScriptedResponse(status, content)
 
 
 def json_of(request: Request, schema: dict[str, Any], status: int = 400, method: str = "POST") -> Any:
@@ -47,7 +47,7 @@ def json_of(request: Request, schema: dict[str, Any], status: int = 400, method:
     demand(request.headers.get_content_type() == "application/json", 415, "JSON only")
     found = json.loads(request.body)
     for error in jsonschema.Draft202012Validator(schema).iter_errors(found):
-        raise Said(status, f"invalid_payload: {error.json_path}: {error.message[-200:]}")
+        raise ScriptedResponse(status, f"invalid_payload: {error.json_path}: {error.message[-200:]}")
     return found
 
 
@@ -80,7 +80,7 @@ class Service:
     """Records displayed text and mentions. ``script`` overrides the next responses, where None means the default."""
 
     url: str = ""
-    script: list[Said | None] = field(default_factory=list)
+    script: list[ScriptedResponse | None] = field(default_factory=list)
     seen: list[str] = field(default_factory=list)
     links: list[str] = field(default_factory=list)
     mentions: list[str] = field(default_factory=list)
@@ -89,13 +89,13 @@ class Service:
     def settings(self) -> dict[str, Any]:
         return {"url": f"{self.url}/hooks/{KEY}"}
 
-    def take(self, _request: Request) -> Said:
+    def take(self, _request: Request) -> ScriptedResponse:
         raise AssertionError("each service has its own protocol")
 
-    def answer(self, request: Request) -> Said:
+    def answer(self, request: Request) -> ScriptedResponse:
         try:
             return (self.script and self.script.pop(0)) or self.take(request)
-        except Said as refusal:
+        except ScriptedResponse as refusal:
             return refusal
 
     @property
@@ -151,7 +151,7 @@ class Slack(Service):
         fields({"type": one_of("section"), "text": PLAIN[1]}),
     )
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         demand(request.path == f"/hooks/{KEY}", 404, "no_service")
         schema = fields({"text": text(40_000)}, blocks=list_of({"anyOf": [*self.BLOCKS]}, 50), unfurl_links=FLAG)
         post = json_of(request, schema)
@@ -164,7 +164,7 @@ class Slack(Service):
             self.mentions += re.findall(r"<([!@][^>]*)>", each)
             self.links += map(html.unescape, re.findall(r"<(http[^|>]*)", each))
         self.seen += map(html.unescape, texts)
-        return Said(200, "ok")
+        return ScriptedResponse(200, "ok")
 
 
 class Mattermost(Service):
@@ -173,7 +173,7 @@ class Mattermost(Service):
     ACTION = fields({"id": text(), "name": text(), "integration": fields({"url": text()})}, style=one_of("primary"))
     ATTACHMENT = fields({"actions": list_of(ACTION)}, color=text())
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         demand(request.path == f"/hooks/{KEY}", 400, {"id": "web.incoming_webhook.invalid.app_error"})
         post = json_of(request, fields({"text": text(4000)}, channel=text(), attachments=list_of(self.ATTACHMENT)))
         actions = [action for each in post.get("attachments", ()) for action in each["actions"]]
@@ -188,7 +188,7 @@ class Mattermost(Service):
             self.mentions += re.findall(r"(?<![A-Za-z0-9])@\w+", plain)
             self.seen.append(plain)
         self.seen += parts[1::2]
-        return Said(200, "ok")
+        return ScriptedResponse(200, "ok")
 
 
 class Teams(Service):
@@ -208,7 +208,7 @@ class Teams(Service):
     def settings(self) -> dict[str, Any]:
         return {"url": f"{self.url}/workflows/1/triggers/manual/paths/invoke?api-version=1&sig={KEY}"}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         demand(request.query.get("sig") == KEY, 401, {"error": {"code": "AuthorizationFailed"}})
         demand(len(request.body) <= 28_000, 413, {"error": {"code": "RequestEntityTooLarge"}})
         kind = one_of("application/vnd.microsoft.card.adaptive")
@@ -219,7 +219,7 @@ class Teams(Service):
         self.seen += [run["text"] for block in sent["content"]["body"] for run in block["inlines"]]
         self.buttons = {action["title"]: action["url"] for action in sent["content"]["actions"]}
         self.links += self.buttons.values()
-        return Said(202)
+        return ScriptedResponse(202)
 
 
 class Telegram(Service):
@@ -235,7 +235,7 @@ class Telegram(Service):
     def settings(self) -> dict[str, Any]:
         return {"url": self.url, "token": f"123:{KEY}", "chat": -100123}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         self.demand(request.path == f"/bot123:{KEY}/sendMessage", 401, "Unauthorized")
         sent = json_of(request, self.MESSAGE)
         self.demand(str(sent["chat_id"]) == "-100123", 400, "Bad Request: chat not found")
@@ -252,7 +252,7 @@ class Telegram(Service):
         self.links += buttons.values()
         outside_code = [each.text for each in tree if each.tag != "pre"] + [each.tail or "" for each in tree]
         self.mentions += re.findall(r"@\w+", " ".join(outside_code))
-        return Said(200, {"ok": True, "result": {"message_id": len(self.seen), "text": self.seen[-1]}})
+        return ScriptedResponse(200, {"ok": True, "result": {"message_id": len(self.seen), "text": self.seen[-1]}})
 
     @staticmethod
     def demand(is_good: object, code: int, description: str):
@@ -299,7 +299,7 @@ class PagerDuty(Pager):
         links=list_of(fields({"href": text()}, text=text())),
     )
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         demand(request.path == "/v2/enqueue", 404, "Not Found")
         demand(len(request.body) <= 512_000, 400, {"status": "invalid event"})
         event = json_of(request, self.EVENT)
@@ -314,7 +314,9 @@ class PagerDuty(Pager):
             self.set_urgency(event["dedup_key"], payload["severity"])
         else:
             self.act(event["dedup_key"], {"acknowledge": "acknowledged", "resolve": "closed"}[event["event_action"]])
-        return Said(202, {"status": "success", "message": "Event processed", "dedup_key": event["dedup_key"]})
+        return ScriptedResponse(
+            202, {"status": "success", "message": "Event processed", "dedup_key": event["dedup_key"]}
+        )
 
 
 class Jsm(Pager):
@@ -330,10 +332,10 @@ class Jsm(Pager):
         priority=one_of("P1", "P2", "P3", "P4", "P5"),
     )
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         demand(request.headers["Authorization"] == f"GenieKey {KEY}", 401, {"message": "Could not authenticate"})
         if (request.method, request.path) == ("GET", "/v2/alerts/requests/43a29c5c"):
-            return Said(200, {"data": {"success": True, "status": "Created alert"}})
+            return ScriptedResponse(200, {"data": {"success": True, "status": "Created alert"}})
         if found := re.fullmatch(r"/v2/alerts/([^/]+)/(acknowledge|close)", request.path):
             json_of(request, fields({}, source=text(100), note=text(25_000)), 422)
             # Otherwise JSM accepts the request, and then looks up the alert by id.
@@ -350,4 +352,4 @@ class Jsm(Pager):
             self.seen += [title, description]
             self.links += re.findall(r"(?m)^https://\S+", description)
             self.act(alert["alias"], "open", alert["priority"])
-        return Said(202, {"result": "Request will be processed", "took": 0.1, "requestId": "43a29c5c"})
+        return ScriptedResponse(202, {"result": "Request will be processed", "took": 0.1, "requestId": "43a29c5c"})

@@ -42,7 +42,7 @@ class Router(Server):
     def environment(self):
         return os.environ | {"LD_LIBRARY_PATH": str(locate("mongodb", "lib"))}
 
-    def answers(self):
+    def is_responding(self):
         with pymongo.MongoClient(HOST, self.port, serverSelectionTimeoutMS=1000) as client:
             try:
                 return all(client.admin.command("addShard", _address(shard))["ok"] for shard in self.shards)

@@ -9,14 +9,26 @@ from base64 import b64encode
 from dataclasses import dataclass, field
 from typing import Any
 
-from tests.support.services import KEY, Request, Said, Service, demand, fields, json_of, list_of, one_of, text, units
+from tests.support.services import (
+    KEY,
+    Request,
+    ScriptedResponse,
+    Service,
+    demand,
+    fields,
+    json_of,
+    list_of,
+    one_of,
+    text,
+    units,
+)
 
 USER = "canopsis@example.org"
 BASIC = "Basic " + b64encode(f"{USER}:{KEY}".encode()).decode()
 
 
 @dataclass
-class Kept:
+class StoredTicket:
     """A ticket. ``texts`` are its description and comments as people see them; ``end`` says how it was closed."""
 
     number: str
@@ -31,17 +43,17 @@ class TicketSystem(Service):
     """A fake ticket system. The next ``lost`` creations succeed but respond with a gateway timeout."""
 
     kind = ""
-    tickets: list[Kept] = field(default_factory=list)
+    tickets: list[StoredTicket] = field(default_factory=list)
     lost: int = 0
 
-    def made(self, ticket: Kept, answer: Said) -> Said:
+    def made(self, ticket: StoredTicket, answer: ScriptedResponse) -> ScriptedResponse:
         self.tickets.append(ticket)
         if self.lost:
             self.lost -= 1
-            return Said(504, "Gateway Timeout")
+            return ScriptedResponse(504, "Gateway Timeout")
         return answer
 
-    def numbered(self, number: str, missing: object) -> Kept:
+    def numbered(self, number: str, missing: object) -> StoredTicket:
         found = [each for each in self.tickets if each.number == number]
         demand(found, 404, missing)
         return found[0]
@@ -80,7 +92,7 @@ class JiraCloud(TicketSystem):
     def settings(self) -> dict[str, Any]:
         return {"url": self.url, "user": USER, "token": KEY, "project": "OPS"}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         demand(request.headers["Authorization"] == self.login, 401, "Client must be authenticated")
         demand(request.path.startswith(self.root), 404, "no such API")
         path = request.path.removeprefix(self.root)
@@ -94,15 +106,17 @@ class JiraCloud(TicketSystem):
         if part == "comment":
             demand(not issue.end, 400, {"errorMessages": ["This issue is not editable"]})
             issue.texts.append(self.read(json_of(request, fields({"body": self.rich}))["body"]))
-            return Said(201, {"id": "10000"})
+            return ScriptedResponse(201, {"id": "10000"})
         if part == "transitions":
             return self._offered(request) if request.method == "GET" else self._move(issue, request)
         if request.method == "PUT":
             edit = fields({"fields": fields({"priority": fields({"name": text()})})})
             issue.fields |= json_of(request, edit, method="PUT")["fields"]
-            return Said(204)
+            return ScriptedResponse(204)
         shown = {"status": _status(issue.end or "Open"), "priority": issue.fields.get("priority", {"name": "Medium"})}
-        return Said(200, {"key": key, "fields": {name: shown[name] for name in request.query["fields"].split(",")}})
+        return ScriptedResponse(
+            200, {"key": key, "fields": {name: shown[name] for name in request.query["fields"].split(",")}}
+        )
 
     def read(self, rich: Any) -> str:
         demand(len(json.dumps(rich, ensure_ascii=False)) <= 32_767, 400, {"errorMessages": ["CONTENT_LIMIT_EXCEEDED"]})
@@ -110,13 +124,13 @@ class JiraCloud(TicketSystem):
         self.links += [mark["attrs"]["href"] for each in words for mark in each.get("marks", ())]
         return "\n".join(each["text"] for each in words)
 
-    def _found(self, asked: dict[str, Any]) -> Said:
+    def _found(self, asked: dict[str, Any]) -> ScriptedResponse:
         label = re.fullmatch(r'labels = "([^"\s]+)"( ORDER BY \w+ ASC)?', asked["jql"])
         demand(label, 400, {"errorMessages": ["Error in the JQL Query"]})
         found = [{"id": "1", "key": each.number} for each in self.tickets if label[1] in each.fields["labels"]]
-        return Said(200, {"issues": found})
+        return ScriptedResponse(200, {"issues": found})
 
-    def _create(self, given: dict[str, Any], request: Request) -> Said:
+    def _create(self, given: dict[str, Any], request: Request) -> ScriptedResponse:
         named = fields({"name": text()})
         needed = {"project": fields({"key": text()}), "issuetype": named, "summary": text()}
         more = {"description": self.rich, "labels": list_of(text(255) | {"pattern": r"^\S+$"}), "priority": named}
@@ -124,25 +138,25 @@ class JiraCloud(TicketSystem):
         demand(given["project"]["key"] == "OPS", 400, _refusal(project="valid project is required"))
         summary = given["summary"]
         demand(units(summary) <= 255 and "\n" not in summary, 400, _refusal(summary="is invalid"))
-        issue = Kept(f"OPS-{len(self.tickets) + 1}", summary, given, [self.read(given["description"])])
-        return self.made(issue, Said(201, {"id": "10000", "key": issue.number}))
+        issue = StoredTicket(f"OPS-{len(self.tickets) + 1}", summary, given, [self.read(given["description"])])
+        return self.made(issue, ScriptedResponse(201, {"id": "10000", "key": issue.number}))
 
-    def _offered(self, request: Request) -> Said:
+    def _offered(self, request: Request) -> ScriptedResponse:
         found = []
         for number, (name, (status, resolutions)) in enumerate(self.workflow.items()):
             resolution = {"required": True, "allowedValues": [{"id": "1", "name": each} for each in resolutions]}
             screen = {"fields": {"resolution": resolution} if resolutions else {}}
             expanded = screen if request.query.get("expand") == "transitions.fields" else {}
             found.append({"id": str(number), "name": name, "to": _status(status)} | expanded)
-        return Said(200, {"transitions": found})
+        return ScriptedResponse(200, {"transitions": found})
 
-    def _move(self, issue: Kept, request: Request) -> Said:
+    def _move(self, issue: StoredTicket, request: Request) -> ScriptedResponse:
         given = json_of(request, fields({"transition": fields({"id": text()})}, fields={"type": "object"}))
         status, resolutions = [*self.workflow.values()][int(given["transition"]["id"])]
         chosen = given.get("fields", {}).get("resolution", {}).get("name")
         demand(chosen in (resolutions or [None]), 400, _refusal(resolution="is required, or cannot be set"))
         issue.end = "" if status == "Open" else "/".join(filter(None, (status, chosen)))
-        return Said(204)
+        return ScriptedResponse(204)
 
 
 class JiraDataCenter(JiraCloud):
@@ -170,46 +184,48 @@ class Glpi(TicketSystem):
     def settings(self) -> dict[str, Any]:
         return {"url": f"{self.url}/glpi/", "user_token": KEY, "app_token": f"app{KEY}"}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         path, headers = request.path.removeprefix("/glpi/apirest.php/"), request.headers
         demand(request.method != "GET" or not request.body, 400, ["ERROR_JSON_PAYLOAD_FORBIDDEN"])
         demand(headers["App-Token"] == f"app{KEY}", 400, ["ERROR_WRONG_APP_TOKEN_PARAMETER"])
         if path == "initSession":
             demand(headers["Authorization"] == f"user_token {KEY}", 401, ["ERROR_GLPI_LOGIN_USER_TOKEN"])
             self.sessions.add(token := f"session{len(self.sessions)}")
-            return Said(200, {"session_token": token})
+            return ScriptedResponse(200, {"session_token": token})
         demand(headers["Session-Token"] in self.sessions, 401, ["ERROR_SESSION_TOKEN_INVALID"])
         if path == "killSession":
             self.sessions.remove(headers["Session-Token"])
-            return Said(200)
+            return ScriptedResponse(200)
         if request.method == "POST":
             return self._add(path, json_of(request, fields({"input": {"type": "object"}}))["input"])
         if path == "Ticket":
-            return Said(200, [self._row(x) for x in self.tickets if request.query["searchText[name]"] in x.title])
+            return ScriptedResponse(
+                200, [self._row(x) for x in self.tickets if request.query["searchText[name]"] in x.title]
+            )
         ticket = self.numbered(path.removeprefix("Ticket/"), ["ERROR_ITEM_NOT_FOUND"])
         if request.method == "PUT":
             ticket.fields |= json_of(request, fields({"input": {"type": "object"}}), method="PUT")["input"]
-            return Said(200, [{ticket.number: True, "message": ""}])
-        return Said(200, self._row(ticket))
+            return ScriptedResponse(200, [{ticket.number: True, "message": ""}])
+        return ScriptedResponse(200, self._row(ticket))
 
-    def _row(self, ticket: Kept) -> dict[str, Any]:
+    def _row(self, ticket: StoredTicket) -> dict[str, Any]:
         rating = {name: ticket.fields.get(name, 3) for name in ("urgency", "impact")}
         return {"id": int(ticket.number), "name": ticket.title, "status": 5 if ticket.end else 1, **rating}
 
-    def _add(self, kind: str, given: dict[str, Any]) -> Said:
+    def _add(self, kind: str, given: dict[str, Any]) -> ScriptedResponse:
         demand(given.get("content"), 400, ["ERROR_GLPI_ADD", "Mandatory fields are not filled."])
         self.links += map(html.unescape, re.findall(r'href="([^"]*)"', given["content"]))
         seen = html.unescape(re.sub("<[^>]*>", "", given["content"].replace("<br>", "\n")))
         if kind == "Ticket":
             stored = re.sub("[<>&]", lambda sign: f"&#{ord(sign[0])};", given["name"])[:255]
-            ticket = Kept(str(len(self.tickets) + 1), html.unescape(stored), given, [seen])
-            return self.made(ticket, Said(201, {"id": int(ticket.number), "message": ""}))
+            ticket = StoredTicket(str(len(self.tickets) + 1), html.unescape(stored), given, [seen])
+            return self.made(ticket, ScriptedResponse(201, {"id": int(ticket.number), "message": ""}))
         demand(kind in ("ITILFollowup", "ITILSolution") and given["itemtype"] == "Ticket", 400, ["ERROR_GLPI_ADD"])
         ticket = self.numbered(str(given["items_id"]), ["ERROR_ITEM_NOT_FOUND"])
         demand(not ticket.end, 400, ["ERROR_GLPI_ADD", "The item is already solved"])
         ticket.texts.append(seen)
         ticket.end = "solved" if kind == "ITILSolution" else ""
-        return Said(201, {"id": 1, "message": ""})
+        return ScriptedResponse(201, {"id": 1, "message": ""})
 
 
 @dataclass
@@ -223,7 +239,7 @@ class ServiceNow(TicketSystem):
     def settings(self) -> dict[str, Any]:
         return {"url": self.url, "user": USER, "password": KEY}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         is_known = request.headers["Authorization"] == BASIC or request.headers["x-sn-apikey"] == KEY
         demand(is_known, 401, {"error": {"message": "User Not Authenticated"}, "status": "failure"})
         table, _, sys_id = request.path.removeprefix("/api/now/table/").partition("/")
@@ -233,22 +249,22 @@ class ServiceNow(TicketSystem):
             incident = self.numbered(f"INC{sys_id.removeprefix('sys')}", {"error": {"message": "No Record found"}})
             if request.method == "PATCH":
                 self._change(incident, given)
-            return Said(200, {"result": self._row(incident, request)})
+            return ScriptedResponse(200, {"result": self._row(incident, request)})
         if request.method == "POST":
             title, seen = given["short_description"], self._read(given["description"])
             demand(units(title) <= 160, 400, "the title would be cut")
-            incident = Kept(f"INC{len(self.tickets) + 1:07}", title, given | {"state": "1"}, [seen])
-            return self.made(incident, Said(201, {"result": self._row(incident, request)}))
+            incident = StoredTicket(f"INC{len(self.tickets) + 1:07}", title, given | {"state": "1"}, [seen])
+            return self.made(incident, ScriptedResponse(201, {"result": self._row(incident, request)}))
         name, _, value = request.query["sysparm_query"].partition("=")
         found = [each for each in self.tickets if name in self.locked or each.fields.get(name) == value]
-        return Said(200, {"result": [self._row(each, request) for each in found]})
+        return ScriptedResponse(200, {"result": [self._row(each, request) for each in found]})
 
-    def _row(self, incident: Kept, request: Request) -> dict[str, str]:
+    def _row(self, incident: StoredTicket, request: Request) -> dict[str, str]:
         state = "6" if incident.end else "1"
         row = incident.fields | {"sys_id": f"sys{incident.number[3:]}", "number": incident.number, "active": "true"}
         return {name: x for name, x in (row | {"state": state}).items() if name in request.query["sysparm_fields"]}
 
-    def _change(self, incident: Kept, given: dict[str, str]):
+    def _change(self, incident: StoredTicket, given: dict[str, str]):
         if given.get("state") == "6":
             is_whole = given.get("close_code") in self.codes and given.get("close_notes")
             demand(is_whole, 403, {"error": {"message": "Operation Failed", "detail": "Data Policy Exception"}})
@@ -270,17 +286,23 @@ class TicketHook(TicketSystem):
     def settings(self) -> dict[str, Any]:
         return super().settings() | {"number_path": "$.made[0].id", "url_path": "$.made[0].page"}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         demand(request.path == f"/hooks/{KEY}", 404, "no such hook")
         given = json_of(request, {"required": ["action", "mark", "ticket", "subject", "text", "link", "alarm"]})
         self.links.append(given["link"])
         known = [each for each in self.tickets if each.fields["mark"] == given["mark"]]
         if given["action"] == "open":
             demand(request.headers["Idempotency-Key"] == given["mark"], 400, "repeats must have one key")
-            ticket = known[0] if known else Kept(str(len(self.tickets) + 1), given["subject"], given, [given["text"]])
-            answer = Said(201, {"made": [{"id": int(ticket.number), "page": f"{self.url}/t/{ticket.number}"}]})
+            ticket = (
+                known[0]
+                if known
+                else StoredTicket(str(len(self.tickets) + 1), given["subject"], given, [given["text"]])
+            )
+            answer = ScriptedResponse(
+                201, {"made": [{"id": int(ticket.number), "page": f"{self.url}/t/{ticket.number}"}]}
+            )
             return answer if known else self.made(ticket, answer)
         for ticket in [self.numbered(given["ticket"], "no such ticket")] if given["ticket"] else known:
             ticket.texts.append(given["text"])
             ticket.end = "closed" if given["action"] == "close" else ticket.end
-        return Said(204)
+        return ScriptedResponse(204)

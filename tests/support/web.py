@@ -82,7 +82,7 @@ status = 1
 
 
 @dataclass(frozen=True)
-class Answer:
+class WebResponse:
     """An HTTP response."""
 
     status: int
@@ -175,7 +175,7 @@ class Web:
         *,
         kind: str = "application/json",
         headers: Mapping[str, str] | None = None,
-    ) -> Answer:
+    ) -> WebResponse:
         """Send a request; ``body`` that is not bytes is sent as JSON."""
         sent = dict(headers or {})
         if role is not None:
@@ -186,24 +186,24 @@ class Web:
         connection = http.client.HTTPConnection(HOST, self.port, timeout=30)
         try:
             connection.request(method, path, data, sent)
-            answer = connection.getresponse()
-            found = Answer(answer.status, dict(answer.getheaders()), answer.read())
+            response = connection.getresponse()
+            found = WebResponse(response.status, dict(response.getheaders()), response.read())
         finally:
             connection.close()
         assert violations(method, path, found) == []
         return found
 
-    def get(self, path: str, role: str | None = "reader") -> Answer:
+    def get(self, path: str, role: str | None = "reader") -> WebResponse:
         return self.call("GET", path, role)
 
-    def post(self, path: str, body: bytes | object | None = None, role: str | None = "operator") -> Answer:
+    def post(self, path: str, body: bytes | object | None = None, role: str | None = "operator") -> WebResponse:
         return self.call("POST", path, role, body)
 
 
 DOCUMENT = openapi.document([endpoint for each in RESOURCES for endpoint in each.endpoints], {})
 
 
-def violations(method: str, path: str, answer: Answer) -> list[str]:
+def violations(method: str, path: str, answer: WebResponse) -> list[str]:
     """Return the ways in which a successful response violates the OpenAPI document."""
     told = next((calls for shown, calls in DOCUMENT["paths"].items() if _fits(path.partition("?")[0], shown)), {})
     if answer.status >= 400 or not answer.data or method.lower() not in told:

@@ -64,7 +64,7 @@ def doctor(hosts: dict[str, Any], tmp_path: Path) -> Doctor:
     return Doctor(hosts, tmp_path / "findings.json")
 
 
-def mending(findings: list[Finding]) -> list[tuple[str, list[str]]]:
+def suggested_commands(findings: list[Finding]) -> list[tuple[str, list[str]]]:
     """Return each command that the findings name, with its hosts."""
     return [(each["command"], each["hosts"]) for each in findings if each["command"]]
 
@@ -117,7 +117,7 @@ def test_doctor_lists_a_stopped_service_first_and_its_advice_fixes_it(doctor: Do
     command = f"service {service} start"
     site.service(doctor.hosts["site2"], service, "stop")
     faults = doctor.faults()
-    assert mending(faults) == mending(faults[:1]) == [(command, ["site2"])], faults
+    assert suggested_commands(faults) == suggested_commands(faults[:1]) == [(command, ["site2"])], faults
     assert f"do, on site2: {command}" in doctor.output
     doctor.obey(faults[0])
     doctor.finds_nothing()
@@ -133,7 +133,9 @@ def test_doctor_advises_restarting_a_broker_after_a_cluster_partition(doctor: Do
     finally:
         suspended.run_expect([0], "pkill -CONT beam.smp")
 
-    site.eventually(lambda: mending(doctor.faults()[:1]), [("service rabbitmq-server restart", ["site3"])], SETTLED)
+    site.eventually(
+        lambda: suggested_commands(doctor.faults()[:1]), [("service rabbitmq-server restart", ["site3"])], SETTLED
+    )
     assert "the cluster is split" in doctor.output
     doctor.obey(doctor.faults()[0])
     doctor.finds_nothing()
@@ -149,7 +151,7 @@ def test_a_lost_host_is_reported_first_and_the_other_hosts_still_produce_bundles
         faults = doctor.faults()
         assert (faults[0]["where"], faults[0]["what"].partition(":")[0]) == ("host site1", "cannot be reached"), faults
         assert faults[0]["advice"].startswith("start it")
-        assert mending(faults) == [("service collectd start", ["site3"])], faults
+        assert suggested_commands(faults) == [("service collectd start", ["site3"])], faults
         doctor.obey(next(each for each in faults if each["command"]))
 
         assert "these hosts gave none" in plays.refuse(BUNDLE, "-e", f"support_folder={tmp_path / 'support'}")

@@ -65,7 +65,7 @@ class Case:
         states = site.members(self.hosts["site1"], self.password)
         return next(member.partition(":")[0] for member, state in states.items() if state == "PRIMARY")
 
-    def stands(self, run: str, victim: str, strike: Callable[[], None]) -> None:
+    def assert_survives(self, run: str, victim: str, strike: Callable[[], None]) -> None:
         """Inject a failure under event load, and check that each event is stored and applied exactly once."""
         through = [name for name in ALL if name != victim]
         seen = self.hosts[through[0]]
@@ -91,17 +91,17 @@ def case(hosts: dict[str, Any], inits: dict[str, int], secrets: dict[str, Any]) 
 
 def test_the_site_survives_killing_the_leading_broker(case: Case) -> None:
     victim = case.leader()
-    case.stands("broker", victim, lambda: kill(case.hosts[victim], "beam.smp"))
+    case.assert_survives("broker", victim, lambda: kill(case.hosts[victim], "beam.smp"))
 
 
 def test_the_site_survives_killing_the_mongodb_primary(case: Case) -> None:
     victim = case.primary()
-    case.stands("database", victim, lambda: kill(case.hosts[victim], "mongod"))
+    case.assert_survives("database", victim, lambda: kill(case.hosts[victim], "mongod"))
 
 
 def test_the_site_survives_a_frozen_host(case: Case) -> None:
     victim = case.leader()
-    case.stands("frozen", victim, lambda: freeze(case.hosts[victim]))
+    case.assert_survives("frozen", victim, lambda: freeze(case.hosts[victim]))
 
 
 def test_the_site_survives_a_network_partition_of_one_host(case: Case) -> None:
@@ -112,7 +112,7 @@ def test_the_site_survives_a_network_partition_of_one_host(case: Case) -> None:
         with outside.apart(case.inits[victim], others):
             threading.Event().wait(CUT_OFF)
 
-    case.stands("apart", victim, cut_off)
+    case.assert_survives("apart", victim, cut_off)
 
 
 def test_both_clusters_are_complete_again_after_the_failures(hosts: dict[str, Any], secret: str) -> None:

@@ -9,16 +9,16 @@ import pytest
 import site_hosts as site
 
 ALL = {"site1", "site2", "site3"}
-WELL = ["PRIMARY", "SECONDARY", "SECONDARY"]
+HEALTHY_STATES = ["PRIMARY", "SECONDARY", "SECONDARY"]
 SECRETS = ("etc/mongodb.key", "var/lib/rabbitmq/.erlang.cookie")
 
 
 @pytest.fixture(autouse=True)
-def whole(hosts: dict[str, Any], secret: str) -> None:
+def healthy_site(hosts: dict[str, Any], secret: str) -> None:
     """Check that the site is healthy before and after each test."""
     for host in hosts.values():
         assert site.broker_hosts(host) == ALL
-        site.eventually(lambda: sorted(site.members(host, secret).values()), WELL)  # noqa: B023 - called at once
+        site.eventually(lambda: sorted(site.members(host, secret).values()), HEALTHY_STATES)  # noqa: B023 - called at once
 
 
 def others(hosts: dict[str, Any], lost: str) -> dict[str, dict[str, str]]:
@@ -46,7 +46,7 @@ def test_a_wiped_first_host_rejoins_the_existing_clusters(hosts: dict[str, Any],
     assert others(hosts, "site1") == before
     assert {name: site.fingerprint(hosts[name])["files"] for name in files} == files
     assert site.broker_hosts(hosts["site1"]) == ALL
-    assert sorted(site.members(hosts["site1"], secret).values()) == WELL
+    assert sorted(site.members(hosts["site1"], secret).values()) == HEALTHY_STATES
     assert replicas(hosts["site1"]) == {frozenset(ALL)}
     assert shared_secrets(hosts) == shared
     assert site.alarms(hosts["site1"], "kept") == 200
@@ -69,7 +69,7 @@ def test_a_stopped_database_is_started_without_any_other_change(hosts: dict[str,
     site.eventually(lambda: "(not reachable/healthy)" in site.members(hosts["site1"], secret).values(), True)
     changed = plays.changes(plays.succeed("site.yml"))
     assert changed == {"localhost": 0, "site1": 0, "site2": 1, "site3": 0}
-    site.eventually(lambda: sorted(site.members(hosts["site2"], secret).values()), WELL)
+    site.eventually(lambda: sorted(site.members(hosts["site2"], secret).values()), HEALTHY_STATES)
     assert site.set_version(hosts["site1"], secret) == version
     assert others(hosts, "site2") == before
 

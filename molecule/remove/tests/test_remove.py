@@ -85,8 +85,8 @@ def test_the_remaining_hosts_work_without_the_removed_one(hosts: dict[str, Any],
 def test_the_last_host_of_a_tier_cannot_be_removed(tmp_path: Path) -> None:
     hosts = {tier: ["site1", "site2"] for tier in plays.TIERS} | {"webserver": ["site2"]}
     alone = plays.other_inventory(tmp_path, hosts)
-    said = plays.refuse(REMOVE, "-e", "canopsis_target=site2", of=alone)
-    assert "site2 is the last host of the tier webserver" in said
+    output = plays.refuse(REMOVE, "-e", "canopsis_target=site2", of=alone)
+    assert "site2 is the last host of the tier webserver" in output
 
 
 def test_a_removed_host_can_rejoin_with_its_old_data(hosts: dict[str, Any], secret: str) -> None:

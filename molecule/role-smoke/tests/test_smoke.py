@@ -26,9 +26,9 @@ def test_the_smoke_test_opens_and_closes_an_alarm(host: Any) -> None:
 
 def test_the_smoke_test_fails_with_a_hint_when_engines_are_stopped(host: Any) -> None:
     assert host.run(f"{SERVICE} stop").rc == 0
-    said = plays.refuse(SMOKE, "-e", "smoke_timeout=3")
+    output = plays.refuse(SMOKE, "-e", "smoke_timeout=3")
     assert host.run(f"{SERVICE} start").rc == 0
-    assert "sent through http://site1:8082 is not seen" in said and "bin/canopsis status" in said, said
+    assert "sent through http://site1:8082 is not seen" in output and "bin/canopsis status" in output, output
 
 
 def test_the_smoke_test_passes_without_changes_once_engines_run(host: Any) -> None:

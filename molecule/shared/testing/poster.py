@@ -25,7 +25,7 @@ from urllib.error import HTTPError, URLError
 
 LONGEST = 90
 """Seconds until a batch fails the test. RabbitMQ can take 75 to give up on a silent host."""
-PATIENCE = 5
+REQUEST_TIMEOUT = 5
 """Seconds before the next host is tried. A host without power never responds."""
 SENDERS = 100
 
@@ -52,7 +52,7 @@ def post(host: str, key: str, authorities: str, events: list[dict[str, object]])
     url = f"http{'s' if tls else ''}://{host}:8082/api/v1/events"
     headers = {"X-Canopsis-Authkey": key, "Content-Type": "application/json"}
     request = urllib.request.Request(url, json.dumps(events).encode(), headers)  # noqa: S310 - http(s), see above
-    with urllib.request.urlopen(request, timeout=PATIENCE, context=tls) as answer:  # noqa: S310
+    with urllib.request.urlopen(request, timeout=REQUEST_TIMEOUT, context=tls) as answer:  # noqa: S310
         answer.read()
 
 
@@ -63,7 +63,9 @@ def kind_of(error: Exception) -> str:
     return type(error.reason if isinstance(error, URLError) else error).__name__
 
 
-def insist(hosts: list[str], number: int, key: str, authorities: str, events: list[dict[str, object]]) -> list[str]:
+def post_until_accepted(
+    hosts: list[str], number: int, key: str, authorities: str, events: list[dict[str, object]]
+) -> list[str]:
     """Retry until a host accepts the events, and return the failures. Raises like `post` after LONGEST seconds."""
     pause, end, failures = threading.Event(), time.monotonic() + LONGEST, list[str]()
     for attempt in range(LONGEST * 2):
@@ -103,7 +105,7 @@ def main() -> None:
     confirmed: dict[int, float] = {}
 
     def send(number: int, due: float) -> tuple[list[str], float]:
-        failures = insist(hosts, number, key, authorities, batch(run, number, int(size)))
+        failures = post_until_accepted(hosts, number, key, authorities, batch(run, number, int(size)))
         confirmed[number] = time.time()
         return failures, time.monotonic() - due
 

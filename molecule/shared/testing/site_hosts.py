@@ -189,12 +189,12 @@ def alarms(host: Any, prefix: str) -> int:
 def eventually(probe: Callable[[], Any], wanted: Any, seconds: float = 60.0) -> None:
     """Wait until ``probe`` returns ``wanted``, ignoring its assertion errors. Fails after ``seconds``."""
     pause, end = threading.Event(), time.monotonic() + seconds
-    while (found := answer(probe)) != wanted:
+    while (found := result_or_error(probe)) != wanted:
         assert time.monotonic() < end, f"still {found}, not {wanted}, after {seconds} s"
         pause.wait(0.5)
 
 
-def answer(probe: Callable[[], Any]) -> Any:
+def result_or_error(probe: Callable[[], Any]) -> Any:
     """Return the result of ``probe``, or the AssertionError that it raised."""
     try:
         return probe()

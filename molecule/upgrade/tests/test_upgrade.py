@@ -155,9 +155,9 @@ def test_the_old_site_has_alarms_and_a_subscriber_backlog_before_the_upgrade(sto
 
 def test_the_plan_comes_first_and_nothing_stops_without_consent(story: Story, bookworm: tuple[str, ...]) -> None:
     before = story.servers(), story.in_use("canopsis")
-    said = plays.refuse(UPGRADE, *bookworm)
+    output = plays.refuse(UPGRADE, *bookworm)
     for words in ("MongoDB 6.0 to 7.0", "MongoDB 7.0 to 8.0", "from version 1 to", "CANNOT BE UNDONE", CONFIRMED[1]):
-        assert words in said
+        assert words in output
     assert (story.servers(), story.in_use("canopsis")) == before
 
 
@@ -174,9 +174,9 @@ def test_the_upgrade_is_refused_while_a_member_is_down_or_has_a_resource_alarm(
     site.service(story.hosts["site3"], "mongodb", "stop")
     site.as_user(story.hosts["site2"], f"{watermark} 0")
     before = story.servers()
-    said = plays.refuse(UPGRADE, *bookworm, *CONFIRMED, "-e", "upgrade_wait_seconds=1")
-    assert "site3:27017 is (not reachable/healthy)" in said
-    assert "a memory alarm on rabbit@site2" in said
+    output = plays.refuse(UPGRADE, *bookworm, *CONFIRMED, "-e", "upgrade_wait_seconds=1")
+    assert "site3:27017 is (not reachable/healthy)" in output
+    assert "a memory alarm on rabbit@site2" in output
     assert story.servers() == before
     site.as_user(story.hosts["site2"], f"{watermark} 0.3")
     site.service(story.hosts["site3"], "mongodb", "start")
@@ -259,9 +259,9 @@ def test_a_major_version_downgrade_is_rejected(story: Story, trixie: tuple[str, 
 def test_a_second_run_changes_nothing(story: Story, trixie: tuple[str, ...]) -> None:
     before = {name: site.fingerprint(story.hosts[name]) for name in ALL}
     for playbook in (UPGRADE, SYSTEM):
-        said = story.finishes(playbook, trixie)
-        assert "There is nothing to upgrade." in said
-        assert set(plays.changes(said).values()) == {0}
+        output = story.finishes(playbook, trixie)
+        assert "There is nothing to upgrade." in output
+        assert set(plays.changes(output).values()) == {0}
     assert [site.difference(before[name], site.fingerprint(story.hosts[name])) for name in ALL] == [[]] * 3
 
 
@@ -288,7 +288,7 @@ def test_the_upgraded_site_survives_losing_the_host_of_the_primary(story: Story)
     story.under_load("primary", work)
 
 
-def most_away(story: Story, over: threading.Event, found: dict[str, int]) -> None:
+def peak_unreachable(story: Story, over: threading.Event, found: dict[str, int]) -> None:
     """Poll until stopped, and return the peak number of unreachable members in each tier."""
     ports = {"mongodb": 27017, "rabbitmq": 5672, "webserver": 8082}
     probe = "for h in {}; do (exec 3<>/dev/tcp/$h/{}) 2>/dev/null || echo $h; done"
@@ -311,7 +311,7 @@ def test_all_packages_can_be_updated_and_rolled_back_under_load(
     before = {package: story.in_use(package) for package in packages}
 
     def work() -> None:
-        threading.Thread(target=most_away, args=(story, over, away), daemon=True).start()
+        threading.Thread(target=peak_unreachable, args=(story, over, away), daemon=True).start()
         try:
             plays.succeed(UPGRADE, *trixie, *source, "-e", "upgrade_backup=false")
         finally:

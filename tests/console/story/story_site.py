@@ -26,7 +26,7 @@ from tests.support.server_pool import ServerPool
 from tests.support.servers import eventually
 
 PARTITIONS = 2
-PATIENCE = 240.0
+TIMEOUT = 240.0
 
 Point = tuple[int, int]
 """A crash point: the index of a clock move, and the number of points passed since that move."""
@@ -34,7 +34,7 @@ Point = tuple[int, int]
 Kills = dict[str, list[Point]]
 """For each kind of work, the points at which all engines die, in order."""
 
-MOST_KILLS = SUSPECT_REDELIVERIES + MAX_CRASHES - 1
+MAX_KILLS = SUSPECT_REDELIVERIES + MAX_CRASHES - 1
 """The limit per clock move. A message in flight during more crashes would be treated as a poison message."""
 
 
@@ -99,7 +99,7 @@ class StorySite:
                 self.crash()
             return probe()
 
-        eventually(tended, PATIENCE)
+        eventually(tended, TIMEOUT)
 
     def await_events(self, ids: Sequence[str]):
         self.wait_for(lambda: set(ids) <= {each["_id"] for each in logged(self.site.db)})
@@ -116,7 +116,7 @@ class StorySite:
             self.wait_for(self._is_nothing_due)
 
     def _arm(self):
-        may_die = self.deaths - self._deaths_before < MOST_KILLS
+        may_die = self.deaths - self._deaths_before < MAX_KILLS
         self.controls.kill_at({work: self._fatal(work) if may_die else inf for work in self.kills})
 
     def _fatal(self, work: str) -> float:
@@ -140,9 +140,9 @@ class StorySite:
     def _send_markers(self) -> list[str]:
         """Send an event through each partition: once it is stored, so is all that was queued before."""
         source = {"connector": "Engine", "connector_name": "story", "event_type": "log"}
-        answer = self.web.post("/api/v1/events", [source | {"component": name} for name in _markers()])
-        assert answer.status == 202, answer.data
-        return [each["event_id"] for each in answer.json["data"]]
+        response = self.web.post("/api/v1/events", [source | {"component": name} for name in _markers()])
+        assert response.status == 202, response.data
+        return [each["event_id"] for each in response.json["data"]]
 
 
 def _markers() -> Iterator[str]:

@@ -34,7 +34,7 @@ _OF_BATCHES = frozenset({"rev", "written_by", "older", "wake_at", "events_count"
 """These depend on where batches end, or live in memory between two writes."""
 
 
-class Telling:
+class StoryRun:
     """One run of the story. ``shown`` and ``told`` are the alarms and notifications expected so far."""
 
     def __init__(self, site: StorySite, receiver: Receiver, visitor: Visitor):
@@ -45,11 +45,11 @@ class Telling:
 
     def set_up(self):
         """Import the hosts, save the rules, plan the work, and open the console: it stays open to the end."""
-        answer = self.web.call("POST", "/api/v1/entity-imports", "admin", HOSTS.encode(), kind="text/csv")
-        assert answer.status == 200, answer.data
+        response = self.web.call("POST", "/api/v1/entity-imports", "admin", HOSTS.encode(), kind="text/csv")
+        assert response.status == 200, response.data
         for path, rule in rules(self.receiver.url):
-            answer = self.web.post(f"/api/v1/{path}", rule, "admin")
-            assert answer.status == 201, answer.data
+            response = self.web.post(f"/api/v1/{path}", rule, "admin")
+            assert response.status == 201, response.data
         [preview] = self.web.post("/api/v1/maintenance-windows/preview", WINDOW).json["data"]
         assert preview["hosts"] == {"total": 10, "names": WEB}
         assert [each["stop"] - each["start"] for each in preview["periods"]] == [9 * 3600]
@@ -101,14 +101,14 @@ class Telling:
         return self._send("alertmanager/am1", {"version": "4", "alerts": [said | {"status": alert.status}]})
 
     def _send(self, source: str, body: object, kind: str = "application/json") -> list[str]:
-        answer = self.web.call("POST", f"/api/v1/sources/{source}", "operator", body, kind=kind)
-        assert answer.status in (200, 202), answer.data
-        return [each["event_id"] for each in answer.json["data"]]
+        response = self.web.call("POST", f"/api/v1/sources/{source}", "operator", body, kind=kind)
+        assert response.status in (200, 202), response.data
+        return [each["event_id"] for each in response.json["data"]]
 
     def _list(self, path: str) -> list[Json]:
-        answer = self.web.get(f"/api/v1/{path}", "admin")
-        assert answer.status == 200, answer.data
-        return answer.json["data"]
+        response = self.web.get(f"/api/v1/{path}", "admin")
+        assert response.status == 200, response.data
+        return response.json["data"]
 
     def _has_the_alarms(self) -> bool:
         found = [(_name(each), _words(each)) for each in self._list("alarms?limit=100")]

@@ -15,7 +15,7 @@ import pytest
 from tests.console.browser import visiting
 from tests.console.story.story_scenes import SATURDAY, SCENES, START, WINTER
 from tests.console.story.story_site import Kills, Point, story_site
-from tests.console.story.story_telling import Telling
+from tests.console.story.story_telling import StoryRun
 from tests.support.clocked import at
 from tests.support.config_site import assert_export_makes_the_same_site
 from tests.support.receiver import Receiver
@@ -27,19 +27,19 @@ SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "2015"))
 
 
 @contextmanager
-def told(browser, pool, folder: Path, kills: Kills) -> Iterator[Telling]:
+def play_story(browser, pool, folder: Path, kills: Kills) -> Iterator[StoryRun]:
     """Play all scenes on a new site, and check the export of its configuration."""
     with closing(Receiver()) as receiver, story_site(folder, pool, at(START), kills) as site:
         with visiting(browser, site.site) as visitor:
-            telling = Telling(site, receiver, visitor)
-            telling.set_up()
+            story_run = StoryRun(site, receiver, visitor)
+            story_run.set_up()
             for scene in SCENES:
                 sys.stdout.write(f"{scene.at}, after {site.deaths} kills\n")
-                telling.play(scene)
+                story_run.play(scene)
             visitor.take_picture("story")
         whole = assert_export_makes_the_same_site(site.web, folder / "copy", site.site.broker, site.site.database)
         assert [name for name in ("on-call", "dba", "lag", "links", "patches") if f"id: {name}\n" not in whole] == []
-        yield telling
+        yield story_run
 
 
 def spread(count: int, points: list[Point], chance: random.Random) -> list[Point]:
@@ -48,15 +48,15 @@ def spread(count: int, points: list[Point], chance: random.Random) -> list[Point
 
 
 @pytest.fixture(scope="module")
-def peace(browser, server_pool, tmp_path_factory):
+def undisturbed_run(browser, server_pool, tmp_path_factory):
     """The final state of a run without kills, and the crash points that its engines passed."""
-    with told(browser, server_pool, tmp_path_factory.mktemp("story"), {work: [] for work in KILLS}) as telling:
+    with play_story(browser, server_pool, tmp_path_factory.mktemp("story"), {work: [] for work in KILLS}) as telling:
         return telling.end(), {work: telling.site.points(work) for work in KILLS}
 
 
 @pytest.mark.long
-def test_the_console_the_notifications_and_the_api_agree_all_weekend(peace):
-    end, _ = peace
+def test_the_console_the_notifications_and_the_api_agree_all_weekend(undisturbed_run):
+    end, _ = undisturbed_run
     opened, back = at(SATURDAY.format("19:00")), at(WINTER.format("11:00"))
     steps = end["alarms"][f"web02/DiskFull {opened:.0f}"]["steps"]
     assert [(each["type"], each["t"]) for each in steps] == [
@@ -74,12 +74,14 @@ def test_the_console_the_notifications_and_the_api_agree_all_weekend(peace):
 
 @pytest.mark.long
 @pytest.mark.timeout(3600)
-def test_the_final_state_is_the_same_when_every_engine_is_killed_fifty_times(browser, server_pool, tmp_path, peace):
-    end, points = peace
+def test_the_final_state_is_the_same_when_every_engine_is_killed_fifty_times(
+    browser, server_pool, tmp_path, undisturbed_run
+):
+    end, points = undisturbed_run
     sys.stdout.write(f"CANOPSIS_TEST_SEED={SEED}\n")
     chance = random.Random(SEED)
     kills = {work: spread(count, points[work], chance) for work, count in KILLS.items()}
-    with told(browser, server_pool, tmp_path, kills) as telling:
+    with play_story(browser, server_pool, tmp_path, kills) as telling:
         site = telling.site
         # The last scene can have fewer points than the first time: batches are not always the same.
         while any(site.kills.values()):

@@ -43,17 +43,17 @@ class Browser:
 
     def me(self, web: Web) -> dict[str, Any] | None:
         """Return the user that the web server considers logged in."""
-        answer = web.call("GET", ME, None, headers={"Cookie": f"canopsis_session={self.cookies['canopsis_session']}"})
-        return dict(answer.json["data"][0]) if answer.status == 200 else None
+        response = web.call("GET", ME, None, headers={"Cookie": f"canopsis_session={self.cookies['canopsis_session']}"})
+        return dict(response.json["data"][0]) if response.status == 200 else None
 
 
 def _ask(port: int | None, path: str, headers: dict[str, str]) -> tuple[int, http.client.HTTPMessage]:
     connection = http.client.HTTPConnection(HOST, port, timeout=60)
     try:
         connection.request("GET", path, headers=headers)
-        answer = connection.getresponse()
-        answer.read()
-        return answer.status, answer.headers
+        response = connection.getresponse()
+        response.read()
+        return response.status, response.headers
     finally:
         connection.close()
 

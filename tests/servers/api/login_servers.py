@@ -23,7 +23,7 @@ from tests.support.servers import HOST, free_port
 
 CLIENT, SECRET = "canopsis", "one+one: the secret of canopsis"
 
-Answer = tuple[int, dict[str, str], bytes]
+LoginResponse = tuple[int, dict[str, str], bytes]
 
 
 @dataclass
@@ -32,7 +32,7 @@ class LoginServer:
 
     port: int = field(default_factory=free_port)
 
-    def answer(self, path: str, given: dict[str, str], headers: dict[str, str]) -> Answer:
+    def answer(self, path: str, given: dict[str, str], headers: dict[str, str]) -> LoginResponse:
         raise AssertionError(f"each server has its own answers: {path} {given} {headers}")
 
     @contextmanager
@@ -66,7 +66,7 @@ class LoginServer:
                 thread.join()
 
 
-def led_to(url: str, **more: str) -> Answer:
+def redirect_to(url: str, **more: str) -> LoginResponse:
     """Return a redirect to ``url`` with the extra parameters ``more``."""
     return 302, {"Location": f"{url}{'&' if '?' in url else '?'}{urlencode(more)}"}, b""
 
@@ -90,11 +90,11 @@ class CasServer(LoginServer):
     def url(self) -> str:
         return f"http://{HOST}:{self.port}/cas"
 
-    def answer(self, path: str, given: dict[str, str], headers: dict[str, str]) -> Answer:  # noqa: ARG002
+    def answer(self, path: str, given: dict[str, str], headers: dict[str, str]) -> LoginResponse:  # noqa: ARG002
         if path == "/cas/login" and "service" in given:
             ticket = f"ST-{secrets.token_hex(8)}"
             self.tickets[ticket] = (given["service"], self.user)
-            return led_to(given["service"], ticket=ticket)
+            return redirect_to(given["service"], ticket=ticket)
         if path == "/cas/p3/serviceValidate":
             service, user = self.tickets.pop(given["ticket"], ("", ""))
             good = bool(user) and service == given["service"]
@@ -140,11 +140,11 @@ class Issuer(LoginServer):
     def url(self) -> str:
         return f"http://{HOST}:{self.port}/realm"
 
-    def answer(self, path: str, given: dict[str, str], headers: dict[str, str]) -> Answer:
+    def answer(self, path: str, given: dict[str, str], headers: dict[str, str]) -> LoginResponse:
         if path == "/realm/login":
             code = secrets.token_hex(8)
             self.codes[code] = given
-            return led_to(given["redirect_uri"], code=code, state=given["state"], session_state="x")
+            return redirect_to(given["redirect_uri"], code=code, state=given["state"], session_state="x")
         found = {
             "/realm/.well-known/openid-configuration": self._facts,
             "/realm/keys": lambda: self.shown_key() if self.key_set is None else self.key_set,

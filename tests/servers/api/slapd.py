@@ -74,7 +74,7 @@ class Slapd(Server):
         urls = f"ldap://{HOST}:{self.port} ldaps://{HOST}:{self.tls_port}"
         return [str(program), "-d", "0", "-f", str(self.folder / "slapd.conf"), "-h", urls]
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         try:
             with self.as_root():
                 return True

@@ -14,7 +14,7 @@ from canopsis.core.rules.rule import document_of
 from canopsis.store import rules
 from canopsis.store.rules import RuleUpdate
 from tests.support.servers import eventually
-from tests.support.web import PASSWORD, Answer, Web
+from tests.support.web import PASSWORD, Web, WebResponse
 
 DELEGATE = Role(id="delegate", rights=["users:*", "roles:*", "alarms:read", "views:*"])
 """A role that manages users and reads alarms."""
@@ -33,13 +33,13 @@ def with_a_delegate(web):
     return key_for(web, "dora")
 
 
-def call(web: Web, method: str, path: str, body: object = None, *, key: str = "", cookie: str = "") -> Answer:
+def call(web: Web, method: str, path: str, body: object = None, *, key: str = "", cookie: str = "") -> WebResponse:
     """Call the API with a key, with a session cookie, or by default as an administrator."""
     headers = {"Cookie": cookie, "X-Requested-With": "test"} if cookie else {"X-Canopsis-Authkey": key} if key else {}
     return web.call(method, f"/api/v1/{path}", None if headers else "admin", body, headers=headers)
 
 
-def one(answer: Answer) -> Any:
+def one(answer: WebResponse) -> Any:
     assert answer.status < 300, answer.data
     [found] = answer.json["data"]
     return found
@@ -58,9 +58,9 @@ def key_for(web: Web, name: str, **facts: object) -> str:
 def login(web: Web, name: str, password: str = PASSWORD, browser: str = "a browser") -> str:
     """Return the cookie of a new session."""
     headers = {"User-Agent": browser, "X-Forwarded-For": "192.0.2.7"}
-    answer = web.call("POST", "/api/v1/login", None, {"username": name, "password": password}, headers=headers)
-    assert answer.status == 200, answer.data
-    return answer.headers["Set-Cookie"].split(";")[0]
+    response = web.call("POST", "/api/v1/login", None, {"username": name, "password": password}, headers=headers)
+    assert response.status == 200, response.data
+    return response.headers["Set-Cookie"].split(";")[0]
 
 
 def trail(web: Web, **query: str) -> list[dict[str, Any]]:
@@ -102,9 +102,9 @@ def test_a_user_is_created_updated_and_deleted_without_exposing_a_secret(web):
     ],
 )
 def test_an_invalid_user_is_rejected_by_field_without_echoing_the_password(web, facts, field):
-    answer = call(web, "POST", "users", {"id": "new"} | facts)
-    assert (answer.status, answer.json["field"]) == (400, field)
-    assert str(facts.get("password", "no password")) not in answer.data.decode()
+    response = call(web, "POST", "users", {"id": "new"} | facts)
+    assert (response.status, response.json["field"]) == (400, field)
+    assert str(facts.get("password", "no password")) not in response.data.decode()
 
 
 @pytest.mark.parametrize("name", ["ops/zoé", "zoe/", "/zoe", "zoe/50%2F"])
@@ -121,9 +121,9 @@ def test_a_user_name_may_contain_a_slash(web, name):
 
 def test_the_last_administrator_cannot_be_deleted_or_disabled(web):
     for method, body in (("DELETE", None), ("PATCH", {"enabled": False}), ("PATCH", {"roles": ["reader"]})):
-        answer = call(web, method, "users/some-admin", body)
-        assert (answer.status, answer.json["field"]) == (400, "roles")
-        assert "last enabled user" in answer.json["detail"]
+        response = call(web, method, "users/some-admin", body)
+        assert (response.status, response.json["field"]) == (400, "roles")
+        assert "last enabled user" in response.json["detail"]
 
 
 def test_a_user_cannot_grant_rights_that_they_do_not_have(web, delegate):
@@ -137,9 +137,9 @@ def test_a_user_cannot_grant_rights_that_they_do_not_have(web, delegate):
         ("PATCH", "roles/delegate", {"rights": ["*:*"]}),
     ]
     for method, path, body in beyond:
-        answer = call(web, method, path, body, key=delegate)
-        assert (answer.status, answer.json["field"]) == (403, "roles"), path
-        assert "you cannot grant more than you have" in answer.json["detail"]
+        response = call(web, method, path, body, key=delegate)
+        assert (response.status, response.json["field"]) == (403, "roles"), path
+        assert "you cannot grant more than you have" in response.json["detail"]
     assert call(web, "PUT", "roles/low", {"rights": ["alarms:read"], "perimeter": ["db*"]}, key=delegate).status == 201
     assert call(web, "PATCH", "users/low", {"roles": ["low"]}, key=delegate).status == 200
 

@@ -43,7 +43,7 @@ class Alertmanager(Server):
         flags = [f"--{name}={value}" for name, value in facts.items()]
         return ["sh", "-c", 'cd "$0" && exec "$@"', str(program.parents[1] / "share"), str(program), *flags]
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         try:
             return self.call("GET", "/-/ready") == 200
         except OSError:
@@ -115,16 +115,16 @@ def test_alertmanager_integrations_for_other_products_open_and_close_an_alert(we
 
 
 def test_alerts_posted_directly_by_prometheus_are_accepted(web, tap):
-    answer = web.post("/api/v1/sources/alertmanager/prom1/api/v2/alerts", [alert(time.time() + 300)])
-    assert answer.status == 202
+    response = web.post("/api/v1/sources/alertmanager/prom1/api/v2/alerts", [alert(time.time() + 300)])
+    assert response.status == 202
     (event,) = tap.events()
     assert (event["connector_name"], event["state"]) == ("prom1", 1)
 
 
 def test_an_unknown_source_kind_returns_404_and_suggests_valid_kinds(web):
-    answer = web.post("/api/v1/sources/alertmanger/one", {"alerts": []})
-    assert (answer.status, answer.json["field"]) == (404, "kind")
-    assert "alertmanager" in answer.json["detail"]
+    response = web.post("/api/v1/sources/alertmanger/one", {"alerts": []})
+    assert (response.status, response.json["field"]) == (404, "kind")
+    assert "alertmanager" in response.json["detail"]
 
 
 def amtool(web: Web, folder: Path, *words: str) -> Any:
@@ -223,6 +223,6 @@ class TestAmtool:
             web.call("DELETE", path)
 
     def test_an_invalid_matcher_returns_400(self, web):
-        answer = web.get("/api/v2/alerts?filter=severity")
-        assert (answer.status, answer.json[:7]) == (400, "filter:")
+        response = web.get("/api/v2/alerts?filter=severity")
+        assert (response.status, response.json[:7]) == (400, "filter:")
         assert web.get("/api/v2/alerts?filter=a%3D~%22(%22").status == 400

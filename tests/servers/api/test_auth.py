@@ -21,7 +21,7 @@ from canopsis.store.access import sessions, users
 from canopsis.store.access.users import AuthKey, User
 from canopsis.store.mongo.client import Store
 from tests.support.servers import eventually
-from tests.support.web import PASSWORD, ROLES, WORKERS, Answer, Web, key_of
+from tests.support.web import PASSWORD, ROLES, WORKERS, Web, WebResponse, key_of
 
 GUARDED = [endpoint for resource in RESOURCES for endpoint in resource.endpoints if endpoint.role is not None]
 MANY = 12
@@ -36,7 +36,7 @@ def path_of(endpoint: Endpoint) -> str:
     return re.sub(r"<(path:)?[^>]*>", "component:x", endpoint.path)
 
 
-def login(web: Web, name: str = "some-operator", password: str = PASSWORD, address: str = "127.0.0.1") -> Answer:
+def login(web: Web, name: str = "some-operator", password: str = PASSWORD, address: str = "127.0.0.1") -> WebResponse:
     """Log in, as seen from ``address`` by a proxy that the site trusts."""
     body = {"username": name, "password": password}
     return web.call("POST", "/api/v1/login", None, body, headers={"X-Forwarded-For": address})
@@ -47,7 +47,7 @@ def me(web: Web, headers: dict[str, str]) -> set[int]:
     return {web.call("GET", "/api/v1/me", None, headers=headers).status for _ in range(MANY)}
 
 
-def cookie_of(answer: Answer) -> dict[str, str]:
+def cookie_of(answer: WebResponse) -> dict[str, str]:
     assert answer.status == 200, answer.data
     return {"Cookie": answer.headers["Set-Cookie"].split(";")[0]}
 
@@ -65,9 +65,9 @@ def with_key(web: Web, key: str) -> int:
 
 def test_protected_endpoints_return_401_without_valid_credentials(web, tap):
     for endpoint in GUARDED:
-        answer = web.call(endpoint.method, path_of(endpoint), None)
-        assert answer.status == 401, name_of(endpoint)
-        assert answer.headers["WWW-Authenticate"] == 'Bearer realm="canopsis"', name_of(endpoint)
+        response = web.call(endpoint.method, path_of(endpoint), None)
+        assert response.status == 401, name_of(endpoint)
+        assert response.headers["WWW-Authenticate"] == 'Bearer realm="canopsis"', name_of(endpoint)
         assert web.call(endpoint.method, path_of(endpoint), "stranger").status == 401, name_of(endpoint)
     assert tap.messages() == []
 
@@ -75,10 +75,10 @@ def test_protected_endpoints_return_401_without_valid_credentials(web, tap):
 @pytest.mark.parametrize("role", ROLES)
 def test_each_role_is_denied_exactly_the_endpoints_it_has_no_right_to(web, tap, role):
     for endpoint in GUARDED:
-        answer = web.call(endpoint.method, path_of(endpoint), role)
+        response = web.call(endpoint.method, path_of(endpoint), role)
         allowed = ROLES.index(role) >= ROLES.index(endpoint.role)
-        assert (answer.status == 403) is not allowed, name_of(endpoint)
-        assert answer.status < 500, name_of(endpoint)
+        assert (response.status == 403) is not allowed, name_of(endpoint)
+        assert response.status < 500, name_of(endpoint)
     assert tap.messages() == []
 
 
@@ -225,14 +225,14 @@ class TestPasswords:
         [("some-reader", "wrong"), ("nobody", PASSWORD), ("some-reader\0", PASSWORD), ("$ne", "x")],
     )
     def test_wrong_credentials_are_rejected_without_setting_a_cookie(self, web, name, password):
-        answer = login(web, name, password)
-        assert answer.status in (400, 401)
-        assert "Set-Cookie" not in answer.headers
+        response = login(web, name, password)
+        assert response.status in (400, 401)
+        assert "Set-Cookie" not in response.headers
 
     @pytest.mark.parametrize("name", [{"$ne": None}, ["some-admin"], None, 5])
     def test_a_mongodb_query_as_the_user_name_is_rejected(self, web, name):
-        answer = web.post("/api/v1/login", {"username": name, "password": PASSWORD}, None)
-        assert (answer.status, answer.json["field"]) == (400, "username")
+        response = web.post("/api/v1/login", {"username": name, "password": PASSWORD}, None)
+        assert (response.status, response.json["field"]) == (400, "username")
 
     def test_repeated_failed_logins_are_throttled_with_429(self, web):
         answers = [login(web, "victim", "wrong", "192.0.2.1") for _ in range(10)]
@@ -293,8 +293,8 @@ class TestPasswords:
 def test_the_session_cookie_is_marked_secure_behind_an_https_proxy(web):
     headers = {"X-Forwarded-Proto": "https", "Content-Type": "application/json"}
     body = {"username": "some-admin", "password": PASSWORD}
-    answer = web.call("POST", "/api/v1/login", None, body, headers=headers)
-    assert "Secure" in answer.headers["Set-Cookie"]
+    response = web.call("POST", "/api/v1/login", None, body, headers=headers)
+    assert "Secure" in response.headers["Set-Cookie"]
 
 
 def test_the_key_is_checked_on_every_request_of_a_keep_alive_connection(web):
@@ -302,8 +302,8 @@ def test_the_key_is_checked_on_every_request_of_a_keep_alive_connection(web):
     statuses = []
     for key in (key_of("reader"), "another", key_of("reader")):
         connection.request("GET", "/api/v1/me", headers={"X-Canopsis-Authkey": key})
-        answer = connection.getresponse()
-        answer.read()
-        statuses.append(answer.status)
+        response = connection.getresponse()
+        response.read()
+        statuses.append(response.status)
     connection.close()
     assert statuses == [200, 401, 200]

@@ -37,7 +37,7 @@ def chunked(body):
     return f"{head()}Transfer-Encoding: chunked\r\n\r\n{len(body):x}\r\n".encode() + body + b"\r\n0\r\n\r\n"
 
 
-def answer(sock):
+def read_response(sock):
     with closing(http.client.HTTPResponse(sock)) as found:
         found.begin()
         return found.status, {name: value for name, value in found.getheaders() if name != "Date"}, found.read()
@@ -45,7 +45,7 @@ def answer(sock):
 
 def ask(sock, data):
     sock.sendall(data)
-    return answer(sock)
+    return read_response(sock)
 
 
 @pytest.fixture
@@ -71,7 +71,7 @@ def test_a_burst_of_simultaneous_senders_is_fully_accepted(web, tap, senders, re
         for number in range(senders):
             socks.append(stack.enter_context(socket.create_connection((HOST, web.port), timeout=30)))
             socks[-1].sendall(request_of(number))
-        assert Counter(answer(each)[0] for each in socks) == {status: senders}
+        assert Counter(read_response(each)[0] for each in socks) == {status: senders}
     assert Counter(each["component"] for each in tap.events()) == {f"h{number}": 1 for number in range(senders)}
 
 
@@ -146,7 +146,7 @@ def test_a_large_chunked_body_is_read_completely(tap, sock):
 def test_a_truncated_body_returns_400_and_is_not_published(tap, sock, sent):
     sock.sendall(sent)
     sock.shutdown(socket.SHUT_WR)
-    assert (answer(sock)[0], tap.events()) == (400, [])
+    assert (read_response(sock)[0], tap.events()) == (400, [])
 
 
 @pytest.mark.usefixtures("tap")
@@ -174,5 +174,5 @@ def test_a_burst_of_posts_over_tls_is_fully_accepted(tmp_path, rabbitmq, mongodb
             assert ask(socks[-1], post(event()))[0] == 202
         for each in socks:
             each.sendall(post(event()))
-        assert {answer(each)[0] for each in socks} == {202}
+        assert {read_response(each)[0] for each in socks} == {202}
     assert len(tap.events()) == 200

@@ -32,7 +32,7 @@ def engines(web, rabbitmq, mongodb, site_db):
     write_files(web.prefix, rabbitmq, mongodb, {"amqp2engines.conf": SHORT_CHAIN})
     running = [start_engine(web.prefix, name) for name in ("cleaner", "worker")]
     try:
-        eventually(lambda: is_whole(status(web)))
+        eventually(lambda: is_ready(status(web)))
         yield
     finally:
         for process in running:
@@ -41,7 +41,7 @@ def engines(web, rabbitmq, mongodb, site_db):
     assert codes == [0, 0]
 
 
-def is_whole(found: dict[str, Any]) -> bool:
+def is_ready(found: dict[str, Any]) -> bool:
     """Return whether both processes are running and every partition has a consumer."""
     alive = {each["process"] for each in found["engines"] if each["alive"]}
     return alive == {"cleaner", "worker"} and {0, 1} == {each["partition"] for each in found["partitions"]}
@@ -66,9 +66,9 @@ def check(component: str, state: int, **facts: Any) -> dict[str, Any]:
 
 
 def send(web: Web, *events: dict[str, Any]) -> list[str]:
-    answer = web.post("/api/v1/events", list(events))
-    assert answer.status == 202, answer.data
-    return [each["event_id"] for each in answer.json["data"]]
+    response = web.post("/api/v1/events", list(events))
+    assert response.status == 202, response.data
+    return [each["event_id"] for each in response.json["data"]]
 
 
 def alarm_of(web: Web, component: str, show: str = "all") -> dict[str, Any]:
@@ -78,7 +78,7 @@ def alarm_of(web: Web, component: str, show: str = "all") -> dict[str, Any]:
     return web.get(f"/api/v1/alarms/{found[0]['_id']}").json["data"][0] if found else {}
 
 
-def once_there(web: Web, path: str) -> Any:
+def await_items(web: Web, path: str) -> Any:
     """Wait until a list is not empty, and return its items."""
     eventually(lambda: web.get(f"/api/v1/{path}").json["data"])
     return web.get(f"/api/v1/{path}").json["data"]
@@ -155,9 +155,9 @@ def test_a_bulk_action_reports_the_outcome_for_each_alarm(web, component):
     send(web, *[check(name, 2) for name in names])
     eventually(lambda: all(alarm_of(web, name) for name in names))
     asked = {"action": "ack", "filter": {"search": component}, "parameters": {"message": "all of them"}}
-    answer = web.post("/api/v1/alarms/actions", asked)
-    assert answer.status == 202, answer.data
-    task = task_of(web, answer.json["data"][0]["task_id"])
+    response = web.post("/api/v1/alarms/actions", asked)
+    assert response.status == 202, response.data
+    task = task_of(web, response.json["data"][0]["task_id"])
     assert (task["total"], task["applied"], task["failures"]) == (5, 5, [])
     assert {alarm_of(web, name)["ack"]["author"] for name in names} == {"some-operator"}
     ids = [alarm_of(web, name)["_id"] for name in names[:2]]
@@ -222,10 +222,10 @@ def test_a_posted_check_appears_in_entities_events_and_metrics(web, component):
     entity = f"resource:{component}/disk"
     # Collections are written concurrently, so each needs its own wait.
     eventually(lambda: web.get(f"/api/v1/metrics?entity_id={entity}").json["total"] == 2)
-    [(_, value)] = once_there(web, f"metrics/{entity}//var%20log")
+    [(_, value)] = await_items(web, f"metrics/{entity}//var%20log")
     assert value == 3.0
-    assert [each["_id"] for each in once_there(web, f"entities?component={component}&type=resource")] == [entity]
-    [found] = once_there(web, f"events?component={component}")
+    assert [each["_id"] for each in await_items(web, f"entities?component={component}&type=resource")] == [entity]
+    [found] = await_items(web, f"events?component={component}")
     assert (found["_id"], found["entity_id"]) == (event_id, entity)
 
 
@@ -279,9 +279,9 @@ def test_a_mapper_turns_a_payload_into_an_alarm_once_its_tests_pass(web):
     path = "/api/v1/mappers/door"
     assert door(web, True) == 400
     wrong = mapper(tests=[{"name": "shut", "payload": {"door": "hall", "open": False}, "events": [{"state": 2}]}])
-    answer = web.call("PUT", path, "admin", wrong)
-    assert (answer.status, answer.json["field"], answer.json["value"]) == (400, "tests[0].events[0].state", "0")
-    assert "the test 'shut' expects 2 and found 0" in answer.json["detail"]
+    response = web.call("PUT", path, "admin", wrong)
+    assert (response.status, response.json["field"], response.json["value"]) == (400, "tests[0].events[0].state", "0")
+    assert "the test 'shut' expects 2 and found 0" in response.json["detail"]
     assert web.get(path).status == 404
     made = web.call("PUT", path, "admin", mapper())
     assert (made.status, made.json["data"][0]["tests"][0]["name"]) == (201, "open")

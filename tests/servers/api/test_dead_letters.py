@@ -45,7 +45,7 @@ LETTERS: dict[str, dict[str, Any]] = {
 
 
 @pytest.fixture(scope="module")
-def rightful(tmp_path_factory, rabbitmq, mongodb, site_db):
+def restricted_web(tmp_path_factory, rabbitmq, mongodb, site_db):
     """A web server whose broker user has only the deployed permissions."""
     assert site_db.name
     rabbitmq.ctl("add_user", USER, USER)
@@ -57,30 +57,30 @@ def rightful(tmp_path_factory, rabbitmq, mongodb, site_db):
 
 
 @pytest.mark.parametrize("name", LETTERS)
-def test_every_dead_letter_can_be_shown_replayed_edited_and_discarded(rightful, tap, site_db, name):
+def test_every_dead_letter_can_be_shown_replayed_edited_and_discarded(restricted_web, tap, site_db, name):
     tap.bind("amq.topic", "collectd")
     letter_id = f"a5-{name}"
     site_db["dead_letters"].insert_one(LETTER | LETTERS[name] | {"_id": letter_id, "received": datetime.now(UTC)})
     path = f"/api/v1/dead-letters/{letter_id}"
-    assert rightful.get(path).status == 200
-    assert rightful.call("POST", f"{path}/replay").status == 202
-    assert rightful.call("POST", f"{path}/replay", body={"body": "mended é"}).status == 202
+    assert restricted_web.get(path).status == 200
+    assert restricted_web.call("POST", f"{path}/replay").status == 202
+    assert restricted_web.call("POST", f"{path}/replay", body={"body": "mended é"}).status == 202
     assert [body for _, body in tap.messages()] == [b"{}", "mended é".encode()]
-    [found] = rightful.get(path).json["data"]
+    [found] = restricted_web.get(path).json["data"]
     assert (found["replayed_by"], found["replays"], found["mended"]) == ("some-admin", 2, True)
-    assert rightful.call("POST", f"{path}/discard", body={"comment": "done with"}).status == 200
-    [found] = rightful.get(path).json["data"]
+    assert restricted_web.call("POST", f"{path}/discard", body={"comment": "done with"}).status == 200
+    [found] = restricted_web.get(path).json["data"]
     assert (found["discarded_by"], found["comment"]) == ("some-admin", "done with")
     assert re.match(r"\d{4}-", found["discarded"])
-    listed = [each["_id"] for each in rightful.get("/api/v1/dead-letters?discarded=false").json["data"]]
+    listed = [each["_id"] for each in restricted_web.get("/api/v1/dead-letters?discarded=false").json["data"]]
     assert letter_id not in listed
 
 
-def test_a_dead_letter_that_fails_again_during_its_replay_is_not_marked_as_handled(rightful, tap, site_db):
+def test_a_dead_letter_that_fails_again_during_its_replay_is_not_marked_as_handled(restricted_web, tap, site_db):
     """The replayed message is rejected again immediately after it is published."""
     letter = LETTER | {"_id": "a5-again", "received": datetime.now(UTC)}
     site_db["dead_letters"].insert_one(letter)
-    assert rightful.call("POST", "/api/v1/dead-letters/a5-again/replay").status == 202
+    assert restricted_web.call("POST", "/api/v1/dead-letters/a5-again/replay").status == 202
     site_db["dead_letters"].update_one({"_id": "a5-again"}, {"$inc": {"count": 1}, "$unset": {"replayed": ""}})
     assert dead_letters.mark_replayed(site_db, letter, "somebody")
     stored = site_db["dead_letters"].find_one({"_id": "a5-again"})

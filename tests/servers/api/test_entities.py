@@ -34,9 +34,9 @@ def send(api, text, query="", role="admin"):
 
 
 def imported(api, text, query=""):
-    answer = send(api, text, query)
-    assert answer.status == 200, answer.data
-    return answer.json["data"][0]
+    response = send(api, text, query)
+    assert response.status == 200, response.data
+    return response.json["data"][0]
 
 
 def outcomes(report):
@@ -65,8 +65,8 @@ def from_events(api, host, service=None, **fields):
 
 
 def test_a_service_is_made_with_its_host_and_found_by_its_id(api):
-    answer = api.call("POST", "/entities", {"component": "web1", "resource": "disk /50%", "parents": ["sw/1"]})
-    assert (answer.status, answer.headers["Location"]) == (201, "/api/v1" + path(DISK))
+    response = api.call("POST", "/entities", {"component": "web1", "resource": "disk /50%", "parents": ["sw/1"]})
+    assert (response.status, response.headers["Location"]) == (201, "/api/v1" + path(DISK))
     assert shown(api, DISK)["parents"] == [WEB1, "component:sw%2F1"]
     assert shown(api, "component:sw%2F1")["name"] == "sw/1"
     assert listed(api) == ["component:sw%2F1", WEB1, DISK]
@@ -252,9 +252,9 @@ def test_a_dry_run_shows_what_the_import_then_does(api):
 
 def test_one_bad_row_blocks_the_import_and_every_bad_row_is_reported(api, monkeypatch):
     monkeypatch.setattr(imports, "BATCH", 1)
-    answer = send(api, "host,Enabled\na,yes\nb,no\nc,perhaps\na,no\n")
-    assert [each.partition(":")[0] for each in answer.json["errors"]] == ["line 4, column Enabled", "line 5, entity"]
-    assert (answer.status, stored(api)) == (400, [])
+    response = send(api, "host,Enabled\na,yes\nb,no\nc,perhaps\na,no\n")
+    assert [each.partition(":")[0] for each in response.json["errors"]] == ["line 4, column Enabled", "line 5, entity"]
+    assert (response.status, stored(api)) == (400, [])
 
 
 def test_bad_rows_can_be_skipped_also_in_a_large_file(api, monkeypatch):
@@ -353,9 +353,9 @@ def test_a_row_that_conflicts_with_the_stored_entity_is_reported(api):
 def test_import_batches_are_accessible_only_to_the_uploader(api, monkeypatch):
     api.add_role("other", ["entity_imports:create"], [])
     monkeypatch.setattr(imports, "BATCH", 2)
-    answer = send(api, HOSTS)
-    [begun] = answer.json["data"]
-    assert (answer.status, begun["batches"], stored(api)) == (202, 2, [])
+    response = send(api, HOSTS)
+    [begun] = response.json["data"]
+    assert (response.status, begun["batches"], stored(api)) == (202, 2, [])
     batch = f"/entity-imports/{begun['id']}/batches/1"
     assert api.call("POST", batch, role="other").status == 404
     assert [api.data("POST", batch, role="admin")[0]["counts"]["made"] for _ in range(2)] == [2, 0]

@@ -103,15 +103,15 @@ def problems(web: Web) -> dict[str, tuple[str, str]]:
     return {each["where"]: (each["severity"], each["what"]) for each in status(web)["problems"]}
 
 
-def await_told(web: Web, is_it: Callable[[dict[str, tuple[str, str]]], bool]):
+def await_problems(web: Web, is_it: Callable[[dict[str, tuple[str, str]]], bool]):
     """Wait until the reported problems satisfy ``is_it``."""
     eventually(lambda: is_it(problems(web)))
 
 
 def ready(web: Web) -> tuple[int, list[str]]:
     """Return the status of ``/readyz``, and its reasons."""
-    answer = web.get("/api/v1/readyz", None)
-    return answer.status, answer.json.get("reasons", [])
+    response = web.get("/api/v1/readyz", None)
+    return response.status, response.json.get("reasons", [])
 
 
 def test_a_fully_running_site_is_healthy_and_its_queues_have_consumers(web, engines):
@@ -132,7 +132,7 @@ def test_the_status_reports_a_skipped_item_and_a_missing_engine(web, engines, si
         ("warning", "the periodic task (beat) of context skips 1 item that fails: entity component:bad"),
     }
     try:
-        await_told(web, lambda found: set(found.values()) == expected)
+        await_problems(web, lambda found: set(found.values()) == expected)
     finally:
         rules.delete(site_db, "business-service", "shop")
         site_db[entities.COLLECTION].delete_one({"_id": "component:bad"})
@@ -164,7 +164,7 @@ def test_the_status_reports_a_deleted_queue(web, rabbitmq, engines):
     eventually(lambda: ready(web) == (503, ["the queue of new events is missing"]))
     for name in engines.running:
         engines.send(name, signal.SIGCONT)
-    await_told(web, lambda found: not found)
+    await_problems(web, lambda found: not found)
     eventually(lambda: ready(web)[0] == 200)
 
 
@@ -175,7 +175,7 @@ def test_the_status_reports_a_deleted_exchange(web, rabbitmq, engines):
     assert problems(web)[f"exchange {DEAD}"][0] == "down"
     engines.send("cleaner", signal.SIGTERM)
     engines.start("cleaner")
-    await_told(web, lambda found: not found)
+    await_problems(web, lambda found: not found)
 
 
 @pytest.mark.parametrize(
@@ -197,12 +197,12 @@ def test_the_status_reports_a_broker_resource_alarm(web, rabbitmq, engines, full
             return severity == "down" and what.startswith("takes no messages: ")
 
         # Each web worker checks the broker separately, so the next one may not have noticed yet.
-        await_told(web, is_full)
+        await_problems(web, is_full)
         eventually(lambda: ready(web) == (503, ["rabbitmq-server takes no messages"]))
         eventually(lambda: web.get("/api/v1/readyz", None).json.get("servers") == ["rabbitmq-server"])
     finally:
         rabbitmq.ctl(full[0], *room)
-    await_told(web, lambda found: not found)
+    await_problems(web, lambda found: not found)
     eventually(lambda: ready(web)[0] == 200)
 
 
@@ -212,10 +212,10 @@ def test_the_status_reports_engines_that_the_broker_denies_access(web, rabbitmq,
         for name in ("cleaner", "worker"):
             engines.send(name, signal.SIGTERM)
         engines.start("cleaner", "worker")
-        await_told(web, lambda found: sum("ACCESS_REFUSED" in what for _, what in found.values()) == 2)
+        await_problems(web, lambda found: sum("ACCESS_REFUSED" in what for _, what in found.values()) == 2)
     finally:
         permit(rabbitmq, ".*")
-    await_told(web, lambda found: not found)
+    await_problems(web, lambda found: not found)
 
 
 def _works(web: Web, pid: int) -> bool:
@@ -227,20 +227,20 @@ def test_the_status_reports_a_crash_looping_process(web, engines):
         engines.send("cleaner", signal.SIGKILL)
         engines.start("cleaner")
         eventually(lambda: _works(web, engines.running["cleaner"].pid))
-    await_told(web, lambda found: any(what.startswith("keeps crashing: 3 starts") for _, what in found.values()))
+    await_problems(web, lambda found: any(what.startswith("keeps crashing: 3 starts") for _, what in found.values()))
     assert status(web)["state"] == "down"
     engines.send("cleaner", signal.SIGTERM)
     engines.start("cleaner")
-    await_told(web, lambda found: not found)
+    await_problems(web, lambda found: not found)
 
 
 def test_a_frozen_or_dead_process_is_reported_until_its_host_is_removed(web, engines, site_db):
     engines.send("worker", signal.SIGSTOP)
-    await_told(web, lambda found: "process worker" in found)
+    await_problems(web, lambda found: "process worker" in found)
     (host,) = (each["host"] for each in status(web)["engines"] if each["process"] == "worker")
     assert "without shutting down" in problems(web)[f"host {host}"][1]
     engines.send("worker", signal.SIGCONT)
-    await_told(web, lambda found: not found)
+    await_problems(web, lambda found: not found)
     site_db.leases.insert_one(
         {"_id": "instance:worker:h3:1", "process": "worker", "host": "h3", "n": 1, "seen": _long_ago(site_db)}
     )

@@ -79,7 +79,7 @@ BAD: dict[str, tuple[bytes | object, str]] = {
     "nested 200000 deep": (text(deep="[" * 200_000 + "]" * 200_000), ""),
 }
 
-MENDED: dict[str, tuple[bytes | object, str]] = {
+ACCEPTED_WITH_WARNING: dict[str, tuple[bytes | object, str]] = {
     "state_type 2": (event(state_type=2), "state_type"),
     "component a number": (event(component=5), "component"),
     "unknown source_type": (event(source_type="host"), "source_type"),
@@ -115,12 +115,12 @@ MENDED: dict[str, tuple[bytes | object, str]] = {
 }
 
 
-@pytest.mark.parametrize("name", MENDED)
+@pytest.mark.parametrize("name", ACCEPTED_WITH_WARNING)
 def test_an_invalid_optional_field_gives_a_warning_and_the_event_is_accepted(web, tap, name):
-    body, field = MENDED[name]
-    answer = web.post(EVENTS, body)
-    assert answer.status == 202, answer.data
-    [told] = answer.json["data"]
+    body, field = ACCEPTED_WITH_WARNING[name]
+    response = web.post(EVENTS, body)
+    assert response.status == 202, response.data
+    [told] = response.json["data"]
     assert told["warnings"][0].startswith(field)
     [(_, published)] = tap.messages()
     [raw] = decode(published)
@@ -130,9 +130,9 @@ def test_an_invalid_optional_field_gives_a_warning_and_the_event_is_accepted(web
 
 def test_the_good_events_of_a_list_are_published(web, tap):
     sent = [event(event_id="a"), event(state=9), event(event_id="a", state=0), event(event_id="d")]
-    answer = web.post(EVENTS, sent)
-    assert answer.status == 207
-    assert [each["status"] for each in answer.json["data"]] == ["accepted", "refused", "refused", "accepted"]
+    response = web.post(EVENTS, sent)
+    assert response.status == 207
+    assert [each["status"] for each in response.json["data"]] == ["accepted", "refused", "refused", "accepted"]
     assert [each["event_id"] for each in tap.events()] == ["a", "d"]
     assert web.post(f"{EVENTS}?atomic=true", sent).status == 400
     assert tap.messages() == []
@@ -146,15 +146,15 @@ def test_a_body_with_a_byte_order_mark_is_accepted(web, tap):
 @pytest.mark.parametrize("name", BAD)
 def test_bad_input_is_a_400_that_names_the_field(web, tap, name):
     body, field = BAD[name]
-    answer = web.post(EVENTS, body)
-    assert answer.status == 400, answer.data
-    assert answer.headers["Content-Type"] == "application/problem+json"
-    problem = answer.json
+    response = web.post(EVENTS, body)
+    assert response.status == 400, response.data
+    assert response.headers["Content-Type"] == "application/problem+json"
+    problem = response.json
     assert problem["field"]
     assert field in problem["field"]
     assert problem["allowed"]
     assert "Traceback" not in problem["detail"]
-    assert len(answer.data) < 20_000
+    assert len(response.data) < 20_000
     assert tap.messages() == []
 
 
@@ -163,24 +163,24 @@ def test_the_legacy_form_endpoint_names_the_invalid_field(web, tap, name):
     body, field = BAD[name]
     data = body if isinstance(body, bytes) else json.dumps(body).encode()
     form = f"event={quote_plus(data)}".encode()
-    answer = web.call("POST", "/event", "operator", form, kind="application/x-www-form-urlencoded")
-    assert answer.status == 400
-    assert field in answer.json["field"]
+    response = web.call("POST", "/event", "operator", form, kind="application/x-www-form-urlencoded")
+    assert response.status == 400
+    assert field in response.json["field"]
     assert tap.messages() == []
 
 
 def test_a_posted_event_is_published_with_its_routing_key(web, tap):
-    answer = web.post(EVENTS, event(resource="disk", event_id="one"))
-    assert answer.status == 202
-    assert answer.json["data"] == [{"index": 0, "event_id": "one", "status": "accepted"}]
+    response = web.post(EVENTS, event(resource="disk", event_id="one"))
+    assert response.status == 202
+    assert response.json["data"] == [{"index": 0, "event_id": "one", "status": "accepted"}]
     [(key, body)] = tap.messages()
     assert key == "shell.t.check.resource.web1.disk"
     assert json.loads(body)["event_id"] == "one"
 
 
 def test_a_list_of_events_is_published_in_order(web, tap):
-    answer = web.post(EVENTS, [event(event_id=f"e{n}", component=f"c{n}") for n in range(500)])
-    assert answer.status == 202
+    response = web.post(EVENTS, [event(event_id=f"e{n}", component=f"c{n}") for n in range(500)])
+    assert response.status == 202
     assert [each["event_id"] for each in tap.events()] == [f"e{n}" for n in range(500)]
 
 
@@ -200,17 +200,17 @@ def test_a_legacy_form_encoded_event_is_published(web, tap):
 
 def test_posting_returns_503_while_no_queue_is_bound(web, tap):
     tap.close()
-    answer = web.post(EVENTS, event())
-    assert answer.status == 503
-    assert int(answer.headers["Retry-After"]) > 0
+    response = web.post(EVENTS, event())
+    assert response.status == 503
+    assert int(response.headers["Retry-After"]) > 0
     tap.open()
     assert web.post(EVENTS, event()).status == 202
 
 
 def test_a_body_over_16_mib_is_a_413(web, tap):
-    answer = web.post(EVENTS, b"[" + b" " * (16 << 20) + b"]")
-    assert answer.status == 413
-    assert answer.json["field"] == "body"
+    response = web.post(EVENTS, b"[" + b" " * (16 << 20) + b"]")
+    assert response.status == 413
+    assert response.json["field"] == "body"
     assert tap.messages() == []
 
 
@@ -234,8 +234,8 @@ def test_a_large_unauthenticated_post_receives_its_401(web):
 
 @pytest.mark.parametrize("kind", ["text/plain", "application/xml", "application/x-www-form-urlencoded"])
 def test_another_content_type_is_a_415(web, kind):
-    answer = web.call("POST", EVENTS, "operator", b"{}", kind=kind)
-    assert (answer.status, answer.json["field"]) == (415, "Content-Type")
+    response = web.call("POST", EVENTS, "operator", b"{}", kind=kind)
+    assert (response.status, response.json["field"]) == (415, "Content-Type")
 
 
 def test_no_worker_crashed_during_the_intake_tests(web):

@@ -34,7 +34,7 @@ def running_issuer():
         yield found
 
 
-def way(issuer: Issuer, database: MongoDatabase, **more: Any) -> OpenIdConnect:
+def make_provider(issuer: Issuer, database: MongoDatabase, **more: Any) -> OpenIdConnect:
     """Return a login provider for the issuer."""
     facts = {"issuer": issuer.url, "client_id": CLIENT, "client_secret": SECRET, "roles": (("ops", "admin"),)}
     settings = OidcSettings(**facts | more)
@@ -60,7 +60,7 @@ class TestKeys:
 
     def test_signing_keys_of_an_unknown_type_or_curve_are_ignored(self, issuer, database):
         issuer.key_set = {"keys": [*UNKNOWN, *issuer.shown_key()["keys"]]}
-        found = way(issuer, database)
+        found = make_provider(issuer, database)
         assert login(issuer, found).name == "ann"
         assert not found.server().error
 
@@ -76,7 +76,7 @@ class TestKeys:
     )
     def test_an_issuer_without_a_usable_signing_key_gives_an_error_that_recommends_rsa(self, issuer, database, shown):
         issuer.key_set = shown
-        found = way(issuer, database)
+        found = make_provider(issuer, database)
         status, text = refusal(issuer, found)
         assert (status, "choose an RSA key (RS256)" in text) == (503, True)
         assert "choose an RSA key (RS256)" in found.server().error
@@ -85,7 +85,7 @@ class TestKeys:
 @pytest.mark.parametrize("offers", [(), ("private_key_jwt", "client_secret_basic"), ("client_secret_post",)], ids=str)
 def test_the_client_secret_is_sent_by_a_method_that_the_issuer_supports(issuer, database, offers):
     issuer.offers = offers
-    assert login(issuer, way(issuer, database)).name == "ann"
+    assert login(issuer, make_provider(issuer, database)).name == "ann"
 
 
 class TestEntraId:
@@ -96,15 +96,15 @@ class TestEntraId:
         issuer.person = {"sub": "1", "preferred_username": "ann", "roles": ["operations"], **request.param}
 
     def test_a_group_overage_denies_login_instead_of_granting_the_default_role(self, issuer, database):
-        status, text = refusal(issuer, way(issuer, database, default_role="reader"))
+        status, text = refusal(issuer, make_provider(issuer, database, default_role="reader"))
         assert (status, "more groups" in text, "app roles" in text) == (403, True, True)
 
     def test_app_roles_still_apply_during_a_group_overage(self, issuer, database):
-        found = way(issuer, database, groups="roles", roles=(("operations", "admin"),))
+        found = make_provider(issuer, database, groups="roles", roles=(("operations", "admin"),))
         assert login(issuer, found).roles == ["admin"]
 
     def test_a_group_overage_is_ignored_when_no_role_depends_on_groups(self, issuer, database):
-        assert login(issuer, way(issuer, database, roles=(), default_role="reader")).roles == ["reader"]
+        assert login(issuer, make_provider(issuer, database, roles=(), default_role="reader")).roles == ["reader"]
 
 
 class TestGoogle:
@@ -118,19 +118,19 @@ class TestGoogle:
 
     @pytest.mark.parametrize(("groups", "group"), [("hd", "example.org"), ("email", ANN)])
     def test_the_email_address_serves_as_user_name_and_can_grant_roles(self, issuer, database, groups, group):
-        user = login(issuer, way(issuer, database, groups=groups, roles=((group, "operator"),)))
+        user = login(issuer, make_provider(issuer, database, groups=groups, roles=((group, "operator"),)))
         assert (user.name, user.roles) == (self.ANN, ["operator"])
 
     def test_an_unverified_email_address_is_not_accepted_as_user_name(self, issuer, database):
         issuer.person["email_verified"] = False
-        status, text = refusal(issuer, way(issuer, database, default_role="reader"))
+        status, text = refusal(issuer, make_provider(issuer, database, default_role="reader"))
         assert (status, "preferred_username" in text) == (403, True)
 
     def test_an_unverified_email_address_grants_no_role(self, issuer, database):
         issuer.person |= {"email_verified": "false", "preferred_username": "ann"}
-        found = way(issuer, database, groups="email", roles=((self.ANN, "admin"),), default_role="reader")
+        found = make_provider(issuer, database, groups="email", roles=((self.ANN, "admin"),), default_role="reader")
         assert login(issuer, found).roles == ["reader"]
 
     def test_a_login_without_groups_is_denied_with_a_hint_about_default_role(self, issuer, database):
-        status, text = refusal(issuer, way(issuer, database))
+        status, text = refusal(issuer, make_provider(issuer, database))
         assert (status, "has no groups" in text, "default_role" in text) == (403, True, True)

@@ -101,8 +101,8 @@ def test_the_server_stays_available_beyond_its_connection_limit(web):
 
 
 def test_an_oversized_login_body_returns_413(web):
-    answer = web.call("POST", "/api/v1/login", None, b"[" * (64 << 10))
-    assert (answer.status, answer.json["field"]) == (413, "body")
+    response = web.call("POST", "/api/v1/login", None, b"[" * (64 << 10))
+    assert (response.status, response.json["field"]) == (413, "body")
 
 
 def test_oversized_logins_keep_memory_bounded(web):

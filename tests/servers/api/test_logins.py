@@ -18,7 +18,7 @@ from tests.servers.api.login_client import Browser
 from tests.servers.api.login_servers import CLIENT, SECRET, CasServer, Issuer, new_key
 from tests.servers.api.slapd import GROUPS, PASSWORD, PEOPLE, SEARCHER, Slapd, group, person
 from tests.support.servers import HOST, RabbitMQ, eventually, free_port
-from tests.support.web import FILES, Answer, Web
+from tests.support.web import FILES, Web, WebResponse
 
 CONF = """
 [server]
@@ -104,7 +104,7 @@ def servers(cas, issuer, site_db):
         yield stack
 
 
-def login(web: Web, name: str, password: str = PASSWORD) -> Answer:
+def login(web: Web, name: str, password: str = PASSWORD) -> WebResponse:
     """Log in with a password, each time from another address."""
     body = {"username": name, "password": password}
     return web.call("POST", "/api/v1/login", None, body, headers={"X-Forwarded-For": next(_ADDRESSES)})
@@ -114,9 +114,9 @@ class TestDirectory:
     """LDAP: name and password of the directory."""
 
     def test_an_ldap_session_is_valid_on_all_web_servers(self, hosts, site_db):
-        answer = login(hosts[0], "ann")
-        assert answer.json["data"][0]["roles"] == ["operator"]
-        cookie = {"Cookie": answer.headers["Set-Cookie"].split(";")[0]}
+        response = login(hosts[0], "ann")
+        assert response.json["data"][0]["roles"] == ["operator"]
+        cookie = {"Cookie": response.headers["Set-Cookie"].split(";")[0]}
         assert [web.call("GET", "/api/v1/me", None, headers=cookie).json["data"][0]["name"] for web in hosts] == [
             "ann"
         ] * 3
@@ -169,8 +169,8 @@ class TestDirectory:
     def test_local_login_works_while_ldap_is_unavailable(self, hosts, directory):
         directory.kill()
         try:
-            answer = login(hosts[0], "ann")
-            assert (answer.status, "ldap" in answer.json["detail"]) == (503, True)
+            response = login(hosts[0], "ann")
+            assert (response.status, "ldap" in response.json["detail"]) == (503, True)
             assert login(hosts[0], "some-admin").status == 200
             eventually(lambda: "login by ldap" in problems(hosts[0]))
         finally:
@@ -226,8 +226,8 @@ class TestRedirects:
 
     @pytest.mark.parametrize("place", ["//evil.example", "https://evil.example", "/%5Cevil.example", "/%0d%0aX:1", "x"])
     def test_login_cannot_redirect_to_another_site(self, hosts, provider, place):
-        answer = hosts[0].call("GET", f"/api/v1/login/{provider}?next={place}", None)
-        assert (answer.status, answer.json["field"]) == (400, "next")
+        response = hosts[0].call("GET", f"/api/v1/login/{provider}?next={place}", None)
+        assert (response.status, response.json["field"]) == (400, "next")
 
     def test_sso_login_replaces_an_existing_session(self, hosts, provider):
         planted = Browser()
@@ -263,8 +263,8 @@ def test_logging_out_at_the_cas_server_ends_the_local_session(hosts):
     for _ in range(2):
         service = f"{urlsplit(back).path}?{urlencode(given)}"
         body = urlencode({"logoutRequest": message}).encode()
-        answer = hosts[1].call("POST", service, None, body, kind="application/x-www-form-urlencoded")
-        assert answer.status == 200
+        response = hosts[1].call("POST", service, None, body, kind="application/x-www-form-urlencoded")
+        assert response.status == 200
         assert (browser.me(hosts[2]), other.me(hosts[2]) is None) == (None, False)
 
 

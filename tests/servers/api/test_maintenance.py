@@ -44,9 +44,9 @@ def periods(site, since, until, role="reader"):
 
 
 def test_a_created_window_gets_defaults_for_omitted_fields(site):
-    answer = site.call("POST", PATH, ONCE)
-    [made] = answer.json["data"]
-    assert (answer.status, answer.headers["Location"]) == (201, f"/api/v1{PATH}/{made['id']}")
+    response = site.call("POST", PATH, ONCE)
+    [made] = response.json["data"]
+    assert (response.status, response.headers["Location"]) == (201, f"/api/v1{PATH}/{made['id']}")
     assert (made["start"], made["requested_by"]) == ("2026-03-25T12:00:00Z", "some-operator")
     assert (made["active"], made["next"]) == (True, {"start": NOW, "stop": NOW + 7200})
     assert site.call("POST", PATH, ONCE, "reader").status == 403
@@ -118,8 +118,8 @@ def test_queries_do_not_scan_ended_windows(site, db):
 def test_a_scope_limits_which_windows_a_user_can_create_preview_and_see(site, covers, field):
     window = covers | {"stop": ONCE["stop"]}
     for path in (PATH, f"{PATH}/preview"):
-        answer = site.call("POST", path, window, "web")
-        assert (answer.status == 403, answer.json.get("field")) == (field is not None, field)
+        response = site.call("POST", path, window, "web")
+        assert (response.status == 403, response.json.get("field")) == (field is not None, field)
     put(site, "w", window)
     seen = field is None
     assert ("w" in ids(site, role="web")) is seen

@@ -269,5 +269,5 @@ def test_a_history_that_takes_too_long_shortens_the_range(site, monkeypatch):
     ],
 )
 def test_an_invalid_availability_query_is_rejected_with_the_field_name(site, query, status, field):
-    answer = site.call("GET", f"/availability?{query}")
-    assert (answer.status, answer.json["field"]) == (status, field)
+    response = site.call("GET", f"/availability?{query}")
+    assert (response.status, response.json["field"]) == (status, field)

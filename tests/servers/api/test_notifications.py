@@ -22,16 +22,16 @@ def test_rule_secrets_are_stored_but_masked_in_responses(web, site_db):
     assert (made.status, stored()) == (201, SETTINGS)
     shown = made.json["data"][0]["settings"]
     assert shown == {"url": f"https://chat.example.org/{MASK}", "headers": {"Authorization": MASK}, "timeout": 5}
-    for answer in (made, web.call("GET", PATH, "reader"), web.call("GET", f"{PATH}/r", "reader")):
-        assert "S3CRET" not in str(answer.json)
-        assert "T0KEN" not in str(answer.json)
+    for response in (made, web.call("GET", PATH, "reader"), web.call("GET", f"{PATH}/r", "reader")):
+        assert "S3CRET" not in str(response.json)
+        assert "T0KEN" not in str(response.json)
     assert web.call("PATCH", f"{PATH}/r", "admin", {"settings": {"timeout": 7}}).status == 200
     assert stored() == SETTINGS | {"timeout": 7}
     assert web.call("PUT", f"{PATH}/r", "admin", RULE | {"settings": shown}).status == 200
     assert stored() == SETTINGS
     moved = shown | {"url": f"https://elsewhere.example.org/{MASK}"}
-    answer = web.call("PUT", f"{PATH}/r", "admin", RULE | {"settings": moved})
-    assert (answer.status, answer.json["field"]) == (400, "settings.url")
+    response = web.call("PUT", f"{PATH}/r", "admin", RULE | {"settings": moved})
+    assert (response.status, response.json["field"]) == (400, "settings.url")
     assert stored() == SETTINGS
     sent = web.call("POST", f"{PATH}/r/test", "admin", {})
     assert sent.status == 202

@@ -51,8 +51,8 @@ def first(site, when="2026-03-25T20:00:00Z"):
 
 
 def refusal(site, method, path, body=None, role="admin"):
-    answer = site.call(method, path, body, role)
-    return f"{answer.status} {answer.json['detail']}"
+    response = site.call(method, path, body, role)
+    return f"{response.status} {response.json['detail']}"
 
 
 def test_an_operators_override_survives_reapplying_the_rota(site):
@@ -168,8 +168,8 @@ def test_a_new_rota_defaults_to_counting_covered_turns_and_a_stored_rota_keeps_i
 
 
 def test_a_calendar_program_subscribes_with_a_key_in_the_address(site):
-    answer = site.client.get(f"/api/v1/on-call-calendar?contact=bob&authkey={key_of('reader')}")
-    assert (answer.mimetype, "SUMMARY:Second on call - ops" in answer.text) == ("text/calendar", True)
+    response = site.client.get(f"/api/v1/on-call-calendar?contact=bob&authkey={key_of('reader')}")
+    assert (response.mimetype, "SUMMARY:Second on call - ops" in response.text) == ("text/calendar", True)
 
 
 def test_the_example_of_the_manual_is_applied_to_an_empty_site(database, db):

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from tests.support.servers import Server, eventually
-from tests.support.web import Answer
+from tests.support.web import WebResponse
 
 pytestmark = pytest.mark.own_server("rabbitmq", "mongodb")
 
@@ -29,14 +29,14 @@ def event(event_id: str) -> dict[str, Any]:
     }
 
 
-def in_time(ask: Callable[[], Answer]) -> Answer:
+def in_time(ask: Callable[[], WebResponse]) -> WebResponse:
     begin = time.monotonic()
     answer = ask()
     assert time.monotonic() - begin < IN_TIME
     return answer
 
 
-def assert_away(answer: Answer, server: str):
+def assert_unavailable(answer: WebResponse, server: str):
     assert answer.status == 503, answer.data
     assert int(answer.headers["Retry-After"]) > 0
     assert answer.headers["Content-Type"] == "application/problem+json"
@@ -44,7 +44,7 @@ def assert_away(answer: Answer, server: str):
 
 
 @pytest.fixture
-def broker_away(web, rabbitmq, tap):
+def stoppable_broker(web, rabbitmq, tap):
     """The broker, which is always running again after the test."""
     assert tap.messages() == []
     # A worker caches a broker outage for a second, and the previous test may have checked only the other worker.
@@ -58,7 +58,7 @@ def broker_away(web, rabbitmq, tap):
 
 
 @pytest.fixture
-def database_away(web, rabbitmq, mongodb):
+def stoppable_database(web, rabbitmq, mongodb):
     """The database, which is always running again after the test."""
     web.forget_outages(rabbitmq, mongodb)
     yield mongodb
@@ -66,26 +66,26 @@ def database_away(web, rabbitmq, mongodb):
         mongodb.start()
 
 
-def busy(ask: Callable[[int], Answer], count: int = 40) -> list[Answer]:
+def busy(ask: Callable[[int], WebResponse], count: int = 40) -> list[WebResponse]:
     """Send many requests concurrently, and return the responses. Each must arrive in time."""
     with ThreadPoolExecutor(20) as pool:
         return list(pool.map(lambda number: in_time(lambda: ask(number)), range(count)))
 
 
 @pytest.mark.long
-def test_event_intake_recovers_after_the_broker_is_killed_and_restarted(web, tap, broker_away):
+def test_event_intake_recovers_after_the_broker_is_killed_and_restarted(web, tap, stoppable_broker):
     assert web.post(EVENTS, event("before")).status == 202
     assert [each["event_id"] for each in tap.events()] == ["before"]
-    broker_away.kill()
+    stoppable_broker.kill()
     for answer in busy(lambda number: web.post(EVENTS, event(f"lost{number}"))):
-        assert_away(answer, "rabbitmq-server")
+        assert_unavailable(answer, "rabbitmq-server")
     ready = in_time(lambda: web.get("/api/v1/readyz", None))
     assert (ready.status, ready.json["servers"]) == (503, ["rabbitmq-server"])
     assert web.get("/api/v1/healthz", None).status == 200
     assert web.get("/api/v1/alarms").status == 200
     [status] = in_time(lambda: web.get("/api/v1/status")).json["data"]
     assert status["healthy"] is False
-    broker_away.start()
+    stoppable_broker.start()
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
     # "before" may be redelivered if its ack was lost. Events that got a 503 must never arrive.
     assert {each["event_id"] for each in tap.events()} - {"before"} == {"after"}
@@ -93,11 +93,11 @@ def test_event_intake_recovers_after_the_broker_is_killed_and_restarted(web, tap
 
 
 @pytest.mark.long
-def test_a_broker_restart_between_requests_loses_no_event(web, tap, broker_away):
-    for answer in busy(lambda number: web.post(EVENTS, event(f"a{number}"))):
-        assert answer.status == 202
-    broker_away.kill()
-    broker_away.start()
+def test_a_broker_restart_between_requests_loses_no_event(web, tap, stoppable_broker):
+    for response in busy(lambda number: web.post(EVENTS, event(f"a{number}"))):
+        assert response.status == 202
+    stoppable_broker.kill()
+    stoppable_broker.start()
     # Send sequentially, because many simultaneous reconnects can exceed the API's timeout.
     for number in range(40):
         assert web.post(EVENTS, event(f"b{number}")).status == 202
@@ -106,11 +106,11 @@ def test_a_broker_restart_between_requests_loses_no_event(web, tap, broker_away)
 
 
 @pytest.mark.long
-def test_a_frozen_broker_causes_timely_503_responses_until_it_recovers(web, tap, broker_away):
+def test_a_frozen_broker_causes_timely_503_responses_until_it_recovers(web, tap, stoppable_broker):
     assert web.post(EVENTS, event("before")).status == 202
-    with broker_away.frozen():
+    with stoppable_broker.frozen():
         for answer in busy(lambda number: web.post(EVENTS, event(f"silent{number}")), 10):
-            assert_away(answer, "rabbitmq-server")
+            assert_unavailable(answer, "rabbitmq-server")
         assert in_time(lambda: web.get("/api/v1/readyz", None)).status == 503
         assert web.get("/api/v1/healthz", None).status == 200
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
@@ -118,16 +118,16 @@ def test_a_frozen_broker_causes_timely_503_responses_until_it_recovers(web, tap,
 
 
 @pytest.mark.long
-def test_events_sent_to_a_frozen_broker_keep_the_ids_given_in_the_error_response(web, tap, broker_away):
+def test_events_sent_to_a_frozen_broker_keep_the_ids_given_in_the_error_response(web, tap, stoppable_broker):
     unnamed = [{name: value for name, value in event("").items() if name != "event_id"} for _ in range(2)]
-    with broker_away.frozen():
+    with stoppable_broker.frozen():
         answers = busy(lambda _: web.post(EVENTS, unnamed), 16)
     told: list[str] = []
-    for answer in answers:
-        assert_away(answer, "rabbitmq-server")
-        assert "may or may not" in answer.json["detail"]
-        assert [(each["index"], each["status"]) for each in answer.json["data"]] == [(0, "unknown"), (1, "unknown")]
-        told += [each["event_id"] for each in answer.json["data"]]
+    for response in answers:
+        assert_unavailable(response, "rabbitmq-server")
+        assert "may or may not" in response.json["detail"]
+        assert [(each["index"], each["status"]) for each in response.json["data"]] == [(0, "unknown"), (1, "unknown")]
+        told += [each["event_id"] for each in response.json["data"]]
     assert len(set(told)) == 32
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
     found: set[str] = set()
@@ -145,72 +145,74 @@ def test_events_sent_to_a_frozen_broker_keep_the_ids_given_in_the_error_response
 
 
 @pytest.mark.long
-def test_event_intake_recovers_after_a_broker_memory_alarm(web, tap, broker_away):
+def test_event_intake_recovers_after_a_broker_memory_alarm(web, tap, stoppable_broker):
     assert web.post(EVENTS, event("before")).status == 202
-    broker_away.ctl("set_vm_memory_high_watermark", "absolute", "1MB")
+    stoppable_broker.ctl("set_vm_memory_high_watermark", "absolute", "1MB")
     try:
         eventually(lambda: in_time(lambda: web.post(EVENTS, event("full"))).status == 503)
-        assert_away(in_time(lambda: web.post(EVENTS, event("full"))), "rabbitmq-server")
+        assert_unavailable(in_time(lambda: web.post(EVENTS, event("full"))), "rabbitmq-server")
     finally:
-        broker_away.ctl("set_vm_memory_high_watermark", "absolute", "2GB")
+        stoppable_broker.ctl("set_vm_memory_high_watermark", "absolute", "2GB")
     eventually(lambda: web.post(EVENTS, event("after")).status == 202)
     assert "after" in {each["event_id"] for each in tap.events()}
 
 
 @pytest.mark.long
-def test_the_api_recovers_after_the_database_is_killed_and_restarted(web, tap, database_away):
+def test_the_api_recovers_after_the_database_is_killed_and_restarted(web, tap, stoppable_database):
     assert web.get("/api/v1/alarms").status == 200
     assert web.post(EVENTS, event("before")).status == 202
-    database_away.kill()
+    stoppable_database.kill()
     for path in ("alarms", "alarms/a1", "events", "entities", "metrics", "metrics/component:a/load", "dead-letters"):
-        assert_away(in_time(lambda path=path: web.get(f"/api/v1/{path}")), "mongodb")
+        assert_unavailable(in_time(lambda path=path: web.get(f"/api/v1/{path}")), "mongodb")
     for answer in busy(lambda _: web.get("/api/v1/alarms")):
-        assert_away(answer, "mongodb")
-    assert_away(in_time(lambda: web.post("/api/v1/alarms/a1/ack")), "mongodb")
-    assert_away(in_time(lambda: web.get("/api/v1/alarms", "a stranger")), "mongodb")
+        assert_unavailable(answer, "mongodb")
+    assert_unavailable(in_time(lambda: web.post("/api/v1/alarms/a1/ack")), "mongodb")
+    assert_unavailable(in_time(lambda: web.get("/api/v1/alarms", "a stranger")), "mongodb")
     login = {"username": "some-reader", "password": "correct horse"}
-    assert_away(in_time(lambda: web.post("/api/v1/login", login, None)), "mongodb")
+    assert_unavailable(in_time(lambda: web.post("/api/v1/login", login, None)), "mongodb")
     eventually(lambda: in_time(lambda: web.get("/api/v1/readyz", None)).json["servers"] == ["mongodb"])
     assert web.get("/api/v1/readyz", None).status == 503
     # Only one of the two workers may have the caller's key cached.
     eventually(lambda: in_time(lambda: web.get("/api/v1/status")).status == 200)
     assert web.get("/api/v1/healthz", None).status == 200
-    database_away.start()
+    stoppable_database.start()
     eventually(lambda: web.get("/api/v1/alarms").status == 200)
     eventually(lambda: web.get("/api/v1/readyz", None).status == 200)
     assert [each["event_id"] for each in tap.events()] == ["before"]
 
 
-def test_a_sender_with_a_cached_key_can_post_during_a_database_outage(web, tap, database_away):
+def test_a_sender_with_a_cached_key_can_post_during_a_database_outage(web, tap, stoppable_database):
     for _ in range(10):
         assert web.post(EVENTS, event("before")).status == 202
-    database_away.kill()
+    stoppable_database.kill()
     answers = busy(lambda number: web.post(EVENTS, event(f"during{number}")))
     assert [answer.status for answer in answers if answer.status not in (202, 503)] == []
     assert any(answer.status == 202 for answer in answers)
     accepted = {answer.json["data"][0]["event_id"] for answer in answers if answer.status == 202}
     assert accepted <= {each["event_id"] for each in tap.events()}
-    database_away.start()
+    stoppable_database.start()
     eventually(lambda: web.get("/api/v1/alarms").status == 200)
 
 
-def test_a_frozen_database_causes_503_responses_until_it_recovers(web, database_away):
+def test_a_frozen_database_causes_503_responses_until_it_recovers(web, stoppable_database):
     assert web.get("/api/v1/alarms").status == 200
-    with database_away.frozen():
+    with stoppable_database.frozen():
         for answer in busy(lambda _: web.get("/api/v1/alarms"), 10):
-            assert_away(answer, "mongodb")
+            assert_unavailable(answer, "mongodb")
         assert web.get("/api/v1/healthz", None).status == 200
     eventually(lambda: web.get("/api/v1/alarms").status == 200)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", ["rabbitmq", "mongodb"])
-def test_the_web_server_starts_while_the_broker_or_database_is_unavailable(web, broker_away, database_away, name):
-    servers: dict[str, Server] = {"rabbitmq": broker_away, "mongodb": database_away}
+def test_the_web_server_starts_while_the_broker_or_database_is_unavailable(
+    web, stoppable_broker, stoppable_database, name
+):
+    servers: dict[str, Server] = {"rabbitmq": stoppable_broker, "mongodb": stoppable_database}
     server = servers[name]
     web.stop()
     server.kill()
-    web.start(broker_away, database_away)
+    web.start(stoppable_broker, stoppable_database)
     assert web.get("/api/v1/readyz", None).status == 503
     server.start()
     eventually(lambda: web.get("/api/v1/readyz", None).status == 200)

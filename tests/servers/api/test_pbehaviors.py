@@ -66,12 +66,12 @@ def test_connector_calls_to_create_comment_and_end_a_window_are_idempotent(site)
 @pytest.mark.parametrize("method", ["DELETE", "POST"])
 def test_the_bulk_call_makes_windows_and_ends_them_by_name(site, method):
     later = downtime(name="any name at all", tstart=NOW + 60)
-    answer = site.call("POST", BULK, [downtime(), downtime(name="wrong", tstop=None), later])
-    assert (answer.status, [each["status"] for each in answer.json]) == (207, [200, 400, 200])
+    response = site.call("POST", BULK, [downtime(), downtime(name="wrong", tstop=None), later])
+    assert (response.status, [each["status"] for each in response.json]) == (207, [200, 400, 200])
     assert [each["hosts"] for each in stored(site)] == [["web1"]] * 2
     site.now += 1
-    answer = site.call(method, BULK, [{"name": NAME}, {"name": later["name"]}, {"name": "unknown"}])
-    assert [each["status"] for each in answer.json] == [200] * 3
+    response = site.call(method, BULK, [{"name": NAME}, {"name": later["name"]}, {"name": "unknown"}])
+    assert [each["status"] for each in response.json] == [200] * 3
     assert [each["next"] for each in stored(site)] == [None] * 2
 
 
@@ -101,9 +101,9 @@ def test_deleting_a_recurring_pbehavior_ends_all_future_periods(site):
     ],
 )
 def test_a_permanently_invalid_request_returns_200_with_an_error(site, path, body, role, said):
-    answer = site.call("POST", path, body, role)
-    assert (answer.status, stored(site)) == (200, [])
-    assert said in answer.json["error"]
+    response = site.call("POST", path, body, role)
+    assert (response.status, stored(site)) == (200, [])
+    assert said in response.json["error"]
 
 
 @pytest.mark.parametrize("role", ["sender", "web"])

@@ -89,14 +89,14 @@ class Sender:
         while not self._stop.is_set():
             number += 1
             try:
-                answer = self._web.post(EVENTS, event(f"e{number}"))
+                response = self._web.post(EVENTS, event(f"e{number}"))
             except (OSError, http.client.HTTPException):
                 self.cut += 1
                 continue
-            if answer.status == 202:
+            if response.status == 202:
                 self.accepted.append(f"e{number}")
             else:
-                self.refused.append(answer.status)
+                self.refused.append(response.status)
 
 
 def test_a_worker_that_is_killed_is_replaced_and_nothing_confirmed_is_lost(web, tap):

@@ -46,7 +46,7 @@ class Prometheus(Server):
         facts["web.listen-address"] = f"{HOST}:{self.port}"
         return [str(locate("prometheus", "bin/prometheus")), *(f"--{name}={value}" for name, value in facts.items())]
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         try:
             return self.get("/-/ready")[0] == 200
         except OSError:
@@ -56,8 +56,8 @@ class Prometheus(Server):
         """Return the status and body of a response."""
         connection = http.client.HTTPConnection(HOST, self.port, timeout=10)
         connection.request("GET", path)
-        answer = connection.getresponse()
-        found = answer.status, answer.read()
+        response = connection.getresponse()
+        found = response.status, response.read()
         connection.close()
         return found
 

@@ -111,9 +111,9 @@ def test_one_connection_serves_many_requests(web, tap):
     first = connection.sock
     for _ in range(5):
         connection.request("POST", "/api/v1/events", GOOD, headers)
-        answer = connection.getresponse()
-        answer.read()
-        assert answer.status == 202
+        response = connection.getresponse()
+        response.read()
+        assert response.status == 202
     assert connection.sock is first
     connection.close()
     assert len(tap.events()) == 5
@@ -138,8 +138,8 @@ def test_strange_paths_are_not_found(web, path):
     ],
 )
 def test_malformed_parameters_return_400_with_the_field_name(web, path, field):
-    answer = web.get(path)
-    assert (answer.status, answer.json["field"]) == (400, field)
+    response = web.get(path)
+    assert (response.status, response.json["field"]) == (400, field)
 
 
 @pytest.mark.parametrize(
@@ -147,10 +147,10 @@ def test_malformed_parameters_return_400_with_the_field_name(web, path, field):
 )
 def test_any_text_may_be_searched(web, text):
     for path in ("alarms", "events", "entities", "metrics", "dead-letters"):
-        answer = web.get(f"/api/v1/{path}?search=" + "".join(f"%{byte:02X}" for byte in text.encode()))
-        assert answer.status == 200, answer.data
+        response = web.get(f"/api/v1/{path}?search=" + "".join(f"%{byte:02X}" for byte in text.encode()))
+        assert response.status == 200, response.data
         # The wildcard finds whatever earlier tests have stored.
-        assert answer.json["total"] == 0 or text == "*"
+        assert response.json["total"] == 0 or text == "*"
 
 
 def test_no_key_is_in_any_log(web):

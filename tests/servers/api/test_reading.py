@@ -84,9 +84,9 @@ def stored(site_db):
 
 
 def ids(web: Web, path: str) -> list[str]:
-    answer = web.get(path)
-    assert answer.status == 200, answer.data
-    return [each["_id"] for each in answer.json["data"]]
+    response = web.get(path)
+    assert response.status == 200, response.data
+    return [each["_id"] for each in response.json["data"]]
 
 
 class TestAlarms:
@@ -163,10 +163,10 @@ class TestAlarms:
 
     @pytest.mark.parametrize("name", ["ack", "cancel", "comment"])
     def test_an_alarm_action_is_published_as_an_event(self, web, tap, name):
-        answer = web.post(f"/api/v1/alarms/a1/{name}", {"message": "looking"})
-        assert answer.status == 202, answer.data
+        response = web.post(f"/api/v1/alarms/a1/{name}", {"message": "looking"})
+        assert response.status == 202, response.data
         [(key, _)] = [
-            (key, body) for key, body in tap.messages() if answer.json["data"][0]["event_id"].encode() in body
+            (key, body) for key, body in tap.messages() if response.json["data"][0]["event_id"].encode() in body
         ]
         assert key == f"canopsis.api.{name}.resource.web1.disk"
 
@@ -219,27 +219,27 @@ class TestMetrics:
 
     @pytest.mark.parametrize("path", ["%2F", "/"])
     def test_metric_points_are_returned_in_time_order(self, web, path):
-        answer = web.get(f"{PATH}/{path}?{WINDOW}")
-        assert answer.status == 200, answer.data
-        points = answer.json["data"]
-        assert len(points) == answer.json["total"] == 60
+        response = web.get(f"{PATH}/{path}?{WINDOW}")
+        assert response.status == 200, response.data
+        points = response.json["data"]
+        assert len(points) == response.json["total"] == 60
         assert [value for _, value in points] == [95.0 + number for number in range(60)]
         assert points == sorted(points)
 
     def test_a_metric_name_may_contain_special_characters(self, web):
-        answer = web.get(f"{PATH}/C%3A%5C%20used.%25?{WINDOW}")
-        assert [value for _, value in answer.json["data"]] == [1.0]
+        response = web.get(f"{PATH}/C%3A%5C%20used.%25?{WINDOW}")
+        assert [value for _, value in response.json["data"]] == [1.0]
 
     @pytest.mark.parametrize(
         ("aggregation", "value"), [("count", 60.0), ("min", 95.0), ("max", 154.0), ("avg", 124.5), ("last", 154.0)]
     )
     def test_an_interval_aggregates_the_metric_points_within_it(self, web, aggregation, value):
-        answer = web.get(f"{PATH}/%2F?{WINDOW}&interval=400d&aggregation={aggregation}")
-        assert [each for _, each in answer.json["data"]] == [value]
+        response = web.get(f"{PATH}/%2F?{WINDOW}&interval=400d&aggregation={aggregation}")
+        assert [each for _, each in response.json["data"]] == [value]
 
     def test_too_many_intervals_are_refused(self, web):
-        answer = web.get(f"{PATH}/%2F?from=-30d&interval=1")
-        assert (answer.status, answer.json["field"]) == (400, "interval")
+        response = web.get(f"{PATH}/%2F?from=-30d&interval=1")
+        assert (response.status, response.json["field"]) == (400, "interval")
 
     def test_an_unknown_metric_returns_404(self, web):
         assert web.get(f"{PATH}/nothing").status == 404
@@ -265,8 +265,8 @@ class TestDeadLetters:
         assert base64.b64decode(binary["body"]) == b"\xff\x00"
 
     def test_replaying_a_dead_letter_publishes_the_original_bytes(self, web, tap):
-        answer = web.call("POST", "/api/v1/dead-letters/d1/replay")
-        assert answer.status == 202, answer.data
+        response = web.call("POST", "/api/v1/dead-letters/d1/replay")
+        assert response.status == 202, response.data
         assert tap.messages() == [("a.b.check.component.c", b"\xff\x00")]
         [letter] = web.get("/api/v1/dead-letters/d1").json["data"]
         assert letter["replayed_by"] == "some-admin"

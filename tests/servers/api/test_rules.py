@@ -44,12 +44,12 @@ def test_a_rule_can_be_created_updated_and_deleted(web, site_db):
 def test_a_bulk_request_saves_the_valid_rules_despite_rejected_ones(web, site_db):
     before = version(site_db)
     sent = [RULE | {"id": "one"}, {"id": "bad", "type": "no"}, RULE | {"id": "two"}]
-    told = web.call("PUT", PATH, "admin", {"data": sent})
-    assert (told.status, [(each["id"], each["outcome"]) for each in told.json["data"]]) == (
+    response = web.call("PUT", PATH, "admin", {"data": sent})
+    assert (response.status, [(each["id"], each["outcome"]) for each in response.json["data"]]) == (
         207,
         [("bad", "refused"), ("one", "made"), ("two", "made")],
     )
-    assert "type" in told.json["data"][0]["reason"]
+    assert "type" in response.json["data"][0]["reason"]
     assert version(site_db) == before + 1
     again = web.call("PUT", PATH, "admin", {"data": sent[::2]})
     assert (again.status, {each["outcome"] for each in again.json["data"]}) == (200, {"replaced"})
@@ -81,8 +81,8 @@ def test_a_bulk_update_with_a_masked_secret_keeps_the_stored_secret(web, site_db
 
 def test_a_rule_can_be_dry_run_against_a_stored_event(web, site_db):
     log(site_db, [made("tried", 1.7e9, component="web1", state=2)], 1.7e9)
-    told = web.call("POST", f"{PATH}/try", "operator", {"rules": [RULE], "event_ids": ["tried"]})
-    assert (told.status, told.json["data"][0]["outcome"], told.json["data"][0]["trail"][0]["rule"]) == (
+    response = web.call("POST", f"{PATH}/try", "operator", {"rules": [RULE], "event_ids": ["tried"]})
+    assert (response.status, response.json["data"][0]["outcome"], response.json["data"][0]["trail"][0]["rule"]) == (
         200,
         "dropped",
         "r",

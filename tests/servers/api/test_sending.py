@@ -34,7 +34,7 @@ def _site(web, site_db):
 
 
 @pytest.fixture
-def heard(site_db):
+def send_requests(site_db):
     site_db[change_feed.COLLECTION].delete_many({})
     return lambda: change_feed.read_oldest(site_db, change_feed.NOTICES, AlarmChange, 10)[0]
 
@@ -44,11 +44,11 @@ def send(web, alarm: str, receiver: str = "desk", role: str = "operator"):
 
 
 @pytest.mark.parametrize(("alarm", "receiver"), [("a1", "desk"), ("a4", "room"), ("a5", "room")])
-def test_a_manual_send_request_reaches_the_dispatcher(web, heard, alarm, receiver):
-    answer = send(web, alarm, receiver)
-    assert answer.status == 202
-    event_id = answer.json["data"][0]["event_id"]
-    assert [(each.alarm_id, each.event_id, each.to) for each in heard()] == [(alarm, event_id, (receiver,))]
+def test_a_manual_send_request_reaches_the_dispatcher(web, send_requests, alarm, receiver):
+    response = send(web, alarm, receiver)
+    assert response.status == 202
+    event_id = response.json["data"][0]["event_id"]
+    assert [(each.alarm_id, each.event_id, each.to) for each in send_requests()] == [(alarm, event_id, (receiver,))]
 
 
 @pytest.mark.parametrize(
@@ -63,13 +63,13 @@ def test_a_manual_send_request_reaches_the_dispatcher(web, heard, alarm, receive
         (("a5",), 409, "it was sent before"),
     ],
 )
-def test_a_rejected_send_request_explains_why_and_publishes_nothing(web, heard, asked, status, why):
-    answer = send(web, *asked)
-    assert (answer.status, heard()) == (status, [])
-    assert why in answer.json["detail"]
+def test_a_rejected_send_request_explains_why_and_publishes_nothing(web, send_requests, asked, status, why):
+    response = send(web, *asked)
+    assert (response.status, send_requests()) == (status, [])
+    assert why in response.json["detail"]
 
 
-def test_a_scope_limits_the_alarms_to_send_but_not_the_receivers(web, site_db, heard):
+def test_a_scope_limits_the_alarms_to_send_but_not_the_receivers(web, site_db, send_requests):
     role = {"rights": ["alarms:read", "alarms:act"], "perimeter": ["web2"]}
     assert web.call("PUT", "/api/v1/roles/web2", body=role).status == 201
     key = AuthKey("main", hashlib.sha256(key_of("web2").encode()).hexdigest())
@@ -77,4 +77,4 @@ def test_a_scope_limits_the_alarms_to_send_but_not_the_receivers(web, site_db, h
     eventually(lambda: web.get("/api/v1/tracking-receivers", "web2").status == 200)
     assert web.get("/api/v1/tracking-receivers", "web2").json["data"] == [{"id": "desk", "notifier": "glpi"}]
     assert [send(web, each, role="web2").status for each in ("a1", "a2")] == [404, 202]
-    assert [each.alarm_id for each in heard()] == ["a2"]
+    assert [each.alarm_id for each in send_requests()] == ["a2"]

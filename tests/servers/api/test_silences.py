@@ -24,9 +24,9 @@ def site(database, db):
 
 
 def add(site, silence, role="operator"):
-    answer = site.call("POST", "/api/v2/silences", silence, role)
-    assert answer.status == 200, answer.data
-    return answer.json["silenceID"]
+    response = site.call("POST", "/api/v2/silences", silence, role)
+    assert response.status == 200, response.data
+    return response.json["silenceID"]
 
 
 def shown(site, name):

@@ -68,7 +68,7 @@ class Stream:
             assert sum(each.event == "pulse" for each in found) < 20, found
         return found
 
-    def told(self, alarm_id: str) -> list[Message]:
+    def read_until_alarm(self, alarm_id: str) -> list[Message]:
         """Read up to the message about an alarm."""
         return self.until(lambda each: alarm_id in shown(each) or alarm_id in each.data.get("gone", ()))
 
@@ -136,11 +136,11 @@ def test_a_grouped_stream_hides_alarms_only_while_their_root_cause_is_in_the_lis
     with closing(Stream(server, asked)) as stream:
         stream.until(lambda each: each.event == "reset")
         add(site_db, "early", **own)
-        assert "early" in shown(stream.told("early")[-1])
+        assert "early" in shown(stream.read_until_alarm("early")[-1])
         change(site_db, "switch", followers={"alarms": 1})
         assert stream.until(lambda each: each.event == "reset")[-1].data == {"reason": "causes"}
         add(site_db, "late", **own)
-        assert "late" in stream.told("late")[-1].data["gone"]
+        assert "late" in stream.read_until_alarm("late")[-1].data["gone"]
         change(site_db, "switch", ack={"author": "ann"})
         assert stream.until(lambda each: each.event == "reset")[-1].data == {"reason": "causes"}
         change(site_db, "late", state=1)
@@ -163,15 +163,15 @@ def test_a_client_receives_alarm_changes_in_the_same_form_as_the_list(server, si
         [listed] = [each for each in alarms.listing(site_db, AlarmQuery()).data if each["_id"] == "new"]
         assert shown(found[-1])["new"] == listed
         change(site_db, "slight", state=2)
-        assert shown(stream.told("slight")[-1])["slight"]["state"] == 2
+        assert shown(stream.read_until_alarm("slight")[-1])["slight"]["state"] == 2
         change(site_db, "new", open=False)
-        assert stream.told("new")[-1].data == {"changed": [], "gone": ["new"]}
+        assert stream.read_until_alarm("new")[-1].data == {"changed": [], "gone": ["new"]}
 
 
 def test_a_client_resumes_its_stream_on_another_process(server, rabbitmq, mongodb, site_db):
     with closing(Stream(server)) as stream:
         add(site_db, "known")
-        stream.told("known")
+        stream.read_until_alarm("known")
     server.stop()
     add(site_db, "missed")
     server.start(rabbitmq, mongodb)
@@ -185,7 +185,7 @@ def test_a_client_resumes_its_stream_on_another_process(server, rabbitmq, mongod
 def test_a_database_outage_loses_no_streamed_change(server, mongodb, site_db):
     with closing(Stream(server)) as stream:
         add(site_db, "before")
-        stream.told("before")
+        stream.read_until_alarm("before")
         mongodb.kill()
         try:
             stream.until(lambda each: each.event == "pulse" and each.data["behind"] > 0)
@@ -206,9 +206,9 @@ def test_alarms_outside_the_users_scope_are_never_streamed(server, site_db):
         change(site_db, "theirs", open=False)
         add(site_db, "ours")
         site_db[alarms.COLLECTION].delete_one({"_id": "theirs"})
-        found = stream.told("ours")
+        found = stream.read_until_alarm("ours")
         change(site_db, "ours", open=False)
-        found += stream.told("ours")
+        found += stream.read_until_alarm("ours")
         assert "theirs" not in str(found)
 
 
@@ -221,7 +221,7 @@ def test_a_stream_scoped_by_entity_fields_follows_entity_changes(server, site_db
     with closing(Stream(server, role="nina")) as stream:
         add(site_db, "of-nobody", component="sw2", entity_id="resource:sw2/port")
         add(site_db, "of-net", component="sw1", entity_id="resource:sw1/port")
-        assert "of-nobody" not in str(stream.told("of-net"))
+        assert "of-nobody" not in str(stream.read_until_alarm("of-net"))
         site_db.entities.update_one({"_id": host["_id"]}, {"$set": {"team": "db"}})
         stream.until(lambda each: each.data == {"reason": "access"})
 

@@ -26,7 +26,7 @@ def test_the_alarm_of_a_business_service_names_its_causes_and_notifies(shop):
     assert shop.open_alarm()["output"] == (
         "Shop is critical (1 of 2 members OK, needs all): web is critical because of web1/http, web2/http."
     )
-    assert len(shop.told()) == 1
+    assert len(shop.notified_changes()) == 1
 
     shop.report(0, "web1/http")
     assert shop.open_alarm()["state"] == 0

@@ -25,7 +25,7 @@ from canopsis.transport.topology import declare
 from tests.servers.chain.feeding import Alerts, Feed
 from tests.support.chain_processes import Chain, with_options
 from tests.support.logged import logged
-from tests.support.servers import MongoDB, RabbitMQ, emptied, eventually, patient
+from tests.support.servers import MongoDB, RabbitMQ, emptied, eventually, with_long_timeout
 
 BEAT_SECONDS = 1.0
 
@@ -109,7 +109,7 @@ class Site:
 def site(rabbitmq, mongodb, tmp_path):
     """A site with the default chain, whose periodic tasks run every second."""
     store = replace(mongodb.settings(), database=mongodb.full_name("chain"))
-    with client.opened(patient(store)) as db:
+    with client.opened(with_long_timeout(store)) as db:
         # Empty the queues first, because a remaining consumer would write to the database.
         empty_queues(replace(rabbitmq.settings(), write_timeout=30.0))
         emptied(db)

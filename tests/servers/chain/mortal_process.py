@@ -16,7 +16,7 @@ from canopsis.runtime.contract import Batch, Context, Effects
 from canopsis.runtime.settings import ProcessSettings
 
 
-class Mortal(CleanerEvents):
+class CrashingEngine(CleanerEvents):
     """Exits the process when it receives ``KILLER``."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
@@ -25,8 +25,8 @@ class Mortal(CleanerEvents):
         return super().process(batch, ctx)
 
 
-def make(_options: object, _partitions: int) -> Mortal:
-    return Mortal()
+def make(_options: object, _partitions: int) -> CrashingEngine:
+    return CrashingEngine()
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ from tests.servers.chain.conftest import Site, empty_queues
 from tests.servers.chain.feeding import Feed, check
 from tests.support.chain_processes import Chain, with_options
 from tests.support.logged import logged
-from tests.support.servers import eventually, patient
+from tests.support.servers import eventually, with_long_timeout
 from tests.support.sharded import SHARD_KEYS, shard, sharded_cluster
 from tests.support.whole_alarm import steps_of
 
@@ -73,7 +73,7 @@ def test_a_worker_that_is_killed_in_a_backlog_applies_each_event_once(site):
 
 @pytest.fixture
 def sharded_site(rabbitmq, tmp_path):
-    with sharded_cluster(tmp_path) as router, client.opened(patient(router.settings())) as db:
+    with sharded_cluster(tmp_path) as router, client.opened(with_long_timeout(router.settings())) as db:
         empty_queues(replace(rabbitmq.settings(), write_timeout=30.0))
         migrations.ensure(db)
         shard(db)

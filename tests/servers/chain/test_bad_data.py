@@ -17,7 +17,7 @@ from tests.support.logged import logged
 from tests.support.servers import eventually
 
 
-class Clumsy(Perfdata):
+class FaultyEngine(Perfdata):
     """Raises for one component, and writes what BSON cannot hold for another."""
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
@@ -32,8 +32,8 @@ class Clumsy(Perfdata):
         return effects
 
 
-def make(_options: object, partitions: int) -> Clumsy:
-    return Clumsy(partitions)
+def make(_options: object, partitions: int) -> FaultyEngine:
+    return FaultyEngine(partitions)
 
 
 CLUMSY: Registry = {**registry(), "perfdata": replace(registry()["perfdata"], make=make)}
@@ -119,7 +119,7 @@ BAD: dict[str, tuple[bytes, str]] = {
 }
 
 
-MENDED: dict[str, tuple[bytes, str]] = {
+ACCEPTED_WITH_WARNING: dict[str, tuple[bytes, str]] = {
     "number for a name": (bad(connector=5), "connector"),
     "year 0": (bad(timestamp=-62e9), "timestamp"),
     "year 9999": (bad(component="later", timestamp=253e9), "timestamp"),
@@ -159,15 +159,17 @@ def test_a_check_with_an_invalid_optional_field_is_stored_with_a_warning(site, f
         json.dumps(json.loads(body, strict=False) | {"component": f"mended-{place}", "state": 2}).encode()
         if name not in {"byte that is not UTF-8", "half of a pair"}
         else body.replace(b'"bad"', f'"mended-{place}"'.encode())
-        for place, (name, (body, _)) in enumerate(MENDED.items())
+        for place, (name, (body, _)) in enumerate(ACCEPTED_WITH_WARNING.items())
     ]
     feed.send(bodies)
 
     def mended() -> bool:
-        return len([each for each in logged(site.db) if each["component"].startswith("mended-")]) == len(MENDED)
+        return len([each for each in logged(site.db) if each["component"].startswith("mended-")]) == len(
+            ACCEPTED_WITH_WARNING
+        )
 
     eventually(mended)
-    for place, (name, (_, field)) in enumerate(MENDED.items()):
+    for place, (name, (_, field)) in enumerate(ACCEPTED_WITH_WARNING.items()):
         [found] = logged(site.db, component=f"mended-{place}")
         assert found["warnings"][0].startswith(field), name
     assert site.db["dead_letters"].count_documents({}) == 0

@@ -82,7 +82,7 @@ def check_everything(site, load: Load):
     """Every event is stored once, and each alarm has every change once and in order."""
     sent = load.finish()
     site.await_count(sent, 90, connector="test")
-    eventually(lambda: [said_last(site, number) for number in range(ENTITIES)] == last_of(load), 30)
+    eventually(lambda: [last_output(site, number) for number in range(ENTITIES)] == last_of(load), 30)
     for alarm in site.db["alarms"].find():
         steps = [step for step in steps_of(site.db, alarm) if step["type"].startswith("state")]
         counts = [int(step["message"]) for step in steps]
@@ -90,7 +90,7 @@ def check_everything(site, load: Load):
         assert len({step["e"] for step in steps}) == len(steps)
 
 
-def said_last(site, number: int) -> str:
+def last_output(site, number: int) -> str:
     found = site.db["alarms"].find_one({"entity_id": f"component:entity{number}", "open": True})
     return found["output"] if found else ""
 

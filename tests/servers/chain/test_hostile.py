@@ -17,7 +17,7 @@ from tests.support.hostile import EXPIRATION, HEADERS, MODE, Raw, long, nested, 
 from tests.support.logged import logged
 from tests.support.servers import eventually
 
-MORTAL = Path(__file__).with_name("mortal_process.py")
+CRASHING_PROGRAM = Path(__file__).with_name("mortal_process.py")
 GOOD = json.dumps(check("good", 2, event_id="good")).encode()
 BAD = json.dumps(check("bad", 7)).encode()
 
@@ -33,7 +33,7 @@ KINDS = {
 }
 
 
-def letters(site) -> int:
+def count_dead_letters(site) -> int:
     return sum(found["count"] for found in site.db["dead_letters"].find({}, {"count": 1}))
 
 
@@ -51,7 +51,7 @@ def test_malformed_headers_crash_no_engine(site, feed):
         send(site.broker.settings(), EVENTS, [with_headers(bad, headers), with_headers(good, headers)])
     feed.events([check("after", 0, event_id="after")])
     site.await_count(len(KINDS) + 1, connector="test")
-    eventually(lambda: letters(site) == len(KINDS))
+    eventually(lambda: count_dead_letters(site) == len(KINDS))
     assert pids(site) == before
     for found in site.db["dead_letters"].find():
         assert found["field"] == "state"
@@ -65,7 +65,7 @@ def test_malformed_headers_in_the_dead_letter_queue_crash_no_engine(site):
     for headers in KINDS.values():
         send(site.broker.settings(), DEAD, [with_headers(GOOD, headers)])
     send(site.broker.settings(), DEAD, [with_headers(GOOD, pair(b"x-death", b"A" + long(b"F" + long(b""))))])
-    eventually(lambda: letters(site) == len(KINDS) + 1)
+    eventually(lambda: count_dead_letters(site) == len(KINDS) + 1)
     assert pids(site) == before
 
 
@@ -75,7 +75,7 @@ def test_a_message_that_keeps_crashing_its_process_becomes_a_dead_letter(site, f
     feed.send([b"KILLER"])
     feed.events(events[20:])
     site.chain.add("worker")
-    mortal = site.chain.add("cleaner", program=MORTAL)
+    mortal = site.chain.add("cleaner", program=CRASHING_PROGRAM)
     deaths = 0
 
     def put_aside() -> bool:
@@ -107,7 +107,7 @@ def test_valid_messages_are_not_dead_lettered_after_repeated_process_kills(site,
         link.drop()
     site.chain.add("cleaner")
     site.await_count(60, connector="test")
-    assert letters(site) == 0
+    assert count_dead_letters(site) == 0
     eventually(lambda: site.db["trials"].count_documents({}) == 0)
 
 
@@ -164,7 +164,7 @@ def test_repeats_of_the_same_bad_value_are_counted_in_one_dead_letter(site, feed
     feed.send(lines, "amq.topic", "collectd")
     feed.send(events)
     site.start()
-    eventually(lambda: letters(site) == 100)
+    eventually(lambda: count_dead_letters(site) == 100)
     found = list(site.db["dead_letters"].find())
     assert sorted((letter["engine"], letter["count"]) for letter in found) == [
         ("cleaner_events", 50),

@@ -29,7 +29,7 @@ from tests.servers.chain import mortal_sender
 from tests.servers.chain.mortal_sender import KINDS, Clock
 from tests.support.chain_processes import ROOT
 from tests.support.receiver import Receiver
-from tests.support.servers import patient
+from tests.support.servers import with_long_timeout
 
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "2015"))
 LIMIT = 3
@@ -37,7 +37,7 @@ LIMIT = 3
 LANES = ("good", "limited", "slow", "busy", "lying", "silent", "direct")
 """Each has a rule and a receiver of this name; the rule ``direct`` has a notifier of its own instead."""
 
-Said = tuple[str, str]
+NotifiedChange = tuple[str, str]
 """An alarm, and ``opened`` or ``resolve``."""
 
 
@@ -45,10 +45,10 @@ Said = tuple[str, str]
 class Arrival:
     at: float
     key: str
-    said: tuple[Said, ...]
+    said: tuple[NotifiedChange, ...]
 
 
-class Moody(Receiver):
+class FlakyReceiver(Receiver):
     """A webhook server that misbehaves differently for each lane. ``taken`` lists the accepted requests."""
 
     def __init__(self, clock: Clock):
@@ -89,7 +89,7 @@ class Alarms:
     """
 
     def __init__(self, db: Store, clock: Clock, bulk: int):
-        self.owed: dict[str, set[Said]] = {lane: set() for lane in LANES}
+        self.owed: dict[str, set[NotifiedChange]] = {lane: set() for lane in LANES}
         self._db, self._clock = db, clock
         self._sizes = dict.fromkeys(LANES, 1) | {"good": bulk, "limited": LIMIT}
         self._open: dict[str, Alarm] = {}
@@ -134,7 +134,7 @@ class Alarms:
 class Trial:
     db: Store
     clock: Clock
-    receiver: Moody
+    receiver: FlakyReceiver
     senders: subprocess.Popen[str]
 
     def live(self, kind: str, number: int) -> str:
@@ -179,7 +179,7 @@ class Trial:
         assert any(len(each.said) > 1 for each in taken)
 
 
-def _check(taken: list[Arrival], owed: set[Said]):
+def _check(taken: list[Arrival], owed: set[NotifiedChange]):
     first = {said: place for place, said in enumerate(dict.fromkeys(said for each in taken for said in each.said))}
     assert first.keys() == owed
     assert [alarm for alarm, word in owed if word == "opened" and first[alarm, word] > first[alarm, "resolve"]] == []
@@ -196,11 +196,11 @@ def _configure(db: Store, url: str):
 @pytest.fixture
 def trial(store, mongodb, tmp_path: Path) -> Iterator[Trial]:
     clock = Clock(tmp_path / "clock")
-    settings = msgspec.json.encode(patient(replace(mongodb.settings(), database=store.name))).decode()
+    settings = msgspec.json.encode(with_long_timeout(replace(mongodb.settings(), database=store.name))).decode()
     command = [sys.executable, mortal_sender.__file__, settings, str(tmp_path / "clock")]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "env": os.environ | {"PYTHONPATH": str(ROOT)}}
     with ExitStack() as stack:
-        receiver = Moody(clock)
+        receiver = FlakyReceiver(clock)
         stack.callback(receiver.close)
         _configure(store, receiver.url)
         yield Trial(store, clock, receiver, stack.enter_context(subprocess.Popen(command, text=True, **pipes)))

@@ -51,7 +51,7 @@ def login(broker, user):
     return replace(broker.settings(), user=user, password=user, vhost=vhost)
 
 
-def is_turned_away(settings):
+def is_rejected(settings):
     try:
         connect(settings).close()
     except TransportError:
@@ -76,14 +76,14 @@ def test_engines_finish_their_backlog_and_a_subscriber_finds_its_messages_in_the
     with RabbitMQ(tmp_path / "old").running() as old, RabbitMQ(tmp_path / "new").running() as new:
         move = move_at(old, prefix)
         rabbitmqctl.import_definitions(prefix, DEFINITIONS)
-        eventually(lambda: not is_turned_away(login(old, "pager")))
+        eventually(lambda: not is_rejected(login(old, "pager")))
         with closing(connect(old.settings())) as connection:
             topology.declare(connection, topology.site_topology({}, ["event"], 1))
         verbatim.put(login(old, "engines"), CHAIN, numbered(30))
         verbatim.put(login(old, "pager"), "pages", [*numbered(699), LARGE_MESSAGE])
         assert (move.note(), move.note()) == (["keep the definitions"], [])
 
-        assert is_turned_away(login(new, "engines"))
+        assert is_rejected(login(new, "engines"))
         move_at(new, prefix).open()
         assert bodies(login(new, "engines"), CHAIN) == []
 
@@ -93,12 +93,12 @@ def test_engines_finish_their_backlog_and_a_subscriber_finds_its_messages_in_the
         )
         with ThreadPoolExecutor(1) as pool:
             closed = pool.submit(move.close)
-            eventually(lambda: is_turned_away(login(old, "pager")) and is_turned_away(old.settings()))
+            eventually(lambda: is_rejected(login(old, "pager")) and is_rejected(old.settings()))
             with pytest.raises(TimeoutError):
                 closed.result(timeout=8)
             assert bodies(login(old, "engines"), CHAIN) == list(range(30))
             closed.result()
-        assert is_turned_away(login(old, "engines"))
+        assert is_rejected(login(old, "engines"))
         assert move.close() == []
         assert move.pack() == ["take 700 messages out of the old cluster"]
         assert move.pack() == ["take 0 messages out of the old cluster"]

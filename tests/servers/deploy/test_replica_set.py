@@ -56,7 +56,7 @@ class Mongod(MongoDB):
         """The member's address in the replica set."""
         return f"{HOST}:{self.port}"
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         with socket.socket() as probe:
             return probe.connect_ex((HOST, self.port)) == 0
 
@@ -83,7 +83,7 @@ class Site:
         for host in new:
             host.launch()
         for host in new:
-            eventually(host.answers)
+            eventually(host.is_responding)
         self.hosts += new
         self.wanted += [host.address for host in new]
         return new
@@ -127,13 +127,13 @@ class Site:
             self.run(**{"timeout": 1.0, **other})
         return str(refusal.value)
 
-    def spoken(self, address: str = "") -> ReplicaSet:
+    def set_client(self, address: str = "") -> ReplicaSet:
         """Return a client of the set."""
         return ReplicaSet(self.params(address or self.hosts[0].address))
 
     def config(self) -> dict[str, Any]:
         """Return the configuration of the set."""
-        site = self.spoken()
+        site = self.set_client()
         config: dict[str, Any] = site.admin(site.primary()).command("replSetGetConfig")["config"]
         site.close()
         return config
@@ -144,7 +144,7 @@ class Site:
 
     def primary(self) -> Mongod:
         """Return the host of the primary."""
-        site = self.spoken()
+        site = self.set_client()
         address = site.primary()
         site.close()
         return self.at(address)
@@ -153,9 +153,9 @@ class Site:
         """Return the host of an address."""
         return next(host for host in self.hosts if host.address == address)
 
-    def well(self):
+    def await_healthy(self):
         """Wait until every wanted member has its data."""
-        site = self.spoken()
+        site = self.set_client()
         for address in self.wanted:
             eventually(lambda address=address: site.observe(address).well)
         site.close()
@@ -199,7 +199,7 @@ def test_a_replica_set_is_formed_idempotently_and_can_grow_and_shrink(site):
     # The first host, wiped, comes back into the same set: data is brought to it, and nothing is reconfigured.
     site.at(one).wipe()
     assert site.run(on=[one]) == []
-    site.well()
+    site.await_healthy()
     assert site.config()["settings"] == before["settings"]
     assert site.config()["version"] == before["version"]
 
@@ -210,7 +210,7 @@ def test_a_replica_set_is_formed_idempotently_and_can_grow_and_shrink(site):
     assert site.run(timeout=20.0) == []
     assert site.notes == [f"{stopped.address} does not answer; it is left as it is"]
     stopped.start()
-    site.well()
+    site.await_healthy()
     assert site.run() == []
 
     # Two more, one voting change at a time.
@@ -255,13 +255,13 @@ class Interrupted:
 def test_an_election_during_an_action_is_waited_for(site, monkeypatch):
     hosts = [host.address for host in site.grow(3)]
     site.run()
-    site.well()
+    site.await_healthy()
     verbs: list[str] = []
     leaders: list[str] = []
 
     def elect():
         """Have another member be primary."""
-        spoken = site.spoken()
+        spoken = site.set_client()
         leader = spoken.primary()
         spoken.admin(leader).command("replSetStepDown", 5, secondaryCatchUpPeriodSecs=4)
         eventually(lambda: spoken._find_primary() not in ("", leader))
@@ -324,16 +324,16 @@ def test_a_primary_that_has_just_lost_its_majority_is_waited_for(site):
 def test_an_interrupted_replica_set_setup_is_resumed(site):
     one, two, three = (host.address for host in site.grow(3))
     # Simulate a run that stopped right after initiating the set on the last host.
-    spoken = site.spoken(three)
+    client = site.set_client(three)
     config = {"_id": "canopsis", "members": [{"_id": 0, "host": three}]}
-    spoken.client(three).admin.command("replSetInitiate", config)
-    eventually(lambda: spoken.hello(three).get("isWritablePrimary"))
-    assert not spoken.logs_in(three, "admin", PASSWORD)
+    client.client(three).admin.command("replSetInitiate", config)
+    eventually(lambda: client.hello(three).get("isWritablePrimary"))
+    assert not client.logs_in(three, "admin", PASSWORD)
     assert "run without --limit" in site.refused(on=[one])
     assert site.run(check_mode=True)[-3:] == MADE
     # Initiated, administrator made, a member added without a vote.
-    assert spoken.ensure_admin(three, check_mode=False) == MADE[:1]
-    spoken._reconfigure(lambda members: with_new_member(members, one))
+    assert client.ensure_admin(three, check_mode=False) == MADE[:1]
+    client._reconfigure(lambda members: with_new_member(members, one))
     assert site.run() == [
         f"vote {one} (through {three})",
         *(f"{v} {two} (through {three})" for v in ("add", "vote")),
@@ -341,7 +341,7 @@ def test_an_interrupted_replica_set_setup_is_resumed(site):
     ]
     assert sum(site.votes().values()) == 3
     assert site.run() == []
-    spoken.close()
+    client.close()
 
 
 def test_hosts_that_belong_to_another_replica_set_are_rejected(site):
@@ -360,12 +360,12 @@ def test_hosts_that_belong_to_another_replica_set_are_rejected(site):
 def test_a_refused_login_is_not_an_unreachable_member(site):
     (host,) = site.grow(1)
     site.run()
-    spoken = site.spoken()
+    client = site.set_client()
     for _attempt in range(3):
-        assert not spoken.logs_in(host.address, "admin", "wrong")
+        assert not client.logs_in(host.address, "admin", "wrong")
     seen = ReplicaSet(site.params(host.address, admin_password="wrong")).observe(host.address)
     assert (seen.reachable, seen.holds, seen.writable) == (True, False, True)
-    spoken.close()
+    client.close()
     assert wait.until(lambda: login_refused(ValueError("x: Authentication failed., code 18")), 1.0)
 
 

@@ -52,7 +52,7 @@ def written(role: str, template: str, prefix: Path, port: int) -> str:
     return str(Templar(loader, variables={**defaults, **known, **more}).template(text))
 
 
-def lay(prefix: Path, names: list[str]) -> Path:
+def install_certificate(prefix: Path, names: list[str]) -> Path:
     """Install a certificate for ``names`` in ``prefix`` as the role does, and return the CA file."""
     made, laid = prefix / "made", prefix / "etc" / "ssl"
     params = {name: option.get("default") for name, option in MODULE.ARGUMENTS.items()}
@@ -73,7 +73,7 @@ class Mongod(MongoDB):
 
     def command(self) -> list[str]:
         if not (self.folder / "etc").exists():
-            lay(self.folder, ["n1", HOST])
+            install_certificate(self.folder, ["n1", HOST])
         net = yaml.safe_load(written("mongodb", "mongodb.conf.j2", self.folder, self.port))["net"]
         (self.folder / "mongod.conf").write_text(yaml.safe_dump({"net": {"tls": net["tls"]}}))
         return [*super().command(), "--config", str(self.folder / "mongod.conf")]
@@ -82,7 +82,7 @@ class Mongod(MongoDB):
         """Return the TLS connection settings."""
         return replace(super().settings(), tls=True, ca_file=str(self.folder / "etc" / "ssl" / "ca.pem"))
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         trusted = str(self.folder / "etc" / "ssl" / "ca.pem")
         client = pymongo.MongoClient[dict[str, Any]](
             HOST, self.port, directConnection=True, serverSelectionTimeoutMS=1000, tls=True, tlsCAFile=trusted
@@ -105,7 +105,7 @@ class Broker(RabbitMQ):
     def environment(self) -> dict[str, str]:
         environment = super().environment()
         if not (self.folder / "etc").exists():
-            lay(self.folder, ["n1", HOST])
+            install_certificate(self.folder, ["n1", HOST])
         role = written("rabbitmq", "rabbitmq.conf.j2", self.folder, self.port).splitlines()
         lines = [line for line in role if line.startswith(("listeners.", "ssl_options."))]
         own = (self.folder / "rabbitmq.conf").read_text().splitlines()
@@ -134,7 +134,7 @@ def broker(tmp_path_factory):
 @pytest.fixture
 def stranger(tmp_path):
     """A CA that did not sign the servers' certificates."""
-    return str(lay(tmp_path / "stranger", ["n1", HOST]))
+    return str(install_certificate(tmp_path / "stranger", ["n1", HOST]))
 
 
 def asked(settings: StoreSettings):

@@ -86,7 +86,7 @@ class Site:
         begins = {each[:55] for each in known}
         return {each for each in stored - known if each.rpartition(".")[0] not in begins}
 
-    def letters(self) -> int:
+    def count_dead_letters(self) -> int:
         """Return the number of dead letters, excluding expired messages."""
         found = self.db["dead_letters"].find({"reason": {"$not": {"$regex": "too old"}}}, {"count": 1})
         return sum(each["count"] for each in found)
@@ -129,7 +129,7 @@ def site(tmp_path_factory, rabbitmq, mongodb):
             # Wait before starting the web server, whose workers would briefly cache an unhealthy status.
             eventually(lambda: _works(made), 90)
             made.web.start(rabbitmq, mongodb)
-            eventually(lambda: _is_whole(made))
+            eventually(lambda: _is_healthy(made))
             yield made
         finally:
             _end(made)
@@ -162,7 +162,7 @@ def _works(site: Site) -> bool:
     return {each["process"] for each in running} == set(_ENGINES)
 
 
-def _is_whole(site: Site) -> bool:
+def _is_healthy(site: Site) -> bool:
     [found] = site.web.get("/api/v1/status").json["data"]
     alive = {each["process"] for each in found["engines"] if each["alive"]}
     return alive == set(_ENGINES) and len(found["partitions"]) == 4

@@ -29,11 +29,11 @@ from tests.support.hostile import (
 
 USER_ID, APP_ID, CLUSTER_ID, MORE_FLAGS = 0x0010, 0x0008, 0x0004, 0x0001
 
-_ROOM = 120_000
+_MAX_HEADER_BYTES = 120_000
 """The maximum size of the headers in bytes. All properties must fit in one frame."""
 
 _TIMES = (0, 1, 1_795_521_600, 253_402_300_799, 253_402_300_800, 2**31, 2**62, 2**63 - 1, 2**63, 2**64 - 1)
-_WHOLE = (0, 1, -1, 2**31 - 1, -(2**62), 2**63 - 1, -(2**63), 1_795_521_600_000)
+_INTEGERS = (0, 1, -1, 2**31 - 1, -(2**62), 2**63 - 1, -(2**63), 1_795_521_600_000)
 _TEXTS = (b"", b"x", b"\xff\xfe", b"\0", b"x" * 255, b"\xc3\xa9" * 100, b"$where.a", b"\xed\xa0\x80", b"../..", b"%s")
 _NAMES = (
     *(b"x-death", b"x-first-death-queue", b"x-delivery-count", b"x-acquired-count", b"timestamp_in_ms", b"x-match"),
@@ -88,7 +88,7 @@ def value(rng: Random, depth: int = 0) -> bytes:
         b"u": rng.randbytes(2),
         b"I": rng.randbytes(4),
         b"i": rng.randbytes(4),
-        b"l": struct.pack(">q", rng.choice(_WHOLE)),
+        b"l": struct.pack(">q", rng.choice(_INTEGERS)),
         b"f": struct.pack(">f", rng.uniform(-3e38, 3e38)),
         b"d": struct.pack(">d", rng.choice((0.0, -0.0, 5e-324, -1.7e308, rng.random()))),
         b"D": struct.pack(">Bi", rng.choice((0, 2, 255)), rng.choice((0, -1, 2**31 - 1))),
@@ -115,7 +115,7 @@ def headers(rng: Random) -> bytes:
         pairs.append(pair(b"large", b"S" + long(b"\xff" * rng.choice((9_000, 60_000, 90_000)))))
     if rng.random() < 0.1:
         pairs.append(pair(b"x-death", _deaths(rng)))
-    while sum(map(len, pairs)) > _ROOM:
+    while sum(map(len, pairs)) > _MAX_HEADER_BYTES:
         pairs.pop()
     return long(b"".join(pairs))
 
@@ -123,7 +123,7 @@ def headers(rng: Random) -> bytes:
 def _deaths(rng: Random) -> bytes:
     reason = rng.choice((b"expired", b"rejected", b"maxlen", b"delivery_limit", b"\xff"))
     one = pair(b"reason", b"S" + long(reason)) + pair(b"queue", b"S" + long(rng.choice(_TEXTS)))
-    one += pair(b"count", rng.choice((b"l" + struct.pack(">q", rng.choice(_WHOLE)), value(rng))))
+    one += pair(b"count", rng.choice((b"l" + struct.pack(">q", rng.choice(_INTEGERS)), value(rng))))
     death = rng.choice((b"F" + long(one), b"F" + long(b""), value(rng)))
     return rng.choice((b"A" + long(death * rng.choice((1, 3, 30))), death))
 
@@ -200,7 +200,7 @@ def _torn_headers(rng: Random, raw: Raw) -> Raw:
     return Raw(raw.body, raw.properties | {HEADERS: struct.pack(">I", length) + bytes(table)}, raw.key)
 
 
-def _unknown_letter(rng: Random, raw: Raw) -> Raw:
+def _unknown_type_tag(rng: Random, raw: Raw) -> Raw:
     item = bytes((rng.choice(b"LUqZ\x00\xff"),)) + rng.randbytes(8)
     item = rng.choice((item, b"f" + struct.pack(">f", float("nan")), b"d" + struct.pack(">d", float("inf"))))
     return Raw(raw.body, raw.properties | {HEADERS: long(pair(b"odd", item))}, raw.key)
@@ -228,6 +228,6 @@ def _odd_key(rng: Random, raw: Raw) -> Raw:
 
 
 _REFUSABLE: tuple[Callable[[Random, Raw], Raw], ...] = (
-    *(_bad_expiration, _foreign_user, _more_routes, _torn_headers, _torn_headers, _unknown_letter, _more_flags),
+    *(_bad_expiration, _foreign_user, _more_routes, _torn_headers, _torn_headers, _unknown_type_tag, _more_flags),
     *(_noise, _odd_mode, _large_headers, _odd_key),
 )

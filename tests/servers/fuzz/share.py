@@ -14,8 +14,8 @@ FIRST = int(os.environ.get("CANOPSIS_TEST_FIRST", "0"))
 BLOCK = max(1, min(500, TOTAL // 12))
 """The number of inputs sent between checks of the results."""
 
-TOLD = 10 * BLOCK
+PROGRESS_INTERVAL = 10 * BLOCK
 """The number of inputs between progress reports."""
 
-PATIENCE = 180.0
+BLOCK_TIMEOUT = 180.0
 """Seconds allowed for a block to be stored or dead-lettered, even on a very busy host."""

@@ -16,7 +16,7 @@ from canopsis.ops import wait
 from canopsis.transport.connection import Connection, connect
 from canopsis.transport.topology import EVENTS
 from tests.servers.fuzz.hostile_messages import Message, Messages
-from tests.servers.fuzz.share import BLOCK, FIRST, PATIENCE, SEED, TOLD, TOTAL
+from tests.servers.fuzz.share import BLOCK, BLOCK_TIMEOUT, FIRST, PROGRESS_INTERVAL, SEED, TOTAL
 from tests.servers.fuzz.watching import FLAT, Watch
 from tests.support.hostile import HostilePublisher
 
@@ -102,11 +102,11 @@ def test_fuzzed_messages_are_all_accounted_for_without_crashes_or_memory_growth(
             account.add(message)
         await_outcome(site, account, f"messages {FIRST + begin} and {len(block) - 1} more of seed {SEED}")
         watch.sample(begin + len(block))
-        if (begin + BLOCK) % TOLD == 0:
+        if (begin + BLOCK) % PROGRESS_INTERVAL == 0:
             progress(f"amqp: {begin + len(block)} of {TOTAL} messages, {watch.seconds:.0f} s")
         assert site.pids() == before
     sender.close()
-    tell(site, account, sender, watch, progress)
+    print_summary(site, account, sender, watch, progress)
     missing = account.good.keys() - site.have(sorted(account.good))
     assert not missing, f"good events that are not stored: {sorted(missing)[:10]}"
     assert {name: watch.growth(name) for name in before if watch.growth(name) > FLAT} == {}
@@ -116,20 +116,20 @@ def await_outcome(site, account: Account, which: str):
     """Wait until every event sent so far is stored, a dead letter, or a repeat of one that is stored."""
 
     def missing() -> int:
-        answered = site.stored() + site.letters()
+        answered = site.stored() + site.count_dead_letters()
         # Query this last, so that an event stored in between is briefly missed instead of counted too early.
         passed = len(site.have(sorted(account.passing - account.good.keys())))
         return account.events - account.repeats + passed - answered
 
-    wait.until(lambda: missing() <= 0 or not site.pids(), PATIENCE)
+    wait.until(lambda: missing() <= 0 or not site.pids(), BLOCK_TIMEOUT)
     assert missing() == 0, f"{which}: so many events are not answered for, or more came of them than was sent"
 
 
-def tell(site, account: Account, sender: Sender, watch: Watch, progress: Callable[[str], None]):
+def print_summary(site, account: Account, sender: Sender, watch: Watch, progress: Callable[[str], None]):
     """Print the outcomes of the run and the memory use of each process."""
     progress(f"amqp: {TOTAL} messages of seed {SEED} in {watch.seconds:.0f} s: {dict(account.kinds)}")
     passed = len(account.passing - site.have(sorted(account.passing)))
-    stored, letters, repeats = site.stored(), site.letters(), account.repeats
+    stored, letters, repeats = site.stored(), site.count_dead_letters(), account.repeats
     progress(
         f"amqp: {account.events} events: {stored} stored, {letters} dead letters, {repeats} repeats; "
         f"{sender.refused} messages refused by the broker, {passed} expired"

@@ -14,9 +14,9 @@ import pytest
 
 from canopsis.ops import wait
 from tests.servers.fuzz.hostile_requests import Request, Requests
-from tests.servers.fuzz.share import BLOCK, FIRST, PATIENCE, SEED, TOLD, TOTAL
+from tests.servers.fuzz.share import BLOCK, BLOCK_TIMEOUT, FIRST, PROGRESS_INTERVAL, SEED, TOTAL
 from tests.servers.fuzz.watching import FLAT, Watch
-from tests.servers.fuzz.wire_http import Answer, NoAnswerError, ask
+from tests.servers.fuzz.wire_http import IncompleteResponseError, RawResponse, ask
 from tests.support.web import key_of
 
 pytestmark = pytest.mark.long
@@ -37,7 +37,7 @@ class Account:
     """Ids of all events that were accepted and are stored."""
     wrong: list[str] = field(default_factory=list)
 
-    def add(self, request: Request, answer: Answer):
+    def add(self, request: Request, answer: RawResponse):
         """Record a response."""
         self.statuses[answer.status] += 1
         self.kinds[request.kind] += 1
@@ -48,14 +48,14 @@ class Account:
             self.wrong.append(f"request {request.number} ({request.kind}): {problem}")
 
 
-def ids_in(answer: Answer) -> list[str]:
+def ids_in(answer: RawResponse) -> list[str]:
     """Return the ids of the accepted events in a response."""
     if answer.status not in (202, 207):
         return []
     return [each["event_id"] for each in answer.json["data"] if each.get("status", "accepted") == "accepted"]
 
 
-def fault(request: Request, answer: Answer, accepted: list[str]) -> str:
+def fault(request: Request, answer: RawResponse, accepted: list[str]) -> str:
     """Describe the defect of a response, or return an empty string."""
     if not answer.status:
         return "closed without an answer" if request.has_head else ""
@@ -80,35 +80,35 @@ def test_fuzzed_requests_all_get_valid_responses_without_crashes_or_memory_growt
                 account.add(request, answer)
             await_stored(site, account)
             watch.sample(block.stop)
-            if (begin + BLOCK) % TOLD == 0:
+            if (begin + BLOCK) % PROGRESS_INTERVAL == 0:
                 progress(f"http: {block.stop} of {TOTAL} requests, {watch.seconds:.0f} s, {len(account.wrong)} wrong")
             assert site.pids() == before
-    tell(site, account, watch, progress)
+    print_summary(site, account, watch, progress)
     assert account.wrong == []
     assert site.others(account.known) == set(), "events are stored that nobody was told of"
-    assert site.letters() == 0, "events were accepted that the engines refuse"
+    assert site.count_dead_letters() == 0, "events were accepted that the engines refuse"
     assert {name: watch.growth(name) for name in before if watch.growth(name) > FLAT} == {}
 
 
-def answered(site, request: Request) -> tuple[Request, Answer]:
+def answered(site, request: Request) -> tuple[Request, RawResponse]:
     """Send a request. A malformed response fails the test."""
     try:
         return request, ask(site.web.port, request)
-    except (NoAnswerError, OSError) as error:
+    except (IncompleteResponseError, OSError) as error:
         raise AssertionError(f"request {request.number} ({request.kind}) of seed {SEED}: {error!r}") from error
 
 
 def await_stored(site, account: Account):
     """Wait until every event that was accepted is stored."""
     ids = sorted(account.accepted)
-    wait.until(lambda: len(site.have(ids)) == len(ids) or not site.pids(), PATIENCE)
+    wait.until(lambda: len(site.have(ids)) == len(ids) or not site.pids(), BLOCK_TIMEOUT)
     missing = account.accepted - site.have(ids)
     assert not missing, f"accepted, and not stored: {sorted(missing)[:10]}"
     account.known |= account.accepted
     account.accepted.clear()
 
 
-def tell(site, account: Account, watch: Watch, progress: Callable[[str], None]):
+def print_summary(site, account: Account, watch: Watch, progress: Callable[[str], None]):
     """Print the outcomes of the run and the memory use of each process."""
     statuses = {status or "closed": count for status, count in sorted(account.statuses.items())}
     progress(f"http: {TOTAL} requests of seed {SEED} in {watch.seconds:.0f} s: {statuses}")

@@ -24,7 +24,7 @@ _CONFIG = Path(__file__).with_name("schemathesis.toml")
 _SCHEME = "authkey"
 """The authentication scheme used for every call. The other schemes have their own tests."""
 
-_TOLD = re.compile(r"\(in [\d.]+s\)| generated|Seed")
+_PROGRESS_LINE = re.compile(r"\(in [\d.]+s\)| generated|Seed")
 
 
 def test_every_response_conforms_to_the_openapi_specification(site, tmp_path, progress):
@@ -52,7 +52,7 @@ def test_every_response_conforms_to_the_openapi_specification(site, tmp_path, pr
         check=False,
     )
     for line in run.stdout.splitlines():
-        if _TOLD.search(line):
+        if _PROGRESS_LINE.search(line):
             progress(f"specification: {line.strip()}")
     found = run.stdout.partition("= FAILURES =")[2] or run.stdout
     assert run.returncode == 0, found[:20_000] + run.stderr[-2000:]

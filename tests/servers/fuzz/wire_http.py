@@ -10,15 +10,15 @@ from typing import Any
 from tests.servers.fuzz.hostile_requests import Request
 from tests.support.servers import HOST
 
-_PATIENCE = 60.0
+_TIMEOUT = 60.0
 
 
-class NoAnswerError(Exception):
+class IncompleteResponseError(Exception):
     """The response is incomplete or malformed."""
 
 
 @dataclass(frozen=True)
-class Answer:
+class RawResponse:
     """An HTTP response. ``status`` is 0 if the connection was closed without one."""
 
     status: int
@@ -31,16 +31,16 @@ class Answer:
         return json.loads(self.data)
 
 
-def ask(port: int, request: Request) -> Answer:
-    """Send ``request`` and return the response. Raises NoAnswerError."""
-    with socket.create_connection((HOST, port), timeout=_PATIENCE) as raw:
+def ask(port: int, request: Request) -> RawResponse:
+    """Send ``request`` and return the response. Raises IncompleteResponseError."""
+    with socket.create_connection((HOST, port), timeout=_TIMEOUT) as raw:
         try:
             raw.sendall(request.data)
             if request.ends:
                 raw.shutdown(socket.SHUT_WR)
         except OSError:
             pass  # the server responded before reading the entire request
-        return _Reader(raw).answer(request.is_head)
+        return _Reader(raw).read_response(request.is_head)
 
 
 class _Reader:
@@ -48,33 +48,33 @@ class _Reader:
         self._raw = raw
         self._data = b""
 
-    def answer(self, is_head: bool) -> Answer:
+    def read_response(self, is_head: bool) -> RawResponse:
         """Return the final response, skipping 1xx responses."""
         found = self._one(is_head)
         while 100 <= found.status < 200:
             found = self._one(is_head)
         return found
 
-    def _one(self, is_head: bool) -> Answer:
+    def _one(self, is_head: bool) -> RawResponse:
         while b"\r\n\r\n" not in self._data:
             if not self._more():
                 if self._data:
-                    raise NoAnswerError(f"an answer that ends in its head: {self._data[:300]!r}")
-                return Answer(0)
+                    raise IncompleteResponseError(f"an answer that ends in its head: {self._data[:300]!r}")
+                return RawResponse(0)
         head, _, self._data = self._data.partition(b"\r\n\r\n")
         first, *lines = head.decode("latin-1").split("\r\n")
         headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
         status = int(first.split()[1])
         if is_head or status < 200 or status in (204, 304):
-            return Answer(status, headers)
+            return RawResponse(status, headers)
         if "content-length" not in headers:
-            raise NoAnswerError(f"an answer without a length: {head!r}")
-        return Answer(status, headers, self._body(int(headers["content-length"])))
+            raise IncompleteResponseError(f"an answer without a length: {head!r}")
+        return RawResponse(status, headers, self._body(int(headers["content-length"])))
 
     def _body(self, size: int) -> bytes:
         while len(self._data) < size:
             if not self._more():
-                raise NoAnswerError(f"{len(self._data)} of {size} bytes of an answer")
+                raise IncompleteResponseError(f"{len(self._data)} of {size} bytes of an answer")
         body, self._data = self._data[:size], self._data[size:]
         return body
 

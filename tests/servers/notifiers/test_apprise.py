@@ -11,18 +11,18 @@ from canopsis.errors import InputError
 from canopsis.notifiers.notifier import MASK, notifier_of
 from tests.support.messages import LONG, MARKED, PROBLEM, SORTS, failure, send
 from tests.support.servers import HOST, free_port
-from tests.support.services import KEY, Request, Said, Service, demand, json_of, serving, text
+from tests.support.services import KEY, Request, ScriptedResponse, Service, demand, json_of, serving, text
 
 
 class Gotify(Service):
     def settings(self, query: str = "") -> dict[str, Any]:
         return {"url": f"{self.url.replace('http', 'gotify')}/{KEY}{query}"}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         demand((request.path, request.headers["X-Gotify-Key"]) == ("/message", KEY), 401, {"error": "Unauthorized"})
         sent = json_of(request, {"required": ["message"], "properties": {"message": text()}})
         self.seen += [sent["title"], sent["message"]]
-        return Said(200, {"id": 1})
+        return ScriptedResponse(200, {"id": 1})
 
 
 @pytest.fixture
@@ -54,7 +54,7 @@ def test_the_text_of_an_alarm_mentions_nobody(gotify):
 
 @pytest.mark.parametrize(("status", "again"), [(429, True), (503, True), (401, False)])
 def test_apprise_leaves_retries_to_the_outbox_regardless_of_url_options(gotify, status, again):
-    gotify.script = [Said(status)]
+    gotify.script = [ScriptedResponse(status)]
     error = failure("apprise", PROBLEM, gotify.settings("?retry=3&optional=yes"))
     assert (error.again, str(status) in str(error), gotify.seen) == (again, True, [])
 

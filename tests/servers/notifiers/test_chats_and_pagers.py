@@ -28,7 +28,7 @@ from tests.support.messages import (
     message,
     send,
 )
-from tests.support.services import KEY, Jsm, Mattermost, PagerDuty, Said, Slack, Teams, Telegram, serving
+from tests.support.services import KEY, Jsm, Mattermost, PagerDuty, ScriptedResponse, Slack, Teams, Telegram, serving
 
 SERVICES = {"slack": Slack, "mattermost": Mattermost, "teams": Teams, "telegram": Telegram}
 SERVICES |= {"pagerduty": PagerDuty, "jsm": Jsm}
@@ -93,7 +93,7 @@ def test_a_wrong_secret_fails_and_is_not_shown(kind, service):
     wrong = {name: str(value).replace(KEY, KEY.lower()) for name, value in service.settings().items()}
     # Mattermost's response to an unknown webhook is also its response to a database failure.
     assert failure(kind, PROBLEM, wrong).again is (kind == "mattermost")
-    service.script = [Said(404, f"Cannot POST /hooks/{KEY}")]
+    service.script = [ScriptedResponse(404, f"Cannot POST /hooks/{KEY}")]
     said = str(failure(kind, PROBLEM, service.settings()))
     assert (KEY in said, MASK in said) == (False, True)
     assert KEY not in str(notifier_of(kind).shown(service.settings()))
@@ -101,7 +101,11 @@ def test_a_wrong_secret_fails_and_is_not_shown(kind, service):
 
 @of()
 def test_an_unconfirmed_delivery_is_retried(kind, service):
-    service.script = [Said(429, "slow down", {"Retry-After": "30"}), Said(503), Said(200, "<html>Log in</html>")]
+    service.script = [
+        ScriptedResponse(429, "slow down", {"Retry-After": "30"}),
+        ScriptedResponse(503),
+        ScriptedResponse(200, "<html>Log in</html>"),
+    ]
     errors = [failure(kind, PROBLEM, service.settings()) for _ in range(3)]
     assert [(each.again, each.after) for each in errors] == [(True, 30), (True, 0), (True, 0)]
     assert "check url" in str(errors[2])
@@ -118,7 +122,7 @@ def test_an_unconfirmed_delivery_is_retried(kind, service):
     ],
 )
 def test_an_error_in_the_response_body_fails_the_delivery(kind, service, status, said, again, after):
-    service.script = [Said(status, said)]
+    service.script = [ScriptedResponse(status, said)]
     error = failure(kind, PROBLEM, service.settings())
     assert (error.again, error.after) == (again, after)
 
@@ -139,7 +143,7 @@ def test_mattermost_has_links_and_a_button_only_on_request(kind, service):
 
 @of("slack", "mattermost", "teams", "telegram")
 def test_a_page_whose_buttons_are_rejected_arrives_with_links(kind, service):
-    service.script = [Said(400, "invalid button")]
+    service.script = [ScriptedResponse(400, "invalid button")]
     send(kind, PAGE, service.settings() | ({"ack_button": True} if kind == "mattermost" else {}))
     assert service.buttons == {}
     assert "CRITICAL sw1" in service.shown
@@ -158,7 +162,7 @@ def test_telegram_delivers_a_page_whose_console_host_name_has_no_dot(kind, servi
     [(400, "invalid", True), (403, "user", True), (400, "general", True), (403, "channel_locked", False)],
 )
 def test_what_may_be_a_database_failure_of_mattermost_is_retried(kind, service, status, error, again):
-    service.script = [Said(status, {"id": f"web.incoming_webhook.{error}.app_error"})]
+    service.script = [ScriptedResponse(status, {"id": f"web.incoming_webhook.{error}.app_error"})]
     assert failure(kind, PROBLEM, service.settings()).again is again
 
 
@@ -250,11 +254,11 @@ def test_jsm_raises_the_priority_for_an_unknown_state_and_does_not_lower_it(kind
 @of("jsm")
 def test_an_alert_that_jsm_discards_fails_but_an_unknown_outcome_does_not(kind, service, monkeypatch):
     monkeypatch.setattr(jsm, "STATUS_DELAYS", (0, 0))
-    discarded = Said(200, {"data": {"success": False, "status": "Message can not be empty"}})
-    service.script = [None, None, Said(404), discarded]
+    discarded = ScriptedResponse(200, {"data": {"success": False, "status": "Message can not be empty"}})
+    service.script = [None, None, ScriptedResponse(404), discarded]
     error = failure(kind, PROBLEM, service.settings())
     assert (error.again, "Message can not be empty" in str(error)) == (False, True)
-    for responses in ([Said(404), Said(404)], [Said(403)]):
+    for responses in ([ScriptedResponse(404), ScriptedResponse(404)], [ScriptedResponse(403)]):
         service.script = [None, None, *responses]
         assert send(kind, PROBLEM, service.settings()).startswith("open: 202")
 
@@ -262,14 +266,14 @@ def test_an_alert_that_jsm_discards_fails_but_an_unknown_outcome_does_not(kind, 
 @of("teams")
 def test_a_teams_connector_must_report_a_posted_message(kind, service):
     settings = {"url": f"{service.url}/webhookb2/a@b/IncomingWebhook/c/d"}
-    service.script = [Said(200, "1"), Said(200, "Connector configuration not found")]
+    service.script = [ScriptedResponse(200, "1"), ScriptedResponse(200, "Connector configuration not found")]
     assert send(kind, PROBLEM, settings) == "200 OK: 1"
     assert not failure(kind, PROBLEM, settings).again
 
 
 @of("jsm")
 def test_a_rejected_priority_update_fails_a_severity_increase_but_not_a_first_page(kind, service):
-    service.script = [None, Said(503), None, Said(403), None, None, Said(403)]
+    service.script = [None, ScriptedResponse(503), None, ScriptedResponse(403), None, None, ScriptedResponse(403)]
     assert failure(kind, PROBLEM, service.settings()).again
     assert "the priority was not set to P1: 403" in send(kind, PROBLEM, service.settings())
     assert "the priority was not set to P1: 403" in str(failure(kind, message("stateinc"), service.settings()))

@@ -53,7 +53,7 @@ class Ntfy(Server):
         (self.folder / "server.yml").write_text(json.dumps(config))
         return [program, "serve", "--config", str(self.folder / "server.yml")]
 
-    def answers(self) -> bool:
+    def is_responding(self) -> bool:
         return listening(self.port)
 
     def settings(self, topic: str) -> dict[str, Any]:

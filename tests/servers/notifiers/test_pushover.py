@@ -13,7 +13,7 @@ from canopsis.core.notifications.context import MessageContext
 from canopsis.errors import InputError
 from canopsis.notifiers.notifier import notifier_of
 from tests.support.messages import EMPTY, END, GROUP, LINK, LONG, PROBLEM, TEST, failure, message, send
-from tests.support.services import Request, Said, Service, demand, serving
+from tests.support.services import Request, ScriptedResponse, Service, demand, serving
 
 TOKEN, USER_KEY = "S3CRET" + "a" * 24, "S3CRET" + "u" * 24
 MARK = {"author": "alice"}
@@ -31,13 +31,13 @@ class Pushover(Service):
     def settings(self) -> dict[str, Any]:
         return {"url": self.url, "token": TOKEN, "user_key": USER_KEY}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         is_form = request.headers.get_content_type() == "application/x-www-form-urlencoded"
         form = dict(parse_qsl(request.body.decode(), keep_blank_values=True))
         demand(request.method == "POST" and is_form and form["token"] == TOKEN, 400, REJECTED)
         if cancel := re.fullmatch(r"/1/receipts/cancel_by_tag/(\w+)\.json", request.path):
             self.ringing = [tag for tag in self.ringing if tag != cancel[1]]
-            return Said(200, {"status": 1})
+            return ScriptedResponse(200, {"status": 1})
         demand(request.path == "/1/messages.json" and form["user"] == USER_KEY and form["message"], 400, REJECTED)
         for name, limit in {"message": 1024, "title": 250, "url": 512, "url_title": 100}.items():
             demand(len(form.get(name, "")) <= limit, 400, REJECTED)
@@ -45,7 +45,7 @@ class Pushover(Service):
             demand(int(form["retry"]) >= 30 and int(form["expire"]) <= 10800, 400, REJECTED)
             self.ringing.append(form["tags"])
         self.pushed.append(form)
-        return Said(200, {"status": 1})
+        return ScriptedResponse(200, {"status": 1})
 
 
 @pytest.fixture
@@ -110,14 +110,14 @@ def test_other_alarm_updates_do_not_cancel_a_repeating_page(pushover, change):
 def test_a_reminder_replaces_the_repeating_page_and_is_sent_even_if_cancelling_fails(pushover):
     push(pushover, PROBLEM, message("reminder"))
     assert len(pushover.ringing) == 1
-    pushover.script = [Said(503)]
+    pushover.script = [ScriptedResponse(503)]
     push(pushover, message("reminder"))
     assert len(pushover.ringing) == 2
 
 
 def test_a_failed_cancellation_is_retried_without_a_second_update(pushover):
     push(pushover, PROBLEM)
-    pushover.script = [Said(503)]
+    pushover.script = [ScriptedResponse(503)]
     assert failure("pushover", ACK, pushover.settings()).again
     push(pushover, ACK)
     assert (pushover.ringing, len(pushover.pushed)) == ([], 2)
@@ -143,7 +143,7 @@ def test_long_and_empty_messages_fit(pushover):
 
 def test_a_wrong_key_fails_at_once_and_an_unconfirmed_message_is_retried(pushover):
     assert not failure("pushover", PROBLEM, pushover.settings() | {"user_key": "x" * 30}).again
-    pushover.script = [Said(200, f"<html>Blocked: token={TOKEN}&user={USER_KEY}</html>")]
+    pushover.script = [ScriptedResponse(200, f"<html>Blocked: token={TOKEN}&user={USER_KEY}</html>")]
     error = failure("pushover", PROBLEM, pushover.settings())
     assert (error.again, "S3CRET" in str(error)) == (True, False)
 
@@ -160,6 +160,6 @@ def test_pushover_declares_that_it_repeats_pages_and_tracks_each_alarm():
 
 
 def test_a_push_to_a_user_without_devices_has_failed(pushover):
-    pushover.script.append(Said(200, {"status": 1, "info": "no active devices to send to"}))
+    pushover.script.append(ScriptedResponse(200, {"status": 1, "info": "no active devices to send to"}))
     error = failure("pushover", PROBLEM, pushover.settings())
     assert ("no active devices" in str(error), error.again) == (True, False)

@@ -11,7 +11,18 @@ import pytest
 
 from canopsis.notifiers.phones import sms
 from tests.support.messages import ACK_LINK, DIGEST, END, LINK, LONG, PAGE, PROBLEM, STORM, TEST, failure, message, send
-from tests.support.services import KEY, Request, Said, Service, demand, fields, json_of, list_of, serving, text
+from tests.support.services import (
+    KEY,
+    Request,
+    ScriptedResponse,
+    Service,
+    demand,
+    fields,
+    json_of,
+    list_of,
+    serving,
+    text,
+)
 
 ONE, TWO, THREE = NUMBERS = ["+33600000001", "+33600000002", "+33600000003"]
 PASSWORD = f"{KEY} &é"
@@ -22,14 +33,14 @@ class Kannel(Service):
         login = {"url": f"{self.url}/cgi-bin/sendsms?username=canopsis", "secret_fields": {"password": PASSWORD}}
         return login | {"method": "GET", "expect": "Accepted", "to": [ONE]}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         demand(
             (request.method, request.path, request.body) == ("GET", "/cgi-bin/sendsms", b""), 404, "Unknown request."
         )
         login = (request.query.get("username"), request.query.get("password"))
         demand(login == ("canopsis", PASSWORD), 403, "Authorization failed for sendsms")
         self.seen.append(f"{request.query['to']} {request.query['text']}")
-        return Said(202, "0: Accepted for delivery")
+        return ScriptedResponse(202, "0: Accepted for delivery")
 
 
 class Twilio(Service):
@@ -37,14 +48,14 @@ class Twilio(Service):
         wanted = {"From": "+15550001", "To": "{{ to }}", "Body": "{{ text }}"}
         return {"url": f"{self.url}/Messages.json", "user": "AC1", "password": KEY, "fields": wanted, "to": [ONE]}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         login = f"Basic {b64encode(f'AC1:{KEY}'.encode()).decode()}"
         demand(request.headers["Authorization"] == login, 401, {"code": 20003})
         demand(request.headers.get_content_type() == "application/x-www-form-urlencoded", 400, {"code": 21604})
         form = dict(parse_qsl(request.body.decode()))
         demand(request.method == "POST" and form.keys() == {"From", "To", "Body"}, 400, {"code": 21604})
         self.seen.append(f"{form['To']} {form['Body']}")
-        return Said(201, {"status": "queued"})
+        return ScriptedResponse(201, {"status": "queued"})
 
 
 class Nested(Service):
@@ -52,12 +63,12 @@ class Nested(Service):
         wanted = {"to": [{"number": "{{ to }}"}], "text": "{{ text }}", "flash": False, "reference": "{{ id }}"}
         return {"url": self.url, "format": "json", "headers": {"X-Key": KEY}, "fields": wanted, "to": [ONE]}
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         demand(request.headers["X-Key"] == KEY, 401, "no key")
         wanted = {"to": list_of(fields({"number": text()})), "text": text(160), "flash": {"type": "boolean"}}
         sent = json_of(request, fields(wanted | {"reference": {"const": "n1"}}))
         self.seen.append(f"{sent['to'][0]['number']} {sent['text']}")
-        return Said(200)
+        return ScriptedResponse(200)
 
 
 @pytest.fixture
@@ -104,7 +115,8 @@ def test_the_acknowledge_link_is_sent_if_it_leaves_room_for_the_subject(gateway)
 
 
 @pytest.mark.parametrize(
-    ("said", "reached", "after"), [(Said(500), [ONE, THREE], 0), (Said(429, "", {"Retry-After": "9"}), [ONE], 9)]
+    ("said", "reached", "after"),
+    [(ScriptedResponse(500), [ONE, THREE], 0), (ScriptedResponse(429, "", {"Retry-After": "9"}), [ONE], 9)],
 )
 def test_a_retry_goes_only_to_the_numbers_not_yet_reached(gateway, said, reached, after):
     settings, gateway.script = gateway.settings() | {"to": NUMBERS}, [None, said]
@@ -121,7 +133,7 @@ def test_a_slow_gateway_defers_the_remaining_numbers_to_the_next_attempt(gateway
 
 
 def test_a_rejected_number_does_not_block_the_other_numbers(gateway):
-    gateway.script = [Said(400, "no such number")]
+    gateway.script = [ScriptedResponse(400, "no such number")]
     receipt = send("sms", PROBLEM, gateway.settings() | {"to": [ONE, TWO]})
     assert receipt == f"not for {ONE}: 400 Bad Request: no such number; {TWO}: 202 Accepted: 0: Accepted for delivery"
 
@@ -137,14 +149,14 @@ def test_a_rejected_number_does_not_block_the_other_numbers(gateway):
     ids=["Vonage", "OVHcloud", "Textbelt", "Clickatell"],
 )
 def test_a_known_error_with_status_200_fails_without_the_setting_expect(gateway, sent, not_sent):
-    gateway.script = [Said(200, sent), Said(200, not_sent)]
+    gateway.script = [ScriptedResponse(200, sent), ScriptedResponse(200, not_sent)]
     settings = gateway.settings() | {"expect": ""}
     assert send("sms", PROBLEM, settings).startswith(f"{ONE}: 200 OK")
     assert not failure("sms", PROBLEM, settings).again
 
 
 def test_a_200_without_the_expected_text_fails_and_shows_no_secret(gateway):
-    gateway.script = [Said(200, f"ERR no credit for password={KEY}%20%26%C3%A9")]
+    gateway.script = [ScriptedResponse(200, f"ERR no credit for password={KEY}%20%26%C3%A9")]
     error = failure("sms", PROBLEM, gateway.settings())
     assert error.again is False
     assert str(error) == f"not for {ONE}: 200 OK: ERR no credit for password=******** (the answer lacks Accepted)"

@@ -15,7 +15,7 @@ from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.mail import NOTIFIER
 from tests.support.messages import PROBLEM
 from tests.support.servers import HOST, free_port
-from tests.support.services import KEY, Request, Said, Service, demand, serving
+from tests.support.services import KEY, Request, ScriptedResponse, Service, demand, serving
 
 USER, PASSWORD = "canopsis@example.org", "pâté-€-1"
 SCOPE = "https://outlook.office365.com/.default"
@@ -28,12 +28,14 @@ class TokenEndpoint(Service):
     expires_in: int = 3599
     issued: list[str] = field(default_factory=list)
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         form = dict(parse_qsl(request.body.decode()))
         wanted = {"grant_type": "client_credentials", "client_id": "app", "client_secret": KEY, "scope": SCOPE}
         demand(form == wanted, 401, {"error": "invalid_client", "error_description": str(form)})
         self.issued.append(f"token{len(self.issued)}-{self.url}")
-        return Said(200, {"token_type": "Bearer", "access_token": self.issued[-1], "expires_in": self.expires_in})
+        return ScriptedResponse(
+            200, {"token_type": "Bearer", "access_token": self.issued[-1], "expires_in": self.expires_in}
+        )
 
 
 @dataclass
@@ -120,7 +122,7 @@ def test_a_wrong_client_secret_is_explained_masked_and_retried(server, endpoint)
 
 
 def test_a_response_without_an_access_token_is_not_quoted(server, endpoint):
-    endpoint.script = [Said(200, {"id_token": "S3CRET"})]
+    endpoint.script = [ScriptedResponse(200, {"id_token": "S3CRET"})]
     assert str(failure(server | oauth(endpoint))).endswith("no access_token; check oauth_token_url")
 
 

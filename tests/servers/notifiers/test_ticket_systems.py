@@ -12,7 +12,7 @@ from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.notifier import TicketReceipt, notifier_of
 from canopsis.notifiers.tickets.jira import SEARCH_INDEX_DELAY
 from tests.support.messages import EMPTY, END, LINK, LONG, MARKUP, PROBLEM, STORM, TEST, message
-from tests.support.services import KEY, Said, serving
+from tests.support.services import KEY, ScriptedResponse, serving
 from tests.support.ticket_systems import Glpi, JiraCloud, JiraDataCenter, ServiceNow, TicketHook, TicketSystem
 
 SEARCHED = (JiraCloud, JiraDataCenter, Glpi, ServiceNow)
@@ -144,12 +144,14 @@ def test_a_wrong_secret_is_refused_and_not_shown(system):
     name = next(name for name, value in system.settings().items() if value == KEY)
     error = failure(system, PROBLEM, **{name: "an0ther-secret"})
     assert (str(error)[:3], error.again) == ("401", False)
-    system.script.append(Said(500, f"cannot handle {KEY}"))
+    system.script.append(ScriptedResponse(500, f"cannot handle {KEY}"))
     assert KEY not in str(failure(system, PROBLEM))
 
 
 @only(*SEARCHED)
-@pytest.mark.parametrize("said", [Said(200, "<html>Log in</html>"), Said(429, "", {"Retry-After": "7"})])
+@pytest.mark.parametrize(
+    "said", [ScriptedResponse(200, "<html>Log in</html>"), ScriptedResponse(429, "", {"Retry-After": "7"})]
+)
 def test_a_login_page_or_a_limit_is_tried_again_and_makes_no_ticket(system, said):
     system.script.append(said)
     error = failure(system, PROBLEM)
@@ -201,7 +203,7 @@ def test_an_account_that_cannot_raise_the_priority_still_comments(system):
 @only(ServiceNow)
 def test_a_temporary_failure_to_raise_the_priority_is_retried_with_one_comment(system):
     ticket = send(system, WARNING).ticket
-    system.script += [None, None, Said(503)]
+    system.script += [None, None, ScriptedResponse(503)]
     assert failure(system, WORSE, ticket).again
     assert send(system, WORSE, ticket).receipt == "commented on INC0000001 and raised its priority"
     assert len(system.tickets[0].texts) == 2
@@ -220,17 +222,17 @@ class TestJira:
 
     def test_a_conflict_on_the_transition_is_retried(self, system):
         ticket = send(system, PROBLEM).ticket
-        system.script += [None, None, None, Said(409)]
+        system.script += [None, None, None, ScriptedResponse(409)]
         assert failure(system, END, ticket).again
         send(system, END, ticket)
         assert system.tickets[0].end == "Done"
 
     def test_the_empty_search_of_an_expired_token_is_a_failure(self, system):
-        system.script.append(Said(200, {"issues": []}, {"X-Seraph-LoginReason": "AUTHENTICATED_FAILED"}))
+        system.script.append(ScriptedResponse(200, {"issues": []}, {"X-Seraph-LoginReason": "AUTHENTICATED_FAILED"}))
         assert "the token may have expired" in str(failure(system, END))
 
     def test_a_jira_header_that_reports_a_successful_login_is_not_an_error(self, system):
-        system.script.append(Said(200, {"issues": []}, {"X-Seraph-LoginReason": "OK"}))
+        system.script.append(ScriptedResponse(200, {"issues": []}, {"X-Seraph-LoginReason": "OK"}))
         assert send(system, PROBLEM).ticket.number == "OPS-1"
 
     def test_the_retry_after_a_lost_creation_response_waits_for_the_search_index(self, system):
@@ -306,7 +308,7 @@ class TestServiceNow:
 class TestWebhook:
     @pytest.mark.parametrize("said", ["thanks", {"number": True}, {"number": " "}, {"number": "7" * 256}])
     def test_a_response_without_a_ticket_number_suggests_setting_number_path(self, system, said):
-        system.script.append(Said(200, said))
+        system.script.append(ScriptedResponse(200, said))
         error = failure(system, PROBLEM, number_path="$.number")
         assert ("no ticket number at $.number: set number_path" in str(error), error.again) == (True, False)
 
@@ -316,7 +318,7 @@ class TestWebhook:
 
     @pytest.mark.parametrize("page", [None, 7, "javascript:alert(1)", "https://me:pass@desk.example.org/7"])
     def test_an_unsafe_or_invalid_ticket_url_is_not_used_as_the_link(self, system, page):
-        system.script.append(Said(200, {"made": [{"id": "T-7", "page": page}]}))
+        system.script.append(ScriptedResponse(200, {"made": [{"id": "T-7", "page": page}]}))
         assert send(system, PROBLEM) == TicketReceipt("made T-7", Filed("T-7"))
 
 

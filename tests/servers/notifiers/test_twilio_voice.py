@@ -15,7 +15,7 @@ from canopsis.core.notifications.context import MessageContext
 from canopsis.errors import InputError
 from canopsis.notifiers.phones import twilio_voice
 from tests.support.messages import DIGEST, END, LONG, MARKED, PROBLEM, TEST, failure, message, send
-from tests.support.services import KEY, Request, Said, Service, demand, serving
+from tests.support.services import KEY, Request, ScriptedResponse, Service, demand, serving
 
 KIND = "twilio_voice"
 ACCOUNT, CALL = f"AC{'1' * 32}", f"CA{'2' * 32}"
@@ -45,7 +45,7 @@ class Twilio(Service):
     def twiml(self) -> ElementTree.Element:
         return ElementTree.fromstring(self.calls[-1]["Twiml"])  # noqa: S314 - our own output
 
-    def take(self, request: Request) -> Said:
+    def take(self, request: Request) -> ScriptedResponse:
         login = f"Basic {b64encode(f'{ACCOUNT}:{KEY}'.encode()).decode()}"
         demand(request.headers["Authorization"] == login, 401, {"code": 20003, "message": "Authenticate"})
         if (request.method, request.path) == ("POST", f"{CALLS}.json"):
@@ -53,9 +53,9 @@ class Twilio(Service):
         demand((request.method, request.path) == ("GET", f"{CALLS}/{CALL}.json"), 404, {"code": 20404})
         status, answered_by = self.progress.pop(0) if len(self.progress) > 1 else self.progress[0]
         detects = "MachineDetection" in self.calls[-1]
-        return Said(200, {"sid": CALL, "status": status, "answered_by": answered_by if detects else None})
+        return ScriptedResponse(200, {"sid": CALL, "status": status, "answered_by": answered_by if detects else None})
 
-    def _create(self, request: Request) -> Said:
+    def _create(self, request: Request) -> ScriptedResponse:
         demand(request.headers.get_content_type() == "application/x-www-form-urlencoded", 400, "not a form")
         form = dict(parse_qsl(request.body.decode()))
         demand(form.keys() <= {"To", "From", "Twiml", "Timeout", "MachineDetection"}, 400, "unknown parameter")
@@ -67,7 +67,7 @@ class Twilio(Service):
         demand(root.tag == "Response", 400, "no Response")
         demand(all(each.attrib.keys() <= ATTRIBUTES[each.tag] for each in root.iter()), 400, "unknown attribute")
         self.calls.append(form)
-        return Said(201, {"sid": CALL, "status": "queued", "answered_by": None})
+        return ScriptedResponse(201, {"sid": CALL, "status": "queued", "answered_by": None})
 
 
 @pytest.fixture
@@ -126,13 +126,13 @@ def test_without_detection_the_receipt_admits_that_voicemail_may_have_answered(t
 
 
 def test_a_failed_poll_places_no_second_call(twilio):
-    twilio.script = [None, Said(503)]
+    twilio.script = [None, ScriptedResponse(503)]
     send(KIND, PROBLEM, twilio.settings())
     assert len(twilio.calls) == 1
 
 
 def test_an_outage_is_retried_and_a_wrong_token_is_not(twilio):
-    twilio.script = [Said(503)]
+    twilio.script = [ScriptedResponse(503)]
     assert failure(KIND, PROBLEM, twilio.settings()).again
     assert not failure(KIND, PROBLEM, twilio.settings() | {"token": "wrong"}).again
 

@@ -53,7 +53,7 @@ class Site:
         return json.loads(self.run("main", "api", *argv))
 
 
-def lay(host: Host, rabbitmq: RabbitMQ, mongodb: MongoDB) -> Site:
+def write_site_files(host: Host, rabbitmq: RabbitMQ, mongodb: MongoDB) -> Site:
     """Write the files of a site, as the roles would."""
     web_port = free_port()
     add_user(mongodb)

@@ -44,7 +44,7 @@ def reply(request: BaseHTTPRequestHandler, status: int, content: bytes, **header
 
 
 @contextmanager
-def speaking(content: bytes) -> Iterator[int]:
+def serving_bytes(content: bytes) -> Iterator[int]:
     """Answer the first connection with ``content``, then close it."""
     with socket.create_server(("127.0.0.1", 0)) as server:
 

@@ -17,7 +17,7 @@ from canopsis.errors import SiteAwayError, SiteError
 from canopsis.ops.host import probes
 from canopsis.ops.host.programs import ProgramFile
 from canopsis.ops.prefix import Prefix
-from tests.servers.ops.http_server import reply, serving, speaking
+from tests.servers.ops.http_server import reply, serving, serving_bytes
 
 
 def echo(request: BaseHTTPRequestHandler):
@@ -37,7 +37,7 @@ def client(port: int, path: str = "", **settings: object) -> Api:
 
 
 @pytest.fixture
-def away():
+def dead_url():
     """The URL of a port of this test that refuses connections."""
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
@@ -79,8 +79,8 @@ def test_one_client_can_send_several_requests():
         assert [api.data("GET", f"/{number}")["path"] for number in range(3)] == ["/0", "/1", "/2"]
 
 
-def test_proxy_environment_variables_are_ignored(monkeypatch, away):
-    monkeypatch.setenv("http_proxy", away)
+def test_proxy_environment_variables_are_ignored(monkeypatch, dead_url):
+    monkeypatch.setenv("http_proxy", dead_url)
     with serving(echo) as port:
         assert client(port).data("GET", "/")["path"] == "/"
 
@@ -96,9 +96,9 @@ def test_a_refused_key_names_the_url_and_the_file():
 def test_an_error_response_is_returned_with_its_problem_detail():
     content = b'{"detail": "state: 7 is refused"}'
     with serving(lambda request: reply(request, 400, content, Content_Type="application/problem+json")) as port:
-        answer = client(port).call("POST", "/x", b"{}")
-    assert (answer.status, answer.good, answer.content_type) == (400, False, "application/problem+json")
-    assert answer.problem() == "400 Bad Request: state: 7 is refused"
+        response = client(port).call("POST", "/x", b"{}")
+    assert (response.status, response.good, response.content_type) == (400, False, "application/problem+json")
+    assert response.problem() == "400 Bad Request: state: 7 is refused"
 
 
 @pytest.mark.parametrize(("given", "seconds"), [("3", 3.0), ("soon", 0.0), ("", 0.0)])
@@ -107,17 +107,17 @@ def test_retry_after_is_parsed_as_seconds_and_defaults_to_zero(given, seconds):
         assert client(port).call("GET", "/x").retry_after == seconds
 
 
-def test_an_unreachable_api_error_lists_every_url_and_a_remedy(away):
-    text = rf"no API at {away}/a .*; no API at {away}/b \(Connection refused\); see: service webserver status"
+def test_an_unreachable_api_error_lists_every_url_and_a_remedy(dead_url):
+    text = rf"no API at {dead_url}/a .*; no API at {dead_url}/b \(Connection refused\); see: service webserver status"
     with pytest.raises(SiteAwayError, match=text):
-        Api(ClientSettings((f"{away}/a", f"{away}/b"), "the-key")).call("GET", "/")
+        Api(ClientSettings((f"{dead_url}/a", f"{dead_url}/b"), "the-key")).call("GET", "/")
 
 
-def test_another_web_server_is_asked_when_one_takes_no_connection(away):
+def test_another_web_server_is_asked_when_one_takes_no_connection(dead_url):
     with serving(echo) as port:
-        api = Api(ClientSettings((away, f"http://127.0.0.1:{port}/canopsis"), "the-key"))
+        api = Api(ClientSettings((dead_url, f"http://127.0.0.1:{port}/canopsis"), "the-key"))
         assert api.data("GET", "/x")["path"] == "/canopsis/x"
-    assert api.silent() == {away: f"no API at {away} (Connection refused)"}
+    assert api.silent() == {dead_url: f"no API at {dead_url} (Connection refused)"}
 
 
 def test_a_download_may_outlast_the_timeout():
@@ -138,7 +138,7 @@ def test_an_unanswered_post_is_not_retried_on_another_server():
         asked.append(request.path)
         reply(request, 200, b"{}")
 
-    with speaking(b"") as silent, serving(count) as port:
+    with serving_bytes(b"") as silent, serving(count) as port:
         api = Api(ClientSettings((f"http://127.0.0.1:{silent}", f"http://127.0.0.1:{port}"), "the-key", timeout=0.5))
         with pytest.raises(SiteError):
             api.call("POST", "/api/v1/events", b"{}")
@@ -170,7 +170,7 @@ def test_a_silent_server_raises_a_timeout_error_with_a_hint():
     ],
 )
 def test_a_non_http_server_raises_a_site_error(content):
-    with speaking(content) as port, pytest.raises(SiteError, match=rf"no API at http://127.0.0.1:{port} \("):
+    with serving_bytes(content) as port, pytest.raises(SiteError, match=rf"no API at http://127.0.0.1:{port} \("):
         client(port).call("GET", "/")
 
 
@@ -181,14 +181,14 @@ def test_an_html_response_instead_of_the_api_raises_a_site_error():
 
 
 def test_https_to_a_plain_http_server_raises_a_site_error():
-    with speaking(b"HTTP/1.1 400 Bad\r\n\r\n") as port:
+    with serving_bytes(b"HTTP/1.1 400 Bad\r\n\r\n") as port:
         api = Api(ClientSettings((f"https://127.0.0.1:{port}",), "key", source="client.conf"))
         with pytest.raises(SiteError, match=r"see ca_file in client\.conf"):
             api.call("GET", "/")
 
 
-def test_a_missing_ca_file_is_reported_with_its_setting(away):
-    api = Api(ClientSettings((away.replace("http", "https"),), "key", ca_file="/nowhere.pem", source="client.conf"))
+def test_a_missing_ca_file_is_reported_with_its_setting(dead_url):
+    api = Api(ClientSettings((dead_url.replace("http", "https"),), "key", ca_file="/nowhere.pem", source="client.conf"))
     with pytest.raises(SiteError, match=r"ca_file /nowhere\.pem cannot be read: .*; see ca_file in client\.conf"):
         api.call("GET", "/")
 
@@ -224,7 +224,7 @@ class TestProbes:
             assert "Connection refused" in self.web(bound.getsockname()[1])()
 
     def test_the_web_probe_reports_a_non_http_server(self):
-        with speaking(b"SSH-2.0\r\n") as port:
+        with serving_bytes(b"SSH-2.0\r\n") as port:
             assert self.web(port)().startswith(f"http://127.0.0.1:{port}/api/v1/healthz: ")
 
     def test_the_port_probe_passes_only_while_the_port_is_open(self):

@@ -23,7 +23,7 @@ from canopsis.store.mongo.client import opened
 from canopsis.store.mongo.settings import DAY, Retention
 from tests.servers.ops.full_site import DATABASE, PASSWORD, USER, add_user
 from tests.support.remote_servers import S3Server, SftpServer
-from tests.support.servers import HOST, drop, eventually, patient
+from tests.support.servers import HOST, drop, eventually, with_long_timeout
 
 SEED = int(os.environ.get("CANOPSIS_TEST_SEED", "1"))
 OWN = ("leases", "audit")
@@ -40,7 +40,7 @@ def data(host, mongodb, monkeypatch):
         f"[master]\nhosts={HOST}:{mongodb.port}\ndatabase={mongodb.full_name(DATABASE)}\ntimeout=60\n{account}",
     )
     monkeypatch.setenv("CANOPSIS_PREFIX", str(host.prefix.path))
-    with opened(patient(mongodb.settings())) as found:
+    with opened(with_long_timeout(mongodb.settings())) as found:
         db = found.client[mongodb.full_name(DATABASE)]
         db.meta.insert_one({"_id": "schema", "version": migrations.VERSION})
         db.things.insert_many({"_id": n, "text": f"thing {n}"} for n in range(3000))

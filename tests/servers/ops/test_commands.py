@@ -26,7 +26,7 @@ from canopsis.store.mongo import client
 from canopsis.store.mongo.settings import DAY, Retention
 from canopsis.transport.connection import connect
 from canopsis.transport.publisher import ConfirmingPublisher
-from tests.servers.ops.full_site import KEY, Site, lay, prepare
+from tests.servers.ops.full_site import KEY, Site, prepare, write_site_files
 from tests.servers.ops.scratch_host import SUPERVISORD, Host
 from tests.support.checkout import ROOT
 from tests.support.servers import HOST, eventually, free_port
@@ -50,7 +50,7 @@ def full_site(rabbitmq, mongodb):
     host.write("supervisord.conf", SUPERVISORD)
     host.prefix.log.mkdir(parents=True)
     host.prefix.run.mkdir(parents=True)
-    site = lay(host, rabbitmq, mongodb)
+    site = write_site_files(host, rabbitmq, mongodb)
     try:
         prepare(site)
         yield site

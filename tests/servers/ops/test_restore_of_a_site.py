@@ -23,10 +23,10 @@ from canopsis.store.mongo.settings import DAY
 from canopsis.transport.connection import connect
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
-from tests.servers.ops.full_site import DATABASE, KEY, lay, prepare
+from tests.servers.ops.full_site import DATABASE, KEY, prepare, write_site_files
 from tests.servers.ops.scratch_host import SUPERVISORD, Host
 from tests.support.checkout import ROOT
-from tests.support.servers import HOST, eventually, patient, replica_set
+from tests.support.servers import HOST, eventually, replica_set, with_long_timeout
 
 pytestmark = pytest.mark.long
 
@@ -59,14 +59,14 @@ def site_of(checkout, rabbitmq, mongodb):
         host.prefix.log.mkdir(parents=True)
         host.prefix.run.mkdir(parents=True)
         try:
-            yield lay(host, rabbitmq, mongodb)
+            yield write_site_files(host, rabbitmq, mongodb)
         finally:
             daemon.shutdown(host.prefix, host.say)
 
 
 @contextmanager
 def database_of(mongodb):
-    with opened(patient(mongodb.settings())) as default:
+    with opened(with_long_timeout(mongodb.settings())) as default:
         yield default.client[mongodb.full_name(DATABASE)]
 
 

@@ -26,7 +26,11 @@ START = 2_139_948_000.0
 """Saturday 24 October 2037, midnight in Paris: clocks go back the next night, and MongoDB expires nothing."""
 
 ORDER = ("event_filter", "context", "alarm", "notification", "eventstore")
-TELL = {"pattern": {"connector": {"$exists": True}}, "notifier": "webhook", "settings": {"url": "http://127.0.0.1/"}}
+NOTIFY_ALL_RULE = {
+    "pattern": {"connector": {"$exists": True}},
+    "notifier": "webhook",
+    "settings": {"url": "http://127.0.0.1/"},
+}
 
 
 class Clockwork:
@@ -69,7 +73,7 @@ class Clockwork:
         self.wait(1)
 
     def notify_on(self, *on: str, **fields: Any):
-        self.save("notification-rule", "-".join(on), on=list(on), **TELL | fields)
+        self.save("notification-rule", "-".join(on), on=list(on), **NOTIFY_ALL_RULE | fields)
 
     def delete(self, kind: str, name: str):
         assert rules.delete(self.db, kind, name)
@@ -131,7 +135,7 @@ class Clockwork:
     def entity(self, entity_id: str) -> dict[str, Any] | None:
         return entities.by_ids(self.db, [entity_id]).get(entity_id)
 
-    def told(self) -> list[str]:
+    def notified_changes(self) -> list[str]:
         """Return the changes that each notification reports, excluding notifications about the source."""
         found = self.db[notifications.COLLECTION].find({"entity_id": {"$not": {"$regex": "poller1"}}})
         return [" ".join(each["happened"]) for each in found]

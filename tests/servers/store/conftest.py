@@ -33,16 +33,16 @@ class Commands(monitoring.CommandListener):
 
 
 @pytest.fixture(scope="module")
-def mortal(tmp_path_factory):
+def killable_mongodb(tmp_path_factory):
     """A private MongoDB that tests may kill. The shared one would have to recover the databases of earlier tests."""
     with MongoDB(tmp_path_factory.mktemp("mortal")).running() as server:
         yield server
 
 
 @pytest.fixture
-def mortal_store(mortal):
+def killable_store(killable_mongodb):
     """An empty database on the private MongoDB."""
-    with mortal.database("mortal") as empty:
+    with killable_mongodb.database("mortal") as empty:
         yield emptied(empty)
 
 

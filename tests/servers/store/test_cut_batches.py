@@ -26,7 +26,7 @@ def test_a_notification_shows_the_alarm_as_it_was_before_later_events_in_its_bat
     opening = site.event("web/disk", state=2, event_id="e1")
     ack = site.event("web/disk", event_type="ack", author="ann", event_id="e2")
     cut_after_the_transaction(site, monkeypatch, opening, ack)
-    assert site.told() == ["opened"]
+    assert site.notified_changes() == ["opened"]
 
 
 def test_a_sent_notification_stays_sent_when_its_event_is_redelivered(site):

@@ -85,9 +85,9 @@ def test_filter_and_notification_rules_can_match_entity_fields(site):
     site.check(2, "db")
     site.change(HOST, infos={"site": "lab"}, team="net", tags=["prod"])
     site.check(1)
-    assert (len(site.dropped), site.told()) == (1, [])
+    assert (len(site.dropped), site.notified_changes()) == (1, [])
     site.check(2)
-    assert site.told() == ["opened"]
+    assert site.notified_changes() == ["opened"]
 
 
 def test_a_disabled_host_has_no_alarms_until_it_is_enabled(site):
@@ -101,7 +101,7 @@ def test_a_disabled_host_has_no_alarms_until_it_is_enabled(site):
     site.wait(1)
     site.change(HOST, enabled=True)
     site.check(2)
-    assert site.told() == ["opened", "resolve", "opened"]
+    assert site.notified_changes() == ["opened", "resolve", "opened"]
 
 
 def test_a_deleted_entity_ends_its_alarm_and_comes_back_with_its_next_event(site):

@@ -33,7 +33,7 @@ def test_a_window_across_a_clock_change_covers_alarms_that_receive_no_events(sit
     assert site.steps()[2:] == ["pbhenter 2"]
     until(site, 31)
     assert (site.steps()[2:], site.alarm()["maintenance"]) == (["pbhenter 2", "pbhleave 2"], None)
-    assert site.told() == ["opened stateinc"] * 2
+    assert site.notified_changes() == ["opened stateinc"] * 2
 
 
 def test_an_alarm_opened_in_a_window_is_notified_once_at_its_end_unless_resolved(site):
@@ -44,11 +44,11 @@ def test_an_alarm_opened_in_a_window_is_notified_once_at_its_end_unless_resolved
     site.check(2, "web/http")
     site.check(0, "web/http")
     site.wait(61)
-    assert (site.told(), site.alarm("web/http")["open"]) == ([], False)
+    assert (site.notified_changes(), site.alarm("web/http")["open"]) == ([], False)
     site.restart()
     until(site, 31)
     site.wait(30)
-    assert site.told() == ["opened stateinc"]
+    assert site.notified_changes() == ["opened stateinc"]
 
 
 def test_a_window_that_is_changed_or_deleted_acts_at_once(site):
@@ -111,10 +111,10 @@ def test_flapping_is_found_across_alarms_and_restarts(site):
         site.wait(120)
         site.restart()
     assert [(each["open"], each["status"]) for each in site.alarms()] == [(False, 0), (False, 0), (True, 3)]
-    assert site.told() == ["opened stateinc", "resolve"] * 2 + ["opened stateinc flapping"]
+    assert site.notified_changes() == ["opened stateinc", "resolve"] * 2 + ["opened stateinc flapping"]
     site.wait(HOUR)
     site.wait(60)
-    assert site.told()[5:] == ["resolve"]
+    assert site.notified_changes()[5:] == ["resolve"]
 
 
 def test_a_rule_sets_the_delay_before_an_alarm_is_resolved(site):
@@ -133,7 +133,7 @@ def test_a_delayed_alarm_is_notified_only_after_its_delay(site):
     site.check(2, "web/http")
     site.wait(299)
     site.check(0, "web/http")
-    assert site.told() == []
+    assert site.notified_changes() == []
     site.wait(1)
     site.wait(100)
-    assert (site.told(), site.alarm()["pending_until"]) == (["opened stateinc"], None)
+    assert (site.notified_changes(), site.alarm()["pending_until"]) == (["opened stateinc"], None)

@@ -56,7 +56,7 @@ def alarm(number: int, **fields: Any) -> Document:
 
 
 @pytest.fixture(autouse=True)
-def patient(monkeypatch):
+def long_count_timeout(monkeypatch):
     """Extend the count timeout, so that only the count limit applies."""
     monkeypatch.setattr(query, "COUNT_SECONDS", 60.0)
 
@@ -193,7 +193,7 @@ def test_a_total_beyond_the_count_limit_is_marked_inexact(filled, monkeypatch):
 def test_only_a_large_unfiltered_list_uses_the_estimated_count(store, monkeypatch, estimate, total):
     # A crash leaves a wrong estimate only now and then, so the test sets one.
     monkeypatch.setattr(Collection, "estimated_document_count", lambda _collection: estimate)
-    store.dead_letters.insert_many([letter(number) for number in range(20)])
+    store.dead_letters.insert_many([dead_letter(number) for number in range(20)])
     assert dead_letters.listing(store, DeadLetterQuery(paging=Paging(limit=5))).total == total
 
 
@@ -298,7 +298,7 @@ def test_entity_lookups_return_only_existing_entities(things):
     assert entities.get(things, "connector:d/n") is None
 
 
-def letter(number: int, **fields: Any) -> Document:
+def dead_letter(number: int, **fields: Any) -> Document:
     return {
         "_id": f"d{number}",
         "engine": "cleaner_events" if number % 2 else "alarm",
@@ -311,7 +311,7 @@ def letter(number: int, **fields: Any) -> Document:
 
 def test_dead_letters_can_be_filtered_by_engine_and_field(store):
     store.dead_letters.insert_many(
-        [letter(number) for number in range(6)] + [letter(9, field="state", reason="state: 7 is refused")]
+        [dead_letter(number) for number in range(6)] + [dead_letter(9, field="state", reason="state: 7 is refused")]
     )
     assert ids(dead_letters.listing(store, DeadLetterQuery(engine="alarm"))) == ["d4", "d2", "d0"]
     assert ids(dead_letters.listing(store, DeadLetterQuery(field="state"))) == ["d9"]
@@ -323,7 +323,7 @@ def test_dead_letters_can_be_filtered_by_engine_and_field(store):
 
 
 def test_marking_a_dead_letter_as_replayed_records_the_user(store):
-    store.dead_letters.insert_many([letter(1), letter(2)])
+    store.dead_letters.insert_many([dead_letter(1), dead_letter(2)])
     assert dead_letters.mark_replayed(store, {"_id": "d1"}, "ann")
     assert dead_letters.mark_replayed(store, {"_id": "d1"}, "bob")
     assert not dead_letters.mark_replayed(store, {"_id": "d7"}, "ann")
@@ -356,14 +356,14 @@ def test_metric_names_are_listed_with_their_units_and_can_be_filtered(named):
 
 
 def test_omitted_fields_do_not_count_toward_the_page_size_limit(store):
-    store.dead_letters.insert_many(letter(n) | {"body": b"x" * 3_000_000} for n in range(3))
+    store.dead_letters.insert_many(dead_letter(n) | {"body": b"x" * 3_000_000} for n in range(3))
     page = dead_letters.listing(store, DeadLetterQuery())
     assert (len(page.data), page.next) == (3, None)
 
 
 def test_a_document_over_the_memory_budget_is_not_fetched(watched):
     store, commands = watched
-    store.dead_letters.insert_one(letter(1) | {"body": b"x" * 3_000_000})
+    store.dead_letters.insert_one(dead_letter(1) | {"body": b"x" * 3_000_000})
 
     def refuse(size: int):
         raise MemoryError(size)
@@ -455,7 +455,7 @@ def test_a_later_page_of_alarms_does_not_scan_the_earlier_pages(watched, monkeyp
 def fill_some(store: Store):
     """Put enough into each collection for the planner to choose as it would on a site."""
     store.alarms.insert_many([alarm(number) for number in range(60)])
-    store.dead_letters.insert_many([letter(number) for number in range(20)])
+    store.dead_letters.insert_many([dead_letter(number) for number in range(20)])
     names = [metrics.name(f"component:{letter}", "load") for letter in "fghij"] + [metrics.name(HOST, "load")]
     apply(store, {"metric_names": names[:5]})
     store.entities.insert_many(

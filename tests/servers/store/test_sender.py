@@ -39,7 +39,7 @@ pytestmark = pytest.mark.quick
 NOW = 1_800_000_000.0
 ROOM = Lane("receiver", "room")
 HANDOVER = {"occasion": "handover"}
-AWAY = DeliveryError("503", again=True)
+UNAVAILABLE = DeliveryError("503", again=True)
 
 
 class Sending:
@@ -226,7 +226,7 @@ def test_deliveries_to_an_unavailable_receiver_back_off(out, asked, rest):
 def test_a_resolution_waits_for_the_earlier_message_of_another_rule(out):
     out.receiver()
     out.put("a", rule="first"), out.put("a", "resolve", rule="second")
-    out.error = AWAY
+    out.error = UNAVAILABLE
     out.after()
     out.error = None
     assert out.after(3) == []
@@ -263,7 +263,7 @@ def test_a_changed_receiver_is_used_for_the_next_delivery(out):
 def test_a_later_message_does_not_overtake_one_that_was_alone_when_it_failed(out):
     out.receiver()
     out.put("a")
-    out.error = AWAY
+    out.error = UNAVAILABLE
     out.after()
     out.error = None
     out.put("a", "resolve")
@@ -311,7 +311,7 @@ def test_the_retry_of_a_pager_does_not_wait_for_failing_mailboxes(out):
     out.receiver(notifier="pager")
     for number in range(3):
         out.put("mail", to=f"p{number}@example.org")
-    out.error = AWAY
+    out.error = UNAVAILABLE
     out.after()
     out.now += 1
     out.put("page")
@@ -468,7 +468,7 @@ def test_setting_the_clock_back_blocks_delivery_for_at_most_a_minute(out):
 def test_messages_queued_during_an_outage_are_sent_as_one_digest(out):
     out.restart(attempts=12)
     out.receiver(per_minute=5)
-    out.error = AWAY
+    out.error = UNAVAILABLE
     for number in range(8):
         for each in "abc":
             out.put(f"{each}{number}")
@@ -572,7 +572,7 @@ def test_a_digest_that_failed_can_be_retried(out):
 def test_a_queued_digest_is_not_sent_to_a_receiver_that_has_become_a_pager(out):
     out.receiver(per_minute=1)
     out.put("a"), out.put("b")
-    out.error = AWAY
+    out.error = UNAVAILABLE
     out.after()
     out.error = None
     out.receiver(notifier="pager")

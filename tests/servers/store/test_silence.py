@@ -38,7 +38,7 @@ def test_a_silent_host_opens_an_alarm_and_its_next_check_ends_it(site):
     site.check(0, "web")
     site.wait(0)
     assert site.steps("web") == ["stateinc 2", "statusinc 5", "statedec 0", "statusdec 0"]
-    assert site.told() == ["noevents"]
+    assert site.notified_changes() == ["noevents"]
 
 
 def test_an_open_alarm_is_marked_silent_and_restored_by_the_next_check(site):

@@ -17,7 +17,7 @@ from canopsis.store.mongo.client import Store
 from canopsis.store.notifications import Lane
 from canopsis.store.notifications.tickets import COLLECTION
 from tests.support.messages import END, PROBLEM, TEST, message
-from tests.support.services import Said, serving
+from tests.support.services import ScriptedResponse, serving
 from tests.support.ticket_systems import TicketHook
 
 NOW = 1_800_000_000.0
@@ -82,7 +82,7 @@ def test_an_old_message_that_is_retried_after_the_end_opens_nothing(store, hook)
 
 def test_a_failed_ticket_closure_can_be_retried(store, hook):
     send(store, hook, PROBLEM)
-    hook.script.append(Said(403))
+    hook.script.append(ScriptedResponse(403))
     with pytest.raises(DeliveryError):
         send(store, hook, LAST)
     send(store, hook, LAST)

@@ -21,7 +21,7 @@ from canopsis.errors import InputError
 from canopsis.store import notifications
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.notifications import Lane, about_alarm, digests
-from tests.servers.store.clockwork import START, TELL, Clockwork
+from tests.servers.store.clockwork import NOTIFY_ALL_RULE, START, Clockwork
 from tests.support.clocked import Clocked
 from tests.support.outbox import mark_sent
 from tests.support.web import key_of
@@ -29,7 +29,7 @@ from tests.support.web import key_of
 PROBLEMS = {"connector": "icinga", "state": {"$gt": 0}}
 OPS = {"pattern": PROBLEMS, "to": ["rota:ops"], "escalate": [{"after": "15m", "to": ["rota:ops/2", "chat"]}]}
 
-TOLD = """\
+EXPECTED_OUTPUT = """\
 CRITICAL web/disk ({name}), opened 00:00:07 CEST
 
 PAGED: delivered to ann [rule ops]
@@ -124,7 +124,7 @@ def run(site, monkeypatch, capsys):
 def test_why_shows_who_was_notified_who_is_next_and_which_rules_matched(site, run):
     site.save("event-filter", "owners", type="enrich", pattern=PROBLEMS, actions=[{"type": "tags", "add": ["x"]}])
     site.save("notification-rule", "ops", **OPS)
-    site.save("notification-rule", "hook", **TELL | {"pattern": PROBLEMS})
+    site.save("notification-rule", "hook", **NOTIFY_ALL_RULE | {"pattern": PROBLEMS})
     site.save("notification-rule", "dba", pattern={"team": "dba", "state": 2}, to=["chat"])
     site.check(2, event_id="e1")
     site.run(6)
@@ -133,7 +133,7 @@ def test_why_shows_who_was_notified_who_is_next_and_which_rules_matched(site, ru
     site.run(1)
     name = site.alarm()["display_name"]
     code, text = run("why", "web/disk")
-    assert (code, text) == (0, TOLD.format(name=name))
+    assert (code, text) == (0, EXPECTED_OUTPUT.format(name=name))
     assert run("why", name.lower()) == run("why", site.alarm()["_id"]) == (0, text)
     assert json.loads(run("why", name, "--json")[1]) == site.why().json["data"][0]
 
@@ -190,11 +190,11 @@ def test_why_shows_who_was_notified_through_the_root_cause_within_the_users_scop
     assert [each["reason"] for each in site.why("web").json["data"][0]["next"]] == ["gap", "told"]
     assert [each["reason"] for each in site.why("sw").json["data"][0]["next"]] == ["gap", "told"]
 
-    answer = site.why("web", "shop")
-    (found,) = answer.json["data"]
+    response = site.why("web", "shop")
+    (found,) = response.json["data"]
     assert (found["withheld"], found["messages"], found["next"], found["unmatched"]) == (["cause", "rules"], [], [], [])
     assert [each["reason"] for each in found["held"]] == ["folded"]
-    assert (b"chat" in answer.data, len(found["events"])) == (False, 2)
+    assert (b"chat" in response.data, len(found["events"])) == (False, 2)
     assert site.why("sw", "shop").status == 404
     (found,) = site.why("web", "narrow").json["data"]
     assert (found["withheld"], found["events"]) == (["events", "rules"], [])
@@ -283,4 +283,4 @@ def test_a_dry_run_shows_every_stage_now_or_at_another_time(site, run, tmp_path)
     assert "lasts       passed" in run(*attempt, "--at", "yesterday 10:30")[1]
     assert run(*attempt, "--at", "2050-01-01")[0] == 1
     assert run("rules", "try", "--alarm", "web/disk") == (0, "web/disk: No notification rule matches this alarm.\n")
-    assert site.told() == []
+    assert site.notified_changes() == []

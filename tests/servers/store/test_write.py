@@ -236,7 +236,7 @@ def test_a_frozen_server_times_out_with_a_store_error(mongodb, store):
 
 
 @pytest.mark.long
-def test_a_killed_server_loses_nothing_that_was_written(mortal, mortal_store):
+def test_a_killed_server_loses_nothing_that_was_written(killable_mongodb, killable_store):
     """Writes are retried, and every write that ``apply`` confirmed is stored."""
     written: list[int] = []
     failures: list[str] = []
@@ -244,8 +244,8 @@ def test_a_killed_server_loses_nothing_that_was_written(mortal, mortal_store):
 
     def write():
         number = 0
-        with opened(mortal.settings()) as db:
-            mine = db.client[mortal_store.name]
+        with opened(killable_mongodb.settings()) as db:
+            mine = db.client[killable_store.name]
             while not stop.is_set():
                 batch: list[Operation] = [Insert({"_id": each}) for each in range(number, number + 100)]
                 try:
@@ -262,28 +262,28 @@ def test_a_killed_server_loses_nothing_that_was_written(mortal, mortal_store):
         for _ in range(2):
             before = len(written)
             eventually(lambda: len(written) > before + 500)  # noqa: B023 - called at once
-            mortal.kill()
+            killable_mongodb.kill()
             eventually(lambda: failures)
-            mortal.start()
+            killable_mongodb.start()
         before = len(written)
         eventually(lambda: len(written) > before + 500)
     finally:
         stop.set()
         thread.join()
-    found = {document["_id"] for document in mortal_store.events.find({}, {"_id": 1})}
+    found = {document["_id"] for document in killable_store.events.find({}, {"_id": 1})}
     assert set(written) <= found
 
 
 @pytest.mark.long
-def test_guarded_writes_stay_atomic_when_the_server_is_killed(mortal, mortal_store):
-    apply(mortal_store, inserts(alarm(1, n=0), alarm(2, n=0)))
-    fences.take(mortal_store, MINE)
+def test_guarded_writes_stay_atomic_when_the_server_is_killed(killable_mongodb, killable_store):
+    apply(killable_store, inserts(alarm(1, n=0), alarm(2, n=0)))
+    fences.take(killable_store, MINE)
     stop, failures = threading.Event(), []
     both = ("a1", "a2")
 
     def count():
-        with opened(mortal.settings()) as db:
-            mine = db.client[mortal_store.name]
+        with opened(killable_mongodb.settings()) as db:
+            mine = db.client[killable_store.name]
             while not stop.is_set():
                 try:
                     changes = {"alarms": [Guarded(each, {"$inc": {"n": 1}}) for each in both]}
@@ -292,30 +292,30 @@ def test_guarded_writes_stay_atomic_when_the_server_is_killed(mortal, mortal_sto
                     failures.append(str(error))
 
     def counted() -> int:
-        return int((mortal_store.alarms.find_one({"_id": "a1"}) or {}).get("n", 0))
+        return int((killable_store.alarms.find_one({"_id": "a1"}) or {}).get("n", 0))
 
     thread = threading.Thread(target=count)
     thread.start()
     try:
         eventually(lambda: counted() > 50)
-        mortal.kill()
+        killable_mongodb.kill()
         eventually(lambda: failures)
-        mortal.start()
+        killable_mongodb.start()
         before = counted()
         eventually(lambda: counted() > before + 50)
     finally:
         stop.set()
         thread.join()
-    found = list(mortal_store.alarms.find())
+    found = list(killable_store.alarms.find())
     assert [each["rev"] for each in found] == [each["n"] + 1 for each in found]
     assert found[0]["n"] == found[1]["n"]
 
 
 @pytest.mark.long
-def test_the_schema_survives_a_server_crash(mortal, mortal_store):
-    mortal.kill()
-    mortal.start()
-    assert migrations.ensure(mortal_store) == []
+def test_the_schema_survives_a_server_crash(killable_mongodb, killable_store):
+    killable_mongodb.kill()
+    killable_mongodb.start()
+    assert migrations.ensure(killable_store) == []
 
 
 def test_a_rejected_write_is_logged_with_its_reason_and_without_the_documents(db, caplog):

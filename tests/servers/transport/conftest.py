@@ -29,7 +29,7 @@ def link(rabbitmq):
 
 
 @pytest.fixture(scope="session")
-def mortal(tmp_path_factory):
+def killable_broker(tmp_path_factory):
     """A private broker that tests may kill. The shared one would have to recover the queues of earlier tests."""
     with RabbitMQ(tmp_path_factory.mktemp("mortal")).running() as server:
         connection = connect(replace(server.settings(), write_timeout=30.0))

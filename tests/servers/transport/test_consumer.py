@@ -273,23 +273,23 @@ def test_a_frozen_broker_is_noticed(rabbitmq, queue):
 
 
 @pytest.mark.long
-def test_a_killed_broker_is_detected_and_reconnected_after_restart(mortal):
+def test_a_killed_broker_is_detected_and_reconnected_after_restart(killable_broker):
     queue = queue_name("mortal", 0)
     stop = threading.Event()
-    connection = connect(mortal.settings())
+    connection = connect(killable_broker.settings())
     consumer = Consumer(connection)
     consumer.add(queue)
     fill(connection, queue, numbered(10))
     take(consumer, 10)
-    mortal.kill()
+    killable_broker.kill()
     with pytest.raises(TransportError):
         consumer.gather(10, 10.0)
     assert not connection.is_open
     with pytest.raises(TransportError, match="closed"):
         connection.channel()
     tries: list[float] = []
-    mortal.launch()
-    again = connect_with_retry(mortal.settings(), stop, on_failure=lambda _error, pause: tries.append(pause))
+    killable_broker.launch()
+    again = connect_with_retry(killable_broker.settings(), stop, on_failure=lambda _error, pause: tries.append(pause))
     assert again is not None
     assert tries, "the broker was back before anybody looked"
     second = Consumer(again)

@@ -184,7 +184,7 @@ def test_a_flush_during_a_memory_alarm_reports_that_publishers_are_blocked(rabbi
 
 
 @pytest.mark.long
-def test_nothing_confirmed_is_lost_when_the_broker_is_killed(mortal):
+def test_nothing_confirmed_is_lost_when_the_broker_is_killed(killable_broker):
     queue, stop, confirmed = queue_name("published", 0), threading.Event(), []
     failures: list[str] = []
 
@@ -192,7 +192,7 @@ def test_nothing_confirmed_is_lost_when_the_broker_is_killed(mortal):
         """Keep publishing batches, and resend those that fail."""
         number = 0
         while not stop.is_set():
-            connection = connect_with_retry(mortal.settings(), stop)
+            connection = connect_with_retry(killable_broker.settings(), stop)
             if connection is None:
                 return
             try:
@@ -215,15 +215,15 @@ def test_nothing_confirmed_is_lost_when_the_broker_is_killed(mortal):
         for _ in range(2):
             before = len(confirmed)
             eventually(lambda: len(confirmed) > before + 1000, 120)  # noqa: B023 - called at once
-            mortal.kill()
-            mortal.start()
+            killable_broker.kill()
+            killable_broker.start()
         before = len(confirmed)
         eventually(lambda: len(confirmed) > before + 1000, 120)
     finally:
         stop.set()
         thread.join()
     assert failures, "the broker was killed while nothing was under way"
-    connection = connect(mortal.settings())
+    connection = connect(killable_broker.settings())
     consumer, got = Consumer(connection), set[int]()
     consumer.add(queue)
 

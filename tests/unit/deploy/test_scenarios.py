@@ -35,7 +35,7 @@ def test_a_scenario_verifies_and_has_tests_to_verify_with(scenario):
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda path: path.name)
 def test_a_scenario_has_hosts(scenario):
     inventory = yaml.safe_load((scenario / "inventory/hosts.yml").read_text())
-    assert making().hosts_of(inventory)
+    assert load_hosts_module().hosts_of(inventory)
 
 
 def test_every_role_has_a_scenario_of_its_own():
@@ -58,7 +58,7 @@ def test_a_scenario_of_a_role_deploys_it_and_has_tests_about_it(scenario):
 # --- hosts.py -----------------------------------------------------------------------------------
 
 
-def making() -> ModuleType:
+def load_hosts_module() -> ModuleType:
     """Return molecule/shared/hosts.py as a module."""
     spec = importlib.util.spec_from_file_location("scenario_hosts", MOLECULE / "shared/hosts.py")
     assert spec is not None and spec.loader is not None
@@ -83,20 +83,20 @@ def inventory(common: str = "", **hosts: dict[str, Any] | None) -> dict[str, Any
     ],
 )
 def test_a_host_uses_its_own_debian_release_or_the_inventory_default(given, releases):
-    assert making().releases_of(given) == releases
+    assert load_hosts_module().releases_of(given) == releases
 
 
 def test_host_releases_are_read_from_every_group_including_spare_hosts():
     given = inventory(a=None) | {"spare": {"hosts": {"z": None}}}
     given["canopsis"]["children"]["engines"] = {"hosts": {"a": {"test_release": "trixie"}, "b": None}}
-    assert making().releases_of(given) == {"a": "trixie", "b": "bookworm", "z": "bookworm"}
+    assert load_hosts_module().releases_of(given) == {"a": "trixie", "b": "bookworm", "z": "bookworm"}
 
 
 @pytest.mark.parametrize("name", ["CANOPSIS_TEST_IMAGE", "CANOPSIS_TEST_BUNDLE"])
 def test_a_single_image_override_is_rejected_for_mixed_debian_releases(monkeypatch, name):
     for each in ("CANOPSIS_TEST_IMAGE", "CANOPSIS_TEST_BUNDLE"):
         monkeypatch.delenv(each, raising=False)
-    hosts = making()
+    hosts = load_hosts_module()
     hosts.refuse_one_for_all({"bookworm", "trixie"})
     monkeypatch.setenv(name, "anything")
     hosts.refuse_one_for_all({"trixie"})

@@ -47,7 +47,7 @@ def read(path, passphrase=b""):
         return found.files(), list(found.parts())
 
 
-def lay(root, files):
+def write_files(root, files):
     for name, data in files.items():
         folder.write_private(root / name, data)
 
@@ -88,7 +88,7 @@ def test_an_encrypted_archive_needs_its_passphrase_and_detects_corruption(tmp_pa
 
 
 def test_a_short_passphrase_is_refused_without_being_shown(tmp_path):
-    lay(tmp_path, {"key": b"hunter2\nand a second line"})
+    write_files(tmp_path, {"key": b"hunter2\nand a second line"})
     with pytest.raises(InputError, match="at least 12") as refused:
         cipher.read_passphrase(tmp_path / "key")
     assert "hunter2" not in str(refused.value)
@@ -116,7 +116,7 @@ def test_a_backup_does_not_fill_the_disk(tmp_path, monkeypatch):
 
 
 def test_retention_spares_other_sites_other_files_and_the_new_archive(tmp_path):
-    lay(tmp_path, {"canopsis-backup.tar": b""})
+    write_files(tmp_path, {"canopsis-backup.tar": b""})
     others = [tmp_path / "canopsis-backup.tar", write(Destination(tmp_path), site="6" * 32)]
     made = [write(Destination(tmp_path, 2), moment=datetime(year, 1, 1, tzinfo=UTC)) for year in (2030, 2031, 2020)]
     assert set(tmp_path.iterdir()) == {*others, *made[1:]}
@@ -135,7 +135,7 @@ def test_retention_spares_other_sites_other_files_and_the_new_archive(tmp_path):
     ],
 )
 def test_a_wrong_address_or_file_of_keys_is_refused_without_showing_a_key(tmp_path, given, text, mode, said):
-    lay(tmp_path, {"keys": text.encode()})
+    write_files(tmp_path, {"keys": text.encode()})
     (tmp_path / "keys").chmod(mode)
     with pytest.raises((InputError, ConfigError)) as refused:
         address.open_remote_storage(given, tmp_path / "keys")
@@ -153,7 +153,7 @@ def test_only_one_backup_runs_at_a_time(tmp_path):
 
 def test_backup_copy_can_add_and_strip_the_controller_files(tmp_path):
     site = tmp_path / "site"
-    lay(site, dict.fromkeys(("hosts.yml", ".git/x", ".vault", "env/pyvenv.cfg", "backups/old"), b"x"))
+    write_files(site, dict.fromkeys(("hosts.yml", ".git/x", ".vault", "env/pyvenv.cfg", "backups/old"), b"x"))
     with archive.opened(write(Destination(tmp_path)), b"") as found:
         kept = Path(take.copy(found, str(site / "backups"), 0, ArchiveAccess(b"", None, tmp_path), site).address)
     assert sorted(read(kept)[0]) == ["controller/hosts.yml", "etc/secrets.yml"]
@@ -176,7 +176,7 @@ def test_restore_brings_back_logins_variables_and_packages_but_keeps_server_sett
 
     prefix, aside = Prefix(tmp_path), tmp_path / "aside"
     assert site_files.restore_files(prefix, site("old"), aside) == []
-    lay(tmp_path, site("new"))
+    write_files(tmp_path, site("new"))
     assert len(site_files.restore_files(prefix, site("old"), aside)) == 5
     assert site_files.restore_files(prefix, site("old"), aside) == []
     found = dict(site_files.read(tmp_path / "etc", "etc", aside))

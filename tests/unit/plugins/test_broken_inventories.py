@@ -54,9 +54,9 @@ def renamed(group: str, name: str) -> Change:
     return lambda folder: rewrite(folder, lambda tiers: {name if key == group else key: tiers[key] for key in tiers})
 
 
-def chain(engine: str, **said: Any) -> Change:
+def chain(engine: str, **errors_by_case: Any) -> Change:
     """Use the default chain with one engine's settings changed."""
-    return gives(engines_chain=[each | (said if each["name"] == engine else {}) for each in DEFAULT_CHAIN])
+    return gives(engines_chain=[each | (errors_by_case if each["name"] == engine else {}) for each in DEFAULT_CHAIN])
 
 
 def both(*changes: Change) -> Change:
@@ -353,21 +353,23 @@ def refusals(filters: Filters, folder: Path, case: str) -> set[str]:
 
 
 @pytest.fixture(scope="module")
-def said(filters, tmp_path_factory):
+def errors_by_case(filters, tmp_path_factory):
     """The error lines for each broken inventory."""
     return {case: refusals(filters, tmp_path_factory.mktemp("broken"), case) for case in BROKEN}
 
 
 @pytest.mark.parametrize("case", BROKEN)
-def test_a_broken_inventory_is_refused_naming_what_is_wrong(said, case):
+def test_a_broken_inventory_is_refused_naming_what_is_wrong(errors_by_case, case):
     words = BROKEN[case][2]
-    assert any(all(word in line for word in words) and line.endswith(words[-1]) for line in said[case]), said[case]
+    assert any(all(word in line for word in words) and line.endswith(words[-1]) for line in errors_by_case[case]), (
+        errors_by_case[case]
+    )
 
 
-def test_each_broken_inventory_has_a_distinct_message(said):
-    counts = Counter(line for lines in said.values() for line in lines)
-    assert [case for case, lines in said.items() if not any(counts[line] == 1 for line in lines)] == []
-    assert len(said) >= MANY
+def test_each_broken_inventory_has_a_distinct_message(errors_by_case):
+    counts = Counter(line for lines in errors_by_case.values() for line in lines)
+    assert [case for case, lines in errors_by_case.items() if not any(counts[line] == 1 for line in lines)] == []
+    assert len(errors_by_case) >= MANY
 
 
 def test_every_sample_inventory_has_a_broken_variant():

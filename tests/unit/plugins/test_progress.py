@@ -18,7 +18,7 @@ progress = load("callback", "canopsis_progress")
 
 
 @dataclass(frozen=True)
-class Thing:
+class NamedObject:
     """A stand-in for an Ansible host or task."""
 
     name: str
@@ -31,7 +31,7 @@ class Thing:
 class Result:
     """The result of a task on a host."""
 
-    _host: Thing
+    _host: NamedObject
 
 
 class Run:
@@ -48,9 +48,9 @@ class Run:
         self.said.append(line)
 
     def begin(self, *hosts: str):
-        self.plugin.v2_playbook_on_task_start(Thing("environment : Install the packages"), False)
+        self.plugin.v2_playbook_on_task_start(NamedObject("environment : Install the packages"), False)
         for host in hosts:
-            self.plugin.v2_runner_on_start(Thing(host), Thing("same"))
+            self.plugin.v2_runner_on_start(NamedObject(host), NamedObject("same"))
 
 
 @pytest.fixture
@@ -67,12 +67,12 @@ def test_a_long_task_shows_its_elapsed_time_and_pending_hosts(run):
 def test_hosts_that_are_done_are_left_out(run):
     run.begin("n1", "n2", "n3", "n4", "n5")
     run.now += 60
-    run.plugin.v2_runner_on_ok(Result(Thing("n1")))
-    run.plugin.v2_runner_on_failed(Result(Thing("n2")))
-    run.plugin.v2_runner_on_unreachable(Result(Thing("n3")))
-    run.plugin.v2_runner_on_skipped(Result(Thing("n4")))
+    run.plugin.v2_runner_on_ok(Result(NamedObject("n1")))
+    run.plugin.v2_runner_on_failed(Result(NamedObject("n2")))
+    run.plugin.v2_runner_on_unreachable(Result(NamedObject("n3")))
+    run.plugin.v2_runner_on_skipped(Result(NamedObject("n4")))
     assert run.plugin.line().endswith("60 s, still running on n5")
-    run.plugin.v2_runner_on_ok(Result(Thing("n5")))
+    run.plugin.v2_runner_on_ok(Result(NamedObject("n5")))
     assert run.plugin.line() == ""
 
 

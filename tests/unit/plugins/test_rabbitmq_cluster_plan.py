@@ -285,19 +285,19 @@ def test_queues_that_can_be_kept_are_not_dropped():
     assert "no broker runs" in plan_loss([down("a")], ["rabbit@a"]).refusal
 
 
-def said(peers: list[str] | None, written: float = 0.0, *, running: bool = False) -> Mapping[str, object]:
+def boot_report(peers: list[str] | None, written: float = 0.0, *, running: bool = False) -> Mapping[str, object]:
     return {"running": running, "peers": peers, "written": written}
 
 
 @pytest.mark.parametrize(
     ("seen", "node"),
     [
-        ({"a": said(["b", "c"]), "b": said(["c"]), "c": said([])}, "c"),
-        ({"a": said(["b"], 5.0), "b": said(["a"], 9.0)}, "b"),
-        ({"a": said(["b"]), "b": said(["a"])}, "a"),
-        ({"a": said([]), "b": said(["a"], running=True)}, ""),
-        ({"a": said(None), "b": said(["a", "c"])}, "b"),
-        ({"a": said(None)}, ""),
+        ({"a": boot_report(["b", "c"]), "b": boot_report(["c"]), "c": boot_report([])}, "c"),
+        ({"a": boot_report(["b"], 5.0), "b": boot_report(["a"], 9.0)}, "b"),
+        ({"a": boot_report(["b"]), "b": boot_report(["a"])}, "a"),
+        ({"a": boot_report([]), "b": boot_report(["a"], running=True)}, ""),
+        ({"a": boot_report(None), "b": boot_report(["a", "c"])}, "b"),
+        ({"a": boot_report(None)}, ""),
         ({}, ""),
     ],
 )

@@ -8,7 +8,7 @@ import pytest
 from ansible.module_utils.canopsis_reach import MAX_MESSAGE_LENGTH, explain_failed_inspection
 
 
-def away(text: str) -> dict[str, Any]:
+def unreachable_result(text: str) -> dict[str, Any]:
     """Return Ansible's registered result for an unreachable host."""
     return {"unreachable": True, "changed": False, "msg": f"Failed to connect to the host via ssh: {text}"}
 
@@ -30,7 +30,7 @@ def away(text: str) -> dict[str, Any]:
     ],
 )
 def test_each_ssh_failure_comes_with_a_remedy(said, needed, variable):
-    (finding,) = explain_failed_inspection("n1", away(said), "jo")
+    (finding,) = explain_failed_inspection("n1", unreachable_result(said), "jo")
     assert (finding.host, finding.check, finding.variable) == ("n1", "reach", variable)
     assert needed in finding.needed
     assert finding.found.endswith(said[-40:])
@@ -63,7 +63,7 @@ def test_a_host_that_cannot_run_modules_names_the_variable_to_set(result, needed
 
 
 def test_a_denied_login_mentions_that_ansible_user_is_unset():
-    (finding,) = explain_failed_inspection("n1", away("Permission denied"), "")
+    (finding,) = explain_failed_inspection("n1", unreachable_result("Permission denied"), "")
     assert "no ansible_user is set" in finding.needed
 
 
@@ -72,6 +72,6 @@ def test_a_successfully_inspected_host_has_no_reachability_finding():
 
 
 def test_a_long_error_message_keeps_only_its_end():
-    (finding,) = explain_failed_inspection("n1", away("x" * 999 + " refused"), "")
+    (finding,) = explain_failed_inspection("n1", unreachable_result("x" * 999 + " refused"), "")
     assert finding.found.endswith("x refused")
     assert len(finding.found) == MAX_MESSAGE_LENGTH + 2

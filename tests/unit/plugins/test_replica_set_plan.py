@@ -25,7 +25,7 @@ def blank(address: str) -> Member:
     return Member(address)
 
 
-def away(address: str) -> Member:
+def unreachable_member(address: str) -> Member:
     """Return a member that cannot be reached."""
     return Member(address, reachable=False)
 
@@ -65,8 +65,8 @@ STEPS = [
         [member("a:1", state="OTHER", set_id=""), member("b:1", state="PRIMARY"), member("c:1")],
         [Step("await", "a:1")],
     ),
-    ("a member is away", [away("a:1"), member("b:1", state="PRIMARY"), member("c:1")], []),
-    ("a new one is away", [away("d:1"), member("a:1", ("a:1",), "PRIMARY")], []),
+    ("a member is away", [unreachable_member("a:1"), member("b:1", state="PRIMARY"), member("c:1")], []),
+    ("a new one is away", [unreachable_member("d:1"), member("a:1", ("a:1",), "PRIMARY")], []),
     (
         "two at once are added one after the other",
         [member("a:1", ("a:1",), "PRIMARY"), blank("c:1"), blank("b:1")],
@@ -89,7 +89,7 @@ STEPS = [
     ),
     (
         "no vote yet and away",
-        [replace(member("a:1", state="PRIMARY"), voteless=("b:1",)), away("b:1"), member("c:1")],
+        [replace(member("a:1", state="PRIMARY"), voteless=("b:1",)), unreachable_member("b:1"), member("c:1")],
         [],
     ),
     (
@@ -124,9 +124,17 @@ REFUSALS = [
         [member("a:1", ("a:1",), "PRIMARY", "x"), member("b:1", ("b:1",), "PRIMARY", "y")],
         "two different sets",
     ),
-    ("no set, one away", [blank("a:1"), away("b:1"), blank("c:1")], "b:1 cannot be reached"),
-    ("no primary", [member("a:1", ("a:1", "b:1")), away("b:1"), blank("c:1")], "1 of 2 members are healthy"),
-    ("no primary, nothing new", [member("a:1"), away("b:1"), away("c:1")], "playbooks/recover.yml"),
+    ("no set, one away", [blank("a:1"), unreachable_member("b:1"), blank("c:1")], "b:1 cannot be reached"),
+    (
+        "no primary",
+        [member("a:1", ("a:1", "b:1")), unreachable_member("b:1"), blank("c:1")],
+        "1 of 2 members are healthy",
+    ),
+    (
+        "no primary, nothing new",
+        [member("a:1"), unreachable_member("b:1"), unreachable_member("c:1")],
+        "playbooks/recover.yml",
+    ),
     (
         "two sets that nobody may read",
         [member("a:1", ("a:1",), "PRIMARY", ""), member("b:1", ("b:1",), "PRIMARY", "")],
@@ -153,7 +161,10 @@ def test_a_member_missing_from_the_inventory_is_reported_but_not_removed():
 
 def test_the_plan_notes_an_even_member_count_and_unreachable_members():
     assert "an even number" in plan("canopsis", [member("a:1", ("a:1",), "PRIMARY"), blank("b:1")]).notes[0]
-    notes = plan("canopsis", [member("a:1", state="PRIMARY"), member("b:1"), away("c:1"), away("d:1")]).notes
+    notes = plan(
+        "canopsis",
+        [member("a:1", state="PRIMARY"), member("b:1"), unreachable_member("c:1"), unreachable_member("d:1")],
+    ).notes
     assert notes == ("c:1 does not answer; it is left as it is", "d:1 does not answer; the next run adds it")
 
 
@@ -194,13 +205,13 @@ FIVE = ("a:1", "b:1", "c:1", "d:1", "e:1")
         (["c:1"], LED, [Step("remove", "c:1")]),
         (["a:1"], LED, [Step("step down", "a:1"), Step("remove", "a:1")]),
         (["x:1"], LED, []),
-        (["c:1"], [member("a:1", state="PRIMARY"), member("b:1"), away("c:1")], [Step("remove", "c:1")]),
+        (["c:1"], [member("a:1", state="PRIMARY"), member("b:1"), unreachable_member("c:1")], [Step("remove", "c:1")]),
         (
             ["a:1", "b:1", "c:1"],
             [
                 member("a:1", FIVE, "PRIMARY"),
                 member("b:1", FIVE),
-                away("c:1"),
+                unreachable_member("c:1"),
                 member("d:1", FIVE),
                 member("e:1", FIVE),
             ],
@@ -222,9 +233,13 @@ def test_expulsion_removes_a_member_and_steps_a_primary_down_first(expelled, obs
             [replace(member("a:1", ("a:1", "b:1"), "PRIMARY"), voteless=("b:1",)), member("b:1")],
             "last voting member",
         ),
-        (["b:1"], [member("a:1", state="PRIMARY"), member("b:1"), away("c:1")], "only 1 of 2 voters are healthy"),
+        (
+            ["b:1"],
+            [member("a:1", state="PRIMARY"), member("b:1"), unreachable_member("c:1")],
+            "only 1 of 2 voters are healthy",
+        ),
         (["b:1"], [member("a:1", state="PRIMARY"), member("b:1"), member("c:1", state="OTHER")], "bring back c:1"),
-        (["c:1"], [member("a:1"), away("b:1"), away("c:1")], "playbooks/recover.yml"),
+        (["c:1"], [member("a:1"), unreachable_member("b:1"), unreachable_member("c:1")], "playbooks/recover.yml"),
     ],
 )
 def test_an_unsafe_expulsion_is_refused(expelled, observed, why):
@@ -236,7 +251,7 @@ def test_an_unsafe_expulsion_is_refused(expelled, observed, why):
 def test_recovery_uses_the_survivor_with_the_newest_data():
     old = replace(member("a:1", FIVE), newest=(3, 100, 9))
     new = replace(member("b:1", FIVE), newest=(4, 90, 1))
-    found = plan_recovery([old, new, away("c:1"), away("d:1"), away("e:1")])
+    found = plan_recovery([old, new, unreachable_member("c:1"), unreachable_member("d:1"), unreachable_member("e:1")])
     assert found.steps == (Step("force", "b:1", members=("a:1", "b:1")),)
     assert [note.split(" is")[0] for note in found.notes] == ["c:1", "d:1", "e:1"]
 
@@ -244,10 +259,13 @@ def test_recovery_uses_the_survivor_with_the_newest_data():
 @pytest.mark.parametrize(
     ("observed", "why"),
     [
-        ([blank("a:1"), away("b:1")], "no member of a set responds"),
-        ([member("a:1"), member("b:1"), away("c:1")], "enough to elect a primary"),
-        ([member("a:1", state="PRIMARY"), away("b:1"), away("c:1")], "a:1 has not stepped down yet"),
-        ([member("a:1", state="OTHER"), away("b:1"), away("c:1")], "has complete data"),
+        ([blank("a:1"), unreachable_member("b:1")], "no member of a set responds"),
+        ([member("a:1"), member("b:1"), unreachable_member("c:1")], "enough to elect a primary"),
+        (
+            [member("a:1", state="PRIMARY"), unreachable_member("b:1"), unreachable_member("c:1")],
+            "a:1 has not stepped down yet",
+        ),
+        ([member("a:1", state="OTHER"), unreachable_member("b:1"), unreachable_member("c:1")], "has complete data"),
         ([member("a:1", ("a:1",), set_id="x"), member("b:1", ("b:1",), set_id="y")], "two different sets"),
     ],
 )

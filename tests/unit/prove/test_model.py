@@ -13,7 +13,7 @@ from canopsis.prove.alarm import Alarm, Count, Mark, Snooze, Step, Ticket
 from canopsis.prove.explain import Delays
 from canopsis.prove.model import Entity
 from canopsis.prove.operator_actions import ACTION_HANDLERS
-from tests.support.prove_fakes import Event, check, event, told, with_steps
+from tests.support.prove_fakes import Event, check, event, summarise_steps, with_steps
 
 NAME = "component:a"
 
@@ -32,7 +32,7 @@ def resolve(t: float, value: int = 0) -> Step:
 
 def test_checks_record_steps_as_an_alarm_opens_worsens_and_recovers():
     found = after(check(1, 1, "warm"), check(2, 2, "hot"), check(3, 0, "fine"), check(4, 3, "lost"))
-    assert told(found) == [
+    assert summarise_steps(found) == [
         (0, "stateinc", 1, "e1"),
         (0, "statusinc", 1, "e1"),
         (0, "stateinc", 2, "e2"),
@@ -59,7 +59,7 @@ def test_a_repeated_state_updates_the_output_without_adding_a_step():
 
 def test_a_late_check_changes_nothing():
     found = after(check(5, 2), check(9, 1), check(7, 0, "late"))
-    assert [step[3] for step in told(found)] == ["e5", "e5", "e9"]
+    assert [step[3] for step in summarise_steps(found)] == ["e5", "e5", "e9"]
     assert found.alarms[0].output == "o"
 
 
@@ -81,7 +81,7 @@ def test_ack_and_ackremove_update_the_alarm_and_record_steps():
     words = {"author": "alice", "output": "looking"}
     events = (check(1, 2), event("ack", 2, **words), event("ack", 3, **words), event("ack", 4, author="bob"))
     found = after(*events, event("ackremove", 5, author="bob"), event("ackremove", 6, author="bob"))
-    assert told(found)[2:] == [(0, "ack", 2, "e2"), (0, "ack", 2, "e4"), (0, "ackremove", 2, "e5")]
+    assert summarise_steps(found)[2:] == [(0, "ack", 2, "e2"), (0, "ack", 2, "e4"), (0, "ackremove", 2, "e5")]
     assert after(*events).alarms[0].ack == Mark("bob", "", 4.0)
     assert found.alarms[0].ack is None
 
@@ -90,7 +90,7 @@ def test_a_cancellation_outlasts_a_recovery_but_not_the_next_problem():
     found = after(
         check(1, 2), event("cancel", 2, author="x", output="no"), event("cancel", 3), check(4, 0), check(5, 1)
     )
-    assert told(found)[2:] == [
+    assert summarise_steps(found)[2:] == [
         (0, "cancel", 2, "e2"),
         (0, "statusinc", 4, "e2"),
         (0, "statedec", 0, "e4"),
@@ -106,7 +106,7 @@ def test_a_worse_state_clears_operator_actions_taken_at_a_lower_severity(until_o
     at_critical = check(1, 2), event("snooze", 2, duration=60)
     at_unknown = check(3, 3), event("ack", 4, until_ok=until_ok), event("cancel", 5)
     found = after(*at_critical, *at_unknown, check(6, 1), check(7, 2))
-    assert [(kind, e) for _, kind, _, e in told(found)][-len(ended) - 1 :] == [
+    assert [(kind, e) for _, kind, _, e in summarise_steps(found)][-len(ended) - 1 :] == [
         (kind, "e7") for kind in ("statusdec", *ended)
     ]
     assert found.alarms[0].snooze is not None
@@ -115,11 +115,11 @@ def test_a_worse_state_clears_operator_actions_taken_at_a_lower_severity(until_o
 def test_an_operator_sets_the_state_until_a_check_is_ok():
     minor = event("changestate", 2, author="x", state=1, output="minor")
     found = after(check(1, 2), minor, event("changestate", 3, author="y", state=1), check(4, 3, "bad"))
-    assert told(found)[2:] == [(0, "changestate", 1, "e2")]
+    assert summarise_steps(found)[2:] == [(0, "changestate", 1, "e2")]
     alarm = found.alarms[0]
     assert (alarm.state, alarm.updated, alarm.output, alarm.lock) == (1, 2.0, "bad", Mark("x", "minor", 2.0))
     found = found.take(check(5, 0)).take(check(6, 3))
-    assert told(found)[3:] == [
+    assert summarise_steps(found)[3:] == [
         (0, "statedec", 0, "e5"),
         (0, "statusdec", 0, "e5"),
         (0, "stateinc", 3, "e6"),
@@ -130,17 +130,17 @@ def test_an_operator_sets_the_state_until_a_check_is_ok():
 
 def test_a_state_manually_set_to_ok_overrides_later_checks():
     found = after(check(1, 2), event("changestate", 2, state=0), check(3, 2), event("changestate", 4, state=1))
-    assert told(found)[2:] == [(0, "changestate", 0, "e2"), (0, "statusdec", 0, "e2")]
+    assert summarise_steps(found)[2:] == [(0, "changestate", 0, "e2"), (0, "statusdec", 0, "e2")]
     assert (found.alarms[0].state, found.alarms[0].status) == (0, 0)
 
 
 def test_an_operator_can_snooze_and_unsnooze_an_alarm():
     snooze = event("snooze", 2, author="x", output="later", duration=600.5)
     found = after(check(1, 2), event("unsnooze", 1.5), snooze, event("snooze", 3, duration=9.0))
-    assert told(found)[2:] == [(0, "snooze", 602, "e2")]
+    assert summarise_steps(found)[2:] == [(0, "snooze", 602, "e2")]
     assert found.alarms[0].snooze == Snooze("x", "later", 2.0, 602.5)
     found = found.take(event("unsnooze", 4))
-    assert told(found)[3:] == [(0, "unsnooze", 2, "e4")]
+    assert summarise_steps(found)[3:] == [(0, "unsnooze", 2, "e4")]
     assert found.alarms[0].snooze is None
 
 

@@ -76,7 +76,7 @@ class FakeSupervisor:
 
 
 @pytest.fixture
-def spoken(prefix, monkeypatch):
+def supervisord(prefix, monkeypatch):
     """A running fake supervisord with a few program files."""
     fake = FakeSupervisor()
     for name in ("collectd", "engine-cleaner", "engine-worker"):
@@ -88,163 +88,163 @@ def spoken(prefix, monkeypatch):
 
 
 class TestStart:
-    def test_start_launches_a_stopped_program(self, prefix, spoken):
-        spoken.has("collectd", "STOPPED")
+    def test_start_launches_a_stopped_program(self, prefix, supervisord):
+        supervisord.has("collectd", "STOPPED")
         (outcome,) = services.start(prefix, "collectd", print)
         assert outcome.changed
-        assert spoken.calls == ["reread", "start collectd"]
+        assert supervisord.calls == ["reread", "start collectd"]
 
-    def test_start_leaves_a_running_program_alone(self, prefix, spoken):
-        spoken.has("collectd", "RUNNING")
+    def test_start_leaves_a_running_program_alone(self, prefix, supervisord):
+        supervisord.has("collectd", "RUNNING")
         (outcome,) = services.start(prefix, "collectd", print)
         assert (outcome.text, outcome.changed) == ("collectd: already running (pid 7)", False)
-        assert spoken.calls == ["reread"]
+        assert supervisord.calls == ["reread"]
 
-    def test_a_program_launched_by_a_new_supervisord_is_reported_as_started(self, prefix, spoken):
-        spoken.has("collectd", "RUNNING")
+    def test_a_program_launched_by_a_new_supervisord_is_reported_as_started(self, prefix, supervisord):
+        supervisord.has("collectd", "RUNNING")
         (outcome,) = services.start(prefix, "collectd", print, fresh=True)
         assert outcome.changed
         assert outcome.text.startswith("collectd: running (pid 7, ")
 
-    def test_start_retries_a_program_in_backoff_immediately(self, prefix, spoken):
-        spoken.has("collectd", "BACKOFF")
+    def test_start_retries_a_program_in_backoff_immediately(self, prefix, supervisord):
+        supervisord.has("collectd", "BACKOFF")
         services.start(prefix, "collectd", print)
-        assert spoken.calls == ["reread", "stop collectd", "start collectd"]
+        assert supervisord.calls == ["reread", "stop collectd", "start collectd"]
 
-    def test_start_waits_for_a_stopping_program(self, prefix, spoken):
-        spoken.has("collectd", "STOPPING")
-        spoken.stuck = set()
+    def test_start_waits_for_a_stopping_program(self, prefix, supervisord):
+        supervisord.has("collectd", "STOPPING")
+        supervisord.stuck = set()
         (outcome,) = services.start(prefix, "collectd", print)
         assert outcome.changed
-        assert spoken.calls == ["reread", "start collectd"]
+        assert supervisord.calls == ["reread", "start collectd"]
 
-    def test_start_launches_only_the_stopped_programs_of_a_service(self, prefix, spoken):
-        spoken.has("engine-cleaner", "RUNNING")
-        spoken.has("engine-worker", "EXITED")
+    def test_start_launches_only_the_stopped_programs_of_a_service(self, prefix, supervisord):
+        supervisord.has("engine-cleaner", "RUNNING")
+        supervisord.has("engine-worker", "EXITED")
         outcomes = services.start(prefix, "amqp2engines", print)
         assert [(outcome.program, outcome.changed) for outcome in outcomes] == [
             ("engine-cleaner", False),
             ("engine-worker", True),
         ]
-        assert spoken.calls == ["reread", "start engine-worker"]
+        assert supervisord.calls == ["reread", "start engine-worker"]
 
-    def test_start_fails_if_the_program_is_not_up_in_time(self, prefix, spoken):
-        spoken.has("collectd", "STOPPED")
-        spoken.stuck = {"collectd"}
+    def test_start_fails_if_the_program_is_not_up_in_time(self, prefix, supervisord):
+        supervisord.has("collectd", "STOPPED")
+        supervisord.stuck = {"collectd"}
         with pytest.raises(SiteError, match=r"after 0\.1 s: collectd failed to start: STARTING"):
             services.start(prefix, "collectd", print, timeout=0.1)
 
-    def test_a_slow_start_prints_progress(self, prefix, spoken, monkeypatch):
+    def test_a_slow_start_prints_progress(self, prefix, supervisord, monkeypatch):
         monkeypatch.setattr(services, "_REPORT_EVERY", 0.05)
-        spoken.has("collectd", "STOPPED")
-        spoken.stuck = {"collectd"}
+        supervisord.has("collectd", "STOPPED")
+        supervisord.stuck = {"collectd"}
         said: list[str] = []
 
         def say(line: str):
             said.append(line)
             if len(said) == 2:
-                spoken.stuck = set()
+                supervisord.stuck = set()
 
         services.start(prefix, "collectd", say, timeout=60)
         assert len(said) >= 2
         assert said[0].startswith("still waiting for collectd (")
 
-    def test_start_fails_if_the_program_disappears_from_supervisord(self, prefix, spoken):
+    def test_start_fails_if_the_program_disappears_from_supervisord(self, prefix, supervisord):
         with pytest.raises(SiteError, match="collectd failed to start: UNKNOWN, no longer known to supervisord"):
-            spoken.has("collectd", "STOPPED")
-            spoken.start = lambda name: spoken.found.pop(name, None)
+            supervisord.has("collectd", "STOPPED")
+            supervisord.start = lambda name: supervisord.found.pop(name, None)
             services.start(prefix, "collectd", print)
 
-    def test_starting_an_unknown_service_suggests_a_close_match(self, prefix, spoken):
+    def test_starting_an_unknown_service_suggests_a_close_match(self, prefix, supervisord):
         with pytest.raises(InputError, match=r"did you mean collectd\?"):
             services.start(prefix, "colectd", print)
-        assert spoken.calls == []
+        assert supervisord.calls == []
 
 
 class TestFiles:
     """Program files that differ from the configuration that supervisord has loaded."""
 
-    def test_start_adds_a_new_program_to_supervisord(self, prefix, spoken):
-        spoken.difference = ConfigChanges(added=frozenset({"collectd", "engine-worker"}))
+    def test_start_adds_a_new_program_to_supervisord(self, prefix, supervisord):
+        supervisord.difference = ConfigChanges(added=frozenset({"collectd", "engine-worker"}))
         services.start(prefix, "collectd", print)
-        assert spoken.calls == ["reread", "add collectd", "start collectd"]
+        assert supervisord.calls == ["reread", "add collectd", "start collectd"]
 
     @pytest.mark.parametrize("state", ["STOPPED", "EXITED", "FATAL"])
-    def test_start_reloads_a_stopped_program_whose_file_changed(self, prefix, spoken, state):
-        spoken.has("collectd", state)
-        spoken.difference = ConfigChanges(changed=frozenset({"collectd"}))
+    def test_start_reloads_a_stopped_program_whose_file_changed(self, prefix, supervisord, state):
+        supervisord.has("collectd", state)
+        supervisord.difference = ConfigChanges(changed=frozenset({"collectd"}))
         services.start(prefix, "collectd", print)
-        assert spoken.calls == ["reread", "remove collectd", "add collectd", "start collectd"]
+        assert supervisord.calls == ["reread", "remove collectd", "add collectd", "start collectd"]
 
-    def test_start_advises_a_restart_for_a_running_program_whose_file_changed(self, prefix, spoken):
-        spoken.has("collectd", "RUNNING")
-        spoken.difference = ConfigChanges(changed=frozenset({"collectd"}))
+    def test_start_advises_a_restart_for_a_running_program_whose_file_changed(self, prefix, supervisord):
+        supervisord.has("collectd", "RUNNING")
+        supervisord.difference = ConfigChanges(changed=frozenset({"collectd"}))
         (outcome,) = services.start(prefix, "collectd", print)
         assert outcome.text.endswith("its file has changed: restart it to apply the change")
-        assert spoken.calls == ["reread"]
+        assert supervisord.calls == ["reread"]
 
-    def test_start_does_not_reload_other_changed_programs(self, prefix, spoken):
-        spoken.has("collectd", "STOPPED")
-        spoken.has("engine-worker", "STOPPED")
-        spoken.difference = ConfigChanges(changed=frozenset({"engine-worker"}))
+    def test_start_does_not_reload_other_changed_programs(self, prefix, supervisord):
+        supervisord.has("collectd", "STOPPED")
+        supervisord.has("engine-worker", "STOPPED")
+        supervisord.difference = ConfigChanges(changed=frozenset({"engine-worker"}))
         services.start(prefix, "collectd", print)
-        assert spoken.calls == ["reread", "start collectd"]
+        assert supervisord.calls == ["reread", "start collectd"]
 
     @pytest.mark.parametrize(("state", "removed"), [("STOPPED", True), ("FATAL", True), ("RUNNING", False)])
-    def test_a_program_whose_file_was_deleted_is_removed_once_stopped(self, prefix, spoken, state, removed):
-        spoken.has("collectd", "RUNNING")
-        spoken.has("engine-old", state)
-        spoken.difference = ConfigChanges(removed=frozenset({"engine-old"}))
+    def test_a_program_whose_file_was_deleted_is_removed_once_stopped(self, prefix, supervisord, state, removed):
+        supervisord.has("collectd", "RUNNING")
+        supervisord.has("engine-old", state)
+        supervisord.difference = ConfigChanges(removed=frozenset({"engine-old"}))
         services.start(prefix, "collectd", print)
-        assert ("remove engine-old" in spoken.calls) is removed
+        assert ("remove engine-old" in supervisord.calls) is removed
 
 
 class TestStop:
-    def test_stop_ends_a_running_program(self, prefix, spoken):
-        spoken.has("collectd", "RUNNING")
+    def test_stop_ends_a_running_program(self, prefix, supervisord):
+        supervisord.has("collectd", "RUNNING")
         (outcome,) = services.stop(prefix, "collectd", print)
         assert outcome.changed
         assert outcome.text.startswith("collectd: stopped (")
-        assert spoken.calls == ["stop collectd"]
+        assert supervisord.calls == ["stop collectd"]
 
     @pytest.mark.parametrize("state", ["STOPPED", "EXITED", "FATAL"])
-    def test_stop_does_nothing_for_a_stopped_program(self, prefix, spoken, state):
-        spoken.has("collectd", state)
+    def test_stop_does_nothing_for_a_stopped_program(self, prefix, supervisord, state):
+        supervisord.has("collectd", state)
         (outcome,) = services.stop(prefix, "collectd", print)
         assert (outcome.text, outcome.changed) == ("collectd: already stopped", False)
-        assert spoken.calls == []
+        assert supervisord.calls == []
 
-    def test_stop_ends_a_just_killed_program_once_it_has_restarted(self, prefix, spoken, monkeypatch):
+    def test_stop_ends_a_just_killed_program_once_it_has_restarted(self, prefix, supervisord, monkeypatch):
         """supervisord refuses to stop what has EXITED, and starts it again a moment later."""
-        spoken.has("collectd", "EXITED")
-        gone = replace(spoken.found["collectd"], stop=spoken.found["collectd"].now)
-        looks, programs = [[gone], [gone]], spoken.programs
-        spoken.has("collectd", "RUNNING")
-        monkeypatch.setattr(spoken, "programs", lambda: looks.pop() if looks else programs())
+        supervisord.has("collectd", "EXITED")
+        gone = replace(supervisord.found["collectd"], stop=supervisord.found["collectd"].now)
+        looks, programs = [[gone], [gone]], supervisord.programs
+        supervisord.has("collectd", "RUNNING")
+        monkeypatch.setattr(supervisord, "programs", lambda: looks.pop() if looks else programs())
         assert services.stop(prefix, "collectd", print)[0].changed
-        assert spoken.calls == ["stop collectd"]
+        assert supervisord.calls == ["stop collectd"]
 
-    def test_stop_succeeds_if_another_command_restarts_the_program_meanwhile(self, prefix, spoken, monkeypatch):
-        spoken.has("collectd", "RUNNING", pid=7)
-        monkeypatch.setattr(spoken, "stop", lambda name: spoken.has(name, "RUNNING", pid=9))
+    def test_stop_succeeds_if_another_command_restarts_the_program_meanwhile(self, prefix, supervisord, monkeypatch):
+        supervisord.has("collectd", "RUNNING", pid=7)
+        monkeypatch.setattr(supervisord, "stop", lambda name: supervisord.has(name, "RUNNING", pid=9))
         assert services.stop(prefix, "collectd", print)[0].changed
 
     @pytest.mark.parametrize("state", ["STARTING", "BACKOFF"])
-    def test_stop_ends_a_program_that_is_still_starting(self, prefix, spoken, state):
-        spoken.has("collectd", state)
-        spoken.stuck = set()
+    def test_stop_ends_a_program_that_is_still_starting(self, prefix, supervisord, state):
+        supervisord.has("collectd", state)
+        supervisord.stuck = set()
         assert services.stop(prefix, "collectd", print)[0].changed
-        assert spoken.calls == ["stop collectd"]
+        assert supervisord.calls == ["stop collectd"]
 
-    def test_stop_signals_all_programs_before_waiting_for_any(self, prefix, spoken):
-        spoken.has("engine-cleaner", "RUNNING")
-        spoken.has("engine-worker", "RUNNING")
+    def test_stop_signals_all_programs_before_waiting_for_any(self, prefix, supervisord):
+        supervisord.has("engine-cleaner", "RUNNING")
+        supervisord.has("engine-worker", "RUNNING")
         assert [outcome.changed for outcome in services.stop(prefix, "amqp2engines", print)] == [True, True]
-        assert spoken.calls == ["stop engine-cleaner", "stop engine-worker"]
+        assert supervisord.calls == ["stop engine-cleaner", "stop engine-worker"]
 
-    def test_stop_ends_a_program_whose_file_was_deleted(self, prefix, spoken):
-        spoken.has("engine-old", "RUNNING")
-        spoken.has("engine-worker", "STOPPED")
+    def test_stop_ends_a_program_whose_file_was_deleted(self, prefix, supervisord):
+        supervisord.has("engine-old", "RUNNING")
+        supervisord.has("engine-worker", "STOPPED")
         outcomes = services.stop(prefix, "amqp2engines", print)
         assert {outcome.program: outcome.changed for outcome in outcomes} == {
             "engine-cleaner": False,
@@ -252,16 +252,16 @@ class TestStop:
             "engine-worker": False,
         }
 
-    def test_stop_fails_if_the_program_does_not_exit_in_time(self, prefix, spoken, monkeypatch):
+    def test_stop_fails_if_the_program_does_not_exit_in_time(self, prefix, supervisord, monkeypatch):
         waited = []
         monkeypatch.setattr(services, "until", lambda probe, timeout: waited.append(timeout) or probe())
-        spoken.has("collectd", "RUNNING")
-        spoken.stuck = {"collectd"}
+        supervisord.has("collectd", "RUNNING")
+        supervisord.stuck = {"collectd"}
         with pytest.raises(SiteError, match="collectd does not stop: STOPPING, pid 7"):
             services.stop(prefix, "collectd", print)
         assert waited[-1] == 3 + 30.0
 
-    def test_stop_ends_orphaned_programs_when_supervisord_is_gone(self, prefix, spoken, monkeypatch):
+    def test_stop_ends_orphaned_programs_when_supervisord_is_gone(self, prefix, supervisord, monkeypatch):
         monkeypatch.setattr(daemon, "answers", lambda _prefix: False)
         monkeypatch.setattr(daemon, "settle", lambda _prefix, _say: None)
         monkeypatch.setattr(
@@ -272,28 +272,28 @@ class TestStop:
             ("engine-cleaner", False),
             ("engine-worker", True),
         ]
-        assert spoken.calls == []
+        assert supervisord.calls == []
 
 
 class TestRestart:
-    def test_restart_stops_reloads_and_starts_the_program(self, prefix, spoken):
-        spoken.has("collectd", "RUNNING")
-        spoken.difference = ConfigChanges(changed=frozenset({"collectd"}))
+    def test_restart_stops_reloads_and_starts_the_program(self, prefix, supervisord):
+        supervisord.has("collectd", "RUNNING")
+        supervisord.difference = ConfigChanges(changed=frozenset({"collectd"}))
         said: list[str] = []
         (outcome,) = services.restart(prefix, "collectd", said.append)
         assert outcome.changed
-        assert spoken.calls == ["stop collectd", "reread", "remove collectd", "add collectd", "start collectd"]
+        assert supervisord.calls == ["stop collectd", "reread", "remove collectd", "add collectd", "start collectd"]
         assert said[0].startswith("collectd: stopped (")
 
-    def test_restart_starts_a_program_that_is_down(self, prefix, spoken):
-        spoken.has("collectd", "FATAL")
+    def test_restart_starts_a_program_that_is_down(self, prefix, supervisord):
+        supervisord.has("collectd", "FATAL")
         assert services.restart(prefix, "collectd", print)[0].changed
-        assert spoken.calls == ["reread", "start collectd"]
+        assert supervisord.calls == ["reread", "start collectd"]
 
 
-def test_status_reports_running_failed_and_new_programs(prefix, spoken):
-    spoken.has("collectd", "RUNNING")
-    spoken.found["engine-worker"] = Program(
+def test_status_reports_running_failed_and_new_programs(prefix, supervisord):
+    supervisord.has("collectd", "RUNNING")
+    supervisord.found["engine-worker"] = Program(
         "engine-worker", "engine-worker", "BACKOFF", "x", error="Exited too quickly"
     )
     states = {state.program: state for state in services.status(prefix)}

@@ -61,7 +61,7 @@ class FakeProxy:
         return lambda: None
 
 
-def speaking(**answers: Any) -> tuple[Supervisor, FakeProxy]:
+def scripted_supervisor(**answers: Any) -> tuple[Supervisor, FakeProxy]:
     found = Supervisor(Path("/site/var/run/supervisor.sock"))
     proxy = FakeProxy(answers)
     found._proxy = proxy
@@ -69,8 +69,10 @@ def speaking(**answers: Any) -> tuple[Supervisor, FakeProxy]:
 
 
 def test_process_info_is_converted_to_program_objects():
-    spoken, _ = speaking(getAllProcessInfo=[INFO, INFO | {"name": "a", "group": "b", "stderr_logfile": "/log/err"}])
-    first, second = spoken.programs()
+    client, _ = scripted_supervisor(
+        getAllProcessInfo=[INFO, INFO | {"name": "a", "group": "b", "stderr_logfile": "/log/err"}]
+    )
+    first, second = client.programs()
     assert first == Program(
         "web", "web", "RUNNING", "pid 5, uptime 0:00:02", 5, start=100, now=102, logs=("/log/web.log",)
     )
@@ -80,35 +82,35 @@ def test_process_info_is_converted_to_program_objects():
 
 
 def test_a_program_that_is_gone_is_unknown():
-    spoken, _ = speaking(getProcessInfo=Fault(Faults.BAD_NAME, "BAD_NAME: web"))
-    assert spoken.program("web").state == "UNKNOWN"
+    client, _ = scripted_supervisor(getProcessInfo=Fault(Faults.BAD_NAME, "BAD_NAME: web"))
+    assert client.program("web").state == "UNKNOWN"
 
 
 def test_an_unexpected_xmlrpc_fault_is_raised():
-    spoken, _ = speaking(getProcessInfo=Fault(Faults.FAILED, "FAILED"))
+    client, _ = scripted_supervisor(getProcessInfo=Fault(Faults.FAILED, "FAILED"))
     with pytest.raises(Fault):
-        spoken.program("web")
+        client.program("web")
 
 
 def test_a_running_supervisord_is_reported_as_available():
-    spoken, _ = speaking(getState={"statecode": 1, "statename": "RUNNING"})
-    assert spoken.answers()
-    assert not spoken.is_shutting_down()
+    client, _ = scripted_supervisor(getState={"statecode": 1, "statename": "RUNNING"})
+    assert client.answers()
+    assert not client.is_shutting_down()
 
 
 ENDING = Fault(Faults.SHUTDOWN_STATE, "SHUTDOWN_STATE")
 
 
 def test_a_stopping_supervisord_is_reported_as_shutting_down():
-    spoken, _ = speaking(getState=ENDING)
-    assert not spoken.answers()
-    assert spoken.is_shutting_down()
+    client, _ = scripted_supervisor(getState=ENDING)
+    assert not client.answers()
+    assert client.is_shutting_down()
 
 
 @pytest.mark.parametrize("error", [Fault(Faults.FAILED, "FAILED"), ConnectionRefusedError(111, "Connection refused")])
 def test_other_errors_are_not_mistaken_for_a_shutdown(error):
-    spoken, _ = speaking(getState=error)
-    assert not spoken.is_shutting_down()
+    client, _ = scripted_supervisor(getState=error)
+    assert not client.is_shutting_down()
 
 
 @pytest.mark.parametrize(
@@ -123,22 +125,22 @@ def test_other_errors_are_not_mistaken_for_a_shutdown(error):
     ],
 )
 def test_calls_during_shutdown_raise_a_try_again_error(method, call):
-    spoken, _ = speaking(**{method: ENDING})
+    spoken, _ = scripted_supervisor(**{method: ENDING})
     with pytest.raises(SiteError, match=r"supervisord on /site/var/run/supervisor.sock is shutting down: try again"):
         call(spoken)
 
 
 @pytest.mark.parametrize("answer", [True, ENDING])
 def test_shutdown_succeeds_even_if_already_in_progress(answer):
-    spoken, proxy = speaking(shutdown=answer)
-    spoken.shutdown()
+    client, proxy = scripted_supervisor(shutdown=answer)
+    client.shutdown()
     assert proxy.calls == [("shutdown",)]
 
 
 def test_a_refused_shutdown_raises_a_site_error():
-    spoken, _ = speaking(shutdown=Fault(Faults.FAILED, "FAILED"))
+    client, _ = scripted_supervisor(shutdown=Fault(Faults.FAILED, "FAILED"))
     with pytest.raises(SiteError, match=r"supervisor\.sock refuses to shut down: FAILED"):
-        spoken.shutdown()
+        client.shutdown()
 
 
 @pytest.mark.parametrize(
@@ -150,55 +152,55 @@ def test_a_refused_shutdown_raises_a_site_error():
     ],
 )
 def test_a_connection_error_names_the_socket_and_resets_the_connection(error):
-    spoken, proxy = speaking(getPID=error, getState=error)
+    client, proxy = scripted_supervisor(getPID=error, getState=error)
     with pytest.raises(SiteError, match=r"supervisord does not answer on /site/var/run/supervisor.sock \(.*\)"):
-        spoken.pid()
+        client.pid()
     assert proxy.closed == 1
-    assert not spoken.answers()
+    assert not client.answers()
 
 
 def test_pid_returns_the_process_id_of_supervisord():
-    spoken, _ = speaking(getPID=42)
-    assert spoken.pid() == 42
+    client, _ = scripted_supervisor(getPID=42)
+    assert client.pid() == 42
 
 
 def test_start_and_stop_do_not_wait():
-    spoken, proxy = speaking(startProcess=True, stopProcess=True)
-    spoken.start("web")
-    spoken.stop("web")
+    client, proxy = scripted_supervisor(startProcess=True, stopProcess=True)
+    client.start("web")
+    client.stop("web")
     assert proxy.calls == [("startProcess", "web", False), ("stopProcess", "web", False)]
 
 
 @pytest.mark.parametrize("fault", [Faults.ALREADY_STARTED, Faults.SPAWN_ERROR, Faults.ABNORMAL_TERMINATION])
 def test_start_ignores_faults_that_the_program_state_will_show(fault):
-    spoken, proxy = speaking(startProcess=Fault(fault, "X"))
-    spoken.start("web")
+    client, proxy = scripted_supervisor(startProcess=Fault(fault, "X"))
+    client.start("web")
     assert len(proxy.calls) == 1
 
 
 @pytest.mark.parametrize("fault", [Faults.NO_FILE, Faults.NOT_EXECUTABLE, Faults.BAD_NAME])
 def test_starting_a_missing_or_non_executable_program_raises_a_site_error(fault):
-    spoken, _ = speaking(startProcess=Fault(fault, "NO_FILE: /nowhere"))
+    client, _ = scripted_supervisor(startProcess=Fault(fault, "NO_FILE: /nowhere"))
     with pytest.raises(SiteError, match="web: supervisord refuses: NO_FILE: /nowhere"):
-        spoken.start("web")
+        client.start("web")
 
 
 @pytest.mark.parametrize("fault", [Faults.NOT_RUNNING, Faults.BAD_NAME])
 def test_stopping_a_stopped_or_unknown_program_is_not_an_error(fault):
-    spoken, proxy = speaking(stopProcess=Fault(fault, "X"))
-    spoken.stop("web")
+    client, proxy = scripted_supervisor(stopProcess=Fault(fault, "X"))
+    client.stop("web")
     assert len(proxy.calls) == 1
 
 
 def test_reread_returns_added_changed_and_removed_programs():
-    spoken, _ = speaking(reloadConfig=[[["a"], ["b", "c"], []]])
-    assert spoken.reread() == ConfigChanges(frozenset("a"), frozenset("bc"), frozenset())
+    client, _ = scripted_supervisor(reloadConfig=[[["a"], ["b", "c"], []]])
+    assert client.reread() == ConfigChanges(frozenset("a"), frozenset("bc"), frozenset())
 
 
 def test_reread_reports_an_invalid_configuration():
-    spoken, _ = speaking(reloadConfig=Fault(Faults.CANT_REREAD, "CANT_REREAD: bad startsecs in web.conf"))
+    client, _ = scripted_supervisor(reloadConfig=Fault(Faults.CANT_REREAD, "CANT_REREAD: bad startsecs in web.conf"))
     with pytest.raises(SiteError, match="supervisord cannot read its configuration: CANT_REREAD: bad startsecs"):
-        spoken.reread()
+        client.reread()
 
 
 @pytest.mark.parametrize(
@@ -209,33 +211,35 @@ def test_reread_reports_an_invalid_configuration():
     ],
 )
 def test_adding_and_removing_a_program_are_idempotent(method, fine, call):
-    spoken, proxy = speaking(**{method: True})
+    spoken, proxy = scripted_supervisor(**{method: True})
     call(spoken)
     assert proxy.calls[0][0] == method
-    call(speaking(**{method: Fault(fine, "X")})[0])
+    call(scripted_supervisor(**{method: Fault(fine, "X")})[0])
     with pytest.raises(SiteError, match=rf"supervisord refuses {method}.*: STILL_RUNNING"):
-        call(speaking(**{method: Fault(Faults.STILL_RUNNING, "STILL_RUNNING: web")})[0])
+        call(scripted_supervisor(**{method: Fault(Faults.STILL_RUNNING, "STILL_RUNNING: web")})[0])
 
 
 def test_wait_returns_when_the_program_reaches_the_wanted_state():
     states = iter(["STOPPING", "STOPPING", "STOPPED", "STOPPED"])
-    spoken, _ = speaking()
-    spoken.program = lambda name: Program(name, name, next(states))
-    assert spoken.wait("web", DOWN, 10).state == "STOPPED"
+    client, _ = scripted_supervisor()
+    client.program = lambda name: Program(name, name, next(states))
+    assert client.wait("web", DOWN, 10).state == "STOPPED"
 
 
 def test_only_programs_in_a_long_backoff_are_restarted_early():
     states = {"db": ("BACKOFF", 52), "young": ("BACKOFF", 53), "off": ("STOPPED", 0), "up": ("RUNNING", 0)}
     found = [INFO | {"name": n, "group": n, "statename": state, "start": at} for n, (state, at) in states.items()]
     files = [{"name": name, "command": "/bin/sh -c false"} for name in states]
-    spoken, proxy = speaking(getAllProcessInfo=found, getAllConfigInfo=files, stopProcess=True, startProcess=True)
-    spoken.hurry(50)
+    client, proxy = scripted_supervisor(
+        getAllProcessInfo=found, getAllConfigInfo=files, stopProcess=True, startProcess=True
+    )
+    client.hurry(50)
     assert proxy.calls[2:] == [("stopProcess", "db", False), ("startProcess", "db", False)]
 
 
 def test_wait_returns_the_current_state_on_timeout():
-    spoken, _ = speaking(getProcessInfo=INFO)
-    assert spoken.wait("web", DOWN, 0).state == "RUNNING"
+    client, _ = scripted_supervisor(getProcessInfo=INFO)
+    assert client.wait("web", DOWN, 0).state == "RUNNING"
 
 
 def test_every_state_is_classified_as_up_down_or_stopping():

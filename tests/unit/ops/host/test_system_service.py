@@ -13,7 +13,7 @@ from tests.support.ops_scratch import write
 PROGRAM = "[program:{0}]\ncommand=/bin/{0}\n"
 
 
-class Became(Exception):  # noqa: N818  no error: the process is another one from here on
+class ExecCalled(Exception):  # noqa: N818  no error: the process is another one from here on
     """Raised in place of an exec call."""
 
 
@@ -30,7 +30,7 @@ def system(tmp_path, prefix, monkeypatch):
         (folder / "service").chmod(0o755)
 
     def become(path: str, argv: list[str]):
-        raise Became(path, argv)
+        raise ExecCalled(path, argv)
 
     monkeypatch.setattr(system_service, "_SCRIPTS", scripts)
     monkeypatch.setattr(system_service, "_UNITS", (tmp_path / "units",))
@@ -48,7 +48,7 @@ def test_a_system_service_is_delegated_to_the_system_command(system, tmp_path, m
     system("ssh")
     monkeypatch.setattr(service, "own_prefix", lambda: pytest.fail("rights were given up before"))
     usual = str(tmp_path / "sbin" / "service")
-    with pytest.raises(Became) as became:
+    with pytest.raises(ExecCalled) as became:
         service.main(argv)
     assert became.value.args == (usual, [usual, *argv])
 
@@ -57,7 +57,7 @@ def test_a_system_service_is_delegated_to_the_system_command(system, tmp_path, m
 def test_a_systemd_unit_is_delegated_to_the_system_command(tmp_path):
     (tmp_path / "units").mkdir()
     (tmp_path / "units" / "ssh.service").touch()
-    with pytest.raises(Became):
+    with pytest.raises(ExecCalled):
         system_service.delegate_to_system(["ssh", "status"])
 
 
