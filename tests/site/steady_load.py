@@ -20,8 +20,8 @@ from canopsis.transport.connection import Connection, connect_with_retry
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
 from tests.site.local_site import LocalSite, eventually
+from tests.support.alarm_history import steps_of
 from tests.support.logged import logged
-from tests.support.whole_alarm import steps_of
 
 RATE = 200
 """Events a second."""

@@ -14,11 +14,11 @@ from canopsis.store.mongo import client, statistics
 from tests.servers.backup.test_database import content
 from tests.servers.chain.conftest import Site, empty_queues
 from tests.servers.chain.feeding import Feed, check
+from tests.support.alarm_history import steps_of
 from tests.support.chain_processes import Chain, with_options
 from tests.support.logged import logged
 from tests.support.servers import eventually, with_long_timeout
 from tests.support.sharded import SHARD_KEYS, shard, sharded_cluster
-from tests.support.whole_alarm import steps_of
 
 HOSTS = 2000
 

@@ -19,10 +19,10 @@ from canopsis.store.rules import RuleUpdate
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import COLLECTD
 from tests.servers.chain.feeding import check
+from tests.support.alarm_history import steps_of
 from tests.support.chain_processes import one_process_each, one_process_for_all, with_options
 from tests.support.logged import logged
 from tests.support.servers import eventually
-from tests.support.whole_alarm import steps_of
 
 FILTER = "event-filter"
 

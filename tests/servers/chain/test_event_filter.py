@@ -14,9 +14,9 @@ from canopsis.store.rules import RuleUpdate
 from tests.servers.chain.feeding import check
 from tests.servers.chain.test_chain import FILTER, GROUPINGS
 from tests.servers.chain.test_failures import check_everything, load_on
+from tests.support.alarm_history import steps_of
 from tests.support.logged import logged
 from tests.support.servers import eventually
-from tests.support.whole_alarm import steps_of
 
 PARTITIONS = 4
 IN_FORCE_SECONDS = 2.0

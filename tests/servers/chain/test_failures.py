@@ -16,9 +16,9 @@ from canopsis.store.mongo.client import opened
 from canopsis.transport.connection import connect
 from canopsis.transport.topology import EVENTS
 from tests.servers.chain.feeding import Feed, check
+from tests.support.alarm_history import steps_of
 from tests.support.chain_processes import one_process_each
 from tests.support.servers import drop, eventually
-from tests.support.whole_alarm import steps_of
 
 ENTITIES = 40
 PACE_SECONDS = 0.05

@@ -17,7 +17,7 @@ from tests.support.hostile import EXPIRATION, HEADERS, MODE, Raw, long, nested, 
 from tests.support.logged import logged
 from tests.support.servers import eventually
 
-CRASHING_PROGRAM = Path(__file__).with_name("mortal_process.py")
+CRASHING_PROGRAM = Path(__file__).with_name("crashing_process.py")
 GOOD = json.dumps(check("good", 2, event_id="good")).encode()
 BAD = json.dumps(check("bad", 7)).encode()
 

@@ -25,8 +25,8 @@ from canopsis.engines.notification_sender.delivery import CLAIM_SECONDS
 from canopsis.store import alarms, change_feed, notifications, rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.rules import RuleUpdate
-from tests.servers.chain import mortal_sender
-from tests.servers.chain.mortal_sender import KINDS, Clock
+from tests.servers.chain import crashing_sender
+from tests.servers.chain.crashing_sender import KINDS, Clock
 from tests.support.chain_processes import ROOT
 from tests.support.receiver import Receiver
 from tests.support.servers import with_long_timeout
@@ -197,7 +197,7 @@ def _configure(db: Store, url: str):
 def trial(store, mongodb, tmp_path: Path) -> Iterator[Trial]:
     clock = Clock(tmp_path / "clock")
     settings = msgspec.json.encode(with_long_timeout(replace(mongodb.settings(), database=store.name))).decode()
-    command = [sys.executable, mortal_sender.__file__, settings, str(tmp_path / "clock")]
+    command = [sys.executable, crashing_sender.__file__, settings, str(tmp_path / "clock")]
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "env": os.environ | {"PYTHONPATH": str(ROOT)}}
     with ExitStack() as stack:
         receiver = FlakyReceiver(clock)

@@ -19,8 +19,8 @@ from canopsis.store import alarms
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import write
 from tests.servers.chain.feeding import check
+from tests.support.alarm_history import steps_of
 from tests.support.servers import eventually
-from tests.support.whole_alarm import steps_of
 
 NOW = time.time()
 

@@ -21,10 +21,10 @@ from canopsis.store.coordination import leases
 from canopsis.store.mongo import write
 from canopsis.store.mongo.client import Store
 from tests.servers.chain.feeding import Event, check
+from tests.support.alarm_history import steps_of
 from tests.support.chain_processes import with_options
 from tests.support.logged import log, logged, made
 from tests.support.servers import eventually
-from tests.support.whole_alarm import steps_of
 
 NOW = time.time()
 

@@ -1,6 +1,6 @@
 """Runs sender processes one at a time, and kills each at a crash point that the test chooses.
 
-Usage: ``mortal_sender.py STORE CLOCK``. Each input line ``KIND NUMBER`` forks a sender, which avoids repeating the
+Usage: ``crashing_sender.py STORE CLOCK``. Each input line ``KIND NUMBER`` forks a sender, which avoids repeating the
 imports and needs no broker. The sender dies at crash point ``NUMBER`` of that kind, or exits when it is idle. The
 output line is the crash point that was hit, or empty.
 """
