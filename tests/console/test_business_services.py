@@ -89,7 +89,7 @@ def test_a_new_user_defines_a_business_service_from_a_web_server_quorum_and_a_da
     assert stored(site, "shop")["sla"] == {"target": 99.9, "hours": ["Mon-Fri 08:00-18:00"], "timezone": "Europe/Paris"}
 
 
-def test_what_if_shows_that_one_web_server_costs_only_the_redundancy(visitor, site, canopsis):
+def test_a_what_if_analysis_shows_that_losing_one_web_server_only_reduces_redundancy(visitor, site, canopsis):
     eventually(lambda: site.db.entities.count_documents({"business_services": "shop", "name": "http"}) == 3)
     press(visitor, "What if a host fails?")
     visitor.page.get_by_role("dialog").get_by_label("Host").fill("web1")

@@ -58,7 +58,7 @@ def test_the_demo_pages_whoever_is_on_call_for_the_team_through_the_log(site, ca
     assert site.db.notifications.distinct("receipt", {"state": "sent"}) == ["written to the log"]
 
 
-def test_no_real_team_or_owner_matches_the_people_of_the_demo(site):
+def test_demo_ids_are_prefixed_so_they_cannot_match_real_teams_or_owners(site):
     ids = site.db.rules.distinct("id", {"kind": {"$in": ["team", "contact"]}})
     assert {each.partition("-")[0] for each in ids} == {"demo"}
 
@@ -68,7 +68,7 @@ def test_the_demo_completes_no_step_of_the_set_up(site):
     assert [step for step, is_done in done.items() if is_done] == ["tool", "demo"]
 
 
-def test_the_commands_show_the_storm_as_one_line_and_the_hosts_behind_it(canopsis):
+def test_commands_show_the_alarm_storm_as_one_row_and_list_the_affected_hosts(canopsis):
     code, overview = canopsis("overview")
     assert (code, len(re.findall(r"^critical +\S+-lyo", overview, re.MULTILINE))) == (0, 1), overview
     assert "ON CALL" in overview

@@ -23,7 +23,7 @@ def choose(dialog, text):
     dialog.get_by_role("button", name="Show the changes").click()
 
 
-def test_a_file_is_shown_before_it_is_imported_and_comes_back_as_an_export(admin, site):
+def test_an_entity_file_is_previewed_imported_and_exported(admin, site):
     page = admin.page
     admin.open("screen=entities&search=facts-")
     page.get_by_role("button", name="Import").click()

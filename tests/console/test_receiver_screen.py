@@ -75,7 +75,7 @@ def test_a_receiver_is_made_changed_and_tested(browser, site, session, language)
         visitor.take_picture(f"receiver-test-{language}")
 
 
-def test_in_french_a_dry_run_is_not_named_like_the_test_that_pages_somebody(browser, site, session):
+def test_the_french_labels_for_dry_run_and_test_message_differ(browser, site, session):
     path, rule = "/api/v1/notification-rules/pages", {"pattern": {"component": "none"}, "to": ["alarm:team"]}
     assert site.web.call("PUT", path, body=rule).status == 201
     with visiting(browser, site, storage_state=session, locale="fr") as visitor:

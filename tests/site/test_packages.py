@@ -365,7 +365,7 @@ def test_a_truncated_bundle_changes_nothing(small, bundle, tmp_path, share):
     assert leftovers(small.prefix) == set()
 
 
-def test_a_missing_source_is_named(small, tmp_path):
+def test_a_missing_or_unusable_package_source_is_reported(small, tmp_path):
     """--from with nothing, with an empty folder, and with a bundle of another release."""
     assert "no such file" in Builder(small.checkout, small.prefix, tmp_path / "none").fails("install", "collectd")
     assert "holds no packages" in Builder(small.checkout, small.prefix, tmp_path).fails("install", "collectd")
@@ -516,7 +516,7 @@ def test_an_archive_with_another_checksum_is_refused(small, served):
     assert "cannot download" in online.fails("install", "thing")
 
 
-def test_a_program_the_host_lacks_is_named(small, served):
+def test_a_missing_system_program_is_reported_with_a_remedy(small, served):
     """Source "system" without the program: the error says which, and where to choose another source."""
     online = Builder(small.checkout, small.prefix)
     _thing(online, *served, command="no-such-program")

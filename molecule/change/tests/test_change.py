@@ -98,7 +98,9 @@ def test_a_new_process_shows_in_a_dry_run_of_its_tag(hosts: dict[str, Any]) -> N
     assert "engine-letters-2" not in site.programs(hosts["site1"])
 
 
-def test_a_password_that_drifted_is_the_one_change_of_a_dry_run(hosts: dict[str, Any], secrets: dict[str, Any]) -> None:
+def test_a_dry_run_reports_a_drifted_password_as_the_only_change(
+    hosts: dict[str, Any], secrets: dict[str, Any]
+) -> None:
     site.as_user(hosts["site1"], f"{site.PREFIX}/bin/rabbitmqctl --silent change_password collectd drifted-by-hand")
     output = plays.succeed("site.yml", "--check", "--diff", *WITH_LETTERS)
     assert plays.changes(output) == {"localhost": 0, "site1": 1}, output
@@ -145,7 +147,7 @@ def test_killed_programs_are_restarted(hosts: dict[str, Any]) -> None:
     site.eventually(lambda: set(site.programs(host).values()), {"RUNNING"}, 30)
 
 
-def test_a_killed_supervisord_comes_back_with_all_it_ran(hosts: dict[str, Any]) -> None:
+def test_a_killed_supervisord_is_restarted_with_its_programs(hosts: dict[str, Any]) -> None:
     host = hosts["site1"]
 
     def supervisord() -> str:
@@ -161,7 +163,7 @@ def test_a_killed_supervisord_comes_back_with_all_it_ran(hosts: dict[str, Any]) 
     assert supervisord() == supervised
 
 
-def test_collectd_goes_on_after_the_broker_died(hosts: dict[str, Any]) -> None:
+def test_collectd_resumes_after_a_broker_crash(hosts: dict[str, Any]) -> None:
     host = hosts["site1"]
     site.eventually(lambda: site.newest_load(host, "site1") > 0, True)
     host.check_output("pkill -9 -u canopsis beam.smp")

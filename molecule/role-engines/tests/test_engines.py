@@ -32,7 +32,7 @@ def test_the_database_is_fully_migrated(host: Any) -> None:
     assert json.loads(done.stdout)["changed"] is False
 
 
-def test_a_killed_engine_comes_back(host: Any) -> None:
+def test_a_killed_engine_is_restarted(host: Any) -> None:
     assert host.run(f"{site.AS_USER} {site.CONTROL} signal KILL engine-worker").rc == 0
     done = host.run(f"{site.AS_USER} {site.PREFIX}/bin/hypcontrol start")
     assert done.rc == 0, done.stdout + done.stderr

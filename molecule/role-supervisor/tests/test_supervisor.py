@@ -39,7 +39,7 @@ def by_root(host: Any, verb: str) -> Any:
     return host.run(f"bash -s <<'END-OF-SCRIPT'\nset -euo pipefail\n{script}END-OF-SCRIPT\n")
 
 
-def test_a_build_by_root_has_systemd_start_the_site_too(host: Any) -> None:
+def test_a_build_by_root_installs_the_systemd_unit(host: Any) -> None:
     """The build script removes and reinstalls the same unit that the role installs."""
     before = host.file("/etc/systemd/system/canopsis.service").content_string
     done = by_root(host, "forget_boot")

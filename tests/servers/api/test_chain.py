@@ -129,7 +129,7 @@ def test_operator_actions_appear_on_the_alarm(web, component):
     assert {step["message"] for step in steps} >= {"mine", "ticket 4711", "a test"}
 
 
-def test_an_alarm_that_is_snoozed_comes_back(web, component):
+def test_a_snooze_expires_after_its_duration(web, component):
     send(web, check(component, 3))
     eventually(lambda: alarm_of(web, component))
     path = f"/api/v1/alarms/{alarm_of(web, component)['_id']}"

@@ -51,7 +51,7 @@ def test_an_ldap_certificate_must_match_the_host_and_have_a_trusted_issuer(slapd
         knows(found)
 
 
-def test_another_server_is_asked_when_one_does_not_answer(slapd):
+def test_the_next_ldap_server_is_tried_when_one_is_unreachable(slapd):
     gone, there = f"ldaps://{HOST}:1", f"ldaps://{HOST}:{slapd.tls_port}"
     found = settings(slapd, gone, there)
     assert knows(found)

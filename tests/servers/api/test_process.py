@@ -110,7 +110,7 @@ def test_a_worker_that_is_killed_is_replaced_and_nothing_confirmed_is_lost(web, 
     assert set(sender.accepted) <= {each["event_id"] for each in tap.events()}
 
 
-def test_a_process_with_fewer_connections_gets_the_next_ones(web):
+def test_the_worker_with_fewer_connections_accepts_the_next_ones(web):
     idle, busy = all_workers(web)
     with ExitStack() as stack:
         for each in (idle, busy):

@@ -81,7 +81,7 @@ def test_editing_updates_a_pending_silence_in_place_and_recreates_an_expired_one
     assert times(site, made)[0] == "expired"
 
 
-def test_windows_made_elsewhere_are_silences_and_an_update_keeps_what_they_cover(site):
+def test_maintenance_windows_appear_as_silences_and_keep_their_targets_on_update(site):
     site.data("PUT", f"{WINDOWS}/hosts", {"hosts": ["web1", "a.b"], "type": "pause"})
     site.data("PUT", f"{WINDOWS}/paris", {"pattern": {"infos.site": "paris"}, "stop": SILENCE["endsAt"]})
     assert shown(site, "hosts")["matchers"] == [WEB1 | {"value": r"web1|a\.b", "isRegex": True}]

@@ -32,7 +32,7 @@ def test_the_alarm_of_a_business_service_names_its_causes_and_notifies(shop):
     assert shop.open_alarm()["state"] == 0
 
 
-def test_the_alarm_of_a_member_says_what_it_affects_and_sorts_by_impact(shop):
+def test_a_member_alarm_lists_the_affected_services_and_can_be_sorted_by_impact(shop):
     shop.report(2, "db1/postgres")
     shop.report(2, "web1/http")
     shop.report(2, "other/disk")

@@ -129,7 +129,7 @@ def test_service_hours_follow_the_clock_change(web):
         ({"down": "warning", "unknown": "up"}, 98.472, 100),
     ],
 )
-def test_the_sla_says_how_unknown_and_warning_count(web, terms, percent, coverage):
+def test_sla_settings_decide_how_unknown_and_warning_states_count(web, terms, percent, coverage):
     found = measured(
         web,
         ("06-02 00:00", "06-02 01:00", DOWN),
@@ -248,7 +248,7 @@ def test_an_outage_spanning_two_months_counts_in_both_and_longer_periods_sum_the
 @pytest.mark.parametrize(
     ("stop", "met", "left", "percent"), [("06-10 00:43:12", True, 0, 99.9), ("06-10 00:43:13", False, -1, 99.899)]
 )
-def test_a_figure_is_never_rounded_across_the_target(web, stop, met, left, percent):
+def test_availability_is_never_rounded_across_the_sla_target(web, stop, met, left, percent):
     found = measured(web, ("06-10 00:00", stop, DOWN), target=99.9)
     assert [found[name] for name in ("budget", "met", "budget_left", "availability")] == [2592, met, left, percent]
 

@@ -67,7 +67,7 @@ def test_poison_event_is_isolated(site, feed):
     eventually(balanced)
 
 
-def test_unwritable_document_is_isolated(site, feed):
+def test_an_unwritable_document_becomes_a_dead_letter_without_blocking_its_batch(site, feed):
     feed.events([check(name, 2) for name in ("first", "unwritable", "refused", "last")], size=4)
     start(site)
     site.await_count(4, connector="test")

@@ -111,7 +111,7 @@ def test_valid_messages_are_not_dead_lettered_after_repeated_process_kills(site,
     eventually(lambda: site.db["trials"].count_documents({}) == 0)
 
 
-def test_a_forged_time_of_receipt_reaches_no_event(site):
+def test_a_forged_receive_time_header_does_not_affect_event_timestamps(site):
     site.start()
     hours = (24 * 3652, -24 * 3652, 5, -5)
     for number, off in enumerate(hours):

@@ -45,7 +45,7 @@ class TestLeases:
         mine.announce()
         assert mine.wanted == frozenset(range(8))
 
-    def test_the_same_number_on_another_host_is_another_instance(self, site):
+    def test_instances_with_the_same_number_on_different_hosts_are_distinct(self, site):
         both = lease(site, 1, "host1"), lease(site, 1, "host2")
         for _ in range(2):
             for one in both:
@@ -60,7 +60,7 @@ class TestLeases:
         monkeypatch.setattr(assignment, "LIFE_SECONDS", 1.0)
         eventually(lambda: mine.announce() is None and len(mine.wanted) == 8)
 
-    def test_an_instance_that_withdraws_is_taken_over_at_once(self, site):
+    def test_partitions_of_a_cleanly_stopped_instance_are_taken_over_immediately(self, site):
         going, staying = lease(site, 2), lease(site, 1)
         for one in (going, staying):
             one.announce()

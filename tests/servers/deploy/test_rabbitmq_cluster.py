@@ -414,7 +414,7 @@ def but_revived(steps: Sequence[str]) -> list[str]:
     return [step for step in steps if not step.startswith("revive ")]
 
 
-def test_a_broker_is_expelled_and_comes_back(brokers):
+def test_an_expelled_broker_can_rejoin_the_cluster(brokers):
     first, _, third = brokers.all
     with pytest.raises(MODULE.RefusedError, match="cannot expel itself"):
         brokers.have(third, expelled=[third.node])
@@ -430,7 +430,7 @@ def test_a_broker_is_expelled_and_comes_back(brokers):
     eventually(lambda: waiting(brokers, KEEP) == KEPT)
 
 
-def test_brokers_that_all_died_come_back_together(brokers):
+def test_the_cluster_recovers_its_messages_after_all_brokers_are_killed(brokers):
     for broker in brokers.all:
         broker.kill()
     start_together(brokers.all)

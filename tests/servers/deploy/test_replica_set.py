@@ -252,7 +252,7 @@ class Interrupted:
         return self.admin.command(verb, *values, **options)
 
 
-def test_an_election_during_an_action_is_waited_for(site, monkeypatch):
+def test_the_module_waits_out_an_election_during_a_change(site, monkeypatch):
     hosts = [host.address for host in site.grow(3)]
     site.run()
     site.await_healthy()

@@ -17,7 +17,7 @@ def test_v1_form_of_a_trap_is_recognised(site):  # noqa: F811
 
 
 @pytest.mark.parametrize("reason", [{f"{IF}.7.4": 2}, {"1.3.6.1.4.1.9.2.2.1.1.20.4": "administratively down"}])
-def test_port_that_an_operator_shuts_down_is_no_problem(site, reason):  # noqa: F811
+def test_an_administratively_disabled_port_has_no_alarm(site, reason):  # noqa: F811
     send(site, LINK_DOWN, {f"{IF}.1.4": 4, f"{IF}.7.4": 1})
     assert site.states() == {"10.0.4.1/interface 4": 2}
     send(site, LINK_DOWN, {f"{IF}.1.4": 4} | reason)

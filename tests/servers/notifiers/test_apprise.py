@@ -46,7 +46,7 @@ def test_each_message_type_arrives_as_a_single_notification(gotify):
         assert sent.link in gotify.shown
 
 
-def test_the_text_of_an_alarm_mentions_nobody(gotify):
+def test_alarm_text_cannot_trigger_chat_mentions(gotify):
     send("apprise", MARKED, gotify.settings())
     assert "@channel <!here>" in gotify.shown
     assert [each for each in ("@channel", "<!here>", "<@U1>") if each in "".join(gotify.seen)] == []

@@ -161,7 +161,7 @@ def test_telegram_delivers_a_page_whose_console_host_name_has_no_dot(kind, servi
     ("status", "error", "again"),
     [(400, "invalid", True), (403, "user", True), (400, "general", True), (403, "channel_locked", False)],
 )
-def test_what_may_be_a_database_failure_of_mattermost_is_retried(kind, service, status, error, again):
+def test_a_possible_mattermost_database_failure_is_retried(kind, service, status, error, again):
     service.script = [ScriptedResponse(status, {"id": f"web.incoming_webhook.{error}.app_error"})]
     assert failure(kind, PROBLEM, service.settings()).again is again
 

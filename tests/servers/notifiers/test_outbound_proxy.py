@@ -185,7 +185,7 @@ def test_a_rejected_login_names_the_proxy_and_is_retried(proxy, receiver, webhoo
     assert (error.again, receiver.bodies) == (True, [])
 
 
-def test_an_unreachable_proxy_is_named_and_not_bypassed(receiver, webhook):
+def test_an_unreachable_proxy_is_reported_and_not_bypassed(receiver, webhook):
     configure(port := free_port())
     error = failure("webhook", PROBLEM, webhook)
     assert str(error) == f"{NAME}:{receiver.port}: Connection refused (through the proxy {HOST}:{port})"

@@ -97,7 +97,7 @@ def test_each_sort_of_message_is_one_short_line(gateway):
     ]
 
 
-def test_characters_that_count_double_do_not_make_a_second_sms(gateway):
+def test_double_width_gsm_characters_do_not_overflow_one_sms(gateway):
     send("sms", replace(PROBLEM, body="[x]" * 50), gateway.settings())
     text = gateway.seen[0].removeprefix(f"{ONE} ")
     assert len(text) + text.count("[") + text.count("]") == 160

@@ -127,7 +127,7 @@ def test_a_response_without_an_access_token_is_not_quoted(server, endpoint):
 
 
 @pytest.mark.parametrize("server", [["XOAUTH2"]], indirect=True)
-def test_a_server_without_xoauth2_is_named(server, endpoint):
+def test_a_server_without_xoauth2_gives_an_explicit_error(server, endpoint):
     assert "does not offer XOAUTH2" in str(failure(server | oauth(endpoint)))
 
 

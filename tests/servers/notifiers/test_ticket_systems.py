@@ -94,7 +94,7 @@ def test_two_receivers_of_one_system_have_a_ticket_each(system):
     assert len({send(system, replace(PROBLEM, destination=name)).ticket for name in ("ops", "network")}) == 2
 
 
-def test_a_test_leaves_no_open_ticket_even_when_it_is_repeated(system):
+def test_a_test_message_leaves_no_open_ticket_even_when_repeated(system):
     system.lost = 1
     failure(system, TEST)
     assert send(system, TEST).receipt.startswith(f"made and closed {system.tickets[0].number}")
@@ -152,7 +152,7 @@ def test_a_wrong_secret_is_refused_and_not_shown(system):
 @pytest.mark.parametrize(
     "said", [ScriptedResponse(200, "<html>Log in</html>"), ScriptedResponse(429, "", {"Retry-After": "7"})]
 )
-def test_a_login_page_or_a_limit_is_tried_again_and_makes_no_ticket(system, said):
+def test_a_login_page_or_rate_limit_response_is_retried_and_creates_no_ticket(system, said):
     system.script.append(said)
     error = failure(system, PROBLEM)
     assert (error.again, error.after, system.tickets) == (True, 7 if said.status == 429 else 0, [])
@@ -295,7 +295,7 @@ class TestServiceNow:
     def test_a_denied_password_names_the_restriction_of_basic_authentication(self, system):
         assert "snc_basic_auth_api_access" in str(failure(system, PROBLEM, user="interactive"))
 
-    def test_a_state_that_is_silently_ignored_is_a_failure(self, system):
+    def test_closing_fails_if_servicenow_silently_ignores_the_new_state(self, system):
         system.locked = ("state",)
         assert "INC0000001 stays in state 1" in str(failure(system, END, send(system, PROBLEM).ticket))
 
@@ -340,7 +340,7 @@ class TestWebhook:
         (TicketHook, {"url_path": "$.["}, "url_path"),
     ],
 )
-def test_a_wrong_setting_is_named_without_its_secret(kind, given, field):
+def test_an_invalid_setting_is_reported_without_its_secret(kind, given, field):
     with pytest.raises(InputError) as refused:
         notifier_of(kind.kind).read(kind("https://desk.example.org").settings() | given)
     assert (refused.value.field, KEY in str(refused.value)) == (f"settings.{field}", False)

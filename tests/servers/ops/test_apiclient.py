@@ -113,7 +113,7 @@ def test_an_unreachable_api_error_lists_every_url_and_a_remedy(dead_url):
         Api(ClientSettings((f"{dead_url}/a", f"{dead_url}/b"), "the-key")).call("GET", "/")
 
 
-def test_another_web_server_is_asked_when_one_takes_no_connection(dead_url):
+def test_the_next_web_server_is_tried_when_one_refuses_the_connection(dead_url):
     with serving(echo) as port:
         api = Api(ClientSettings((dead_url, f"http://127.0.0.1:{port}/canopsis"), "the-key"))
         assert api.data("GET", "/x")["path"] == "/canopsis/x"

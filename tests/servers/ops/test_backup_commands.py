@@ -74,7 +74,7 @@ def archives(host):
 
 
 @pytest.mark.long
-def test_an_encrypted_backup_of_an_older_version_comes_back_migrated_with_its_logins(host, data, run):
+def test_restoring_an_older_encrypted_backup_migrates_it_and_keeps_its_logins(host, data, run):
     data.meta.update_one({"_id": "schema"}, {"$set": {"version": 5}})
     data.users.insert_one({"_id": "ann", "role": "reader"})
     host.write("etc/secrets.yml", 'mongodb_admin_password: "old"\nwebserver_admin_authkey: "old"\n')

@@ -143,7 +143,7 @@ def test_a_dead_letter_is_listed_shown_and_replayed(full_site, rabbitmq):
     assert full_site.host.command("main", "dead-letters", "show", "nothing").returncode == 1
 
 
-def test_a_killed_engine_comes_back(full_site):
+def test_a_killed_engine_is_restarted(full_site):
     (old,) = full_site.host.pids()["engine-worker"]
     processes.end([old], signal.SIGKILL, 10)
     eventually(lambda: full_site.host.pids().get("engine-worker", [old]) != [old])

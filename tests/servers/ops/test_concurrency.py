@@ -187,7 +187,7 @@ def test_a_service_keeps_starting_after_the_command_is_interrupted(slow):
 
 
 @pytest.mark.parametrize("name", sorted(SERVICES))
-def test_any_program_that_is_killed_comes_back_once(site, name):
+def test_any_killed_program_is_restarted_exactly_once(site, name):
     site.command("hypcontrol", "start")
     others = {other: pids for other, pids in site.pids().items() if other != name}
     old = site.pids()[name]

@@ -95,7 +95,7 @@ def test_a_host_restart_replaces_the_keeper_process(kept):
     assert kept.keepers() != before
 
 
-def test_a_killed_keeper_is_there_again_after_the_next_start(kept):
+def test_the_next_start_replaces_a_killed_keeper(kept):
     before, supervisord = kept.keepers(), kept.supervisord()
     processes.end(before, signal.SIGKILL, 10)
     assert kept.keepers() == []

@@ -215,7 +215,7 @@ class TestFeeding:
         assert len(api.paths) == 10
         assert len({event["event_id"] for event in api.events}) == 5000
 
-    def test_an_array_is_sent_in_batches_too(self, host, api, tmp_path):
+    def test_send_event_splits_a_json_array_into_batches(self, host, api, tmp_path):
         path = tmp_path / "events.json"
         path.write_text(json.dumps([{"component": f"c{number}"} for number in range(1200)], indent=1))
         assert host.command("send_event", "--quiet", str(path)).returncode == 0

@@ -122,7 +122,7 @@ def test_two_hosts_send_one_message_about_the_loss_of_a_third(site, tmp_path):
     assert "down" not in site.text(0)
 
 
-def test_a_short_failure_of_the_database_does_not_repeat_the_warning(site, tmp_path, monkeypatch):
+def test_a_brief_database_failure_does_not_repeat_the_host_warning(site, tmp_path, monkeypatch):
     def fail(*_arguments):
         raise StoreError("no primary")
 

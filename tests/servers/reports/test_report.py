@@ -35,7 +35,7 @@ def test_the_report_computes_acknowledgement_times_and_counts_unacknowledged_ala
     assert figures["time_to_recover"]["mean"] == recovered - site.alarm("a")["created"]
 
 
-def test_a_digest_is_one_page_for_the_owner_of_its_receiver(site):
+def test_a_digest_counts_as_one_page_in_the_report(site):
     site.add_recipients()
     site.save("contact", "ann", to=["first"])
     site.rule(after=0)
@@ -115,7 +115,7 @@ def test_names_stay_text_in_the_csv_and_fit_into_the_pdf(site):
     assert site.get(f"/report/export?{TODAY}&language=fr").data.startswith(b"%PDF")
 
 
-def test_sums_that_are_too_large_keep_their_totals_and_noisiest_checks(monkeypatch):
+def test_oversized_daily_summaries_keep_their_totals_and_noisiest_checks(monkeypatch):
     monkeypatch.setattr(sums, "MAX_BYTES", 500)
     checks = {f"component:{count}": count for count in range(1, 2000)}
     [kept] = sums.decode(sums.encode({EVERYTHING: Sums(counts={"alarms": 7}, alarms_by_check=checks)})).values()

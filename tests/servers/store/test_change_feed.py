@@ -63,7 +63,7 @@ def test_alarms_are_reread_for_a_feed_entry_written_by_an_older_release_or_under
 
 
 @pytest.mark.parametrize("is_read_later", [False, True])
-def test_an_entry_that_is_read_out_of_order_does_not_bring_a_cause_back(site, feed, is_read_later):
+def test_an_out_of_order_feed_entry_does_not_revive_a_recovered_root_cause(site, feed, is_read_later):
     site.check(2, "web")
     down = feed.find_one_and_delete({})
     site.check(0, "web")
@@ -84,7 +84,7 @@ def test_a_backlog_does_not_group_under_a_cause_that_has_recovered_since(site, m
     assert cause_of(site, "web/disk") is None
 
 
-def test_a_cause_that_the_database_rejected_releases_its_followers(site, store):
+def test_alarms_are_ungrouped_if_the_database_rejected_their_root_cause(site, store):
     site.check(2, "web")
     store[alarms.COLLECTION].delete_many({})
     site.forget()

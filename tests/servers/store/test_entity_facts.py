@@ -104,7 +104,7 @@ def test_a_disabled_host_has_no_alarms_until_it_is_enabled(site):
     assert site.notified_changes() == ["opened", "resolve", "opened"]
 
 
-def test_a_deleted_entity_ends_its_alarm_and_comes_back_with_its_next_event(site):
+def test_deleting_an_entity_ends_its_alarm_and_its_next_event_recreates_it(site):
     site.check(2, team="net")
     site.change(DISK, deleted=True)
     assert (site.entity(DISK), site.alarm()["steps"][-1]["message"]) == (None, "the entity was deleted")

@@ -183,7 +183,7 @@ def test_an_invalid_cursor_is_rejected(store):
             events.listing(store, EventQuery(paging=Paging(after=wrong)))
 
 
-def test_large_events_make_short_pages(store):
+def test_large_events_reduce_the_page_size(store):
     for at in range(5):
         log(store, event(f"e{at}", NOW + at, extra={"x": "y" * 1_000_000}))
     page = events.listing(store, EventQuery())
@@ -318,7 +318,7 @@ def test_late_metric_points_are_added_to_their_compacted_hour(series):
     assert len(points(series)) == 121
 
 
-def test_too_many_points_ask_for_an_interval(series, monkeypatch):
+def test_a_query_for_too_many_points_is_rejected_with_a_hint_to_set_an_interval(series, monkeypatch):
     monkeypatch.setattr(metrics, "MAX_POINTS", 100)
     with pytest.raises(InputError, match="interval"):
         points(series)

@@ -90,7 +90,7 @@ def test_grouped_alarms_are_all_listed_unless_folding_is_requested(store):
     assert (ids(page.data), page.counts) == ("SabcHefghNix", {})
 
 
-def test_a_cause_outside_the_scope_hides_nothing(store):
+def test_a_root_cause_outside_the_scope_does_not_hide_its_grouped_alarms(store):
     scope = Scope((frozenset({"a", "c", "H", "e"}),))
     page = alarms.listing(store, query_of(scope))
     assert (ids(page.data), page.counts) == ("acH", {"alarms": 4})

@@ -65,5 +65,5 @@ def test_the_retired_indexes_of_alarms_are_dropped(store):
     assert "by_last_event" not in store[alarms.COLLECTION].index_information()
 
 
-def test_an_event_from_early_in_an_hour_is_looked_for_in_two_hours():
+def test_the_id_lookup_for_an_event_early_in_an_hour_also_searches_the_previous_hour():
     assert [segments.hours_of_id("e1", seconds) for seconds in (7210, 9000)] == [(2, 1), (2,)]

@@ -92,7 +92,7 @@ def test_pagerduty_acknowledges_and_resolves_by_the_key_that_it_was_given(site):
     assert site.states() == {"db1/Disk is 95 % full": 0}
 
 
-def test_pagerduty_takes_the_largest_event_of_alertmanager(site):
+def test_the_pagerduty_endpoint_accepts_the_largest_event_of_alertmanager(site):
     payload = {"summary": "Full", "source": "db1", "severity": "warning", "custom_details": {"firing": "x" * 512_000}}
     body = {"routing_key": KEY, "event_action": "trigger", "payload": payload}
     response = site.request("/v2/enqueue", key="", json=body)
@@ -263,7 +263,7 @@ def test_zabbix_gets_an_error_to_log_for_a_stream_of_item_values(site):
     assert (response.status_code, "data type to Events" in response.json["error"]) == (400, True)
 
 
-def test_another_web_server_takes_the_recovery_of_a_zabbix_problem(site, database):
+def test_a_zabbix_recovery_can_arrive_at_another_web_server_than_its_problem(site, database):
     site.zabbix(problem(1))
     site.web = Clocked(database, site.db, site.now, site)
     site.zabbix(recovery(1))

@@ -89,7 +89,7 @@ def test_a_handover_pages_the_next_person_who_then_gets_the_changes(site):
     assert site.run(MINUTE, step=MINUTE) == ["bob@example.org web/disk resolve"]
 
 
-def test_an_override_pages_whoever_stands_in(site):
+def test_an_override_pages_the_substitute(site):
     rota = {"members": ["ann"], "start": at(0)}
     site.save("rota", "ops", **rota)
     site.rule(to=["rota:ops"])
@@ -228,7 +228,7 @@ def test_the_resolution_is_sent_after_the_last_rule_of_a_site_without_receivers_
     assert site.run(10 * MINUTE, step=MINUTE) == ["ann@example.org web/disk resolve"]
 
 
-def test_a_rule_that_replaces_another_takes_up_the_open_alarms(site):
+def test_a_replacement_rule_pages_for_alarms_that_are_already_open(site):
     site.rule("old", to=["third"], pattern={"component": "typo"})
     site.check(2)
     site.check(1, "db")

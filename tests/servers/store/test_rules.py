@@ -106,7 +106,7 @@ def test_rules_are_reloaded_only_when_their_version_changes(store):
     assert rules.read_if_changed(store, KINDS, again.versions) is None
 
 
-def test_times_come_back_as_they_were_stored(store):
+def test_rule_start_times_round_trip_through_the_database(store):
     start = datetime(2026, 5, 1, 22, tzinfo=UTC)
     put(store, "a", start=start)
     found = rules.read_if_changed(store, KINDS, {})

@@ -260,7 +260,7 @@ def test_a_changed_receiver_is_used_for_the_next_delivery(out):
     assert [settings.url for _, settings, _ in out.got] == ["http://old.test", "http://new.test"]
 
 
-def test_a_later_message_does_not_overtake_one_that_was_alone_when_it_failed(out):
+def test_a_later_message_does_not_overtake_a_failed_one_for_the_same_alarm(out):
     out.receiver()
     out.put("a")
     out.error = UNAVAILABLE
@@ -361,7 +361,7 @@ def test_a_batch_leaves_out_the_messages_that_another_sender_has_claimed(out):
     assert [out.row(key)["state"] for key in keys] == ["waiting", "waiting", "sent"]
 
 
-def test_mailboxes_behind_a_dead_server_leave_the_next_free_thread_to_a_pager(out):
+def test_mail_to_an_unreachable_server_does_not_starve_a_pager_of_threads(out):
     out.restart(threads=2)
     out.save("mail-server", "default", host="mx.test", sender="c@example.org")
     out.receiver(notifier="pager")
@@ -515,13 +515,13 @@ def test_a_handover_is_one_summary_even_below_the_rate_limit(out):
     assert out.after() == ["You are now on call: 3 open alarms (2 critical, 1 warning)", *opened("new")]
 
 
-def test_a_handover_of_one_alarm_is_no_digest(out):
+def test_a_handover_with_one_alarm_is_sent_as_a_normal_message(out):
     out.receiver()
     out.put("a", context=HANDOVER), out.put("new")
     assert out.after() == ["CRITICAL a (handover)", *opened("new")]
 
 
-def test_a_handover_does_not_take_the_last_message_of_the_minute_from_a_new_problem(out):
+def test_a_handover_does_not_use_up_the_rate_limit_ahead_of_a_new_problem(out):
     out.receiver(per_minute=1)
     out.put("a", state=1, context=HANDOVER), out.put("b", state=1, context=HANDOVER), out.put("new")
     assert out.after() == ["CRITICAL new (+2 warning)"]

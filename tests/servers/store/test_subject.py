@@ -51,7 +51,7 @@ def by_rule(wanted):
 
 
 @pytest.mark.parametrize(("name", "ids"), [("par-*", "abe"), ("*-web", "ad"), ("*db.1", "b"), ("par-web", "a")])
-def test_a_name_means_the_same_in_a_rule_a_search_and_a_scope(find, name, ids):
+def test_a_name_pattern_matches_the_same_hosts_in_rules_searches_and_scopes(find, name, ids):
     assert by_rule({"component": {"$like": name}}) == ids
     assert find({"q": f"host:{name}"}) == find({}, Scope((frozenset({name}),))) == (ids, ids)
 

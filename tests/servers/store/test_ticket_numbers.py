@@ -74,7 +74,7 @@ def test_a_duplicate_message_adds_no_ticket_comment(store, hook):
     assert [len(each.texts) for each in hook.tickets] == [3]
 
 
-def test_an_old_message_that_is_retried_after_the_end_opens_nothing(store, hook):
+def test_a_message_retried_after_resolution_opens_no_ticket(store, hook):
     send(store, hook, LAST)
     assert send(store, hook, PROBLEM) == "nothing was sent: the receiver already has the end of the alarm"
     assert hook.tickets == []

@@ -72,7 +72,7 @@ def test_the_filter_reads_only_marked_alarms(store):
     assert store.command("validate", "alarms")["keysPerIndex"]["unnotified"] == 3
 
 
-def test_a_worker_with_an_outdated_copy_neither_removes_nor_restores_the_mark(site):
+def test_a_stale_worker_neither_removes_nor_restores_the_unnotified_flag(site):
     site.check(1, "web")
     set_mark(site, "web", "gap")
     site.check(2, "web")

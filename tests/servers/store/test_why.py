@@ -241,7 +241,7 @@ def test_the_filter_selects_the_alarms_for_which_why_shows_that_state(site):
 
 
 @pytest.mark.usefixtures("problems")
-def test_the_state_names_people_and_the_cause_as_far_as_the_caller_may_see_them(site, run):
+def test_the_problem_state_shows_only_the_recipients_and_cause_that_the_caller_may_see(site, run):
     assert "\nPAGED: about its cause sw: delivered to room@example.org, Ann Lee [rule ops]\n" in run("why", "web1")[1]
     assert site.why("web1", "narrow").json["data"][0]["problem_state"]["reached"] == ["r***@***", "Ann Lee"]
     hidden = site.why("web1", "shop").json["data"][0]["problem_state"]

@@ -118,7 +118,7 @@ def test_a_guarded_update_of_a_missing_document_raises_fenced(store, claim):
     assert store.alarms.count_documents({}) == 0
 
 
-def test_second_open_alarm_of_an_entity_is_fenced(store, claim):
+def test_opening_a_second_alarm_for_an_entity_raises_fenced(store, claim):
     apply(store, inserts(alarm(1, "component:h")))
     with pytest.raises(Fenced, match="component:h"):
         apply_guarded(store, {"alarms": [opened_alarm(alarm(2, "component:h")), opened_alarm(alarm(3))]}, claim)

@@ -114,7 +114,7 @@ def test_the_memory_minimum_is_computed_unless_configured(memory_mb, given_mb, p
     ("held", "indexes", "share", "expected"),
     [(10 * GB, 1 * GB, 1 / 9, 2 * GB), (0, 0, 0.1, 0), (5 * GB, 5 * GB, 0.5, 5 * GB), (1 * GB, 2 * GB, 0.5, 2 * GB)],
 )
-def test_the_working_set_is_indexes_and_a_share_of_the_data(held, indexes, share, expected):
+def test_the_mongodb_working_set_is_the_indexes_plus_a_share_of_the_data(held, indexes, share, expected):
     assert working_set(held, indexes, share) == pytest.approx(expected, abs=2)
 
 

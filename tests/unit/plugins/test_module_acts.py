@@ -81,7 +81,7 @@ def test_check_mode_sets_no_administrator(module_of):
     assert played.commands == []
 
 
-def test_a_broker_that_does_not_answer_is_named(module_of):
+def test_an_unreachable_broker_is_reported_with_its_address(module_of):
     module = module_of("canopsis_rabbitmq")
     played = module.Broker(PARAMS)
     played.status = lambda: 0

@@ -202,7 +202,7 @@ def move(hosts):
     return made.first, made.keeper, "".join(made.old)
 
 
-def test_a_broker_without_a_classic_queue_begins_the_new_cluster():
+def test_the_broker_migration_starts_on_a_node_without_classic_queues():
     a, b, c = three(offered=FOUR)
     assert move([a, b, c]) == ("a", "b", "abc")
     assert move([replace(a, broker=broker(("theirs", "classic", 0))), b, c]) == ("b", "a", "abc")

@@ -331,7 +331,7 @@ def test_an_extra_alarm_is_detected():
     assert differences(EVENTS, [], Delays()).lost == 7
 
 
-def test_a_step_in_another_alarm_is_out_of_order():
+def test_a_step_recorded_in_the_wrong_alarm_counts_as_out_of_order():
     (alarm,) = after(*EVENTS).alarms
     seen = [replace(alarm, steps=alarm.steps[:4]), replace(alarm, steps=alarm.steps[4:])]
     assert differences(EVENTS, seen, Delays()).disordered == 1
