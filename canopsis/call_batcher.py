@@ -80,7 +80,8 @@ class CallBatcher(Generic[T]):
 
     def _process_batch(self) -> None:
         tasks = self._next_batch()
-        batch_error: Exception | None = TransportError("the thread that handled this batch failed")
+        reason = "the thread that handled this batch failed; see the log, and try again"
+        batch_error: Exception | None = TransportError(reason)
         try:
             self._process(tasks)
             batch_error = None

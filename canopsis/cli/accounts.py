@@ -54,7 +54,8 @@ class Accounts:
         user = users.get(self.db, name)
         if user is None:
             available = ", ".join(each.name for each in users.listing(self.db)) or "(no users yet)"
-            raise InputError("NAME", name, available)
+            problem = "there is no user {value}"
+            raise InputError("NAME", name, available, problem=problem, advice=f"Choose an existing one: {available}")
         return user
 
     def require_roles(self, roles: Sequence[str]) -> None:
@@ -62,7 +63,7 @@ class Accounts:
         available = [*BUILT_IN_ROLES, *sorted(custom_roles(self.db))]
         for role in roles:
             if role not in available:
-                raise InputError("--role", role, ", ".join(available))
+                raise InputError.unknown("--role", role, ", ".join(available))
 
     def logout(self, name: str) -> bool:
         """End all sessions of a user, and return whether there were any. Raises StoreError."""

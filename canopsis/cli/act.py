@@ -128,16 +128,18 @@ def _value(name: str, text: str, schema: Mapping[str, Any]) -> object:
     try:
         return json.loads(text)
     except ValueError:
-        raise InputError(f"--{name}", text, str(schema.get("description", "a number"))) from None
+        allowed = str(schema.get("description", "a number"))
+        advice = "See --help for this option"
+        raise InputError(f"--{name}", text, allowed, problem="{value} is not a number", advice=advice) from None
 
 
 def _selection(args: argparse.Namespace) -> dict[str, Any]:
     found = {name: value for name, value in (filters(args) | {"q": args.query}).items() if value is not None}
     if args.ids and found:
-        raise InputError("ID", args.ids[0], "either alarm ids or filter options, not both")
+        raise InputError.conflict("ID", args.ids[0], "either alarm ids or filter options, not both", "filter options")
     if not args.ids and not found:
         options = ", --".join(FILTERS).replace("_", "-")
-        raise InputError("ID", "nothing", f"ids of alarms, or one of --in-{options}, --query")
+        raise InputError.missing("ID", "nothing", f"ids of alarms, or one of --in-{options}, --query")
     return {"alarm_ids": args.ids} if args.ids else {"filter": found}
 
 
@@ -152,7 +154,7 @@ def _confirm(api: Api, which: Mapping[str, Any], args: argparse.Namespace) -> No
         raise SiteError(f"{question}; use --yes to confirm")
     print_progress(f"{question}; continue? [y/N]")
     if sys.stdin.readline().strip().lower() not in ("y", "yes"):
-        raise SiteError("nothing was done")
+        raise SiteError("not confirmed, so nothing was done")
 
 
 def _wait_for_task(api: Api, task: dict[str, Any], args: argparse.Namespace) -> dict[str, Any]:

@@ -149,7 +149,7 @@ def _columns(text: str) -> list[str]:
     names = [each.strip() for each in text.split(",")]
     for name in names:
         if name not in (*DEFAULT_COLUMNS, *FIELDS, *MARKS) and not re.fullmatch(rf"{INFOS}\..+", name):
-            raise InputError("--columns", name, _COLUMNS)
+            raise InputError.unknown("--columns", name, _COLUMNS)
     return names
 
 

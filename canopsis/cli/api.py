@@ -49,7 +49,8 @@ def read_data(given: str) -> bytes:
     try:
         return Path(given[1:]).read_bytes()
     except OSError as error:
-        raise InputError("--data", given, f"@ followed by a readable file ({error.strerror})") from error
+        allowed = f"@ followed by a readable file ({error.strerror})"
+        raise InputError.unreadable("--data", given, allowed, error) from error
 
 
 def show(response: ApiResponse) -> None:

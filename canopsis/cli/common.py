@@ -93,7 +93,8 @@ def read_text(name: str) -> str:
     try:
         return "".join(read_lines(name))
     except OSError as error:
-        raise SiteError(f"{name} cannot be read: {error.strerror or error}") from None
+        reason = f"{name} cannot be read: {error.strerror or error}; check the path and its permissions"
+        raise SiteError(reason) from None
 
 
 def print_line(line: str) -> None:

@@ -58,7 +58,9 @@ def _export(args: argparse.Namespace) -> int:
     is_folder = args.to != "-" and (path.is_dir() or args.to.endswith("/") or not (path.suffix or path.exists()))
     is_json = args.json or (not is_folder and path.suffix.lower() == ".json")
     if is_folder and is_json:
-        raise InputError("--json", args.to, "a file or the standard output; a folder gets YAML")
+        allowed = "a file or the standard output; a folder gets YAML"
+        problem = "a folder is always exported as YAML"
+        raise InputError("--json", args.to, allowed, problem=problem, advice="Remove --json, or export to a file")
     query = {"kind": args.kind or None, "ended": str(args.ended).lower(), "format": "json" if is_json else "yaml"}
     found = config_client.export(config_client.connect(Prefix.find()), query, secrets=args.secrets)
     for each in found:
@@ -101,16 +103,17 @@ def _save(files: Mapping[Path, str], *, private: bool) -> None:
                     path.chmod(0o600)
                 file.write(text.encode())
         except OSError as error:
-            raise SiteError(f"{path} cannot be written: {error.strerror or error}") from None
+            raise SiteError(f"{path} cannot be written: {error.strerror or error}; choose another path") from None
 
 
 def _plan_or_apply(args: argparse.Namespace) -> int:
     for flag, given in (("--prune-windows", args.prune_windows), ("--ended", args.ended)):
         if given and not args.prune:
-            raise InputError(flag, given, "", f"{flag} needs --prune")
+            raise InputError(flag, given, "", f"{flag} needs --prune. Add --prune, or remove {flag}.")
     found = [each for each in items_in(args.files) if not args.kind or each.item.kind in args.kind]
     if not found and not (args.kind and args.prune):
-        raise InputError("FILE", " ".join(args.files), f"files with at least one item ({', '.join(SUFFIXES)})")
+        allowed = f"files with at least one item ({', '.join(SUFFIXES)})"
+        raise InputError("FILE", " ".join(args.files), allowed, problem="no items were found in {value}")
     options = {name: getattr(args, name, "") for name in ("prune", "prune_windows", "ended", "expect", "skip_rejected")}
     plan = config_client.send(
         config_client.connect(Prefix.find()), args.verb, with_secrets(found), options | {"kinds": args.kind}

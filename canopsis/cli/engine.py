@@ -52,6 +52,8 @@ def _forget(prefix: Prefix, host: str) -> int:
         known = sorted({str(found["host"]) for found in leases.all_instances(db)})
         count = leases.forget_host(db, host)
     if not count:
-        raise InputError("HOST", host, suggest_names(host, known, what="hosts of engine processes"))
+        allowed = suggest_names(host, known, what="hosts of engine processes")
+        advice = f"Use one of: {suggest_names(host, known)}"
+        raise InputError("HOST", host, allowed, problem="no engine is registered on {value}", advice=advice)
     print_line(f"{host}: {count} engine processes forgotten; any that still run will register again")
     return DONE

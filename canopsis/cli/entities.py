@@ -301,5 +301,5 @@ def _export(api: Api, args: argparse.Namespace) -> int:
     try:
         args.output.write_bytes(content)
     except OSError as error:
-        raise SiteError(f"cannot write {args.output}: {error.strerror}") from error
+        raise SiteError(f"cannot write {args.output}: {error.strerror}; choose another path") from error
     return DONE

@@ -82,7 +82,8 @@ def _print_conversion(conversion: Conversion) -> int:
     for problem in conversion.problems:
         print_progress(f"warning: {problem}")
     if not conversion.documents:
-        raise SiteError("the files define no trap or variable that can be imported")
+        reason = "the files define no trap or variable that can be imported; check that they are the right files"
+        raise SiteError(reason)
     write_export(yaml_of(conversion.documents).encode())
     return DONE
 

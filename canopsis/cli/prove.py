@@ -108,7 +108,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
 
 def _count(text: str) -> int:
     if not text.isdecimal() or int(text) < 1:
-        raise argparse.ArgumentTypeError(f"{text!r} is refused; allowed: a whole number of at least 1")
+        raise argparse.ArgumentTypeError(f"{text!r} is not valid. Use a whole number of at least 1.")
     return int(text)
 
 
@@ -118,14 +118,14 @@ def _seconds(text: str) -> float:
     except ValueError:
         value = 0.0
     if not 0.5 <= value <= 10_000:
-        raise argparse.ArgumentTypeError(f"{text!r} is refused; allowed: a number from 0.5 to 10000")
+        raise argparse.ArgumentTypeError(f"{text!r} is not valid. Use a number from 0.5 to 10000.")
     return value
 
 
 def _options(args: argparse.Namespace) -> Options:
     if args.events > args.entities * plan.MAX_EVENTS_PER_ENTITY:
         allowed = f"at most {plan.MAX_EVENTS_PER_ENTITY} for each of {args.entities} entities"
-        raise InputError("--events", args.events, allowed)
+        raise InputError.over_limit("--events", args.events, allowed)
     names = ("rounds", "events", "entities", "rate", "freeze", "patience", "keep")
     seed = SystemRandom().randrange(1_000_000) if args.seed is None else args.seed
     return Options(name=f"prove-{uuid.uuid4().hex[:8]}", seed=seed, **{name: getattr(args, name) for name in names})
@@ -204,7 +204,7 @@ def _confirm(yes: bool) -> None:
     if not sys.stdin.isatty():
         raise SiteError("nothing was done: no terminal for confirmation; use --yes")
     if input("Continue? Type yes: ").strip().lower() != "yes":
-        raise SiteError("nothing was done")
+        raise SiteError("not confirmed, so nothing was done")
 
 
 def _discard(_line: str) -> None:

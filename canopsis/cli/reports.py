@@ -87,7 +87,7 @@ def _export(api: Api, args: argparse.Namespace) -> int:
     try:
         args.file.write_bytes(response.content)
     except OSError as error:
-        raise SiteError(f"cannot write {args.file}: {error.strerror}") from None
+        raise SiteError(f"cannot write {args.file}: {error.strerror}; choose another path") from None
     print_line(f"saved {args.file}")
     return DONE
 

@@ -77,7 +77,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse.add_argument("--json", action="store_true", help="print the results as JSON lines")
     args = parse.parse_args(argv)
     if args.batch < 1:
-        parse.error("--batch: at least 1")
+        parse.error("--batch must be at least 1")
     if args.flush and (not args.spool or args.file or args.component):
         parse.error("--flush: give --spool DIR, and no events")
     if not (args.flush or args.file or args.component) and sys.stdin.isatty():
@@ -119,7 +119,7 @@ def _read(args: argparse.Namespace) -> Iterator[ParsedEvent]:
     try:
         yield from read(read_lines(name))
     except OSError as error:
-        raise InputError("FILE", name, f"a readable file ({error.strerror})") from error
+        raise InputError.unreadable("FILE", name, f"a readable file ({error.strerror})", error) from error
 
 
 def _send(sender: Sender | Spool, events: Iterable[ParsedEvent], args: argparse.Namespace) -> bool:

@@ -92,7 +92,7 @@ def _accept(api: Api, args: argparse.Namespace) -> int:
     found = _load(api, args)
     chosen = next((each for each in (*found["suggestions"], *found["rejected"]) if each["id"] == args.id), None)
     if chosen is None:
-        raise InputError("ID", args.id, "an id that canopsis suggestions list shows, with the same --days")
+        raise InputError.not_found("ID", args.id, "an id that canopsis suggestions list shows, with the same --days")
     for each in chosen["requests"]:
         api.data(each["method"], PREFIX + each["path"], msgspec.json.encode(each["body"]))
     print_line(f"accepted {args.id}")
@@ -115,7 +115,7 @@ def _replay(api: Api, args: argparse.Namespace) -> int:
     results = {}
     for item, _ in items_in([args.file]):
         if item.kind not in KINDS:
-            raise InputError("kind", item.kind, ", ".join(KINDS))
+            raise InputError.unknown("kind", item.kind, ", ".join(KINDS))
         body = {"kind": item.kind, "rule": item.fields, "days": args.days}
         [results[item.id]] = api.data("POST", f"{_PATH}/replay", msgspec.json.encode(body))
     if args.json:

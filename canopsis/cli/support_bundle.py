@@ -63,7 +63,9 @@ def _create_file(path: Path) -> BinaryIO:
         return os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb")
     except OSError as error:
         allowed = f"a new file in a folder that you may write to ({error.strerror})"
-        raise InputError("FILE", str(path), allowed) from None
+        problem = f"{{value}} cannot be created ({error.strerror})"
+        advice = "Use a new file in a writable folder"
+        raise InputError("FILE", str(path), allowed, problem=problem, advice=advice) from None
 
 
 def _write_content(file: BinaryIO, content: bytes, path: Path) -> None:

@@ -147,9 +147,9 @@ def wanted(user: User, *, roles: Sequence[str] | None, password: str | None, key
 def with_key(user: User, name: str, key: str) -> User:
     """Return ``user`` with the API key ``name`` added or replaced. Raises InputError for a short or invalid key."""
     if not MIN_KEY <= len(key) <= MAX_KEY or not key.isascii() or not key.isprintable() or " " in key:
-        raise InputError(
-            "authkey", f"{len(key)} characters", f"{MIN_KEY} to {MAX_KEY} ASCII letters, digits and punctuation marks"
-        )
+        allowed = f"{MIN_KEY} to {MAX_KEY} ASCII letters, digits and punctuation marks"
+        problem = f"the key ({len(key)} characters) is not valid"
+        raise InputError("authkey", f"{len(key)} characters", allowed, problem=problem)
     already_set = any(each.id == name and each.sha256 == digest(key) for each in user.authkeys)
     return user if already_set else user.with_key(AuthKey(name, digest(key), created=time.time()))
 
@@ -197,7 +197,7 @@ def _secret(path: str | None, option: str) -> str | None:
     try:
         text = sys.stdin.read() if path == "-" else Path(path).read_text(encoding="utf-8")
     except (OSError, UnicodeDecodeError) as error:
-        raise InputError(option, path, f"a readable text file ({error})") from error
+        raise InputError.unreadable(option, path, f"a readable text file ({error})", error) from error
     line = text.split("\n", 1)[0].strip("\r")
     if not line:
         raise InputError(option, path, "a file whose first line is not empty")

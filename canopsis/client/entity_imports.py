@@ -39,7 +39,8 @@ def _send(api: Api, file: IO[bytes], options: Mapping[str, object]) -> Report:
     while part:
         count += 1
         if count > MAX_PARTS:
-            raise SiteError(f"the file has more than {MAX_PARTS * PART_BYTES >> 20} MB: split it, an origin for each")
+            reason = f"the file has more than {MAX_PARTS * PART_BYTES >> 20} MB: split it, with one origin per file"
+            raise SiteError(reason)
         _report(api, "PUT", f"{PREFIX}/entity-uploads/{name}/{count}", part)
         part = file.read(PART_BYTES)
     return _report(api, "POST", _IMPORTS, None, {**options, "upload": name, "parts": count})

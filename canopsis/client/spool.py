@@ -141,4 +141,4 @@ def _lock(file: BinaryIO, deadline: float) -> None:
         waiting.start()
         waiting.join(deadline - time.monotonic())
         if waiting.is_alive():
-            raise SiteAwayError(f"another job is still sending {file.name}") from None
+            raise SiteAwayError(f"another job is still sending {file.name}; wait until it ends") from None

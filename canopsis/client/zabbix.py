@@ -19,5 +19,5 @@ def fetch_services(url: str, token: str, ca_file: str = "") -> str:
     try:
         found = {"services": zabbix.call("service.get", SERVICE_QUERY), "slas": zabbix.call("sla.get", SLA_QUERY)}
     except DeliveryError as error:
-        raise SiteError(f"the services of Zabbix cannot be read: {error}") from None
+        raise SiteError(f"the services of Zabbix cannot be read: {error}; check the URL and the token") from None
     return json.dumps(found)

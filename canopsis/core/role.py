@@ -56,9 +56,8 @@ class Role(ConfigObject, kw_only=True):
     def check(self) -> None:
         super().check()
         if self.id in BUILT_IN_ROLES:
-            raise InputError(
-                "id", self.id, f"a name other than those of the built-in roles: {', '.join(BUILT_IN_ROLES)}"
-            )
+            allowed = f"a name other than those of the built-in roles: {', '.join(BUILT_IN_ROLES)}"
+            raise InputError.duplicate("id", self.id, allowed)
         for index, right in enumerate(self.rights):
             if not _RIGHT.fullmatch(right):
                 raise InputError(f"rights[{index}]", right, _RIGHT_HINT)

@@ -49,7 +49,7 @@ def init(home: Path, folder: Path, sample: str, user: str = "") -> InitResult:
     user, and SiteError if the folder has an ``ansible.cfg`` that this command did not create.
     """
     if sample not in samples(home):
-        raise InputError("--inventory", sample, ", ".join(samples(home)))
+        raise InputError.unknown("--inventory", sample, ", ".join(samples(home)))
     if user:
         _check_user(home / "inventories" / sample, folder, user)
     config = folder / CONFIG
@@ -82,9 +82,13 @@ def _check_user(sample: Path, folder: Path, user: str) -> None:
     if not re.fullmatch(r"[a-z_][a-z0-9_.-]*", user):
         raise InputError("--user", user, "a user name: lower-case letters, digits, _ . and -")
     if not _LOGIN.search((sample / VARIABLES).read_text(encoding="utf-8")):
-        raise InputError("--user", user, f"no user, with --inventory {sample.name}: it deploys here, without SSH")
+        allowed = f"no user, with --inventory {sample.name}: it deploys here, without SSH"
+        problem = f"--inventory {sample.name} deploys here, without SSH"
+        raise InputError("--user", user, allowed, problem=problem, advice="Remove --user")
     if (folder / HOSTS).exists() or (folder / VARIABLES).exists():
-        raise InputError("--user", user, f"a new folder; set ansible_user in {folder / VARIABLES}, which is kept")
+        allowed = f"a new folder; set ansible_user in {folder / VARIABLES}, which is kept"
+        advice = f"Set ansible_user in {folder / VARIABLES}"
+        raise InputError("--user", user, allowed, problem="the folder already has an inventory", advice=advice)
 
 
 def _put_user(path: Path, user: str) -> None:

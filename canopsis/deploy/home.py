@@ -84,7 +84,7 @@ class Site:
         try:
             parser.read_string(self.config.read_text(encoding="utf-8"))
         except (configparser.Error, UnicodeDecodeError) as error:
-            raise ConfigError(f"{self.config} cannot be read: {error}") from error
+            raise ConfigError(f"{self.config} cannot be read: {error}; correct the file") from error
         value = parser.get("defaults", key, fallback="")
         words = value.split("," if key == "inventory" else ":")
         return [self.config.parent / Path(word.strip()).expanduser() for word in words if word.strip()]

@@ -174,7 +174,8 @@ class Secrets:
 
     def _inventory(self) -> Inventory:
         if not self.path.exists():
-            raise InputError("--inventory", str(self.path), "an inventory: a file, or a folder with hosts.yml")
+            allowed = "an inventory: a file, or a folder with hosts.yml"
+            raise InputError.not_found("--inventory", str(self.path), allowed)
         return Inventory.read(self.vault, self.path)
 
 

@@ -29,7 +29,7 @@ class Vault:
         except FileNotFoundError:
             return ""
         except (OSError, UnicodeDecodeError) as error:
-            raise SiteError(f"{path} cannot be read: {error}") from error
+            raise SiteError(f"{path} cannot be read: {error}; check the file and its permissions") from error
         if not text.startswith(MAGIC):
             return text
         return run_ansible_program(self.site, "ansible-vault", ["decrypt", *self.options, "--output", "-", str(path)])
@@ -43,7 +43,7 @@ class Vault:
         try:
             replace(path, text)
         except OSError as error:
-            raise SiteError(f"{path} cannot be written: {error}") from error
+            raise SiteError(f"{path} cannot be written: {error}; check the folder's permissions") from error
 
     def closes(self, path: Path) -> bool:
         return is_vaulted(path) if path.exists() else bool(self.options)

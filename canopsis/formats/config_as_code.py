@@ -103,7 +103,7 @@ def _syntax_hint(text: str, error: yaml.YAMLError) -> str:
 
 
 def _unreadable(name: str, error: OSError) -> SiteError:
-    return SiteError(f"{name} cannot be read: {error.strerror or error}")
+    return SiteError(f"{name} cannot be read: {error.strerror or error}; check the path and its permissions")
 
 
 def with_secrets(items: Iterable[Located], variables: Mapping[str, str] = os.environ) -> list[Located]:
@@ -123,5 +123,5 @@ def _secret(owner: Located, variables: Mapping[str, str], field: str, source: st
             found, allowed = "", f"a file that can be read ({path}: {error.strerror or error})"
     # CI systems pass an empty value for an undefined secret.
     if not found:
-        raise InputError(where, {source: name}, allowed)
+        raise InputError(where, {source: name}, allowed, problem="{value} yields no secret")
     return found

@@ -111,4 +111,4 @@ def _decode(line: str) -> object:
 
 
 def _reject_constant(name: str) -> object:
-    raise ValueError(f"{name} is not a JSON number")
+    raise ValueError(f"{name} is not a JSON number; use a finite number or null")

@@ -124,7 +124,8 @@ class _JsonCursor:
         found = self._buffer[self._position : self._position + 20] or "the end of the file"
         if found.startswith(("//", "/*", "#")):
             allowed = "JSON, with comments only at the top of the file"
-        return InputError(f"line {self.line}, column {self._column}", found, allowed)
+        problem = "{value} is not expected here"
+        return InputError(f"line {self.line}, column {self._column}", found, allowed, problem=problem)
 
     def _advance_to(self, to: int) -> None:
         last = self._buffer.rfind("\n", self._position, to)

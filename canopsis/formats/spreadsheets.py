@@ -183,9 +183,12 @@ def table(lines: Iterable[str]) -> dict[str, dict[str, str]]:
         key, *values = row.cells.values() or [""]
         if row.problem or not key or key in found:
             why = row.problem or (f"the key {key} a second time" if key else "no key")
-            raise InputError(f"CSV line {row.line}", why, "one row for each key")
+            problem = f"the row is not valid ({why})"
+            raise InputError(f"CSV line {row.line}", why, "one row for each key", problem=problem)
         if is_totals_label(key):
             remedy = "no sum of columns: delete that row, or write the table in YAML if this is a key"
-            raise InputError(f"CSV line {row.line}", key, remedy)
+            problem = "{value} looks like a row of totals"
+            advice = "Delete it, or write the table in YAML if this is a key"
+            raise InputError(f"CSV line {row.line}", key, remedy, problem=problem, advice=advice)
         found[key] = {name: value for name, value in zip([*row.cells][1:], values, strict=True) if value}
     return found

@@ -56,7 +56,7 @@ def _json_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found: dict[str, Any] = {}
     for key, value in pairs:
         if key in found:
-            raise yaml.YAMLError(f"the key {key} twice")
+            raise yaml.YAMLError(f"the key {key} appears twice")
         found[key] = value
     return found
 
@@ -100,7 +100,8 @@ class _Reader:
                         raise yaml.constructor.ConstructorError(None, None, "<< needs a mapping", each.start_mark)
                     merged = self.value(each) | merged
             elif key.value in found:
-                raise yaml.constructor.ConstructorError(None, None, f"the key {key.value} twice", key.start_mark)
+                reason = f"the key {key.value} appears twice"
+                raise yaml.constructor.ConstructorError(None, None, reason, key.start_mark)
             else:
                 found[key.value] = self.value(value)
         return merged | found

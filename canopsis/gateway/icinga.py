@@ -54,7 +54,7 @@ def read(name: str, settings: IcingaSettings, session: ReaderSession) -> None:
             store(event for each in changes for event in tracker.apply(each, time.time()))
             if session.stop.wait(0 if changes else _IDLE_SECONDS):
                 return
-    raise ReaderError("the event stream has ended")
+    raise ReaderError("Icinga closed the event stream; the gateway will reconnect")
 
 
 @contextmanager

@@ -53,7 +53,7 @@ def run(settings: GatewaySettings, folder: Path, connect: Callable[[], Api]) -> 
     except BlockingIOError:
         raise SiteError(f"another gateway uses {folder}; see: service gateway status") from None
     except OSError as error:
-        raise SiteError(f"the gateway cannot use {folder}: {error}") from None
+        raise SiteError(f"the gateway cannot use {folder}: {error}; check its owner and permissions") from None
 
 
 async def _serve(settings: GatewaySettings, folder: Path, connect: Callable[[], Api]) -> None:

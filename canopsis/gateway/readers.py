@@ -102,7 +102,7 @@ class ReaderSession:
         for start in range(0, len(messages), MAX_BATCH_MESSAGES):
             self._require_room()
             if not self._spool(kind, messages[start : start + MAX_BATCH_MESSAGES]):
-                raise ReaderError("the spool cannot be written")
+                raise ReaderError("the spool cannot be written; check the disk and the folder's permissions")
         self.save(state)
         if self._failing_since is not None:
             _LOG.info("[%s] can be read again", self.section)
@@ -111,7 +111,7 @@ class ReaderSession:
 
     def _require_room(self) -> None:
         if not self.intake.has_room:
-            raise ReaderError("the spool is full")
+            raise ReaderError("the spool is full; check that the gateway can reach the API")
 
     def _spool(self, kind: str, messages: Sequence[Message]) -> bool:
         async def add() -> bool:

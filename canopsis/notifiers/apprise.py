@@ -14,8 +14,6 @@ from canopsis.notifiers.notifier import Notifier, Receipt, Settings, secret, set
 from canopsis.notifiers.texts import content_of, fitted, subject_of, tone_of, without_mentions
 from canopsis.outbound.proxy import site_proxy
 
-_MISSING = "apprise 2 is not installed on this host: add its wheels to etc/packages (see docs/receivers.md)"
-
 _LOCAL_SCHEMES = frozenset(
     {"blink1", "dbus", "gio", "glib", "gnome", "kde", "macosx", "qt", "syslog", "windows", "deltachat", "vapid"}
 )
@@ -70,14 +68,21 @@ def _body(message: Message, title: str, service: Any) -> str:  # noqa: ANN401
     return "\n\n".join(filter(None, (text, message.link)))
 
 
+def _not_installed_error() -> InputError:
+    problem, remedy = "apprise 2 is not installed on this host", "its wheels to etc/packages (see docs/receivers.md)"
+    return InputError(
+        "url", "", f"an Apprise URL, but {problem}: add {remedy}", problem=problem, advice=f"Add {remedy}"
+    )
+
+
 def _library() -> Any:  # noqa: ANN401 - the library is optional
     """Import Apprise on first use, because it takes 40 MB. Raises InputError if it is missing or too old."""
     try:
         library = importlib.import_module("apprise")
     except ImportError:
-        raise InputError("url", "", f"an Apprise URL, but {_MISSING}") from None
+        raise _not_installed_error() from None
     if not hasattr(library, "AppriseResult"):
-        raise InputError("url", "", f"an Apprise URL, but {_MISSING}")
+        raise _not_installed_error()
     return library
 
 
@@ -96,16 +101,22 @@ def _service(settings: AppriseSettings) -> Any:  # noqa: ANN401
         parts |= {"cto": settings.timeout, "rto": settings.timeout}
     service = parts and library.Apprise.instantiate(parts, library.AppriseAsset(app_id="Canopsis", app_desc="Canopsis"))
     if not service:
-        raise InputError("url", "", "one URL that apprise accepts; for details, run apprise --dry-run -vv -b test URL")
+        allowed = "one URL that apprise accepts; for details, run apprise --dry-run -vv -b test URL"
+        advice = "For details, run: apprise --dry-run -vv -b test URL"
+        raise InputError("url", "", allowed, problem="Apprise rejects this URL", advice=advice)
     return service
 
 
 def _reject_local_access(scheme: str, parameters: dict[str, str]) -> None:
     if scheme in _LOCAL_SCHEMES:
-        raise InputError("url", "", f"the URL of a remote service; {scheme}:// uses the host of the engines")
+        allowed = f"the URL of a remote service; {scheme}:// uses the host of the engines"
+        problem = f"{scheme}:// acts on the engines' own host"
+        raise InputError("url", "", allowed, problem=problem, advice="Use the URL of a remote service")
     for name in _FILE_PARAMETERS:
         if name in parameters and not (name == "template" and scheme in _NAMED_TEMPLATES):
-            raise InputError("url", "", f"a URL without {name}=, which makes apprise read a file or an address")
+            allowed = f"a URL without {name}=, which makes apprise read a file or an address"
+            problem = f"{name}= would make Apprise read a file or an address"
+            raise InputError("url", "", allowed, problem=problem, advice="Remove it")
 
 
 NOTIFIER = Notifier("apprise", "Any service of the optional library Apprise.", AppriseSettings, deliver)

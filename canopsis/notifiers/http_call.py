@@ -178,10 +178,12 @@ def check_headers(headers: Mapping[str, str]) -> None:
     """Raise InputError if a custom HTTP header is malformed or reserved."""
     for name, value in headers.items():
         if not _NAME.fullmatch(name) or name.lower() in _RESERVED or not _VALUE.fullmatch(value):
-            raise InputError(f"headers.{name}", "", f"valid HTTP headers, except {', '.join(sorted(_RESERVED))}")
+            allowed = f"valid HTTP headers, except {', '.join(sorted(_RESERVED))}"
+            raise InputError(f"headers.{name}", "", allowed, problem="the name or the value is not valid")
 
 
 def check_token(token: str, field: str = "token") -> None:
     """Raise InputError unless the secret ``token`` can be sent in a header."""
     if not _TOKEN.fullmatch(token):
-        raise InputError(field, "", "the token exactly as issued: ASCII, without spaces or line breaks")
+        allowed = "the token exactly as issued: ASCII, without spaces or line breaks"
+        raise InputError(field, "", allowed, problem="the value is not valid")

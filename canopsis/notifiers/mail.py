@@ -71,7 +71,7 @@ class MailSettings(Settings, frozen=True):
                 raise InputError(f"to[{at}]", address, "an address such as ops@example.org, without a display name")
         own = {name: getattr(self, name) for name in _CONNECTION}
         if self.host and self.server:
-            raise InputError("server", self.server, "either server or host, not both")
+            raise InputError.conflict("server", self.server, "either server or host, not both", "host")
         if self.host:
             MailServer(id=DEFAULT, sender=self.sender, **own).check()
             return
@@ -79,7 +79,9 @@ class MailSettings(Settings, frozen=True):
             mail_server.check_sender(self.sender)
         for name, value in own.items():
             if value != getattr(MailSettings(self.to), name):
-                raise InputError(name, value, "only together with host; otherwise set it in the site's mail server")
+                allowed = "only together with host; otherwise set it in the site's mail server"
+                advice = "Add host, or set it in the site's mail server"
+                raise InputError(name, value, allowed, problem="it works only with host", advice=advice)
 
     def completed(self, lookup: Lookup) -> Self:
         """Fill in the site's mail server, unless the settings have their own ``host``. Raises InputError."""
@@ -88,7 +90,9 @@ class MailSettings(Settings, frozen=True):
         found = lookup(mail_server.KIND.name, self.server or DEFAULT)
         if found is None:
             allowed = "the id of a mail server of the site: make it first (kind: mail-server), or give the rule a host"
-            raise InputError("settings.server", self.server or DEFAULT, allowed)
+            problem = "there is no mail server {value}"
+            advice = "Create it first (kind: mail-server), or set host"
+            raise InputError("settings.server", self.server or DEFAULT, allowed, problem=problem, advice=advice)
         connection = {name: found[name] for name in _CONNECTION if name in found}
         return structs.replace(self, sender=self.sender or found["sender"], **connection)
 
@@ -223,10 +227,12 @@ def _as_delivery_errors(where: str, timeout: float) -> Iterator[None]:
     try:
         yield
     except TimeoutError:
-        raise DeliveryError(f"{where} took longer than {timeout:g} s", again=True) from None
+        raise DeliveryError(f"{where} took longer than {timeout:g} s; check the mail server", again=True) from None
     except smtplib.SMTPAuthenticationError as error:
         # The credentials are at fault, not the message. Retry until somebody corrects them.
-        raise DeliveryError(f"{where} refuses the user: {error.smtp_code}", again=True) from None
+        raise DeliveryError(
+            f"{where} refuses the user: {error.smtp_code}; check user and password", again=True
+        ) from None
     except smtplib.SMTPResponseException as error:
         reason = f"{where}: {error.smtp_code} {_decode(error.smtp_error)}"
         raise DeliveryError(reason, again=error.smtp_code < 500) from None

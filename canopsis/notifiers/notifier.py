@@ -198,7 +198,9 @@ def unmasked(given: object, shown: object, stored: object, field: str) -> object
         return given
     if given == shown:
         return stored
-    raise InputError(field, MASK, "the secret itself, because none is stored")
+    allowed = "the secret itself, because none is stored"
+    problem = "a mask was sent, but no secret is stored"
+    raise InputError(field, MASK, allowed, problem=problem, advice="Enter the secret itself")
 
 
 def tls_context(ca_file: str, verify: bool) -> ssl.SSLContext:
@@ -220,7 +222,9 @@ def notifier_of(kind: str) -> Notifier:
     """Look up a notifier by its kind, such as ``mail``. Raises InputError."""
     found = notifiers()
     if kind in found.broken:
-        raise InputError("notifier", kind, f"one that can be loaded ({found.broken[kind]})")
+        allowed = f"one that can be loaded ({found.broken[kind]})"
+        problem = f"{{value}} cannot be loaded ({found.broken[kind]})"
+        raise InputError("notifier", kind, allowed, problem=problem, advice="Repair its package, or choose another")
     if kind not in found.things:
-        raise InputError("notifier", kind, ", ".join(sorted(found.things)))
+        raise InputError.unknown("notifier", kind, ", ".join(sorted(found.things)))
     return found.things[kind]

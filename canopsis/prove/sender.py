@@ -138,7 +138,7 @@ class Sender:
                 return
             self.tally.retries += 1
             if waited > self._patience:
-                raise SiteError(f"nothing was accepted for {waited:.0f} s, {what}")
+                raise SiteError(f"the API accepted no events for {waited:.0f} s, {what}; see canopsis status")
             self._wait(min(_PAUSES[0] * 2 ** min(number, 9), _PAUSES[1]))
 
     def close(self, stop: threading.Event) -> None:
@@ -151,7 +151,7 @@ class Sender:
 
     def _wait(self, seconds: float) -> None:
         if self._stop.wait(max(0.0, seconds)):
-            raise SiteError("the sending was stopped")
+            raise SiteError("the proof was stopped before all events were sent; run it again")
 
     def _stamp(self, script: int, turn: PlannedEvent) -> Event:
         """Return the planned event ``turn`` with a timestamp. ``script`` is the index of its test entity.

@@ -251,7 +251,8 @@ def _convert_item(source: str, item: ValueList, now: float, types: Types, counte
         event = normalise(_event(item, measured), now) if measured else None
         if event is not None and len(event.perf_data_array) < len(measured):
             field, _, why = event.warnings[0].partition(": ")
-            raise InvalidEvent(field, item.values, why)
+            advice = "Correct the metric in collectd"
+            raise InvalidEvent(field, item.values, why, problem=why, advice=advice)
     except InvalidEvent as error:
         return ConversionResult(source, error=error)
     return ConversionResult(source, event, tuple(warnings))
@@ -266,7 +267,7 @@ def _check_time(time: float, now: float) -> None:
 def _sources_of(item: ValueList, types: Types) -> tuple[DataSource, ...]:
     sources = types.get(item.type) if item.sources is None else _with_bounds(item.sources, types.get(item.type))
     if sources is None:
-        raise InvalidEvent("type", item.type, "a type of types.db; add your own with collectd_types_db")
+        raise InvalidEvent.not_found("type", item.type, "a type of types.db; add your own with collectd_types_db")
     if len(sources) != len(item.values):
         names = ", ".join(source.name for source in sources)
         raise InvalidEvent("values", item.values, f"{len(sources)} of them for the type {item.type}: {names}")

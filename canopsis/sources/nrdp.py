@@ -21,7 +21,8 @@ def form_of(body: bytes) -> dict[str, str]:
     try:
         fields = parse_qsl(body.decode(errors="replace"), max_num_fields=_MAX_FIELDS)
     except ValueError:
-        raise InputError("body", f"{body.count(b'&') + 1} fields", f"a form of at most {_MAX_FIELDS} fields") from None
+        allowed = f"a form of at most {_MAX_FIELDS} fields"
+        raise InputError.over_limit("body", f"{body.count(b'&') + 1} fields", allowed) from None
     return {name.lower(): value for name, value in fields}
 
 
@@ -45,7 +46,7 @@ def _xml_results(text: str) -> list[Mapping[str, Any]]:
     try:
         root = ElementTree.fromstring(text.strip())
     except (ElementTree.ParseError, ValueError) as error:
-        raise InputError("XMLDATA", str(error), "an XML document <checkresults>, without entities") from None
+        raise InputError.malformed("XMLDATA", str(error), "an XML document <checkresults>, without entities") from None
     return [
         {field.tag: field.text or "" for field in result} | {"checkresult": result.attrib}
         for result in root.findall("checkresult")

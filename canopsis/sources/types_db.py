@@ -38,7 +38,8 @@ def parse_types(text: str, file: str = "types.db") -> dict[str, tuple[DataSource
         if words:
             types[words[0]] = tuple([_source(word, f"{file} line {number}") for word in words[1:]])
             if not types[words[0]]:
-                raise ConfigError(f"{file} line {number}: type {words[0]} has no data source")
+                reason = f"{file} line {number}: type {words[0]} has no data source; add one, or remove the line"
+                raise ConfigError(reason)
     return types
 
 
@@ -72,6 +73,6 @@ def types_with(paths: Iterable[str]) -> Types:
             text = Path(path).read_text("utf-8")
         except (OSError, ValueError) as error:
             why = error.strerror if isinstance(error, OSError) else "not UTF-8"
-            raise ConfigError(f"types.db {path} cannot be read: {why}; amqp2engines.conf names it") from None
+            raise ConfigError(f"types.db {path} cannot be read: {why}; check its path in amqp2engines.conf") from None
         types |= parse_types(text, path)
     return types

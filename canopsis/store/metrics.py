@@ -120,7 +120,10 @@ def window(
             list(islice(points, MAX_POINTS + 1)) if interval is None else aggregate_points(points, interval, aggregate)
         )
     if len(found) > MAX_POINTS:
-        raise InputError("interval", interval, f"an interval: this window has more than {MAX_POINTS} points")
+        allowed = f"an interval: this window has more than {MAX_POINTS} points"
+        problem = f"this window has more than {MAX_POINTS} points"
+        advice = "Set an interval, or shorten the window"
+        raise InputError("interval", interval, allowed, problem=problem, advice=advice)
     return Series(entity_id, metric, known.get("u"), found)
 
 
@@ -153,7 +156,7 @@ def _check(since: float, until: float, interval: float | None, aggregate: str) -
     if until <= since:
         raise InputError("until", until, f"a time after since ({since})")
     if aggregate not in AGGREGATES:
-        raise InputError("aggregate", aggregate, ", ".join(AGGREGATES))
+        raise InputError.unknown("aggregate", aggregate, ", ".join(AGGREGATES))
     if interval is not None and (interval <= 0 or (until - since) / interval > MAX_POINTS):
         raise InputError("interval", interval, f"seconds, more than 0, at most {MAX_POINTS} points in the window")
 

@@ -142,11 +142,12 @@ def _check_quota(db: Store, owner: str, session: ClientSession) -> None:
 
 
 def _quota_error() -> InputError:
-    return InputError("id", "one more", f"at most {MAX_VIEWS} views per user: delete one first")
+    allowed = f"at most {MAX_VIEWS} views per user: delete one first"
+    return InputError("id", "one more", allowed, problem="you have too many views")
 
 
 def _id_taken_error(view_id: str) -> InputError:
-    return InputError("id", view_id, "an id that no other view has")
+    return InputError.duplicate("id", view_id, "an id that no other view has")
 
 
 def _visible_to(user: str) -> Document:

@@ -156,7 +156,7 @@ class Connection:
     def _must_be_open(self) -> None:
         # py-amqp would otherwise reconnect silently.
         if not self.is_open:
-            raise TransportError("the connection to the broker is closed")
+            raise TransportError("the connection to the broker is closed; reconnect and try again")
 
     def _check_silence(self, received_at: float) -> None:
         limit = 2 * (self._wire.heartbeat or 0)

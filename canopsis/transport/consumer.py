@@ -150,4 +150,5 @@ def _discard(delivery: Delivery) -> None:
 
 
 def _reject_delivery(message: object) -> None:
-    raise TransportError(f"a delivery bypassed the fast path: {message!r}")
+    reason = f"internal error: the AMQP library received a delivery that Canopsis should decode: {message!r}"
+    raise TransportError(reason)

@@ -70,7 +70,7 @@ class ConfirmingPublisher:
         self._must_be_open()
         method = _method_frame(self._number, exchange, routing_key, mandatory)
         if len(body) > MAX_BODY:
-            raise InputError("body", f"{len(body)} bytes", f"at most {MAX_BODY} bytes")
+            raise InputError.over_limit("body", f"{len(body)} bytes", f"at most {MAX_BODY} bytes")
         if len(message_id) > _SHORT_TEXT // 4:
             _check_short("message_id", message_id)
         properties = message_properties(content_type, message_id, headers)
@@ -174,7 +174,7 @@ class ConfirmingPublisher:
 
     def _must_be_open(self) -> None:
         if not self.is_open:
-            raise TransportError("the publisher is closed after an earlier error")
+            raise TransportError("the publisher is closed after an earlier error; reconnect and try again")
 
     def _abandon(self) -> None:
         if self._connection.is_open:

@@ -111,7 +111,7 @@ def put(settings: AmqpSettings, queue: str, messages: Sequence[RawMessage]) -> N
         open_tags.difference_update(range(1, tag + 1) if multiple else (tag,))
 
     def refused(*_: object) -> None:
-        raise TransportError(f"the broker refuses a message for {queue}")
+        raise TransportError(f"the broker refuses a message for {queue}; check whether that queue is full")
 
     with _open_channel(settings, f"cannot fill {queue}", []) as channel:
         # Recreate the exchange, because an interrupted run may have left it bound to another queue.

@@ -14,7 +14,7 @@ fetch_conda() {
     # Do not download with py-rattler: about one time in six, it crashed after the download.
     address=$(read_conda address "$package")
     download "$address" "$part"
-    [[ $(digest "$part") == "$sum" ]] || die "$NAME: $package from conda-forge does not have the SHA-256 $sum"
+    [[ $(digest "$part") == "$sum" ]] || die "$NAME: $package from conda-forge does not have the SHA-256 $sum; check the mirror, and run the command again"
     read_conda unpack "$part" "$folder"
     archive=$(cache_folder)/$package.tar.gz
     # Make the archive reproducible.

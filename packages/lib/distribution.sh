@@ -117,7 +117,7 @@ deb_version() {
         printf '%s' "${file#*%3a}"
         return
     done <"$SOURCES"
-    die "$NAME: apt offers no $1"
+    die "$NAME: apt offers no $1; check the apt sources of this host"
 }
 
 # True when the broker has data from before RabbitMQ 3.13, which RabbitMQ 4 cannot read, and the loaded package would have

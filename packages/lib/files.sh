@@ -155,7 +155,7 @@ fetch_archive() {
             http://* | https://*) download "$from" "$part" ;;
             *) cp -- "$from" "$part" ;;
         esac
-        [[ $(digest "$part") == "$sum" ]] || die "$NAME: $from is not the file with SHA-256 $sum"
+        [[ $(digest "$part") == "$sum" ]] || die "$NAME: $from is not the file with SHA-256 $sum; download it again"
         mv -- "$part" "$target"
     fi
     keep_file "$target"

@@ -25,7 +25,7 @@ load_package() {
     recipe_inputs() { :; }
     # shellcheck disable=SC2329  # a control file need not override it
     fetch()   { :; }
-    build()   { die "$NAME: its control file has no build"; }
+    build()   { die "$NAME: its control file has no build function; add one"; }
     install() { :; }
     update()  { install; }
     remove()  { :; }

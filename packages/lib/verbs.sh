@@ -74,7 +74,7 @@ choose_prefix() {
     [[ $HERE/ != "$PREFIX"/* || $HERE == "$PREFIX/var/lib/source" ]] ||
         misuse "--prefix $PREFIX holds this checkout: choose a separate folder"
     [[ $PREFIX != / ]] || misuse "--prefix / is not allowed: choose a separate folder"
-    [[ $PREFIX != *[[:space:]]* ]] || misuse "--prefix '$PREFIX': a path with spaces breaks the servers' scripts"
+    [[ $PREFIX != *[[:space:]]* ]] || misuse "--prefix '$PREFIX': a path with spaces breaks the servers' scripts; choose one without"
 }
 
 open_prefix() {

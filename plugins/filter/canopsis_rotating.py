@@ -29,7 +29,7 @@ def previous(variables: Variables | Context) -> dict[str, Any]:
     """Return the old values of the secrets being rotated, from the inventory or a local site's secrets file."""
     found = variables.get("rotate_previous") or (variables.get("canopsis_secrets") or {}).get("rotate_previous") or {}
     if not isinstance(found, Mapping):
-        raise AnsibleFilterError("rotate_previous is refused; allowed: the previous value of each secret, by its name")
+        raise AnsibleFilterError("rotate_previous is not valid. Map the name of each secret to its previous value.")
     return dict(found)
 
 

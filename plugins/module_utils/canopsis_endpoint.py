@@ -29,14 +29,14 @@ def parse(url: str, kind: str) -> dict[str, Any]:
     scheme, separator, rest = url.partition("://")
     if not separator or scheme not in SCHEMES or SCHEMES[scheme][0] != kind:
         allowed = " or ".join(f"{name}://" for name, what in SCHEMES.items() if what[0] == kind)
-        raise ValueError(f"has the wrong scheme; allowed: {allowed}")
+        raise ValueError(f"has the wrong scheme; use {allowed}")
     found = _URL.fullmatch(rest)
     if not found or found["fragment"] is not None or "@" in f"{found['name']}{found['query']}":
         raise ValueError(f"has a misplaced character; {ENCODING_HINT}")
     credentials, at, addresses = found["cluster"].rpartition("@")
     user, _, password = credentials.partition(":")
     if at and not (user and password):
-        raise ValueError("has a user without a password; allowed: user:password@ or neither")
+        raise ValueError("has a user without a password; use user:password@ or neither")
     options = _options(found["query"] or "", kind)
     return {
         "hosts": [
@@ -73,9 +73,7 @@ def _decoded(text: str, what: str) -> str:
 def _address(text: str, port: int, position: int) -> str:
     host, _, number = text.rpartition(":") if ":" in text else (text, "", str(port))
     if not re.fullmatch(r"[A-Za-z0-9_.-]+|\[[0-9A-Fa-f:.]+\]", host):
-        raise ValueError(
-            f"has no name or address as its host {position}; allowed: host:port,host:port; {ENCODING_HINT}"
-        )
+        raise ValueError(f"has no name or address as its host {position}; use host:port,host:port; {ENCODING_HINT}")
     if not re.fullmatch(r"[0-9]{1,5}", number) or not 0 < int(number) <= HIGHEST_PORT:
         raise ValueError(f"has no port from 1 to {HIGHEST_PORT} at its host {position}; {ENCODING_HINT}")
     return f"{host}:{number}"
@@ -85,8 +83,8 @@ def _options(query: str, kind: str) -> dict[str, str]:
     options = dict(parse_qsl(query, keep_blank_values=True))
     if set(options) - OPTIONS[kind]:
         allowed = ", ".join(sorted(OPTIONS[kind])) or "none"
-        raise ValueError(f"has an option that is not allowed; allowed: {allowed}; {ENCODING_HINT}")
+        raise ValueError(f"has an option that is not supported (supported: {allowed}); {ENCODING_HINT}")
     wrong = sorted(name for name, value in options.items() if not one_line(value))
     if wrong:
-        raise ValueError(f"has a line break, or a leading or trailing space, in its option {wrong[0]}")
+        raise ValueError(f"has a line break, or a leading or trailing space, in its option {wrong[0]}; remove it")
     return options

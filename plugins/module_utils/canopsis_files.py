@@ -63,14 +63,14 @@ def safe_relative_path(path: str) -> str:
     """Return a normalized relative path. Raises ValueError if it could escape the installation prefix."""
     parts = PurePosixPath(path).parts
     if not parts or path.startswith("/") or ".." in parts:
-        raise ValueError(f"path {path!r} is refused; allowed: a path inside the prefix, relative to it")
+        raise ValueError(f"path {path!r} is not valid. Use a path inside the prefix, relative to it.")
     return str(PurePosixPath(path))
 
 
 def parse_file_mode(mode: str) -> int:
     """Parse a file mode such as ``0640``. Raises ValueError if it is not three or four octal digits."""
     if not (3 <= len(mode) <= 4 and set(mode) <= set("01234567")):
-        raise ValueError(f"mode {mode!r} is refused; allowed: three or four octal digits in quotes, such as '0640'")
+        raise ValueError(f"mode {mode!r} is not valid. Use three or four octal digits in quotes, such as '0640'.")
     return int(mode, 8)
 
 

@@ -114,7 +114,7 @@ def observe(records: Iterable[Record], new: Mapping[str, str], previous: Mapping
 
 def _digest_pair(name: str, old: object, new: Mapping[str, str]) -> list[str]:
     if name not in new:
-        raise ValueError(f"rotate_previous names {name}; allowed: {', '.join(new)}")
+        raise ValueError(f"rotate_previous names {name}, which is not a secret to rotate; use one of: {', '.join(new)}")
     if not isinstance(old, str) or not old or old == new[name]:
         raise ValueError(f"rotate_previous needs the old value of {name}, and {name} needs a different new value")
     return [digest(name, old), digest(name, old, new[name])]
@@ -135,9 +135,9 @@ def parse_parts(which: Iterable[str], absent: Mapping[str, str]) -> list[str]:
     words = {word.strip() for word in which} - {""}
     for word in sorted(words - {"all"}):
         if word not in PARTS:
-            raise ValueError(f"which names {word}; allowed: all, or some of {','.join(PARTS)}")
+            raise ValueError(f"which={word} is not valid; use all, or some of {','.join(PARTS)}")
         if word in absent:
-            raise ValueError(f"which names {word}, but {absent[word]}: leave it out")
+            raise ValueError(f"which={word} cannot be rotated, because {absent[word]}: leave it out")
     return [part for part in PARTS if part in words or ("all" in words and part not in absent)]
 
 
@@ -160,7 +160,7 @@ def plan(state: State, requested: list[str]) -> Plan:
     if not requested and not waiting:
         raise ValueError(f"no rotation is under way; name what to rotate: -e which=all, or some of {','.join(PARTS)}")
     if left := [part for part in waiting if requested and part not in requested]:
-        raise ValueError(f"secrets of {','.join(left)} have a previous value already: add that to which")
+        raise ValueError(f"secrets of {','.join(left)} have a previous value already: add them to -e which=")
     parts = requested or waiting
     # If the operator supplied values for a part, rotate only those, even if that is a single password.
     return Plan(parts, _steps(parts, STEPS[0]), [name for part in parts if part not in waiting for name in PARTS[part]])

@@ -86,7 +86,7 @@ def parse(text: str) -> dict[str, str]:
         match = _LINE.match(line)
         # Group 1 is the indentation, which is valid only inside the section of old values.
         if match is None or (match[1] and not block):
-            raise ValueError(f'line {number} is refused; allowed: name: "value"')
+            raise ValueError(f'line {number} is not valid. Use name: "value".')
         block = block if match[1] else ""
         secrets[block + match[2]] = json.loads(match[3])
     return secrets
@@ -114,5 +114,5 @@ def complete(secrets: Mapping[str, str], wanted: Mapping[str, str], random: Rand
     """Return ``secrets`` with a random value for each missing one. Raises ValueError for an unknown kind."""
     unknown = sorted({kind for kind in wanted.values() if kind not in KINDS})
     if unknown:
-        raise ValueError(f"kind {unknown[0]!r} is refused; allowed: {', '.join(KINDS)}")
+        raise ValueError(f"kind {unknown[0]!r} is not valid. Use {', '.join(KINDS)}.")
     return {**secrets, **{name: KINDS[wanted[name]](random) for name in missing(secrets, wanted)}}

@@ -81,7 +81,7 @@ def unpack(folder: Path, content: bytes) -> None:
     with tarfile.open(fileobj=io.BytesIO(content)) as archive:
         for entry in archive.getmembers():
             if entry.name.startswith("/") or ".." in Path(entry.name).parts or not entry.isfile():
-                raise ValueError(f"{entry.name} is refused; allowed: plain files below the folder")
+                raise ValueError(f"{entry.name} is not a plain file inside the folder; remove it from the archive")
             path = new / entry.name
             path.parent.mkdir(parents=True, exist_ok=True)
             member = archive.extractfile(entry)

@@ -143,9 +143,10 @@ def key_of(text: str, path: Path) -> Any:  # noqa: ANN401 - cryptography may be 
     try:
         return serialization.load_pem_private_key(extract_pem_blocks(text, key=True).encode(), None)
     except TypeError as error:
-        raise RefusedError(f"{path}: the key has a password; services start without a terminal to type it") from error
+        reason = f"{path}: the key has a password, which services cannot enter; supply a key without one"
+        raise RefusedError(reason) from error
     except ValueError as error:
-        raise RefusedError(f"{path}: contains no PEM private key") from error
+        raise RefusedError(f"{path}: contains no PEM private key; supply the key in PEM format") from error
 
 
 def certificates_of(text: str, path: Path) -> list[Any]:
@@ -153,7 +154,7 @@ def certificates_of(text: str, path: Path) -> list[Any]:
     try:
         return list(x509.load_pem_x509_certificates(extract_pem_blocks(text, key=False).encode()))
     except ValueError as error:
-        raise RefusedError(f"{path}: contains no PEM certificate") from error
+        raise RefusedError(f"{path}: contains no PEM certificate; supply it in PEM format") from error
 
 
 def read(path: Path) -> str:

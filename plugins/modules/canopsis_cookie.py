@@ -99,7 +99,7 @@ class Node:
             os.fsync(opened.fileno())
         try:
             if not await_true(settled, self.params["timeout"], 0.5):
-                raise RefusedError(f"it does not answer ({self.last_output}); run this again, or stop the broker first")
+                raise RefusedError(f"the broker does not answer ({self.last_output}); run this again, or stop it first")
         finally:
             next_file.unlink(missing_ok=True)
 

@@ -340,7 +340,7 @@ class Cluster:
             self.run_checked("rabbitmqctl", step.through, "forget_cluster_node", step.node)
         status = self.status(step.through)
         if status is None or step.node in status["disk_nodes"]:
-            raise RefusedError(f"{step.node} is still a member of the cluster of {step.through}")
+            raise RefusedError(f"{step.node} is still a member of the cluster of {step.through}; run this again")
 
 
 def run(module: AnsibleModule) -> dict[str, Any]:

@@ -116,7 +116,7 @@ def _create(call: Call, name: str, requested: OwnKeyRequest) -> Response:
     """Create an API key for a user. The key cannot have more permissions than the caller."""
     user = call.ask(users.get, name)
     if user is None:
-        raise InputError("user", name, "an existing user")
+        raise InputError.not_found("user", name, "an existing user")
     _check_key_limits(call, user, requested)
     until = requested.until.timestamp() if requested.until else None
     key, secret = new_key(requested.id, requested.role or None, until, call.now, requested.state_scale or None)
@@ -131,7 +131,8 @@ def _revoke(call: Call, name: str) -> Response:
     user = call.ask(users.get, name)
     found = next((key for key in user.authkeys if key.id == key_id), None) if user else None
     if found is None:
-        raise RequestError(404, f"{name} has no key {key_id}", {"field": "key_id", "value": key_id})
+        detail = f"{name} has no key {key_id}; check the id in the user's list of keys"
+        raise RequestError(404, detail, {"field": "key_id", "value": key_id})
     call.ask(users.change, name, lambda old: old and old.without_key(key_id))
     call.changes["before"] = accounts.key_facts(name, found)
     return one(Deleted(key_id))
@@ -145,7 +146,8 @@ def _add_key(key: AuthKey, user: User | None) -> User | None:
         members = {"field": "id", "value": key.id, "allowed": "a name that no key of this user has"}
         raise RequestError(409, f"{user.name} already has a key {key.id}: revoke it first", members)
     if len(user.authkeys) >= MAX_KEYS_PER_USER:
-        raise InputError("id", key.id, f"at most {MAX_KEYS_PER_USER} keys per user: revoke one first")
+        allowed = f"at most {MAX_KEYS_PER_USER} keys per user: revoke one first"
+        raise InputError("id", key.id, allowed, problem="the user has too many keys")
     return user.with_key(key)
 
 
@@ -166,7 +168,8 @@ def _check_key_limits(call: Call, user: User, requested: OwnKeyRequest) -> None:
     if caller_expiry is not None and (requested.until is None or requested.until.timestamp() > caller_expiry):
         latest = datetime.fromtimestamp(caller_expiry, UTC).isoformat()
         allowed = f"{latest} at the latest, when the key used for this request expires"
-        raise RequestError(403, f"until: {allowed}", {"field": "until", "allowed": allowed})
+        detail = f"until: the new key would outlive the one that creates it. Use {allowed}."
+        raise RequestError(403, detail, {"field": "until", "allowed": allowed})
 
 
 def _caller_key_expiry(call: Call) -> float | None:

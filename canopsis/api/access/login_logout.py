@@ -72,7 +72,10 @@ LOGIN_RESPONSES = {
 )
 def login(call: Call) -> Response:
     if not call.site.login_methods.accept_passwords:
-        raise RequestError(404, "logging in with a password is turned off in etc/webserver.conf, section [auth]")
+        detail = (
+            "logging in with a password is turned off in etc/webserver.conf, section [auth]; use another login method"
+        )
+        raise RequestError(404, detail)
     given: Login = call.body
     address = client_address(request, call.site.settings.trusted_proxies)
     with audit.login(call, given.username):
@@ -96,7 +99,7 @@ def start_session(call: Call, user: User, login: str = "") -> tuple[Identity, st
     """
     with audit.login(call, user.name):
         if not user.enabled:
-            raise RequestError(403, f"the account {user.name} is disabled")
+            raise RequestError(403, f"the account {user.name} is disabled; ask an administrator to enable it")
         address = client_address(request, call.site.settings.trusted_proxies)
         found = call.site.login_methods.session().begin(user, request, address, login)
     audit.logged_in(call, user.name)

@@ -185,7 +185,7 @@ def _provider(call: Call) -> RedirectLogin:
     name, known = call.path["provider"], call.site.login_methods.redirects
     if name not in known:
         members = {"field": "provider", "value": name, "allowed": ", ".join(known) or "none is enabled"}
-        raise RequestError(404, f"there is no login method {name}", members)
+        raise RequestError(404, f"there is no login method {name}; choose one on the login page", members)
     return known[name]
 
 

@@ -62,5 +62,6 @@ def _verify_password(call: Call, user: User, password: str) -> None:
     throttle.check(user.name, address)
     if not verify(user.password, password):
         throttle.failed(user.name, address)
-        raise RequestError(403, "the old password is wrong", {"field": "old", "allowed": "the current password"})
+        detail = "the old password is wrong; enter your current password"
+        raise RequestError(403, detail, {"field": "old", "allowed": "the current password"})
     throttle.succeeded(user.name, address)

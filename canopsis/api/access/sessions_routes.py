@@ -97,7 +97,8 @@ def _end(call: Call, user: str | None) -> Response:
     key = call.path["session_id"]
     found = call.ask(sessions.find, key)
     if found is None or user not in (None, found["user"]):
-        raise RequestError(404, f"there is no session {key}", {"field": "session_id", "value": key})
+        detail = f"there is no session {key}; it may have ended, so list the sessions again"
+        raise RequestError(404, detail, {"field": "session_id", "value": key})
     call.ask(sessions.delete, key)
     call.changes["before"] = {"user": found["user"], "created": found["created"]}
     return one(Deleted(key))

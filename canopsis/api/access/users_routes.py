@@ -94,9 +94,9 @@ def _put(db: Store, sent: Account, _author: str, rev: int | None) -> Document | 
 def _updated_user(sent: Account, old: User | None) -> User:
     user = old or User(name=sent.id)
     if sent.password and user.source != "local":
-        raise InputError(
-            "password", HIDDEN, f"no password: the provider {user.source} manages the password of {user.name}"
-        )
+        allowed = f"no password: the provider {user.source} manages the password of {user.name}"
+        problem = f"the provider {user.source} manages the password of {user.name}"
+        raise InputError("password", HIDDEN, allowed, problem=problem, advice="Change it there")
     facts = {"roles": sent.roles, "enabled": sent.enabled, "full_name": sent.full_name, "mail": sent.mail}
     return msgspec.structs.replace(user, **facts, password=sent.password or user.password)
 

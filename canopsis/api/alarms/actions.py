@@ -114,7 +114,9 @@ def _declare(resource: Resource, thing: ItemLookup, action: EventType) -> None:
         alarm = convert(thing.find(call), Alarm)
         cause = members.named_cause(call, given)
         if cause is not None and cause.id == alarm.id:
-            raise InputError("cause", given["cause"], "another alarm: an alarm cannot be its own cause")
+            allowed = "another alarm: an alarm cannot be its own cause"
+            problem = "an alarm cannot be its own cause"
+            raise InputError("cause", given["cause"], allowed, problem=problem, advice="Choose another alarm")
         rejection_reason = group_rejection_check(action, given, named=[alarm.id], cause=cause)
         chosen = members.expand_with_followers(call, [alarm], rejection_reason) if call.body.with_followers else [alarm]
         if why := rejection_reason(chosen[0]):

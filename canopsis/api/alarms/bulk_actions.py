@@ -117,7 +117,7 @@ def _start(call: Call) -> Response:
     given: BulkAction = call.body
     call.changes["after"] = given
     if given.action not in ACTIONS:
-        raise InputError("action", given.action, ", ".join(ACTIONS))
+        raise InputError.unknown("action", given.action, ", ".join(ACTIONS))
     parameters = msgspec.structs.asdict(read_struct(given.parameters, PARAMETERS[given.action]))
     cause = members.named_cause(call, parameters)
     task, is_retry = _ensure_task(call, given, parameters, cause)
@@ -173,7 +173,8 @@ def _new_task(call: Call, given: BulkAction, parameters: Mapping[str, Any], caus
 def _check_same_action(task: Document, given: BulkAction) -> Document:
     if task["action"] != given.action:
         members = {"field": "task_id", "value": given.task_id}
-        raise RequestError(409, f"task {given.task_id} already exists: {task['action']} by {task['author']}", members)
+        detail = f"task {given.task_id} already exists: {task['action']} by {task['author']}; choose another task_id"
+        raise RequestError(409, detail, members)
     return task
 
 
@@ -185,18 +186,19 @@ def _may_see(call: Call, task: Document) -> bool:
 def _show(call: Call) -> Response:
     found = TASK.find(call)
     if not _may_see(call, found):
-        raise RequestError(404, f"you have no task {found['_id']}", {"field": "task_id", "value": found["_id"]})
+        detail = f"you have no task {found['_id']}; check the task_id that the bulk action returned"
+        raise RequestError(404, detail, {"field": "task_id", "value": found["_id"]})
     return one(_task_progress(call, found))
 
 
 def _selected_ids(call: Call, given: BulkAction) -> Sequence[str]:
     if (given.alarm_ids is None) == (given.filter is None):
-        raise InputError("alarm_ids", given.alarm_ids, "either alarm_ids or filter")
+        problem = "exactly one selection is required"
+        raise InputError("alarm_ids", given.alarm_ids, "either alarm_ids or filter", problem=problem)
     ids = _ids_matching(call, given.filter) if given.filter is not None else list(dict.fromkeys(given.alarm_ids or ()))
     if len(ids) > MAX_ALARMS_PER_ACTION:
-        raise InputError(
-            "alarm_ids" if given.filter is None else "filter", f"{len(ids)} alarms", f"at most {MAX_ALARMS_PER_ACTION}"
-        )
+        allowed = f"at most {MAX_ALARMS_PER_ACTION}"
+        raise InputError.over_limit("alarm_ids" if given.filter is None else "filter", f"{len(ids)} alarms", allowed)
     return ids
 
 

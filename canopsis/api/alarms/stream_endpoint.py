@@ -72,7 +72,7 @@ def _views(call: Call) -> Views:
     if given is None:
         return View(call.query, call.scope)
     if len(given) > MAX_VIEWS:
-        raise InputError("view", f"{len(given)} views", f"at most {MAX_VIEWS}")
+        raise InputError.over_limit("view", f"{len(given)} views", f"at most {MAX_VIEWS}")
     for name in request.args.keys() - {"view", "last_event_id", *arguments.COMMON_PARAMETERS}:
         raise InputError(name, request.args[name], "either filters or view: put the filters into each view")
     queries = (MultiDict(parse_qsl(each, keep_blank_values=True)) for each in given)

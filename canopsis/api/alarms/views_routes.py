@@ -60,7 +60,9 @@ def _parse_view(sent: Mapping[str, Any]) -> SentView:
         check_storable(value, name)
     found = read_struct(sent, SentView)
     if found.start and not found.shared:
-        raise InputError("start", found.start, "no roles, unless the view is shared")
+        problem = "a private view cannot be the start page of a role"
+        advice = "Share it, or remove the roles"
+        raise InputError("start", found.start, "no roles, unless the view is shared", problem=problem, advice=advice)
     return msgspec.structs.replace(found, id=found.id or new_id())
 
 

@@ -48,11 +48,10 @@ class Accounts:
         Raises RequestError (403) if access is denied, and StoreError.
         """
         if not person.subject:
-            raise access_denied(person, "it has no stable id")
+            detail = "the provider sent no stable id for it; ask an administrator to check the provider's settings"
+            raise access_denied(person, detail)
         if len(person.name) > users.MAX_USER_NAME_LENGTH or not re.match(users.NAME, person.name):
-            raise access_denied(
-                person, f"its name {shorten(person.name)} is not a valid user name; allowed: {users.NAMES}"
-            )
+            raise access_denied(person, f"its name {shorten(person.name)} is not a valid user name; use {users.NAMES}")
         roles = self._settings.roles_of(person.groups)
         if not roles:
             problem = "none of its groups gives a role here" if person.groups else "it has no groups"
@@ -69,7 +68,8 @@ class Accounts:
         )
         user = self._ask(users.admit, wanted)
         if user is None:
-            raise access_denied(person, "its name belongs to another account here")
+            detail = "its name belongs to another account here; ask an administrator to resolve the conflict"
+            raise access_denied(person, detail)
         return user
 
 
@@ -84,7 +84,8 @@ class LoginServerLimiter:
     def slot(self) -> Iterator[None]:
         """Hold a slot during a call. Raises RequestError (503) if none is free or the block raises LoginServerError."""
         if not self._slots.acquire(blocking=False):
-            raise RequestError(503, f"too many logins by {self._source} at once", headers={"Retry-After": "2"})
+            detail = f"too many logins by {self._source} at once; try again shortly"
+            raise RequestError(503, detail, headers={"Retry-After": "2"})
         try:
             yield
         except LoginServerError as error:

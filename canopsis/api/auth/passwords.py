@@ -36,7 +36,9 @@ _DUMMY_HASH = "$argon2id$v=19$m=65536,t=3,p=4$c2l4dGVlbiBieXRlcyEhIQ$wqS8aZCXlwM
 def hash_password(password: str) -> str:
     """Return the hash of a password. Raises InputError if the password is too short or too long."""
     if not MIN_LENGTH <= len(password) <= MAX_LENGTH:
-        raise InputError("password", f"{len(password)} characters", f"{MIN_LENGTH} to {MAX_LENGTH} characters")
+        allowed = f"{MIN_LENGTH} to {MAX_LENGTH} characters"
+        problem = f"it has {len(password)} characters"
+        raise InputError("password", f"{len(password)} characters", allowed, problem=problem)
     return _HASHER.hash(password)
 
 
@@ -46,7 +48,7 @@ def verify(stored: str, password: str) -> bool:
     Raises RequestError (503) if too many checks are already pending.
     """
     if not _SLOTS.acquire(blocking=False):
-        raise RequestError(503, "too many logins at once", headers={"Retry-After": "2"})
+        raise RequestError(503, "too many logins at once; try again shortly", headers={"Retry-After": "2"})
     try:
         return _EXECUTOR.submit(_verify, stored, password).result()
     finally:

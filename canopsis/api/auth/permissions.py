@@ -77,7 +77,7 @@ class Roles:
         known = [*BUILT_IN_ROLES, *sorted(self._custom_roles.get(KIND.name, 0.0) or {})]
         for field, name in names.items():
             if name not in known:
-                raise InputError(field, name, ", ".join(known))
+                raise InputError.unknown(field, name, ", ".join(known))
 
     def require_rights_of_user(self, identity: Identity | None, other: Identity) -> None:
         """Raise RequestError (403) unless ``identity`` has every right and scope of ``other``. Raises StoreError."""

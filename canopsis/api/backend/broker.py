@@ -68,7 +68,7 @@ class _Link:
         # Process pending frames first, to notice a closed or blocked connection.
         self.connection.serve(0.0)
         if self.connection.blocked:
-            raise TransportError(f"the broker blocks publishers: {self.connection.blocked}")
+            raise TransportError(f"the broker blocks publishers: {self.connection.blocked}; check its memory and disk")
         for task in tasks:
             try:
                 self._send(task.wanted)
@@ -130,7 +130,7 @@ def _probe_block_reason(connection: Connection) -> str:
     deadline = time.monotonic() + _CONNECT_TIMEOUT
     while publisher.pending and not connection.blocked:
         if time.monotonic() > deadline:
-            raise TransportError(f"a message is not confirmed after {_CONNECT_TIMEOUT:g} s")
+            raise TransportError(f"the broker has not confirmed a message within {_CONNECT_TIMEOUT:g} s; try again")
         connection.serve(0.1)
     return connection.blocked
 

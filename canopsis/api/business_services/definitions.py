@@ -97,7 +97,7 @@ def _parents(call: Call) -> dict[str, list[str]]:
 def require_no_scope(call: Call) -> None:
     """Raise RequestError (403) if the caller is limited to certain entities: a business service can contain any."""
     if call.scope is not None:
-        detail = f"a business service can contain any entity, but the roles of {call.user} have a scope"
+        detail = f"a business service can contain any entity, so {call.user} needs a role without a scope"
         raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{call.endpoint.right} without a scope"})
 
 
@@ -142,7 +142,8 @@ def _require_unused(call: Call, service_id: str) -> None:
             using.append(f"status page {page['id']}")
     if using:
         allowed = f"a business service that nothing uses; first change {bounded(', '.join(sorted(using)))}"
-        raise InputError("id", service_id, allowed)
+        advice = f"First remove it from {bounded(', '.join(sorted(using)))}"
+        raise InputError("id", service_id, allowed, problem="{value} is still in use", advice=advice)
 
 
 def _allow(call: Call, sent: BusinessService | None, found: Document | None) -> None:

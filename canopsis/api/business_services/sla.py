@@ -118,7 +118,7 @@ def report(call: Call) -> Response:
     frame = frame_of(versions, query.period, call.now)
     if frame is None:
         detail = (
-            f"the business service {service_id} has no figures for {query.period or 'this month'}: it did not exist"
+            f"the business service {service_id} did not exist in {query.period or 'this month'}; choose another period"
         )
         raise RequestError(404, detail, {"field": "period", "value": query.period})
 
@@ -126,7 +126,7 @@ def report(call: Call) -> Response:
     revisions = frame.revisions(past.corrections)
     number = query.revision or len(revisions)
     if number > len(revisions):
-        raise InputError("revision", number, f"1 to {len(revisions)}")
+        raise InputError.not_found("revision", number, f"1 to {len(revisions)}")
     transitions = past.transitions if service is None else _replay_alarms(call, service, frame.measured)
     past = History(versions, transitions, revisions[number - 1])
 
@@ -154,7 +154,7 @@ def correct(call: Call) -> Response:
     created = _versions(call, service_id)[0].since
     start, stop = int(sent.start.timestamp()), int(sent.stop.timestamp())
     if not sent.reason.strip():
-        raise InputError("reason", sent.reason, "a text that says why")
+        raise InputError.missing("reason", sent.reason, "a text that says why")
     if not max(start, created) < stop <= call.now:
         allowed = "a past time after start, at which the business service existed; for the future, plan maintenance"
         raise InputError("stop", sent.stop.isoformat(), allowed)
@@ -172,7 +172,7 @@ def _versions(call: Call, service_id: str) -> list[Version]:
     found = call.ask(history.versions, [service_id]).get(service_id) if is_visible else None
     if not found:
         members = {"field": BUSINESS_SERVICES.thing.segment, "value": service_id}
-        raise RequestError(404, f"there is no record of a business service {service_id}", members)
+        raise RequestError(404, f"there is no record of a business service {service_id}; check the id", members)
     return found
 
 

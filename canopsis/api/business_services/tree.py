@@ -99,7 +99,7 @@ def what_if(call: Call) -> Response:
         raise InputError("host", None, "the name of a host, such as web1")
     failing = call.ask(members.failing_with, host) if call.reaches(id_of(host)) else {}
     if not failing:
-        raise RequestError(404, f"there is no host {host}", {"field": "host", "value": host})
+        raise RequestError(404, f"there is no host {host}; check the name", {"field": "host", "value": host})
     graph = evaluate(call, definitions.load(call, {name for names in failing.values() for name in names})).graph
     before = {name: health_of(graph, node, {}, limit=0) for name, node in graph.nodes.items()}
     for entity_id in failing:
@@ -118,7 +118,7 @@ def evaluate(call: Call, services: Iterable[BusinessService]) -> LiveGraph:
         return call.ask(members.evaluate, services, call.now, TIME_LIMIT)
     except TimeoutError:
         allowed = f"patterns whose members are found within {TIME_LIMIT:g} s; add a condition on a name or an info"
-        raise InputError("members", "too slow", allowed) from None
+        raise InputError("members", "too slow", allowed, problem="finding them took too long") from None
 
 
 def _live_level(call: Call, service: BusinessService, limit: int) -> TreeLevel:

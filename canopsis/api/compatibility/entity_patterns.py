@@ -87,12 +87,14 @@ def _clause(condition: FieldCondition) -> Pattern:
         return {"$not": _clause(FieldCondition(field, Comparison(_NEGATIONS[kind], value)))}
     if kind not in (_EQUALITY_OPERATORS if field == "_id" else _OPERATORS):
         allowed = "eq, neq, is_one_of, is_not_one_of" if field == "_id" else ", ".join([*_OPERATORS, *_NEGATIONS])
-        raise InputError(f"entity_pattern.{field}", kind, allowed)
+        raise InputError.unknown(f"entity_pattern.{field}", kind, allowed)
     test = {"$in": [id_of(*each) for each in _split_ids(value)]} if field == "_id" else _OPERATORS[kind](value)
     if field == "name":
         return {"$or": [{"resource": test}, {"resource": None, "component": test}]}
     if info := _INFOS.fullmatch(field):
         return {f"{INFOS}.{info[1]}": test}
     if field not in _FIELDS:
-        raise InputError("entity_pattern.field", field, f"{', '.join(_FIELDS)}, name, infos.NAME, component_infos.NAME")
+        raise InputError.unknown(
+            "entity_pattern.field", field, f"{', '.join(_FIELDS)}, name, infos.NAME, component_infos.NAME"
+        )
     return {_FIELDS[field]: test}

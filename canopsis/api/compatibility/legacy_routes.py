@@ -308,7 +308,7 @@ def perfdata(call: Call) -> Response:
     wanted = _parse_body(call, PointsQuery)
     named = wanted.metric_id if isinstance(wanted.metric_id, list) else [wanted.metric_id]
     if len(named) > MAX_METRICS:
-        raise InputError("metric_id", f"{len(named)} metrics", f"at most {MAX_METRICS}")
+        raise InputError.over_limit("metric_id", f"{len(named)} metrics", f"at most {MAX_METRICS}")
     return many([_series(call, wanted, metric_id) for metric_id in named])
 
 
@@ -317,7 +317,7 @@ def _series(call: Call, wanted: PointsQuery, metric_id: str) -> Series:
     until = call.now if wanted.timewindow.stop is None else wanted.timewindow.stop
     since = max(0.0, until - DAY) if wanted.timewindow.start is None else wanted.timewindow.start
     if since >= until:
-        raise InputError("timewindow", since, "a start before its stop")
+        raise InputError("timewindow", since, "a start before its stop", problem="it is empty or reversed")
     found = call.reaches(entity_id) and call.ask(metrics.window, entity_id, name, since, until, weigh=call.weigh)
     points = found.points[wanted.skip :][: wanted.limit or None] if found else []
     meta = {"data_id": metric_id, "unit": found.unit if found else None}

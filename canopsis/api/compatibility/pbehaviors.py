@@ -104,7 +104,9 @@ def begin(call: Call, window_id: str, sent: JsonObject) -> None:
     given = read_struct(_replace_invalid_utf8(sent), Pbehavior)
     for name in ("exdates", "exceptions"):
         if getattr(given, name):
-            raise InputError(name, getattr(given, name), "none; add exceptions to the window in Canopsis")
+            allowed = "none; add exceptions to the window in Canopsis"
+            advice = "Add exceptions to the window in Canopsis"
+            raise InputError(name, getattr(given, name), allowed, problem="this field is not supported", advice=advice)
     if windows.find(windows.authorize_call(call, "create"), window_id) is None:
         windows.save(call, {"id": window_id, "description": _text(sent.get("name"))} | _window_of(given), 0)
 
@@ -138,7 +140,7 @@ def comment(call: Call, window_id: str, sent: JsonObject) -> None:
     """
     found = windows.find(windows.authorize_call(call, "update"), window_id)
     if found is None:
-        raise RequestError(404, f"there is no maintenance window {shorten(window_id)}")
+        raise RequestError(404, f"there is no maintenance window {shorten(window_id)}; check the id")
     message, comments = _text(sent.get("message"), _MAX_MESSAGE_LENGTH), found.get("comments", [])
     if message and all(each["message"] != message for each in comments):
         added = {"author": found.get("requested_by", call.user), "message": message, "t": call.now}

@@ -108,14 +108,18 @@ def _expire(call: Call) -> Response:
 
 
 def _not_found_error(silence_id: str) -> RequestError:
-    return RequestError(404, f"there is no silence {silence_id}", {"field": "silence_id", "value": silence_id})
+    detail = f"there is no silence {silence_id}; check the id"
+    return RequestError(404, detail, {"field": "silence_id", "value": silence_id})
 
 
 def _create_or_update(call: Call) -> Response:
     wanted: SubmittedSilence = call.body
     start, stop = _times(wanted, call.now)
     if all([each.test()("") for each in wanted.matchers]):  # noqa: C419 - validate every regex
-        raise InputError("matchers", [each.text() for each in wanted.matchers], "at least one that demands a label")
+        allowed = "at least one that demands a label"
+        problem = "{value} would match every alert"
+        advice = "Add a matcher that requires a label"
+        raise InputError("matchers", [each.text() for each in wanted.matchers], allowed, problem=problem, advice=advice)
     if wanted.id and (window := windows.get_if_readable(call, wanted.id)):
         return bare(SilenceId(_change(call, wanted, window, start, stop)))
     snoozed = snoozes.alarms_of(call, wanted.id) if wanted.id else []

@@ -67,7 +67,7 @@ def export_secrets(call: Call) -> Response:
     # The permission alone is not enough, because a custom role with *:read also has it.
     if call.identity is None or roles.rights(call.identity) != dict.fromkeys(roles.lowest):
         members = {"field": "role", "value": call.user, "allowed": "admin"}
-        raise RequestError(403, "only an administrator may export secrets", members)
+        raise RequestError(403, "only an administrator may export secrets; export without them", members)
     found = export_config(call, secrets=True)
     call.changes["after"] = {each.kind: each.count for each in found}
     return many(found)

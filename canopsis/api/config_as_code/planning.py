@@ -168,7 +168,7 @@ class Planner:
         crud = section.crud
         reject_references(item)
         if crud.limit is not None and len(encode(item.fields)) > crud.limit:
-            raise InputError("item", "too large", f"at most {crud.limit} bytes")
+            raise InputError("item", "too large", f"at most {crud.limit} bytes", problem="it is too large")
         sent = section.parsed(self._call, item.fields, found, strict=self._strict)
         if (given := as_json(sent)) != crud.masked(given):
             # Require write permission. Otherwise "unchanged" would let a read-only user confirm a guessed secret.

@@ -78,7 +78,7 @@ class Section:
         """
         if not fields["id"]:
             # Some routes would generate an id, and a different one on every run.
-            raise InputError("id", "", "a name of your choice")
+            raise InputError.missing("id", "", "a name of your choice")
         parsed: msgspec.Struct = self.crud.read(call, fields, found, strict=strict)
         return parsed
 

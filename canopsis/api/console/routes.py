@@ -81,7 +81,7 @@ def file(call: Call) -> Response:
     """Return a static file. If the URL has the current release hash, browsers may cache it indefinitely."""
     name = call.path["name"]
     if name not in names():
-        raise RequestError(404, f"the console has no file {name}", {"field": "name", "value": name})
+        raise RequestError(404, f"the console has no file {name}; reload the page", {"field": "name", "value": name})
     response = compression.send(read(name))
     if name == _WORKER:
         # A web worker obeys the Content-Security-Policy of its own script, not that of the page.
@@ -105,7 +105,7 @@ def file(call: Call) -> Response:
 def manual_page(call: Call) -> Response:
     name = call.path["name"]
     if name not in manual.names():
-        raise RequestError(404, f"the manual has no page {name}", {"field": "name", "value": name})
+        raise RequestError(404, f"the manual has no page {name}; use its search", {"field": "name", "value": name})
     if not name.endswith(".md"):
         media = "image/png" if name.endswith(".png") else "text/plain; charset=utf-8"
         return Response((manual.FOLDER / name).read_bytes(), content_type=media)

@@ -56,7 +56,7 @@ def entity_comments(call: Call) -> Response:
 def comment_on_entity(call: Call) -> Response:
     entity_id, message = ENTITY.find(call)["_id"], call.body.message.strip()
     if not message:
-        raise InputError("message", call.body.message, "a text that is not empty")
+        raise InputError.missing("message", call.body.message, "a text that is not empty")
     new = EntityComment(id=call.backend.new_id(), entity_id=entity_id, author=call.user, message=message, t=call.now)
     call.ask(comments.add, new)
     call.changes["after"] = new
@@ -76,7 +76,8 @@ def delete_entity_comment(call: Call) -> Response:
     entity_id, comment_id = ENTITY.find(call)["_id"], call.path["comment_id"]
     found = call.ask(comments.get, entity_id, comment_id)
     if found is None:
-        raise RequestError(404, f"there is no comment {comment_id}", {"field": "comment_id", "value": comment_id})
+        detail = f"there is no comment {comment_id}; it may have been deleted"
+        raise RequestError(404, detail, {"field": "comment_id", "value": comment_id})
     if found["author"] != call.user and not _may_moderate(call, entity_id):
         members = {"field": "role", "value": call.user, "allowed": f"the right {MODERATOR_RIGHT}"}
         raise RequestError(403, f"this comment is by {found['author']}; you may delete only your own", members)

@@ -48,7 +48,8 @@ def export_entities_csv(call: Call) -> Response:
     condition = _condition(call)
     infos = call.ask(exports.info_names, condition)
     if len(infos) > _MAX_INFOS:
-        raise InputError("infos", f"{len(infos)} names", f"at most {_MAX_INFOS} in CSV: add a filter, or export JSON")
+        allowed = f"at most {_MAX_INFOS} in CSV: add a filter, or export JSON"
+        raise InputError.over_limit("infos", f"{len(infos)} names", allowed)
     chunks = sheets.write(call.ask(exports.pages, condition), infos, _SEPARATORS[call.query.separator])
     return _download(chunks, "csv", "text/csv; charset=utf-8")
 

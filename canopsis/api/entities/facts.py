@@ -78,7 +78,7 @@ def create_entity(call: Call) -> Response:
     edit = edit_of(_raw_body(call, ("component", "resource", *EDITABLE_FIELDS)))
     if call.reaches(edit.id) and call.ask(entities.show, edit.id) is not None:
         members = {"field": "component", "value": edit.id, "allowed": "a new entity; use PATCH to change this one"}
-        raise RequestError(409, f"entity {edit.id} already exists", members)
+        raise RequestError(409, f"entity {edit.id} already exists; use PATCH to change it", members)
     response = respond_with_etag(request, _store(call, edit, None), 201)
     response.headers["Location"] = f"{request.path.rstrip('/')}/{quote(edit.id, safe='')}"
     return response
@@ -119,7 +119,8 @@ def _raw_body(call: Call, fields: Sequence[str]) -> dict[str, object]:
     """
     sent = object_in(call.content)
     for name in sent.keys() - fields:
-        raise InputError(name, sent[name], f"the fields {', '.join(fields)}; put other values in infos")
+        allowed = f"the fields {', '.join(fields)}; put other values in infos"
+        raise InputError(name, sent[name], allowed, problem="there is no such field")
     return sent
 
 

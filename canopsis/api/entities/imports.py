@@ -221,7 +221,8 @@ def upload_part(call: Call) -> Response:
 
 def _origin(query: ImportQuery) -> Origin:
     if query.whole and not query.origin:
-        raise InputError("origin", "", "a name such as cmdb: a whole import deletes only what its origin brought")
+        allowed = "a name such as cmdb: a whole import deletes only what its origin brought"
+        raise InputError.missing("origin", "", allowed)
     return Origin(query.origin and _validate_name("origin", query.origin), query.whole)
 
 
@@ -256,9 +257,10 @@ def _read(
 
     for count, found in enumerate(files.read(_parts(call), host_column)):
         if count == MAX_ROWS:
-            raise InputError(
-                "file", f"more than {MAX_ROWS} rows", "at most that many: split it, with one origin per file"
-            )
+            allowed = "at most that many: split it, with one origin per file"
+            problem = f"it has more than {MAX_ROWS} rows"
+            advice = "Split it, with one origin per file"
+            raise InputError("file", f"more than {MAX_ROWS} rows", allowed, problem=problem, advice=advice)
         if isinstance(found, str):
             plan.warn(found)
         elif isinstance(found, InputError):
@@ -273,13 +275,17 @@ def _read(
                 batches.add(edit)
 
     if host_column.requested and not host_column.chosen:
-        raise InputError("host_column", host_column.requested, "none, because the file is not CSV")
+        allowed = "none, because the file is not CSV"
+        problem = "it applies only to CSV files"
+        raise InputError("host_column", host_column.requested, allowed, problem=problem, advice="Remove it")
     if skips_bad_rows and not plan.places:
         # If no row is valid, the user probably chose the wrong file or the wrong host column.
         plan.errors, plan.error_count = bad_rows.errors, bad_rows.count
     # An empty or truncated file must not delete every entity that was imported from this origin.
     if plan.origin.whole and not plan.places and not plan.errors:
-        raise InputError("file", "no entities", "at least one in a whole import")
+        allowed = "at least one in a whole import"
+        problem = "it has no entities, so a whole import would delete them all"
+        raise InputError("file", "no entities", allowed, problem=problem, advice="Check the file")
     if plan.origin.whole and not plan.is_complete:
         plan.warnings.insert(0, "entities that the file no longer lists are kept, because a skipped row may be theirs")
     return bad_rows
@@ -300,7 +306,10 @@ def _cycle_warning(links: Sequence[ParentLink]) -> str:
 def _parts(call: Call) -> Iterator[bytes]:
     query: ImportQuery = call.query
     if bool(query.upload) == bool(call.content.data):
-        raise InputError("body", f"{len(call.content.data)} bytes", "the file, or nothing if upload names its parts")
+        allowed = "the file, or nothing if upload names its parts"
+        problem = "exactly one of a body and the parameter upload is required"
+        advice = "Send the file in one way"
+        raise InputError("body", f"{len(call.content.data)} bytes", allowed, problem=problem, advice=advice)
     if not query.upload:
         yield call.content.data
         return
@@ -308,7 +317,9 @@ def _parts(call: Call) -> Iterator[bytes]:
     for number in range(1, query.parts + 1):
         data = call.ask(staging.get, series, number)
         if data is None:
-            raise InputError("upload", query.upload, f"a file whose part {number} you sent within the last hour")
+            allowed = f"a file whose part {number} you sent within the last hour"
+            problem = f"part {number} of {{value}} is missing or has expired"
+            raise InputError("upload", query.upload, allowed, problem=problem, advice="Upload the file again")
         yield data
 
 

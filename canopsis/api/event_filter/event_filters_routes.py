@@ -80,7 +80,7 @@ def _load_event(call: Call, event_id: str) -> Document:
     """Load a stored event and remove the fields that Canopsis added to it. Raises InputError."""
     found = call.ask(event_log.get, event_id)
     if found is None:
-        raise InputError("event_ids", event_id, "ids of stored events; GET /api/v1/events lists them")
+        raise InputError.not_found("event_ids", event_id, "ids of stored events; GET /api/v1/events lists them")
     return {name: value for name, value in found.items() if name not in _INTERNAL_FIELDS} | {"event_id": event_id}
 
 

@@ -72,7 +72,7 @@ class SenderPermissions(NamedTuple):
             raise InvalidEvent("component", event.entity_id, "entities in the sender's scope")
         if type(event) is Downtime and self.downtimes is not None and not self.downtimes.holds(event.entity_id):
             allowed = f"other types; a downtime needs the rights {' and '.join(_DOWNTIME_RIGHTS)} for {event.entity_id}"
-            raise InvalidEvent("event_type", "downtime", allowed)
+            raise InvalidEvent("event_type", "downtime", allowed, problem="the sender may not set this downtime")
 
 
 def sender_of(call: Call) -> SenderPermissions:
@@ -128,7 +128,7 @@ def validate_events(
     An element of ``raws`` may be an InvalidEvent from an earlier parsing step. It is reported as rejected.
     """
     if len(raws) > MAX_EVENTS:
-        raise InvalidEvent("body", f"{len(raws)} events", f"at most {MAX_EVENTS} events per request")
+        raise InvalidEvent.over_limit("body", f"{len(raws)} events", f"at most {MAX_EVENTS} events per request")
     now = backend.now()
     validated = ValidatedBatch()
     ids: dict[str, dict[str, Any]] = {}
@@ -151,7 +151,7 @@ def _is_new(found: ValidEvent, raw: dict[str, Any], ids: dict[str, dict[str, Any
     """Return False for a duplicate within the request. Raises InvalidEvent if a different event has the same id."""
     before = ids.setdefault(found.event_id, raw)
     if before is not raw and before != raw:
-        raise InvalidEvent("event_id", found.event_id, "an id that no other event of this request has")
+        raise InvalidEvent.duplicate("event_id", found.event_id, "an id that no other event of this request has")
     return before is raw
 
 

@@ -110,7 +110,7 @@ def split_path(path: str) -> tuple[str, str]:
     entity_id = "/".join([first, *rest[:missing]]) if missing > 0 else first
     metric = "/".join(rest[max(missing, 0) :])
     if not metric:
-        raise InputError("metric", "", _PATH_FORMAT)
+        raise InputError.missing("metric", "", _PATH_FORMAT)
     return entity_id, metric
 
 

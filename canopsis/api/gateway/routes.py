@@ -155,7 +155,8 @@ def _messages(call: Call) -> tuple[list[Message], list[PolledChange]]:
         from_zabbix = [each for each in messages if each["kind"] == "zabbix"]
         polled = msgspec.convert(from_zabbix, list[PolledChange], strict=False)
     except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
-        raise InputError("body", str(error), f"a list of at most {MAX_MESSAGES} messages of a gateway") from None
+        allowed = f"a list of at most {MAX_MESSAGES} messages of a gateway"
+        raise InputError.malformed("body", str(error), allowed) from None
     return [each for each in messages if each["kind"] != "zabbix"], polled
 
 

@@ -48,7 +48,7 @@ def convert(call: Call) -> Response:
     texts = {}
     for file in request.files:
         if file.name in texts:
-            raise InputError("files", file.name, "a different name for each file")
+            raise InputError.duplicate("files", file.name, "a different name for each file")
         texts[file.name] = file.content
 
     if request.format == "mib":
@@ -56,5 +56,5 @@ def convert(call: Call) -> Response:
     count = sum(len(_EVENT_LINE.findall(text)) for text in texts.values())
     if count > MAX_SNMPTT_EVENTS:
         allowed = f"at most {MAX_SNMPTT_EVENTS} definitions; convert more with canopsis gateway import-snmptt"
-        raise InputError("files", f"{count} definitions", allowed)
+        raise InputError.over_limit("files", f"{count} definitions", allowed)
     return one(SnmpConversion(*convert_snmptt(texts, standard_traps.NAMES, standard_traps.EXPIRES_SOON)))

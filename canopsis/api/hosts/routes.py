@@ -100,7 +100,8 @@ def host_timeline(call: Call) -> Response:
     requested = requested_range(query.since, query.until, call.now)
     checks = call.ask(hosts.checks_of, query.host, _scope(call))
     if not checks:
-        raise RequestError(404, f"there is no host {query.host}", {"field": "host", "value": query.host})
+        detail = f"there is no host {query.host}; check the name"
+        raise RequestError(404, detail, {"field": "host", "value": query.host})
     end = query.start + query.limit
     rows = [_row(call, entity, alarm, requested) for entity, alarm in checks[query.start : end]]
     return page_of(Page(len(checks), [], next=end if end < len(checks) else None), rows)

@@ -98,7 +98,8 @@ def read(
     ignores_unknown = kind is not None and issubclass(kind, ThirdPartyQuery)
     for name in given:
         if not declared_name(name, known) and name not in COMMON_PARAMETERS and not ignores_unknown:
-            raise InputError(name, given[name], "the parameters " + (", ".join(sorted(known)) or "(none)"))
+            allowed = "the parameters " + (", ".join(sorted(known)) or "(none)")
+            raise InputError(name, given[name], allowed, problem="there is no such parameter")
     values = _values(parameters, known, given, now)
     if kind is None:
         return None
@@ -217,10 +218,10 @@ def _value(parameter: Parameter, texts: Sequence[str], now: float) -> Any:  # no
         if parameter.many:
             return [item for each in texts for item in parameter.read(each, now)]
         if len(texts) > 1:
-            raise InputError(parameter.name, texts[1], "one value")
+            raise InputError(parameter.name, texts[1], "one value", problem="it is given more than once")
         return parameter.read(texts[0], now)
     except AmbiguousDurationError as error:
-        raise InputError(parameter.name, texts[0], str(error)) from error
+        raise InputError(parameter.name, texts[0], str(error), problem="{value} is ambiguous") from error
     except (ValueError, OverflowError) as error:
         raise InputError(
             parameter.name, texts[0], parameter.allowed + _plus_sign_hint(parameter, texts[0], now)

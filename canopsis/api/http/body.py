@@ -140,7 +140,8 @@ def read(request: Request, body: Body, lease: Lease) -> Content:
     if not data:
         if body.optional:
             return Content()
-        raise InputError("body", "", "not empty; " + " or ".join(body.types))
+        advice = f"Send {' or '.join(body.types)}"
+        raise InputError("body", "", "not empty; " + " or ".join(body.types), problem="it is empty", advice=advice)
     encoding = request.headers.get("Content-Encoding", "identity")
     if encoding != "identity":
         raise _unsupported_error("Content-Encoding", encoding, ("identity",))
@@ -172,12 +173,12 @@ def _bytes(request: Request, limit: int, lease: Lease) -> bytes:
         raise _too_large(f"at most {limit} bytes") from error
     except _READ_ERRORS as error:
         _raise_if_late(request)
-        raise InputError("body", str(error), allowed) from error
+        raise InputError.malformed("body", str(error), allowed) from error
     _raise_if_late(request)
     if size > limit:
         raise _too_large(f"at most {limit} bytes")
     if request.content_length not in (None, size):
-        raise InputError("body", f"{size} of {request.content_length} bytes", allowed)
+        raise InputError("body", f"{size} of {request.content_length} bytes", allowed, problem="it is incomplete")
     return b"".join(parts)
 
 
@@ -198,7 +199,7 @@ def _reserve_memory(data: bytes, marks: Sequence[bytes], lease: Lease) -> None:
 
 def _too_large(allowed: str) -> RequestError:
     members = {"field": "body", "value": "too large", "allowed": allowed}
-    return RequestError(413, f"the body is too large; allowed: {allowed}", members)
+    return RequestError(413, f"the body is too large; use {allowed}", members)
 
 
 def drain(request: Request) -> None:
@@ -221,9 +222,9 @@ def object_in(content: Content) -> dict[str, object]:
     try:
         found = msgspec.json.decode(content.data)
     except (msgspec.DecodeError, RecursionError, ValueError) as error:
-        raise InputError("body", str(error), "a JSON object in UTF-8") from error
+        raise InputError.malformed("body", str(error), "a JSON object in UTF-8") from error
     if not isinstance(found, dict):
-        raise InputError("body", type(found).__name__, "a JSON object")
+        raise InputError("body", type(found).__name__, "a JSON object", problem="it has the wrong JSON type")
     return found
 
 
@@ -232,7 +233,7 @@ def _fields(data: bytes) -> dict[str, object]:
     try:
         return dict(parse_qsl(data.decode(), keep_blank_values=True, errors="strict"))
     except ValueError as error:
-        raise InputError("body", str(error), "a form in UTF-8") from error
+        raise InputError.malformed("body", str(error), "a form in UTF-8") from error
 
 
 def read_struct(found: Mapping[str, object], kind: type[Struct]) -> Struct:

@@ -185,7 +185,7 @@ class Crud(Generic[S, Q]):
         if stored is None:
             key = getattr(sent, KEY)
             members = {"field": KEY, "value": key, "allowed": f"an unused id; use PUT to replace a {self.thing.noun}"}
-            raise RequestError(409, f"{self.thing.noun} {key} already exists", members)
+            raise RequestError(409, f"{self.thing.noun} {key} already exists; choose another id, or edit it", members)
         return _created_response(
             self.shown(call, stored), f"{request.path.rstrip('/')}/{quote(getattr(sent, KEY), safe='')}"
         )

@@ -107,7 +107,7 @@ def scope_for(endpoint: Endpoint, site: Site, identity: Identity) -> Scope | Non
     """Return the entities that a caller may access at an endpoint; None for all. Raises RequestError, StoreError."""
     scope = site.roles.scope(identity, endpoint.right) if endpoint.right else None
     if scope is not None and not endpoint.bounded:
-        detail = f"this call covers all entities, but the roles of {identity.name} have a scope"
+        detail = f"this call covers all entities, but the roles of {identity.name} have a scope; use a role without one"
         raise RequestError(403, detail, {"field": "perimeter", "allowed": f"{endpoint.right} without a scope"})
     return scope
 

@@ -81,7 +81,8 @@ class ItemLookup:
         found = self.look(call)
         if found is None:
             key = call.path[self.segment]
-            raise RequestError(404, f"there is no {self.noun} {key}", {"field": self.segment, "value": key})
+            detail = f"there is no {self.noun} {key}; check the id"
+            raise RequestError(404, detail, {"field": self.segment, "value": key})
         return found
 
 

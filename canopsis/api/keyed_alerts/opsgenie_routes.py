@@ -148,7 +148,8 @@ def request_status(call: Call) -> Response:
     alerts.load([alert_id])
     found = alerts.get(alert_id)
     if found is None or found.check is None:
-        raise RequestError(404, f"there is no alert {alert_id}", {"field": "request_id", "value": alert_id})
+        detail = f"there is no alert {alert_id}; check the identifier and its type"
+        raise RequestError(404, detail, {"field": "request_id", "value": alert_id})
     outcome = {
         "success": True,
         "isSuccess": True,

@@ -87,7 +87,7 @@ _OPTIONS: dict[str, Any] = {
 def enqueue(call: Call) -> Response:
     event: PagerDutyEvent = call.body
     if not event.dedup_key and event.event_action != "trigger":
-        raise InputError("dedup_key", event.dedup_key, f"the key of the alert to {event.event_action}")
+        raise InputError.missing("dedup_key", event.dedup_key, f"the key of the alert to {event.event_action}")
     event.dedup_key = event.dedup_key or call.backend.new_id()
     alerts = KeyedAlerts(call, CONNECTOR, call.user)
     alert_id = alerts.id_of(event.dedup_key)

@@ -98,5 +98,5 @@ def _entity(call: Call, entity_id: str) -> Document:
     found = call.ask(entities.by_ids, [entity_id]).get(entity_id) if call.reaches(entity_id) else None
     if found is None or found.get("deleted"):
         members = {"field": "entity_id", "value": entity_id, "allowed": _IDS}
-        raise RequestError(404, f"there is no entity {entity_id}", members)
+        raise RequestError(404, f"there is no entity {entity_id}; check the id", members)
     return found

@@ -70,7 +70,7 @@ def export(call: Call) -> Response:
     elif (window := find(call, name)) is not None:
         found = [window]
     else:
-        raise RequestError(404, f"there is no {KIND.noun} {name}", {"field": "id", "value": name})
+        raise RequestError(404, f"there is no {KIND.noun} {name}; check the id", {"field": "id", "value": name})
     return calendar(calendar_of(found, call.now), "maintenance")
 
 

@@ -42,7 +42,8 @@ def requested_range(since: float | None, until: float | None, now: float) -> Per
     until = now if until is None else min(until, now)
     since = max(0.0, until - _MONTH) if since is None else since
     if since > until:
-        raise InputError("from", since, "a time in the past, before to")
+        advice = "Choose a past time that is earlier than 'to'"
+        raise InputError("from", since, "a time in the past, before to", problem="{value} is too late", advice=advice)
     return Period(since, until)
 
 

@@ -125,7 +125,8 @@ def list_periods(call: Call) -> Response:
     since = call.now if query.since is None else query.since
     until = min(since + _WEEK, LATEST) if query.until is None else query.until
     if until < since:
-        raise InputError("to", until, "a time after from")
+        problem = "{value} is earlier than 'from'"
+        raise InputError("to", until, "a time after from", problem=problem, advice="Choose a later time")
     found = list(
         islice(periods.between(call.ask(find_overlapping, since, until, call.scope), since, until), query.limit + 1)
     )

@@ -59,7 +59,7 @@ def _allow(call: Call, sent: MaintenanceWindow | None, found: Document | None) -
         raise RequestError(403, detail, {"field": "id", "value": found["id"], "allowed": "an unused id"})
     for field, value in parts_outside_scope(call.scope, document_of(sent)) if sent is not None else ():
         allowed = "hosts and entities in your scope, and no conditions or business services"
-        detail = f"{field}: {shorten(value)} reaches beyond the scope of {call.user}; allowed: {allowed}"
+        detail = f"{field}: {shorten(value)} reaches beyond the scope of {call.user}; use {allowed}"
         raise RequestError(403, detail, {"field": field, "value": shorten(value), "allowed": allowed})
 
 

@@ -25,7 +25,8 @@ def _parse_server(sent: Mapping[str, Any]) -> MailServer:
     # Check secrets first, because the default validation error would include the value.
     for name in SECRETS:
         if not isinstance(sent.get(name, ""), str):
-            raise InputError(name, MASK, "a text; in YAML, put digits in quotes")
+            allowed = "a text; in YAML, put digits in quotes"
+            raise InputError(name, MASK, allowed, problem="the value has the wrong type")
     return parse_storable_rule(KIND, sent)
 
 

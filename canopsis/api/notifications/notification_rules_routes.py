@@ -128,7 +128,7 @@ def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:
     found = {alarm.id: alarm for alarm in call.ask(alarms.by_ids, alarm_ids)}
     for name in alarm_ids:
         if name not in found:
-            raise InputError("alarm_ids", name, "ids of alarms; GET /api/v1/alarms lists them")
+            raise InputError.not_found("alarm_ids", name, "ids of alarms; GET /api/v1/alarms lists them")
     return [found[name] for name in alarm_ids]
 
 

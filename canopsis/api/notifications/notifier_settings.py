@@ -49,7 +49,10 @@ def demand_settings(item: NotificationRule | Receiver) -> None:
     """Raise InvalidRule if the item's settings are not valid for its notifier."""
     try:
         if isinstance(item, Receiver) and item.notifier.startswith(NOTIFIER_PREFIX):
-            raise InputError("notifier", item.notifier, "this one only as the notifier of a notification rule")
+            allowed = "this one only as the notifier of a notification rule"
+            problem = "{value} cannot be used in a receiver"
+            advice = "Set it as the notifier of a notification rule"
+            raise InputError("notifier", item.notifier, allowed, problem=problem, advice=advice)
         if item.notifier or isinstance(item, Receiver):
             notifier_of(item.notifier).read(item.settings, masked=True)
     except InputError as error:

@@ -40,9 +40,13 @@ def demand_stored(call: Call, named: Reference, field: str, text: str) -> None:
         return
     kind, name = named
     allowed = f"a {kind} that exists: make {name} first (kind: {kind}); canopsis rules list --kind {kind} lists all"
+    problem = f"there is no {_noun(kind)} {name}"
+    advice = f"Create it first (kind: {kind}), or choose one from canopsis rules list --kind {kind}"
     if kind == mail_server.KIND.name:
         allowed = f"a mail address only if a mail server is configured: make it first (kind: {kind}, id: {name})"
-    raise InputError(field, text, allowed)
+        problem = "{value} needs a mail server, and none is configured"
+        advice = f"Add one under Notifications (kind: {kind}, id: {name})"
+    raise InputError(field, text, allowed, problem=problem, advice=advice)
 
 
 def demand_no_cycle(call: Call, origin: Reference, address: str, field: str) -> None:
@@ -53,7 +57,9 @@ def demand_no_cycle(call: Call, origin: Reference, address: str, field: str) -> 
         *_, last = path = paths.pop()
         if last == origin:
             cycle = bounded(" > ".join(map(":".join, path)))
-            raise InputError(field, address, f"an address that does not refer back to this item: {cycle} is a circle")
+            allowed = f"an address that does not refer back to this item: {cycle} is a circle"
+            problem = f"{{value}} would create the cycle {cycle}"
+            raise InputError(field, address, allowed, problem=problem, advice="Choose another recipient")
         if last[0] in MUTUALLY_REFERRING_KINDS and last not in seen and (found := stored_rule(call, *last)):
             seen.add(last)
             paths += [[*path, each] for each in finders[last[0]](found)]
@@ -70,7 +76,8 @@ def demand_unused(call: Call, kind: str, item_id: str) -> None:
     ]
     if using:
         allowed = f"a {_noun(kind)} that nothing uses; first change {bounded(', '.join(sorted(using)))}"
-        raise InputError("id", item_id, allowed)
+        advice = f"First remove it from {bounded(', '.join(sorted(using)))}"
+        raise InputError("id", item_id, allowed, problem="{value} is still in use", advice=advice)
 
 
 def directory(call: Call) -> Directory:

@@ -51,9 +51,11 @@ def export(call: Call) -> Response:
         found = rota_of(find(call, query.rota))
         return calendar(calendar_export.of_rota(found, names_of(call, found.contacts()), call.now), query.rota)
     if query.rota or not query.contact:
-        raise InputError("rota", query.rota, "either rota=ID or contact=ID")
+        problem = "exactly one calendar must be chosen"
+        raise InputError("rota", query.rota, "either rota=ID or contact=ID", problem=problem)
     if stored_rule(call, contact.KIND.name, query.contact) is None:
-        raise RequestError(404, f"there is no contact {query.contact}", {"field": "contact", "value": query.contact})
+        detail = f"there is no contact {query.contact}; check the id"
+        raise RequestError(404, detail, {"field": "contact", "value": query.contact})
     rotas = map(rota_of, stored_rules(call, rota.KIND.name)[rota.KIND.name])
     own = [each for each in rotas if query.contact in each.contacts()]
     return calendar(calendar_export.of_contact(query.contact, own, call.now), query.contact)

@@ -58,7 +58,9 @@ def make_contact_of_user(call: Call) -> Response:
     if linked := call.ask(user_contacts.of_user, user["id"]):
         return one(linked[0])
     if not ADDRESS.fullmatch(user["mail"]):
-        raise InputError("mail", user["mail"], f"a mail address: give the user {user['id']} one first")
+        allowed = f"a mail address: give the user {user['id']} one first"
+        problem = f"the user {user['id']} has no valid mail address"
+        raise InputError("mail", user["mail"], allowed, problem=problem, advice="Add one to the user first")
 
     contact_id = re.sub(r"[^A-Za-z0-9_.-]", "_", user["id"])
     new = Contact(id=contact_id, name=user["full_name"], to=[user["mail"]], user=user["id"])

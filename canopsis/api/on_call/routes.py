@@ -105,7 +105,9 @@ def list_shifts(call: Call) -> Response:
     since = _time(call, query.since, "from")
     until = since + 28 * _DAY if query.until is None else query.until
     if not since <= until <= since + 366 * _DAY:
-        raise InputError("to", until, "a time after from, at most 366 days later")
+        allowed = "a time after from, at most 366 days later"
+        advice = "Choose a time within 366 days after 'from'"
+        raise InputError("to", until, allowed, problem="{value} is out of range", advice=advice)
     rota = rota_of(ROTAS.thing.find(call))
     found, names = list(islice(shifts.between(rota, since, until), query.limit + 1)), names_of(call, rota.contacts())
     data = [
@@ -144,7 +146,7 @@ def add_override(call: Call) -> Response:
     demand_contact(call, rota_id, new.contact, "contact")
     new.check()
     if stop.timestamp() <= call.now:
-        raise InputError("stop", stop.isoformat(), "a time in the future")
+        raise InputError("stop", stop.isoformat(), "a time in the future", problem="{value} is in the past")
     change_overrides(call, rota_id, lambda before: overrides.append_override(before, new))
     return one(_show_override(new), status=201)
 
@@ -169,7 +171,7 @@ def remove_override(call: Call) -> Response:
     def without(before: list[Override]) -> list[Override]:
         if to_remove := overrides.find_overrides(before, name, call.now):
             return overrides.remove_overrides(before, to_remove, call.now)
-        detail = f"the rota {rota_id} has no override {name}, or it has ended"
+        detail = f"the rota {rota_id} has no override {name}, or it has ended; list its overrides again"
         raise RequestError(404, detail, {"field": "override_id", "value": name})
 
     change_overrides(call, rota_id, without)

@@ -82,7 +82,7 @@ def require_access(call: Call, *, people: bool) -> None:
     """Raise RequestError (403) unless the caller may read all reports and, with ``people``, per-person workloads."""
     for right in ("reports:read", f"{WORKLOAD}:read") if people else ("reports:read",):
         if call.site.roles.scope(cast(Identity, call.identity), right) is not None:
-            raise RequestError(403, f"this needs the right {right} without a scope")
+            raise RequestError(403, f"this report needs the right {right} without a scope; ask an administrator")
 
 
 def _request(call: Call) -> ReportRequest:
@@ -95,7 +95,7 @@ def _request(call: Call) -> ReportRequest:
     if subject.kind and subject not in (known := _known_subjects(call)):
         names = [x.name for x in known if x.kind == subject.kind and _is_in_scope(x, call.scope, settings)]
         allowed = f"one that has had events or alarms: {bounded(', '.join(names)) or 'there is none yet'}"
-        raise InputError(subject.kind, subject.name, allowed)
+        raise InputError.not_found(subject.kind, subject.name, allowed)
     this_week = CalendarPeriod.week_of(local(call.now, settings.zone).date())
     chosen = CalendarPeriod.named(query.period) if query.period else this_week.previous()
     return ReportRequest(period=chosen, subject=subject, settings=settings, now=call.now, is_visible=call.reaches)

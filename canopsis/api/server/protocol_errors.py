@@ -20,19 +20,19 @@ from canopsis.api.http.error_responses import MEDIA_TYPE, document
 HEAD_LIMITS = "a request line of at most 8190 bytes, and at most 100 header fields of at most 8190 bytes each"
 
 _RESPONSES: tuple[tuple[type[BaseException], int, str], ...] = (
-    (errors.LimitRequestLine, 414, f"the URL is too long; allowed: {HEAD_LIMITS}"),
-    (errors.LimitRequestHeaders, 431, f"the header is too large; allowed: {HEAD_LIMITS}"),
-    (errors.ExpectationFailed, 417, "the header Expect is not supported; allowed: 100-continue"),
+    (errors.LimitRequestLine, 414, f"the URL is too long; use {HEAD_LIMITS}"),
+    (errors.LimitRequestHeaders, 431, f"the header is too large; use {HEAD_LIMITS}"),
+    (errors.ExpectationFailed, 417, "the header Expect is not supported; use 100-continue"),
     # RFC 9112 suggests 501 here, but we reserve 5xx statuses for server faults.
-    (errors.UnsupportedTransferCoding, 400, "the header Transfer-Encoding is not supported; allowed: chunked"),
+    (errors.UnsupportedTransferCoding, 400, "the header Transfer-Encoding is not supported; use chunked"),
     (
         errors.InvalidRequestLine,
         400,
-        "the request line is invalid; allowed: METHOD URL HTTP/1.1, with the URL in ASCII",
+        "the request line is invalid; use METHOD URL HTTP/1.1, with the URL in ASCII",
     ),
-    (errors.InvalidRequestMethod, 400, "the method is invalid; allowed: GET, HEAD, OPTIONS, POST, PUT, PATCH, DELETE"),
-    (errors.InvalidHTTPVersion, 400, "the HTTP version is not supported; allowed: HTTP/1.0, HTTP/1.1"),
-    (SSLError, 400, "this port uses another protocol; allowed: https"),
+    (errors.InvalidRequestMethod, 400, "the method is invalid; use GET, HEAD, OPTIONS, POST, PUT, PATCH, DELETE"),
+    (errors.InvalidHTTPVersion, 400, "the HTTP version is not supported; use HTTP/1.0, HTTP/1.1"),
+    (SSLError, 400, "this port uses another protocol; use https"),
     (errors.ParseException, 400, "the request is not valid HTTP/1.1: a header or the body's framing is malformed"),
 )
 

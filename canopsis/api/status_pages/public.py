@@ -92,7 +92,7 @@ def _content(call: Call) -> PageContent:
     # Readers of a cached page take no request slot, so that a crowd does not lock out operators and senders.
     with nullcontext() if pages.has_copy(page_id) else slot(address):
         content = pages.get(page_id) if ID.fullmatch(page_id) else None
-    missing = RequestError(404, "there is no such status page")
+    missing = RequestError(404, "there is no such status page; check the address")
     if content is None:
         raise missing
     if content.page.access == "private":

@@ -130,11 +130,12 @@ def publish_update(call: Call) -> Response:
     if sent.incident:
         earlier = [each for each in call.ask(status_pages.updates, page_id) if each.incident == sent.incident]
         if not earlier:
-            raise InputError("incident", sent.incident, "the id of an incident on this page, or none for a new one")
+            allowed = "the id of an incident on this page, or none for a new one"
+            raise InputError.not_found("incident", sent.incident, allowed)
         title = title or earlier[0].title
     for field, value in (("title", title), ("message", sent.message.strip())):
         if not value:
-            raise InputError(field, value, "a text for the readers of the page")
+            raise InputError.missing(field, value, "a text for the readers of the page")
     update = IncidentUpdate(
         id=update_id,
         page=page_id,
@@ -162,7 +163,8 @@ def withdraw_update(call: Call) -> Response:
     update_id = call.path["update_id"]
     found = call.ask(status_pages.delete_update, STATUS_PAGES.thing.find(call)["id"], update_id)
     if found is None:
-        raise RequestError(404, f"there is no update {update_id}", {"field": "update_id", "value": update_id})
+        detail = f"there is no update {update_id}; it may have been deleted"
+        raise RequestError(404, detail, {"field": "update_id", "value": update_id})
     call.changes["before"] = msgspec.to_builtins(found)
     return one(Deleted(update_id))
 

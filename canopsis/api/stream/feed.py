@@ -47,7 +47,7 @@ class Feed:
                 self._thread = threading.Thread(target=self._run, name="feed", daemon=True)
                 self._thread.start()
         if not self._complete.wait(CATCH_UP_TIMEOUT):
-            raise StoreError("following alarms: the database does not report changes")
+            raise StoreError("the database does not report changes to alarms; see canopsis status")
         return self._history
 
     def behind(self) -> float:

@@ -114,7 +114,7 @@ def restore(call: Call) -> Response:
     suggestion_id = call.path["suggestion_id"]
     if not call.ask(suggestions.restore, suggestion_id):
         members = {"field": "suggestion_id", "value": suggestion_id}
-        raise RequestError(404, f"the suggestion {suggestion_id} is not rejected", members)
+        raise RequestError(404, f"the suggestion {suggestion_id} is not rejected, so there is nothing to undo", members)
     return one(Deleted(suggestion_id))
 
 

@@ -83,7 +83,7 @@ def window_of(args: argparse.Namespace, zone: ZoneInfo, now: float) -> dict[str,
     """Build the API document of a maintenance window from the arguments. Raises InputError."""
     covers = coverage_of(args) | ({"business_services": args.business_service} if args.business_service else {})
     if not covers:
-        raise InputError("HOST", None, "at least one host or service, --where, or --business-service")
+        raise InputError.missing("HOST", None, "at least one host or service, --where, or --business-service")
     texts = {"id": args.id, "type": args.type, "reason": args.reason, "requested_by": args.by}
     found = texts | covers | _period(args, zone, now) | {"rrule": _rule(args.repeat), "exceptions": args.exceptions}
     window = {name: value for name, value in found.items() if value} | {"timezone": zone.key}
@@ -109,7 +109,7 @@ def _period(args: argparse.Namespace, zone: ZoneInfo, now: float) -> dict[str, s
         length = times.length_of(args.length)
         stop = local(begins, zone) + length if args.repeat else datetime.fromtimestamp(begins, UTC) + length
     elif args.type != "pause":
-        raise InputError("--until", None, "the end, or a length with --for; only --type pause may have none")
+        raise InputError.missing("--until", None, "the end, or a length with --for; only --type pause may have none")
     return {
         "start": start.isoformat() if args.start or args.repeat else None,
         "stop": stop.isoformat() if stop else None,

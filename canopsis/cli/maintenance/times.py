@@ -38,7 +38,9 @@ def zone_named(name: str | None) -> ZoneInfo:
     for each in names:
         with suppress(InputError):
             return zone_of(each.rpartition("zoneinfo/")[2].replace("Etc/UTC", "UTC"))
-    raise InputError("--zone", None, "a zone such as Europe/Paris: this machine's zone cannot be detected")
+    allowed = "a zone such as Europe/Paris: this machine's zone cannot be detected"
+    problem = "this machine's time zone cannot be detected"
+    raise InputError("--zone", None, allowed, problem=problem, advice="Give one, such as Europe/Paris")
 
 
 def read(text: str, field: str, now: datetime, after: datetime) -> datetime:

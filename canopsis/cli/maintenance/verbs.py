@@ -98,7 +98,9 @@ def _add(api: Api, args: argparse.Namespace) -> int:
     for line in reports.warnings(found):
         print_progress(line)
     if not found["periods"] and not args.dry_run:
-        raise InputError("--until", window["stop"], "an end in the future: this window is over already")
+        allowed = "an end in the future: this window is over already"
+        advice = "Choose a time in the future"
+        raise InputError("--until", window["stop"], allowed, problem="{value} is in the past", advice=advice)
     saved = None if args.dry_run else _one(_post(api, _WINDOWS, window))
     if args.json:
         show_json({"window": saved or window, "preview": found})

@@ -29,7 +29,8 @@ def _compile(rule: DelayRule, _tables: Tables) -> Delays:
     given = {"problem_delay": rule.problem_delay, "resolve_delay": rule.resolve_delay}
     found = Delays(*(None if value is None else seconds_of(value, name) for name, value in given.items()))
     if found == Delays():
-        raise InputError("problem_delay", None, "a time such as 5m here, in resolve_delay, or in both")
+        allowed = "a time such as 5m here, in resolve_delay, or in both"
+        raise InputError("problem_delay", None, allowed, problem="no delay is set")
     return found
 
 

@@ -90,7 +90,7 @@ def _parse_holiday(text: str, field: str = "holidays") -> tuple[date, date, bool
     except ValueError:
         raise InputError(field, text, _HOLIDAY_HINT) from None
     if days[1] < days[0]:
-        raise InputError(field, text, "the earlier day first")
+        raise InputError(field, text, "the earlier day first", problem="{value} ends before it starts")
     return days[0], days[1], is_yearly
 
 

@@ -224,7 +224,9 @@ class _SeriesReader:
         for event in changes:
             self._current = event.raw
             if event.changes_future:
-                raise InputError("RANGE", "THISANDFUTURE", "a file that also has the series that it changes")
+                allowed = "a file that also has the series that it changes"
+                problem = "the series that this event changes is missing"
+                raise InputError("RANGE", "THISANDFUTURE", allowed, problem=problem)
             by_original_start.setdefault(event.original_start(None), []).append(event)
         main = self._entries[self._id]
         for (moment, is_day), versions in by_original_start.items():

@@ -133,7 +133,8 @@ class Event:
     def timing(self) -> Timing:
         """Parse the event's start, end and recurrence. Raises InputError or OverflowError."""
         if "EXRULE" in self.component:
-            raise InputError("EXRULE", "a rule", "only EXDATE, with the periods to skip")
+            problem = "this property is not supported"
+            raise InputError("EXRULE", "a rule", "only EXDATE, with the periods to skip", problem=problem)
         start = self._moment("DTSTART")
         if start is None:
             raise InputError("DTSTART", None, "the start of the event")
@@ -215,10 +216,10 @@ def _parse_event(raw: RawEvent) -> Component:
     try:
         event = Component.from_ical(raw.text)
     except (ValueError, TypeError, AttributeError, OverflowError) as error:
-        raise InputError("content", str(error), "an event as RFC 5545 describes it") from None
+        raise InputError.malformed("content", str(error), "an event as RFC 5545 describes it") from None
     for name, why in event.errors:
         if name is None or name in TIME_PROPERTIES:
-            raise InputError(name or "content", why, _LINE)
+            raise InputError.malformed(name or "content", why, _LINE)
     return event
 
 
@@ -233,7 +234,7 @@ def _stamp(text: str) -> datetime | None:
 def _one(event: Component, name: str) -> Any:  # noqa: ANN401 - each property has its type
     found = event.get(name)
     if isinstance(found, list):
-        raise InputError(name, f"{len(found)} lines", "one line in an event")
+        raise InputError(name, f"{len(found)} lines", "one line in an event", problem=f"it appears {len(found)} times")
     return found
 
 

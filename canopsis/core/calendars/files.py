@@ -56,9 +56,8 @@ class Calendar:
         if zone_name:
             return given.replace(tzinfo=zone_named(zone_name) or self._defined_zone(zone_name, given.year))
         if not self.timezone:
-            raise InputError(
-                "timezone", "", f"the zone of {value.isoformat()}, such as Europe/Paris: the file has none"
-            )
+            allowed = f"the zone of {value.isoformat()}, such as Europe/Paris: the file has none"
+            raise InputError.missing("timezone", "", allowed)
         return given.replace(tzinfo=zone_of(self.timezone))
 
     def _defined_zone(self, name: str, year: int) -> ZoneInfo:
@@ -113,7 +112,8 @@ def read(content: str, timezone: str, more: Collection[str] = ()) -> list[RawEve
         elif line.name == "METHOD":
             calendar.cancels = line.value.upper() == "CANCEL"
     if not 0 < len(events) <= MAX_EVENTS:
-        raise InputError("content", f"{len(events)} events", f"a calendar of 1 to {MAX_EVENTS} events (VEVENT)")
+        allowed = f"a calendar of 1 to {MAX_EVENTS} events (VEVENT)"
+        raise InputError("content", f"{len(events)} events", allowed, problem=f"it has {len(events)} events")
     return events
 
 

@@ -49,7 +49,8 @@ class MetricInput(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit
             allowed = "a word of letters, digits and _ that is not reserved, as sum and in are"
             raise InputError(f"{field}.name", self.name, allowed)
         if bool(self.entity) == bool(self.pattern):
-            raise InputError(f"{field}.entity", self.entity, "either an entity or a pattern")
+            problem = "exactly one source is required"
+            raise InputError(f"{field}.entity", self.entity, "either an entity or a pattern", problem=problem)
         if self.entity:
             check_entity_name(self.entity, f"{field}.entity")
         else:
@@ -96,7 +97,7 @@ class ComputedMetric(ConfigObject, kw_only=True):
         for index, each in enumerate(self.inputs):
             each.check(f"inputs[{index}]")
             if any(other.name == each.name for other in self.inputs[:index]):
-                raise InputError(f"inputs[{index}].name", each.name, "a name that no other input has")
+                raise InputError.duplicate(f"inputs[{index}].name", each.name, "a name that no other input has")
         compile_formula(self.formula, [each.name for each in self.inputs])
         for name, text in self.thresholds().items():
             Range.parse(text, name)
@@ -104,7 +105,7 @@ class ComputedMetric(ConfigObject, kw_only=True):
             raise InputError("unit", self.unit, "a unit without blanks, such as %, ms or req/s")
         seconds_of(self.every, "every", MIN_INTERVAL)
         if seconds_of(self.window, "window", 1) > MAX_WINDOW:
-            raise InputError("window", self.window, "at most 1d")
+            raise InputError("window", self.window, "at most 1d", problem="{value} is too long")
 
     def evaluate(self, values: Values, now: float) -> ComputedValue:
         try:

@@ -69,11 +69,11 @@ def compile_formula(text: str, inputs: Collection[str]) -> Formula:
         try:
             result = float(_single(term, tree.body)(values))
         except ZeroDivisionError:
-            raise NoValueError("the formula divides by zero") from None
+            raise NoValueError("the formula divides by zero; check its inputs") from None
         except (ValueError, OverflowError):
             result = math.nan
         if not math.isfinite(result):
-            raise NoValueError("the result is not a finite number")
+            raise NoValueError("the result is not a finite number; check the formula and its inputs")
         return result
 
     return formula
@@ -86,7 +86,7 @@ def _compile(node: ast.expr, inputs: Collection[str]) -> _Term:
             return lambda _values: constant
         case ast.Name(id=name):
             if name not in inputs:
-                raise InputError("formula", name, f"the name of an input: {', '.join(inputs)}")
+                raise InputError.not_found("formula", name, f"the name of an input: {', '.join(inputs)}")
             return lambda values: values[name]
         case ast.UnaryOp(op=ast.USub(), operand=operand):
             sign = -1

@@ -67,7 +67,7 @@ def item_of(document: object, where: str, default: str = DEFAULT_KIND) -> Item:
         raise InputError(f"{where}: id", document.get("id"), _ITEMS)
     kind = document.get("kind", default)
     if kind != VIEW and not (isinstance(kind, str) and kind in kinds()):
-        raise InputError(f"{where}: item {document['id']}: kind", kind, ", ".join([*kinds(), VIEW]))
+        raise InputError.unknown(f"{where}: item {document['id']}: kind", kind, ", ".join([*kinds(), VIEW]))
     # A null field counts as omitted.
     given = {name: value for name, value in document.items() if value is not None}
     ignored = {"kind", *SERVER_FIELDS, *(kinds()[kind].computed if kind != VIEW else ())}

@@ -44,4 +44,4 @@ def reject_references(item: Item) -> None:
 
 def _refuse(field: str, source: str, name: str) -> str:
     allowed = "the secret itself, or its mask to keep the stored one; only the command and Ansible read references"
-    raise InputError(field, {source: name}, allowed)
+    raise InputError(field, {source: name}, allowed, problem="the API cannot read the reference {value}")

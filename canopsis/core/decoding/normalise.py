@@ -19,6 +19,7 @@ from canopsis.core.events.fields import FieldCheck
 from canopsis.core.events.json_body import loads
 from canopsis.core.events.perfdata import PerfData
 from canopsis.core.events.warnings import Warnings
+from canopsis.core.structs import advice_for
 from canopsis.errors import InvalidEvent
 
 _T = TypeVar("_T")
@@ -113,7 +114,7 @@ def _schema_for(raw: dict[str, Any]) -> _EventSchema:
         return _CHECK
     schema = _SCHEMAS.get(value) if type(value) is str else None
     if schema is None:
-        raise InvalidEvent("event_type", value, ", ".join(SENT_BY_SOURCES))
+        raise InvalidEvent.unknown("event_type", value, ", ".join(SENT_BY_SOURCES))
     return schema
 
 
@@ -132,9 +133,11 @@ def _resolve_related_fields(
     source_type = known.get("source_type") or subject.source_type_of(resource)
     known["source_type"] = source_type
     if source_type == "resource" and resource is None:
-        raise InvalidEvent("resource", raw.get("resource", fields.MISSING), "a name, as source_type is resource")
+        allowed = "a name, as source_type is resource"
+        raise InvalidEvent.missing("resource", raw.get("resource", fields.MISSING), allowed)
     if source_type == "component" and resource is not None:
-        raise InvalidEvent("resource", resource, "no resource, as source_type is component")
+        allowed = "no resource, as source_type is component"
+        raise InvalidEvent.conflict("resource", resource, allowed, "source_type component")
     if "perf_data" in known:
         known["perf_data_array"] = _merge(known.pop("perf_data"), known.get("perf_data_array"))
     if unknown or raw.get("extra") is not None:
@@ -197,7 +200,8 @@ def decode_typed(decoder: msgspec.json.Decoder[_T], body: bytes) -> _T:
     except msgspec.ValidationError as error:
         raise _to_invalid_event(error, body) from None
     except msgspec.DecodeError as error:
-        raise InvalidEvent("body", body, f"JSON ({error})") from None
+        problem = f"{{value}} is not valid JSON ({error})"
+        raise InvalidEvent("body", body, f"JSON ({error})", problem=problem, advice="Correct the syntax") from None
     except UnicodeDecodeError as error:
         raise InvalidEvent("body", body, f"JSON in UTF-8 ({error.reason})") from None
     except RecursionError:
@@ -208,4 +212,4 @@ def _to_invalid_event(error: msgspec.ValidationError, body: bytes) -> InvalidEve
     what, _, path = str(error).partition(" - at `$")
     # msgspec reports the key of an untyped object only as ``[...]``.
     known = path.partition("[...]")[0].rstrip("`").lstrip(".")
-    return InvalidEvent(known or "body", body, what)
+    return InvalidEvent(known or "body", body, what, advice=advice_for(what))

@@ -63,11 +63,8 @@ class Edit(msgspec.Struct, frozen=True, array_like=True):
 def edit_of(given: Mapping[str, object], action: Action = "set", place: str = "") -> Edit:
     """Parse an entity from a request or an import file into an edit. Raise InputError if it is invalid."""
     for name in given.keys() - {*IDENTITY_FIELDS, *EDITABLE_FIELDS}:
-        raise InputError(
-            name,
-            given[name],
-            f"the fields {', '.join((*IDENTITY_FIELDS, *EDITABLE_FIELDS))}; put other values in infos",
-        )
+        allowed = f"the fields {', '.join((*IDENTITY_FIELDS, *EDITABLE_FIELDS))}; put other values in infos"
+        raise InputError(name, given[name], allowed, problem="there is no such field")
     entity_id = _resolve_entity_id(*map(given.get, IDENTITY_FIELDS))
     facts: Facts = {name: read(name, given[name]) for name, read in _READERS.items() if name in given}
     if facts.get("parents"):
@@ -171,7 +168,7 @@ def _infos(given: object) -> Facts:
 def check_count(facts: Facts) -> None:
     count = sum(name.startswith(INFO) and value is not None for name, value in facts.items())
     if count > MAX_INFOS:
-        raise InputError(INFOS, f"{count} infos", f"at most {MAX_INFOS} for an entity")
+        raise InputError.over_limit(INFOS, f"{count} infos", f"at most {MAX_INFOS} for an entity")
 
 
 @lru_cache(4096)

@@ -62,7 +62,7 @@ class Heartbeat(ConfigObject, kw_only=True):
         if self.every is None and not self.cron:
             raise InputError("every", None, "the time between two calls, such as 1d, or else a schedule in cron")
         if self.every is not None and self.cron:
-            raise InputError("cron", self.cron, "either cron or every, not both")
+            raise InputError.conflict("cron", self.cron, "either cron or every, not both", "every")
         zone_of(self.timezone)
         if self.cron:
             check_cron(self.cron, self.timezone)

@@ -69,7 +69,8 @@ def _take_infos(extra: object, own: KnownEntity, pinned: Collection[str], new: d
         elif info is None:
             yield InputError(path, value, facts.INFO_VALUES)
         elif name not in own.infos and free_slots <= 0:
-            yield InputError(path, value, f"at most {facts.MAX_INFOS} infos for an entity")
+            allowed = f"at most {facts.MAX_INFOS} infos for an entity"
+            yield InputError(path, value, allowed, problem="there are too many infos")
         elif own.infos.get(name) != info:
             new[name] = info
             free_slots -= name not in own.infos

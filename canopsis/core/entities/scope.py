@@ -74,7 +74,7 @@ def _selections(side: MatcherSet) -> list[Selection]:
 
 def check(patterns: Sequence[str], field: str) -> None:
     if len(patterns) > MAX_PATTERNS:
-        raise InputError(field, f"{len(patterns)} patterns", f"at most {MAX_PATTERNS}")
+        raise InputError.over_limit(field, f"{len(patterns)} patterns", f"at most {MAX_PATTERNS}")
     for place, pattern in enumerate(patterns):
         if len(pattern) > MAX_PATTERN or not _PATTERN.fullmatch(pattern):
             raise InputError(f"{field}[{place}]", pattern, _ALLOWED)

@@ -79,7 +79,7 @@ def _list_at(draft: EventDraft, target: Target) -> list[Any]:
     except RuleFailure:
         return []
     if not isinstance(found, list):
-        raise RuleFailure(f"{target.path}: {shorten(found)} is not a list")
+        raise RuleFailure(f"{target.path}: {shorten(found)} is not a list; choose a field that holds one")
     return found
 
 
@@ -138,7 +138,7 @@ def _write_groups(draft: EventDraft, source: str, compiled: regex.Regex, targets
     value = draft.read(source)
     groups = compiled.groups(value) if isinstance(value, str) else None
     if groups is None:
-        raise RuleFailure(f"{source}: {shorten(value)} does not match {shorten(compiled.text)}")
+        raise RuleFailure(f"{source}: {shorten(value)} does not match {shorten(compiled.text)}; check the regex")
     for name, text in groups.items():
         draft.write(targets[name], text)
 
@@ -151,7 +151,9 @@ class Tags(_Action, tag="tags"):
 
     def ready(self, where: str, tables: Tables) -> CompiledAction:  # noqa: ARG002 - common signature
         if not self.add and not self.remove:
-            raise InputError(where, "neither", "add or remove, or both")
+            problem = "the action changes nothing"
+            advice = "Set add, remove or both"
+            raise InputError(where, "neither", "add or remove, or both", problem=problem, advice=advice)
         added = [Template(text, f"{where}.add[{index}]") for index, text in enumerate(self.add)]
         target, removed = Target("tags", where), list(self.remove)
 
@@ -185,14 +187,14 @@ class Lookup(_Action, tag="lookup"):
 
         def apply(draft: EventDraft) -> None:
             if rows is None:
-                raise RuleFailure(f"there is no table {self.table}")
+                raise RuleFailure(f"there is no table {self.table}; create it, or correct the name")
             row_key = key.render(draft.values())
             row = rows.get(row_key, {})
             for column, target in targets.items():
                 if column in row:
                     draft.write(target, row[column])
                 elif not self.optional:
-                    raise RuleFailure(f"table {self.table} has no {column} for {shorten(row_key)}")
+                    raise RuleFailure(f"table {self.table} has no {column} for {shorten(row_key)}; add it to the table")
 
         return apply
 

@@ -72,7 +72,7 @@ class EventDraft:
         values: Any = self.values()
         for step in path.split("."):
             if not isinstance(values, dict) or step not in values:
-                raise RuleFailure(f"{path}: there is no such field")
+                raise RuleFailure(f"{path}: there is no such field in this event; check the path")
             values = values[step]
         return values
 
@@ -88,7 +88,7 @@ class EventDraft:
         for step in parents:
             inner = container.setdefault(step, {})
             if not isinstance(inner, dict):
-                raise RuleFailure(f"{target.path}: {step} is not an object")
+                raise RuleFailure(f"{target.path}: {step} is not an object; choose another field")
             container = inner
         # Copy the value, so that a later action cannot modify the rule or table that it came from.
         container[last] = deepcopy(value) if isinstance(value, (dict, list)) else value
@@ -122,5 +122,5 @@ class EventDraft:
 def _validate_info(target: Target, value: object) -> object:
     found = info_of(value)
     if found is None:
-        raise RuleFailure(f"{target.path}: {value!r:.80} is refused; allowed: {INFO_VALUES}")
+        raise RuleFailure(f"{target.path}: {value!r:.80} is not valid. Use {INFO_VALUES}.")
     return found

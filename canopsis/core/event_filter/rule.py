@@ -73,11 +73,13 @@ class FilterRule(Rule, kw_only=True):
         for name in (*_ENRICH_FIELDS, *_NAME_FIELDS, *_OUTCOME_FIELDS):
             value = getattr(self, name)
             if value != defaults.get(name) and name not in _FIELDS_BY_TYPE[self.type]:
-                raise InputError(name, value, f"nothing, as type is {self.type}")
+                problem = f"it does not apply to type {self.type}"
+                raise InputError(name, value, f"nothing, as type is {self.type}", problem=problem, advice="Remove it")
         if self.type == "enrich" and not self.actions:
-            raise InputError("actions", [], "at least one action, as type is enrich")
+            raise InputError.missing("actions", [], "at least one action, as type is enrich")
         if self.type == "change_entity" and not self.changes():
-            raise InputError("component", None, f"at least one of {', '.join(_NAME_FIELDS)}, as type is change_entity")
+            allowed = f"at least one of {', '.join(_NAME_FIELDS)}, as type is change_entity"
+            raise InputError("component", None, allowed, problem="the rule changes nothing")
 
     def changes(self) -> dict[str, str]:
         """Return the templates of a ``change_entity`` rule, keyed by the field that each one sets."""

@@ -40,7 +40,7 @@ def _without_the_biggest(value: dict[str, Any], sizes: dict[str, int], warnings:
         key = heaviest_last.pop()
         total -= sizes[key]
         del left[key]
-        allowed = f"{MAX_EXTRA} bytes of extra fields; it has {sizes[key]}"
+        allowed = f"at most {MAX_EXTRA} bytes of extra fields; it has {sizes[key]}"
         warnings.add(key, value[key], "is left out", allowed)
     return left
 

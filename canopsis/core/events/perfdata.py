@@ -89,7 +89,9 @@ class Range:
         start = float("-inf") if found["start"] == "~" else _number(found["start"] or "0")
         end = _number(found["end"]) if found["end"] else float("inf")
         if not start <= end:
-            raise InvalidEvent(field, text, f"{_RANGES}; the first number is not above the second")
+            allowed = f"{_RANGES}; the first number is not above the second"
+            problem = "{value} starts above its end"
+            raise InvalidEvent(field, text, allowed, problem=problem, advice="Put the lower number first")
         return cls(start, end, found["inside"] is not None)
 
     def contains(self, value: float) -> bool:
@@ -139,7 +141,7 @@ class _LenientParser:
         while at < len(text):
             if len(items) == limit:
                 self._warnings.add(
-                    "perf_data", text[at : at + 80], "and what follows is left out", f"{MAX_ITEMS} values"
+                    "perf_data", text[at : at + 80], "and what follows is left out", f"at most {MAX_ITEMS} values"
                 )
                 return items
             found = _NAGIOS_ITEM.match(text, at)

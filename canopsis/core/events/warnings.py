@@ -34,7 +34,7 @@ class Warnings:
         if len(self._texts) == MAX_WARNINGS:
             self._omitted += 1
         else:
-            message = f"{text}; allowed: {allowed}" if allowed else text
+            message = f"{text}; use {allowed}" if allowed else text
             self._texts.append(_cut(message, MAX_WARNING_LENGTH).encode("utf-8", "replace").decode())
 
 

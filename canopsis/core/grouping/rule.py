@@ -55,9 +55,13 @@ class GroupingRule(Rule, kw_only=True):
     def check(self) -> None:
         super().check()
         if bool(self.cause) != (self.by == "cause"):
-            raise InputError("cause", self.cause, "conditions such as {component: db1} if by is cause, otherwise none")
+            allowed = "conditions such as {component: db1} if by is cause, otherwise none"
+            problem = "it is required with 'by: cause', and not allowed otherwise"
+            raise InputError("cause", self.cause, allowed, problem=problem)
         if self.same and self.by not in ("cause", "field"):
-            raise InputError("same", self.same, "fields only with by cause or by field")
+            allowed = "fields only with by cause or by field"
+            problem = "it applies only with 'by: cause' or 'by: field'"
+            raise InputError("same", self.same, allowed, problem=problem, advice="Remove it, or change 'by'")
         for index, name in enumerate(self.same):
             if name.partition(".")[0] not in SHAREABLE_FIELDS:
                 raise InputError(f"same[{index}]", name, f"{', '.join(SHAREABLE_FIELDS[:-1])} or infos.NAME")

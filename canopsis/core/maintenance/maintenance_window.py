@@ -80,12 +80,13 @@ class MaintenanceWindow(Rule, kw_only=True):
     def check(self) -> None:
         if not self.selector():
             allowed = "at least one host, entity, business service or condition: the window would cover nothing"
-            raise InputError("hosts", [], allowed)
+            advice = "Add a host, an entity, a business service or a condition"
+            raise InputError("hosts", [], allowed, problem="the window would cover nothing", advice=advice)
         super().check()
         if forbidden := fields_in(self.pattern) & {"maintenance", "muted"}:
             raise InputError("pattern", min(forbidden), "fields that a window does not change itself")
         if self.stop is None and self.type != "pause":
-            raise InputError("stop", None, "the end of the window; only the type pause may have none")
+            raise InputError.missing("stop", None, "the end of the window; only the type pause may have none")
         for index, name in enumerate(self.hosts):
             if not is_name(name):
                 raise InputError(f"hosts[{index}]", name, NAMES)

@@ -103,7 +103,7 @@ def _compile_setter(steps: list[str], get: Getter) -> FieldSetter:
         for step in parents:
             inner = parent.get(step, {})
             if not isinstance(inner, dict):
-                raise RuleFailure(f"{step} is not an object")
+                raise RuleFailure(f"{step} is not an object, so no field can be set inside it; choose another field")
             # Copy the object, because it may belong to the payload, which other fields still read.
             parent[step] = parent = inner.copy()
         parent[last] = value
@@ -233,4 +233,4 @@ def _to_number(value: object) -> object:
         return float(value) if "." in value else int(value)
     if isinstance(value, (int, float)) and not isinstance(value, bool):
         return value
-    raise RuleFailure(f"{shorten(value)} is not a number")
+    raise RuleFailure(f"{shorten(value)} is not a number; check 'from' and 'as' in the mapper")

@@ -104,9 +104,10 @@ def _compile(rule: Mapper, _tables: Tables) -> CompiledMapper:
             for item in items:
                 yield _build_event(MappingInput(payload, item, groups), writes)
         else:
-            yield InvalidEvent(
-                rule.each, None if items is ABSENT else items, "a list, because the mapper's each points here"
-            )
+            allowed = "a list, because the mapper's each points here"
+            problem = "the payload has no list here"
+            advice = "Correct 'each' in the mapper, or send a list"
+            yield InvalidEvent(rule.each, None if items is ABSENT else items, allowed, problem=problem, advice=advice)
 
     return act
 
@@ -132,7 +133,7 @@ def _build_event(subject: MappingInput, writes: list[tuple[str, FieldSetter]]) -
 def _run_tests(mapper: Mapper, act: CompiledMapper) -> None:
     """Run the mapper's tests. Raises InputError if one fails, or if there are none."""
     if not mapper.tests:
-        raise InputError("tests", [], _NO_TESTS)
+        raise InputError.missing("tests", [], _NO_TESTS)
     matches = patterns.compile(mapper.pattern)
     for index, test in enumerate(mapper.tests):
         checker = _TestChecker(f"tests[{index}]", f"the test {test.name!r}" if test.name else "the test")
@@ -169,7 +170,14 @@ def _map_sample(
     events: list[Event] = []
     refused: list[InvalidEvent] = []
     for where, document in _split_payload(payload):
-        outcomes = act(document) if matches(document) else iter([InvalidEvent(where, document, "a match of pattern")])
+        allowed = "a match of pattern"
+        problem = "{value} does not match the mapper's pattern"
+        advice = "Correct one of them"
+        outcomes = (
+            act(document)
+            if matches(document)
+            else iter([InvalidEvent(where, document, allowed, problem=problem, advice=advice)])
+        )
         for found in outcomes:
             try:
                 if isinstance(found, InvalidEvent):
@@ -196,7 +204,7 @@ def map_payload(mappers: Mappers, payload: object, source: str, now: float) -> I
         try:
             ready = next((each for each in mappers.matching(document, now) if each.rule.is_for(source)), None)
             if ready is None:
-                yield MappedItem("", InvalidEvent(where, document, _describe_expected_payload(mappers, source)))
+                yield MappedItem("", _no_mapper_error(mappers, source, where=where, payload=document))
             else:
                 yield from (MappedItem(ready.rule.id, found) for found in ready.act(document))
         except RecursionError:
@@ -210,12 +218,14 @@ def _split_payload(payload: object) -> list[tuple[str, object]]:
     return [("payload", payload)]
 
 
-def _describe_expected_payload(mappers: Mappers, source: str) -> str:
+def _no_mapper_error(mappers: Mappers, source: str, *, where: str, payload: object) -> InvalidEvent:
     names = [ready.rule.id for ready in mappers.rules if ready.rule.is_for(source)]
     if not names:
-        return f"nothing: there is no mapper for {shorten(source)}; PUT one to /api/v1/mappers/ID"
+        problem, advice = f"there is no mapper for {shorten(source)}", "PUT one to /api/v1/mappers/ID"
+        return InvalidEvent(where, payload, f"nothing: {problem}; {advice}", problem=problem, advice=advice)
     more = f" and {len(names) - MAX_LISTED_MAPPERS} more" if len(names) > MAX_LISTED_MAPPERS else ""
-    return f"a payload that a mapper for {shorten(source)} matches: {', '.join(names[:MAX_LISTED_MAPPERS])}{more}"
+    allowed = f"a payload that a mapper for {shorten(source)} matches: {', '.join(names[:MAX_LISTED_MAPPERS])}{more}"
+    return InvalidEvent(where, payload, allowed, problem="no mapper matches {value}")
 
 
 def explain(mappers: Mappers, payload: object, source: str, now: float) -> Iterator[dict[str, Any]]:

@@ -193,7 +193,9 @@ def _condition(value: object, path: str, depth: int) -> _Test:
     if not value or any(type(key) is not str or key not in _ALLOWED for key in value):
         raise InvalidPattern(path, value, f"a value, or an object of {', '.join(sorted(_ALLOWED))}")
     if "$options" in value and "$regex" not in value:
-        raise InvalidPattern(f"{path}.$options", value["$options"], "$options only together with $regex")
+        allowed = "$options only together with $regex"
+        advice = "Add $regex, or remove it"
+        raise InvalidPattern(f"{path}.$options", value["$options"], allowed, problem="it needs $regex", advice=advice)
     tests = [_operator(key, operand, value, path, depth) for key, operand in value.items() if key != "$options"]
     return _all_of(tests)
 

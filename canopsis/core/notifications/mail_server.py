@@ -63,7 +63,10 @@ class MailServer(ConfigObject, kw_only=True):
             raise InputError("host", self.host, "a name or an address of a host")
         check_sender(self.sender)
         if self.user and self.security == "none":
-            raise InputError("user", self.user, "no password while security is none: it would be sent unencrypted")
+            allowed = "no password while security is none: it would be sent unencrypted"
+            problem = "the password would be sent unencrypted"
+            advice = "Set security to starttls or tls, or remove the user"
+            raise InputError("user", self.user, allowed, problem=problem, advice=advice)
         if self.oauth_token_url or self.oauth_client_id or self.oauth_client_secret:
             self._check_oauth()
 
@@ -72,13 +75,13 @@ class MailServer(ConfigObject, kw_only=True):
             allowed = "an https:// URL, such as https://login.microsoftonline.com/TENANT_ID/oauth2/v2.0/token"
             raise InputError("oauth_token_url", self.oauth_token_url.rpartition("@")[2], allowed)
         if not self.oauth_client_id:
-            raise InputError("oauth_client_id", "", "the application's client ID, which OAuth 2 needs")
+            raise InputError.missing("oauth_client_id", "", "the application's client ID, which OAuth 2 needs")
         if not self.oauth_client_secret:
-            raise InputError("oauth_client_secret", "", "the application's client secret, which OAuth 2 needs")
+            raise InputError.missing("oauth_client_secret", "", "the application's client secret, which OAuth 2 needs")
         if not self.user:
-            raise InputError("user", "", "the address of the mailbox that the OAuth 2 application sends from")
+            raise InputError.missing("user", "", "the address of the mailbox that the OAuth 2 application sends from")
         if self.password:
-            raise InputError("password", "********", "either a password or OAuth 2, not both")
+            raise InputError.conflict("password", "********", "either a password or OAuth 2, not both", "OAuth 2")
 
 
 def check_sender(sender: str) -> None:

@@ -87,22 +87,27 @@ class NotificationRule(Rule, kw_only=True):
         super().check()
         for index, word in enumerate(self.on):
             if word not in HAPPENINGS:
-                raise InputError(f"on[{index}]", word, ", ".join(HAPPENINGS))
+                raise InputError.unknown(f"on[{index}]", word, ", ".join(HAPPENINGS))
         check_addresses(self.to, "to")
         for index, step in enumerate(self.escalate):
             check_addresses(step.to, f"escalate[{index}].to")
         if not self.to:
             self._check_direct()
         elif self.notifier or self.settings:
-            raise InputError("notifier", self.notifier, "either to, or notifier with settings; put those in a receiver")
+            allowed = "either to, or notifier with settings; put those in a receiver"
+            problem = "it cannot be combined with 'to'"
+            advice = "Move notifier and settings to a receiver, and name it in 'to'"
+            raise InputError("notifier", self.notifier, allowed, problem=problem, advice=advice)
 
     def _check_direct(self) -> None:
         if not self.notifier:
-            raise InputError("to", self.to, f"at least one recipient. {ADDRESSES_DESCRIPTION}")
+            raise InputError.missing("to", self.to, f"at least one recipient. {ADDRESSES_DESCRIPTION}")
         for name, default in (("after", DEFAULT_AFTER), ("repeat", None), ("escalate", [])):
             if (given := getattr(self, name)) != default:
                 allowed = "only together with to: move notifier and settings to a receiver, and name it in to"
-                raise InputError(name, msgspec.to_builtins(given), allowed)
+                problem = "it works only with 'to'"
+                advice = "Move notifier and settings to a receiver, and name it in 'to'"
+                raise InputError(name, msgspec.to_builtins(given), allowed, problem=problem, advice=advice)
 
 
 class Mode(Enum):

@@ -68,7 +68,8 @@ def read(content: str, options: ImportOptions) -> tuple[list[Override], list[Eve
         level = int(mark[1]) if (mark := _LEVEL.search(found.summary)) else 0
         ranked += [(level, each) for each in overrides]
         if len(ranked) > MAX_OVERRIDES:
-            raise InputError("days", "too many shifts", f"fewer days (--days): a rota holds {MAX_OVERRIDES} overrides")
+            allowed = f"fewer days (--days): a rota holds {MAX_OVERRIDES} overrides"
+            raise InputError("days", "too many shifts", allowed, problem="there are too many shifts")
     # A shorter shift inside a longer one is a substitution, so it must sort later and take precedence.
     ranked.sort(key=lambda each: (each[0], each[1].start, -each[1].stop.timestamp()))
     reported_titles = {each.summary for each in results.values() if each.outcome != "skipped"}

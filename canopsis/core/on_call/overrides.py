@@ -73,4 +73,5 @@ def prune_overrides(overrides: Sequence[Override], now: float) -> list[Override]
         kept = [each for each in overrides if not each.by or each.stop.timestamp() > since]
         if len(kept) <= MAX_OVERRIDES:
             return kept
-    raise InputError("overrides", len(kept), f"at most {MAX_OVERRIDES} in a rota: remove some, or import fewer days")
+    allowed = f"at most {MAX_OVERRIDES} in a rota: remove some, or import fewer days"
+    raise InputError.over_limit("overrides", len(kept), allowed)

@@ -125,7 +125,7 @@ class Rota(ConfigObject, kw_only=True):
         if self.start is not None:
             _check_year(self.start, "start")
         elif self.members:
-            raise InputError("start", None, "the first handover, such as 2026-01-05T09:00, and a timezone")
+            raise InputError.missing("start", None, "the first handover, such as 2026-01-05T09:00, and a timezone")
         for index, member in enumerate(self.members):
             if not ID.fullmatch(member):
                 raise InputError(f"members[{index}]", member, _CONTACT_HINT)

@@ -29,7 +29,7 @@ class Team(ConfigObject, kw_only=True):
             if not ID.fullmatch(name):
                 raise InputError(field, name, f"the id of a {kind}")
         if not self.members and not self.rota:
-            raise InputError("members", self.members, "at least one contact, or else a rota")
+            raise InputError.missing("members", self.members, "at least one contact, or else a rota")
 
     def references(self) -> dict[str, tuple[str, str]]:
         """Return the kind and id of each item that the team names, by the path of its field."""

@@ -47,7 +47,7 @@ def _in_durations(struct: msgspec.Struct, prefix: str) -> Iterator[InputError]:
         value = getattr(struct, name)
         if isinstance(value, str) and name in _duration_fields(type(struct)):
             if advice := durations.ambiguity_of(value):
-                yield InputError(prefix + name, value, advice)
+                yield InputError(prefix + name, value, advice, problem="{value} is ambiguous")
         elif isinstance(value, list):
             for index, item in enumerate(value):
                 if isinstance(item, msgspec.Struct):

@@ -101,9 +101,8 @@ class Rule(ConfigObject, kw_only=True):
     def check(self) -> None:
         super().check()
         if not self.selector():
-            raise InputError(
-                "pattern", self.pattern, 'at least one condition; {"connector": {"$exists": true}} matches everything'
-            )
+            allowed = 'at least one condition; {"connector": {"$exists": true}} matches everything'
+            raise InputError.missing("pattern", self.pattern, allowed)
         if self.start is not None and self.stop is not None and self.stop <= self.start:
             raise InputError("stop", self.stop.isoformat(), f"{_TIME_HINT}, after start")
         patterns.compile(self.pattern)

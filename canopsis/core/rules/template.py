@@ -50,7 +50,9 @@ class Template:
         try:
             _ENVIRONMENT.undeclared_variables_in_str(text)
         except (TemplateError, UnicodeError) as error:
-            raise InputError(path, text, f"{_ALLOWED} ({_first_line(error)})") from None
+            allowed = f"{_ALLOWED} ({_first_line(error)})"
+            problem = f"{{value}} cannot be compiled ({_first_line(error)})"
+            raise InputError(path, text, allowed, problem=problem, advice="Correct the template") from None
 
     def value(self, values: Mapping[str, Any]) -> str | list[Any]:
         """Render the template, but return a list if it is one expression whose value is a list. Raises RuleFailure."""

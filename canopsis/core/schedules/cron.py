@@ -39,7 +39,7 @@ def check_cron(expression: str, timezone: str) -> None:
     except CronSimError as error:
         raise InputError("cron", expression, f"{_ALLOWED} ({str(error).lower()})") from None
     if first_run == inf:
-        raise InputError("cron", expression, "a schedule with a day that exists")
+        raise InputError("cron", expression, "a schedule with a day that exists", problem="{value} never runs")
 
 
 def _expand_shorthand(expression: str) -> str:

@@ -64,11 +64,11 @@ def read_duration(text: str, field: str, *, shortest: float = 0.0, longest: floa
     try:
         seconds = parse_duration(text, longest)
     except AmbiguousDurationError as error:
-        raise InputError(field, text, str(error)) from None
+        raise InputError(field, text, str(error), problem="{value} is ambiguous") from None
     except ValueError:
         raise InputError(field, text, _range_hint(shortest, longest)) from None
     if not shortest <= seconds <= longest:
-        raise InputError(field, text, _range_hint(shortest, longest))
+        raise InputError(field, text, _range_hint(shortest, longest), problem="{value} is out of range")
     return seconds
 
 

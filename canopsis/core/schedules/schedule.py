@@ -56,7 +56,9 @@ class Schedule:
         self._last_lookup: tuple[float, Period | None] = (inf, None)
         self._recurrence: Recurrence | None = None
         if exceptions and not rrule:
-            raise InputError("exceptions", exceptions, "no exceptions without an rrule")
+            problem = "they need an rrule"
+            advice = "Add one, or remove them"
+            raise InputError("exceptions", exceptions, "no exceptions without an rrule", problem=problem, advice=advice)
         if not rrule:
             return
         for name, given in (("start", start), ("stop", stop)):
@@ -162,7 +164,7 @@ def skipped_starts(text: str, field: str, zone: ZoneInfo) -> tuple[datetime, dat
     except (ValueError, OverflowError):
         raise InputError(field, text, _EXCEPTION_HINT) from None
     if days[1] < days[0]:
-        raise InputError(field, text, "the earlier day first")
+        raise InputError(field, text, "the earlier day first", problem="{value} ends before it starts")
     return datetime.combine(days[0], time.min), datetime.combine(days[1], time.max)
 
 

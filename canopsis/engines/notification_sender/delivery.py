@@ -190,12 +190,12 @@ class DeliveryTurn:
         name = self.lane.name
         if self.lane.field == "receiver":
             if (found := self._snapshot.receiver(name)) is None:
-                raise DeliveryError(f"there is no receiver {name}", again=True)
+                raise DeliveryError(f"there is no receiver {name}; create it, or change the rule", again=True)
             return found
         if reports.is_report(name):
             return reports.receiver_of(name, self._stored)
         if name not in self._snapshot.rules:
-            raise DeliveryError(f"there is no active rule {name}", again=True)
+            raise DeliveryError(f"there is no active rule {name}; enable it to send this notification", again=True)
         if (private := self._snapshot.rules[name].private_receiver) is None:
             raise DeliveryError(f"the rule {name} has no notifier of its own any more", again=False)
         return private
@@ -261,12 +261,13 @@ class DeliveryTurn:
         """
         self._claimed = claimed
         if claimed.attempts > self._snapshot.options.attempts:
-            raise DeliveryError("the sending process stopped without reporting a result", again=False)
+            raise DeliveryError("the sending process stopped without reporting a result; see its log", again=False)
         if isinstance(channel, DeliveryError):
             held.failures += channel.again
             raise channel
         if claimed.folded and channel.notifier.tracks:
-            raise DeliveryError(f"the receiver has the notifier {channel.notifier.kind} now: no digests", again=False)
+            reason = f"the receiver now uses {channel.notifier.kind}, which cannot send digests"
+            raise DeliveryError(reason, again=False)
         message = self._message(claimed)
         self._claimed = claimed = replace(claimed, subject=message.subject)
         must_count = channel.per_minute is not None and not is_counted

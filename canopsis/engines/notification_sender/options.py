@@ -28,4 +28,4 @@ class SenderOptions(Options, frozen=True):
     def check(self) -> None:
         """Raise ConfigError if ``console_url`` is not a valid base URL for links."""
         if self.console_url and not CONSOLE_URL.fullmatch(self.console_url):
-            raise ConfigError(f"console_url: {self.console_url!r} is refused; allowed: {CONSOLE_URL_HINT}")
+            raise ConfigError(f"console_url: {self.console_url!r} is not valid. Use {CONSOLE_URL_HINT}.")

@@ -25,7 +25,7 @@ def receiver_of(rule: str, lookup: Lookup) -> Receiver:
     schedule_id = rule.removeprefix(OUTBOX_PREFIX)
     schedule = lookup(KIND.name, schedule_id)
     if schedule is None:
-        raise DeliveryError(f"the report schedule {schedule_id} was deleted", again=False)
+        raise DeliveryError(f"the report schedule {schedule_id} was deleted, so its report is not sent", again=False)
     return Receiver(id=schedule_id, notifier=mail.NOTIFIER.kind, settings={"to": schedule["to"]})
 
 

@@ -76,7 +76,7 @@ def read(files: Sequence[tuple[str, str]], found: Conversion) -> None:
         for text, member in node.members.items():
             if member.is_local and member.target not in nodes:
                 allowed = "a node that the file defines, HOST;SERVICE, HOST;Hoststatus or @FILE:NODE"
-                found.skip(node.where, str(InputError(f"member of {name.node}", text, allowed)))
+                found.skip(node.where, str(InputError.not_found(f"member of {name.node}", text, allowed)))
             else:
                 members.append(_member_fields(member, ids, is_inverted=node.operator == "!"))
         rule = _rule(ids[name], node, len(members), found)
@@ -100,7 +100,7 @@ def _read_file(file_name: str, text: str, nodes: dict[_NodeName, _Node], found: 
                 if not equals or not name:
                     raise InputError("text", line, "NAME = MEMBERS, as in web = 2 of: w1;http + w2;http + w3;http")
                 if (process, name) in nodes:
-                    raise InputError("node", name, "a node that the file does not define already")
+                    raise InputError.duplicate("node", name, "a node that the file does not define already")
                 nodes[_NodeName(process, name)] = own[name] = _node(process, name, value, where=where)
     for where, keyword, value in statements:
         with found.skipping(where):
@@ -153,7 +153,9 @@ def _node(process: str, name: str, value: str, *, where: str) -> _Node:
     if len(operators | ({"+"} if at_least else set())) > 1:
         raise InputError(name, value, "one kind of operator in a line; put \\ before one that is part of a name")
     if "+" in operators and not at_least:
-        raise InputError(name, value, "N of: before members that + joins")
+        problem = "{value} uses + without a count"
+        advice = "Put one first, as in 2 of: a + b + c"
+        raise InputError(name, value, "N of: before members that + joins", problem=problem, advice=advice)
     parts = (each.strip() for each in _OPERATOR.split(at_least[2] if at_least else value))
     return _Node(
         where=where,
@@ -185,7 +187,7 @@ def _member(process: str, text: str) -> _Member:
 def _apply_statement(nodes: dict[str, _Node], keyword: str, value: str, *, where: str, found: Conversion) -> None:
     def node_named(name: str) -> _Node:
         if _unescape(name) not in nodes:
-            raise InputError(keyword, name, "a node that the file defines")
+            raise InputError.not_found(keyword, name, "a node that the file defines")
         return nodes[_unescape(name)]
 
     parts = [each.strip() for each in _SEMICOLON.split(value, 2 if keyword == "display" else 1)]

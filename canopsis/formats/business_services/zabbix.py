@@ -152,7 +152,7 @@ def _decode(text: str) -> _Export:
         document = document.get("result", document) if isinstance(document, dict) else document
         return msgspec.convert({"services": document} if isinstance(document, list) else document, _Export)
     except (msgspec.MsgspecError, UnicodeError, RecursionError) as error:
-        raise InputError("file", str(error), _EXPECTED[_Service]) from None
+        raise InputError.malformed("file", str(error), _EXPECTED[_Service]) from None
 
 
 def _valid_items(documents: Sequence[Any], struct: type[_Item], file_name: str, found: Conversion) -> list[_Item]:

@@ -96,7 +96,7 @@ def find_layout(top_lines: Sequence[str], host_column: HostColumn) -> Layout:
     header = _find_header(top_lines, host_column.requested)
     names = [*filter(None, header.names)] if header else spreadsheets.likely_columns(top_lines)
     if len(names) > MAX_COLUMNS:
-        raise InputError("CSV header", f"{len(names)} columns", f"at most {MAX_COLUMNS}")
+        raise InputError.over_limit("CSV header", f"{len(names)} columns", f"at most {MAX_COLUMNS}")
     host_column.available = [name for name in dict.fromkeys(map(_on_one_line, names)) if is_info_name(name)]
     if header is None:
         raise _no_header_error(host_column)
@@ -124,7 +124,9 @@ def find_layout(top_lines: Sequence[str], host_column: HostColumn) -> Layout:
         if target in positions:
             first = header.names[positions[target]]
             remedy = "choose the host column" if target == "component" else "rename this one, or call it infos.NAME"
-            raise InputError("CSV header", name, f"one column for {target}, which is {first}; {remedy}")
+            allowed = f"one column for {target}, which is {first}; {remedy}"
+            problem = f"{{value}} and {first!r} are both read as {target}"
+            raise InputError("CSV header", name, allowed, problem=problem, advice=f"To continue, {remedy}")
         if target.startswith(INFO) and not is_info_name(target.removeprefix(INFO)):
             raise InputError("CSV header", name, INFO_NAMES)
         positions[target] = index

@@ -54,12 +54,13 @@ def read(parts: Iterable[bytes], host_column: HostColumn | None = None) -> Itera
     file = io.BufferedReader(_ConcatenatedStream(parts))
     for signatures, kind, allowed in _BINARY_FORMATS:
         if file.peek(8).startswith(signatures):
-            raise InputError("file", kind, allowed)
+            raise InputError("file", kind, allowed, problem=f"it is {kind}")
 
     with encodings.text_of(file) as text:
         head = text.read(_CHUNK_SIZE)
         if not head.strip():
-            raise InputError("file", "an empty file", "CSV, JSON, or parents from Nagios or Icinga")
+            problem = "it is empty"
+            raise InputError("file", "an empty file", "CSV, JSON, or parents from Nagios or Icinga", problem=problem)
         comments, content = _split_comments(_without_colours(head))
         if content.startswith(("{", "[")):
             # Blanks replace the comments, so that errors name the right line and column.
@@ -70,10 +71,13 @@ def read(parts: Iterable[bytes], host_column: HostColumn | None = None) -> Itera
         first_line = content.splitlines()[0].strip() if content else ""
         for pattern, kind, allowed in _TEXT_FORMATS:
             if re.match(pattern, first_line):
-                raise InputError("file", kind, allowed)
+                raise InputError("file", kind, allowed, problem=f"it is {kind}")
 
         if _FENCE_BELOW_PROSE.match(content):
-            raise InputError("file", "a Markdown code block", "its content alone: delete the ``` and the text above")
+            problem = "it is a Markdown code block"
+            raise InputError(
+                "file", "a Markdown code block", "its content alone: delete the ``` and the text above", problem=problem
+            )
 
         read_line = partial(text.readline, json_items.MAX_ITEM_CHARS)
         lines = chain(io.StringIO(head + read_line(), newline=""), iter(read_line, ""))

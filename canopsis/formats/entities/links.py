@@ -63,6 +63,9 @@ class Links:
 
 def check_count(place: str, count: int) -> None:
     if count > MAX_LINKS:
+        allowed = "fewer: split the file, with one origin each"
+        problem = f"there are more than {MAX_LINKS} parents or definitions"
+        advice = "Split the file, with one origin each"
         raise InputError(
-            place, f"more than {MAX_LINKS} parents or definitions", "fewer: split the file, with one origin each"
+            place, f"more than {MAX_LINKS} parents or definitions", allowed, problem=problem, advice=advice
         )

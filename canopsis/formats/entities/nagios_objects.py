@@ -60,7 +60,10 @@ def definitions(lines: Iterable[str], wanted: Mapping[str, str]) -> Iterator[Def
         yield current
         current = None
     if current is not None:
-        raise InputError(f"line {current.line}", "a define without an end", "} on a line of its own; is it truncated?")
+        allowed = "} on a line of its own; is it truncated?"
+        problem = "this define is never closed"
+        advice = "Add the closing brace, or check whether the file is truncated"
+        raise InputError(f"line {current.line}", "a define without an end", allowed, problem=problem, advice=advice)
 
 
 def _start_definition(number: int, text: str, word: str) -> Definition:
@@ -79,7 +82,8 @@ def _statements(lines: Iterable[str]) -> Iterator[tuple[int, str]]:
         text = line.lstrip("\ufeff").strip()
         while text[-1:] == "\\" and text[-2:] != "\\\\":
             if len(text) > _MAX_LINE:
-                raise InputError(f"line {number}", f"{len(text)} characters", f"up to {_MAX_LINE} in a continued line")
+                allowed = f"up to {_MAX_LINE} in a continued line"
+                raise InputError.over_limit(f"line {number}", f"{len(text)} characters", allowed)
             following = next(numbered, (0, ""))[1].strip()
             # Nagios writes a value such as C:\ to objects.cache without escaping the backslash.
             if following == "}":
@@ -110,7 +114,8 @@ class Templates:
         for each in found:
             name = each.values.get("name")
             if name and (first := self._named.setdefault((each.kind, name), each)).values != each.values:
-                raise InputError(f"line {each.line}, name", name, f"each template once; see line {first.line}")
+                allowed = f"each template once; see line {first.line}"
+                raise InputError.duplicate(f"line {each.line}, name", name, allowed)
 
     def values(self, definition: Definition, depth: int = 0) -> dict[str, str]:
         """Return a definition's values, including inherited ones. Earlier templates win. Raises InputError."""

@@ -54,7 +54,7 @@ def _parse_item(item: json_items.JsonItem, place: str) -> Edit | str:
     given = dict(item.value)
     action_name = given.pop("action", "set")
     if not isinstance(action_name, str) or action_name not in _ACTIONS:
-        raise InputError("action", action_name, ", ".join(_ACTIONS))
+        raise InputError.unknown("action", action_name, ", ".join(_ACTIONS))
     action, implied_fields = _ACTIONS[action_name]
     is_canopsis4_item = item.within == "cis" or "_id" in given or len(_CI_KEYS & given.keys()) >= 2
     if not is_canopsis4_item:

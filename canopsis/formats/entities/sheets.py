@@ -37,7 +37,8 @@ def read(lines: Iterable[str], host_column: HostColumn) -> Iterator[ParseResult]
         place = f"line {line}"
         if not spreadsheets.fits(header, row):
             allowed = f"a cell for each of the {len(header.names)} columns; quote cells with a separator"
-            yield InputError(place, f"a row of {len(row)} cell{'s' if len(row) > 1 else ''}", allowed)
+            problem = f"the row has {len(row)} cell{'s' if len(row) > 1 else ''}"
+            yield InputError(place, f"a row of {len(row)} cell{'s' if len(row) > 1 else ''}", allowed, problem=problem)
             continue
         ignored_columns.update(index for index in layout.unnamed if row[index])
         given = {field: row[index] for field, index in layout.positions.items()}
@@ -62,7 +63,9 @@ def _parse_row(place: str, given: Mapping[str, str], layout: Layout) -> ParseRes
         return f"{place}: skipped, because the device has no name"
     if not name:
         column = layout.column_name("component" if "component" in given else "entity_id")
-        return InputError(f"{place}, column {column}", "", "the name of a host; this cell is empty")
+        allowed = "the name of a host; this cell is empty"
+        advice = "Enter the name of a host"
+        return InputError(f"{place}, column {column}", "", allowed, problem="the cell is empty", advice=advice)
     try:
         return edit_of(_fields(given), place=place)
     except InputError as error:

@@ -40,7 +40,7 @@ class NtfySettings(HttpSettings, frozen=True):
         if self.token:
             check_token(self.token)
         if self.token and self.user:
-            raise InputError("user", self.user, "either token, or user and password")
+            raise InputError.conflict("user", self.user, "either token, or user and password", "token")
 
 
 def deliver(message: Message, settings: NtfySettings) -> Receipt:

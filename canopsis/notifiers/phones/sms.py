@@ -142,7 +142,8 @@ def _send(settings: SmsSettings, values: Mapping[str, str]) -> Receipt:
     response = request(settings, settings.method, url, body, headers | login | settings.headers).accepted()
     if settings.expect.encode() not in response.content:
         # Do not retry: if the ``expect`` setting is wrong, each attempt would send another SMS.
-        raise DeliveryError(f"{response.receipt} (the answer lacks {settings.expect})", again=False)
+        reason = f"{response.receipt} (the answer lacks {settings.expect}: check the gateway, or the setting expect)"
+        raise DeliveryError(reason, again=False)
     if not settings.expect and _reports_failure(response):
         raise DeliveryError(f"{response.receipt} (if this means success, set expect)", again=False)
     return response.receipt

@@ -59,7 +59,8 @@ class JiraSettings(HttpSettings, frozen=True):
         check_url(self.site_url or self.url, "site_url")
         check_token(self.token)
         if self.edition == "cloud" and not self.user:
-            raise InputError("user", self.user, "the mail address of the token's account; or set edition: datacenter")
+            allowed = "the mail address of the token's account; or set edition: datacenter"
+            raise InputError.missing("user", self.user, allowed)
         labels = self.fields.get("labels", [])
         if not isinstance(labels, list):
             raise InputError("fields.labels", labels, "a list of labels")
@@ -67,7 +68,8 @@ class JiraSettings(HttpSettings, frozen=True):
             if state not in STATES[1:]:
                 raise InputError("priorities", state, "the keys warning, unknown and critical")
         if self.priorities and "priority" in self.fields:
-            raise InputError("fields.priority", self.fields["priority"], "either this fixed priority, or priorities")
+            allowed = "either this fixed priority, or priorities"
+            raise InputError.conflict("fields.priority", self.fields["priority"], allowed, "priorities")
 
 
 class _Named(msgspec.Struct):

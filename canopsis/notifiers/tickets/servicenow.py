@@ -55,9 +55,10 @@ class ServiceNowSettings(HttpSettings, frozen=True):
         if self.api_key:
             check_token(self.api_key, "api_key")
             if self.user or self.password:
-                raise InputError("api_key", MASK, "either api_key, or user and password")
+                raise InputError.conflict("api_key", MASK, "either api_key, or user and password", "user and password")
         elif not self.user or not self.password:
-            raise InputError("password" if self.user else "user", "", "user and password, or api_key in their place")
+            allowed = "user and password, or api_key in their place"
+            raise InputError.missing("password" if self.user else "user", "", allowed)
 
 
 class _Record(msgspec.Struct):

@@ -104,7 +104,7 @@ class Nagios:
         if last_ok > problem.acknowledged_at:
             return tool.PROBLEM_ENDED
         if found["status"] in ("ok", "up", "pending"):
-            raise DeliveryError("Nagios does not show the problem yet", again=True)
+            raise DeliveryError("Nagios does not show the problem yet; Canopsis will retry", again=True)
         if found["problem_has_been_acknowledged"]:
             return tool.ALREADY_ACKNOWLEDGED
         details = {"com_author": problem.author, "com_data": problem.comment, "sticky_ack": "on"}
@@ -135,7 +135,8 @@ class Nagios:
             self._check_dates()
         for command, names, fields in (*missing, *outdated):
             if time.monotonic() > deadline:
-                raise DeliveryError("some downtimes are written; the others follow", again=True)
+                reason = "only some of the downtimes are in Nagios so far; Canopsis will send the rest"
+                raise DeliveryError(reason, again=True)
             self._command(command, marker, *names, **fields)
         return f"downtimes: {len(missing)} scheduled, {len(outdated)} removed"
 
@@ -178,7 +179,7 @@ class Nagios:
             is_permanent = result["type_text"] == "Option Value Invalid"
             raise DeliveryError(f"Nagios: {result['message']}", again=not is_permanent)
         if not _WRITES.are_shown(self.settings.url, marker, (result["query_time"] - result["last_data_update"]) / 1000):
-            raise DeliveryError("Nagios does not show our previous command yet", again=True)
+            raise DeliveryError("Nagios does not show our previous command yet; Canopsis will retry", again=True)
         return response.read(dict[str, Any], "Nagios", "data")
 
     def _command(self, name: str, marker: str, host: str, service: str, /, **fields: str) -> Receipt:

@@ -149,7 +149,7 @@ class Archive:
         except tarfile.TarError as error:
             raise self._damaged(str(error)) from error
         except OSError as error:
-            raise SiteError(f"{self.path} cannot be read: {error.strerror}") from error
+            raise SiteError(f"{self.path} cannot be read: {error.strerror}; check the file and its disk") from error
 
     def _blocks(self) -> Iterator[bytes]:
         self._file.seek(0)
@@ -171,7 +171,7 @@ def opened(path: Path, passphrase: bytes) -> Iterator[Archive]:
     try:
         file = path.open("rb")
     except OSError as error:
-        raise SiteError(f"{path} cannot be read by {current_user()}: {error.strerror}") from error
+        raise SiteError(f"{path} cannot be read by {current_user()}: {error.strerror}; check the path") from error
     with file:
         yield Archive(path, file, passphrase)
 

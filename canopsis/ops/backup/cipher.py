@@ -38,7 +38,8 @@ def read_passphrase(path: Path) -> bytes:
     try:
         line = path.read_bytes().partition(b"\n")[0].rstrip(b"\r")
     except OSError as error:
-        raise InputError("passphrase file", str(path), f"a file that can be read ({error.strerror})") from error
+        allowed = f"a file that can be read ({error.strerror})"
+        raise InputError.unreadable("passphrase file", str(path), allowed, error) from error
     if len(line) < _MIN_PASSPHRASE_LENGTH:
         raise InputError("passphrase file", str(path), f"a first line of at least {_MIN_PASSPHRASE_LENGTH} characters")
     return line

@@ -86,7 +86,8 @@ def restore_files(prefix: Prefix, files: Mapping[str, bytes], aside: Path) -> li
             else:
                 (prefix.path / name).unlink()
     except (OSError, ValueError) as error:
-        raise SiteError(f"cannot put the files of the backup back: {error}") from error
+        reason = f"cannot put the files of the backup back: {error}; fix that and run the restore again"
+        raise SiteError(reason) from error
     return changed
 
 

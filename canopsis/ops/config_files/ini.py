@@ -181,7 +181,7 @@ def _fill_section(values: ParsedFile, name: str, keys: Mapping[str, Key], given:
     for key in keys.values():
         content = given.get(key.name, key.default)
         if content is None:
-            values.problems.append(ConfigProblem(shown, name, key.name, f"missing; allowed: {key.kind.allowed}"))
+            values.problems.append(ConfigProblem(shown, name, key.name, f"missing. Set it to {key.kind.allowed}."))
             continue
         try:
             found[key.name] = _read_value(key, content.strip())
@@ -189,7 +189,7 @@ def _fill_section(values: ParsedFile, name: str, keys: Mapping[str, Key], given:
             # A value with an @ may be a URL with a password, even if the key is not a secret.
             value = "the value" if key.secret or "@" in content else shorten(content)
             allowed = error if isinstance(error, AmbiguousDurationError) else key.kind.allowed
-            values.problems.append(ConfigProblem(shown, name, key.name, f"{value} is refused; allowed: {allowed}"))
+            values.problems.append(ConfigProblem(shown, name, key.name, f"{value} is not valid. Use {allowed}."))
     values.given |= {(name, key) for key in given}
 
 

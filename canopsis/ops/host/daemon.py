@@ -239,7 +239,7 @@ def _spawn(prefix: Prefix, output: IO[str], environment: dict[str, str]) -> subp
 
 def _prepare_launch(prefix: Prefix) -> None:
     if not prefix.supervisord_conf.is_file():
-        raise SiteError(f"{prefix.supervisord_conf} is missing: site.yml writes it")
+        raise SiteError(f"{prefix.supervisord_conf} is missing: run site.yml to write it")
     if len(os.fsencode(prefix.socket)) > _MAX_SOCKET_PATH_BYTES:
         raise SiteError(
             f"{prefix.socket} is longer than a unix socket may be ({_MAX_SOCKET_PATH_BYTES} bytes): move the prefix"

@@ -42,7 +42,7 @@ def plan(sections: Sequence[tuple[str, Sequence[str]]], known: Sequence[str]) ->
     """Return the service groups in start order. Raises ConfigError if there are no services or one is unknown."""
     steps = [ServiceGroup(name, tuple(names)) for name, names in sections if names]
     if not steps:
-        raise ConfigError("etc/hypcontrol.conf names no service: this host runs nothing")
+        raise ConfigError("etc/hypcontrol.conf names no service: this host runs nothing; deploy it with site.yml")
     for step in steps:
         for service in step.services:
             if service not in known:

@@ -55,7 +55,7 @@ def _read(path: Path, prefix: Prefix) -> Iterable[ProgramFile]:
     try:
         parser.read_string(path.read_text(encoding="utf-8"))
     except (OSError, UnicodeDecodeError, configparser.Error) as error:
-        raise SiteError(f"{prefix.shown(path)} cannot be read: {error}") from error
+        raise SiteError(f"{prefix.shown(path)} cannot be read: {error}; run site.yml to restore it") from error
     for section in parser.sections():
         if section.startswith(_PROGRAM):
             keys = parser[section]
@@ -84,7 +84,7 @@ def members(service: str, programs: Collection[str]) -> list[str]:
         raise SiteError(f"{ENGINES}: no engine-* program in etc/engines/; site.yml writes them")
     if service in programs:
         return [service]
-    raise InputError("service", service, suggest_names(service, services(programs)))
+    raise InputError.unknown("service", service, suggest_names(service, services(programs)))
 
 
 def services(programs: Iterable[str]) -> list[str]:

@@ -87,7 +87,10 @@ class Supervisor:
         except (OSError, http.client.HTTPException) as error:
             # A failed connection cannot be reused. Close it, so that the next call reconnects.
             self._proxy("close")()
-            raise SiteError(f"supervisord does not answer on {self._path} ({error or type(error).__name__})") from error
+            reason = (
+                f"supervisord does not answer on {self._path} ({error or type(error).__name__}); try: hypcontrol start"
+            )
+            raise SiteError(reason) from error
 
     def answers(self) -> bool:
         """Return whether supervisord responds and is not shutting down."""

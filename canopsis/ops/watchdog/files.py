@@ -82,7 +82,8 @@ class JsonFile(Generic[T]):
                 self.path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
                 write_atomically(self.path, content)
         except OSError as error:
-            raise SiteError(f"{self.path} cannot be written: {error.strerror}") from None
+            reason = f"{self.path} cannot be written: {error.strerror}; check the disk and permissions"
+            raise SiteError(reason) from None
         self._last_written = content
 
 

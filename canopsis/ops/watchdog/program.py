@@ -216,4 +216,5 @@ def call_heartbeat(url: str) -> None:
     response = request(HttpSettings(), "GET", url)
     if not 200 <= response.status < 300:
         # The body may quote the URL, which is a secret.
-        raise DeliveryError(f"the service responds with the status {response.status}", again=True)
+        reason = f"the service responds with the status {response.status}; check the heartbeat URL"
+        raise DeliveryError(reason, again=True)

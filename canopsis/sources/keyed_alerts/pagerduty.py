@@ -47,7 +47,7 @@ class PagerDutyEvent(PagerDutyChange, kw_only=True):
 def _describe_event(event: PagerDutyChange) -> tuple[PagerDutyPayload, Raw]:
     payload = event.payload
     if payload is None or not payload.summary.strip():
-        raise InputError("payload.summary", payload and payload.summary, "a text that says what happened")
+        raise InputError.missing("payload.summary", payload and payload.summary, "a text that says what happened")
     details = payload.custom_details
     lines = [f"{name}: {value}" for name, value in details.items()] if isinstance(details, dict) else [details or ""]
     return payload, {

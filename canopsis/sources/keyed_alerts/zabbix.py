@@ -66,9 +66,8 @@ def events_in(body: bytes) -> Iterator[ZabbixEvent | InputError]:
             if line.strip():
                 yield _DECODER.decode(line)
         except (msgspec.DecodeError, UnicodeError, RecursionError) as error:
-            yield InputError(
-                f"line {number}", str(error), "an event of Zabbix; set the connector's data type to Events"
-            )
+            allowed = "an event of Zabbix; set the connector's data type to Events"
+            yield InputError.malformed(f"line {number}", str(error), allowed)
 
 
 def check_of(problem: ZabbixEvent) -> Raw:

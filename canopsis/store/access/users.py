@@ -167,7 +167,8 @@ def change(
         try:
             done = session.with_transaction(write)
         except DuplicateKeyError as error:
-            raise InputError("authkeys", name, "keys that no other user has") from error
+            problem = "a key of {value} is already in use"
+            raise InputError("authkeys", name, "keys that no other user has", problem=problem) from error
     if done is not None:
         sessions.end(db, name, bound_to=done.after.binding if done.after and done.after.enabled else None)
     if done is not None and done.after is None:

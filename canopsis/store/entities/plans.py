@@ -56,7 +56,7 @@ class Plan:
             return
         self.places[edit.id] = edit.place
         if not self.reaches(edit.id):
-            self.refuse_at(edit.id, "entity", edit.id, IN_SCOPE)
+            self.refuse_out_of_scope(edit.id, "entity", edit.id)
         elif edit.action == "delete":
             self.deleted.add(edit.id)
         else:
@@ -67,7 +67,7 @@ class Plan:
         if edit.id not in self.places:
             return None
         allowed = f"each entity once; this one is also at {self.places[edit.id]}"
-        return error_at_position(edit.place, InputError("entity", edit.id, allowed))
+        return error_at_position(edit.place, InputError.duplicate("entity", edit.id, allowed))
 
     def _expect(self, edit: Edit) -> None:
         if edit.action == "link":
@@ -82,9 +82,12 @@ class Plan:
         self.error_count += 1
         self.errors += [error][: MAX_MESSAGES - len(self.errors)]
 
-    def refuse_at(self, entity_id: str, name: str, value: object, allowed: str) -> None:
+    def refuse_at(self, entity_id: str, error: InputError) -> None:
         """Record an error that points to the entity's location in the imported file."""
-        self.refuse(error_at_position(self.places.get(entity_id, ""), InputError(name, value, allowed)))
+        self.refuse(error_at_position(self.places.get(entity_id, ""), error))
+
+    def refuse_out_of_scope(self, entity_id: str, field: str, value: str) -> None:
+        self.refuse_at(entity_id, InputError(field, value, IN_SCOPE, problem="{value} reaches beyond your scope"))
 
     def warn(self, text: str) -> None:
         self.warnings += [text][: MAX_MESSAGES - len(self.warnings)]
@@ -95,7 +98,10 @@ def complete(db: Store, plan: Plan) -> list[Edit]:
     stored = _parents_of(db, plan.parents.keys() | plan.exists.keys())
     for entity_id, must in plan.exists.items():
         if must != (entity_id in stored):
-            plan.refuse_at(entity_id, "entity", entity_id, MUST_EXIST if must else "a new entity; use the action set")
+            allowed = MUST_EXIST if must else "a new entity; use the action set"
+            problem = "{value} does not exist" if must else "{value} already exists"
+            error = InputError("entity", entity_id, allowed, problem=problem, advice="Use the action set")
+            plan.refuse_at(entity_id, error)
     links = ((child, parent) for child, above in plan.parents.items() for parent in above)
     new = dict.fromkeys(link for link in links if link[1] not in stored.get(link[0], ()))
     _check_links(db, plan, new)
@@ -154,17 +160,17 @@ def _check_services(db: Store, plan: Plan, entity_ids: Iterable[str]) -> None:
     """Reject an edit of a host if any of its services is outside the user's scope, since services inherit from it."""
     services = _services_of(db, filter(plan.reaches, entity_ids))
     for host in sorted({each["component"] for each in services if not plan.reaches(each["_id"])}):
-        plan.refuse_at(id_of(host), "the services of", host, IN_SCOPE)
+        plan.refuse_out_of_scope(id_of(host), "the services of", host)
 
 
 def _check_links(db: Store, plan: Plan, new: Collection[ParentLink]) -> None:
     for child, parent in new:
         if not plan.reaches(parent):
-            plan.refuse_at(child, "parents", _name(parent), IN_SCOPE)
+            plan.refuse_out_of_scope(child, "parents", _name(parent))
     if link := find_cycle_link(_ancestor_graph(db, plan, {parent for _, parent in new}), new):
         child, parent = link
         allowed = f"hosts that are neither {_name(child)} nor behind it: parents cannot form a cycle"
-        plan.refuse_at(child, "parents", _name(parent), allowed)
+        plan.refuse_at(child, InputError("parents", _name(parent), allowed))
 
 
 def _ancestor_graph(db: Store, plan: Plan, hosts: set[str]) -> dict[str, list[str]]:
@@ -186,7 +192,10 @@ def _needed_hosts(plan: Plan) -> dict[str, str]:
     """Map each host that an edit needs, as a parent or as a service's host, to one entity that needs it."""
     found = _hosts(plan) | {parent: child for child, above in plan.parents.items() for parent in above}
     for host in sorted(plan.deleted & found.keys()):
-        plan.refuse_at(host, "entity", host, f"deleting a host that nothing else needs; see {plan.places[found[host]]}")
+        place = plan.places[found[host]]
+        allowed = f"deleting a host that nothing else needs; see {place}"
+        problem = f"{{value}} cannot be deleted, because {place} needs it"
+        plan.refuse_at(host, InputError("entity", host, allowed, problem=problem, advice="Change one of the two"))
     return found
 
 
@@ -224,7 +233,7 @@ def _unlink_children(db: Store, plan: Plan, gone: set[str]) -> Iterator[Edit]:
         if child in gone or child in plan.parents:
             continue
         if not plan.reaches(child):
-            plan.refuse_at(lost[0], "the hosts behind", _name(lost[0]), IN_SCOPE)
+            plan.refuse_out_of_scope(lost[0], "the hosts behind", _name(lost[0]))
         yield Edit(child, "unlink", {"parents": list(map(_name, lost))})
 
 

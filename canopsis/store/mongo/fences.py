@@ -70,7 +70,7 @@ def _take(db: Store, claim: Claim) -> None:
         try:
             db[COLLECTION].update_one({"_id": name}, {"$set": {"holder": claim.holder}, "$inc": {"n": 1}}, upsert=True)
         except DuplicateKeyError as error:
-            raise StoreError(f"taking a fence: another instance is creating {name}") from error
+            raise StoreError(f"another instance is creating the write lock {name}; try again") from error
 
 
 def _end_sessions(db: Store, claim: Claim) -> None:

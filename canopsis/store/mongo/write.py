@@ -115,7 +115,10 @@ def _write_in_transaction(db: Store, writes: Writes, claim: Claim, session: Clie
             if updates:
                 found = db[collection].bulk_write(updates, session=session).matched_count
                 if found != len(updates):
-                    raise Fenced(f"{len(updates) - found} of {len(updates)} documents of {collection} are not there")
+                    reason = (
+                        f"{len(updates) - found} of {len(updates)} documents to update are missing from {collection}"
+                    )
+                    raise Fenced(reason)
             if inserts:
                 db[collection].insert_many(inserts, session=session)
             if if_absent:

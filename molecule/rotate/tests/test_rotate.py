@@ -122,7 +122,7 @@ def test_an_unknown_secret_group_is_rejected_before_any_secret_is_generated() ->
     before = stored()
     run = mishaps.watch(command("-e", "which=database,cooky"), 0, mishaps.kill)
     assert run.code != 0
-    assert "which names cooky; allowed: all, or some of database," in " ".join(run.output.split())
+    assert "which=cooky is not valid; use all, or some of database," in " ".join(run.output.split())
     assert stored() == before
 
 

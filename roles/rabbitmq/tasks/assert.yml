@@ -3,7 +3,7 @@
   ansible.builtin.assert:
     that: rabbitmq_erlang_cookie is match('^[A-Za-z0-9]{20,255}$')
     quiet: true
-    fail_msg: "rabbitmq_erlang_cookie is refused; allowed: 20 to 255 letters and digits."
+    fail_msg: "rabbitmq_erlang_cookie is not valid. Use 20 to 255 letters and digits."
 
 - name: Check that the node names are all long or all short
   ansible.builtin.assert:

@@ -116,7 +116,10 @@ def test_only_an_administrator_can_export_secrets_and_the_export_is_audited(full
     send(full, "apply", [role])
     key = full.post("/api/v1/me/keys", {"id": "auditing", "role": "auditor"}, "admin").json["data"][0]["authkey"]
     refused = full.call("POST", "/api/v1/config/export-secrets", None, headers={"X-Canopsis-Authkey": key})
-    assert (refused.status, refused.json["detail"]) == (403, "only an administrator may export secrets")
+    assert (refused.status, refused.json["detail"]) == (
+        403,
+        "only an administrator may export secrets; export without them",
+    )
     assert SECRETS[0] in export(full, secrets=True, kind="mail-server")
     entries = trail(full)
     assert (entries[0]["right"], entries[0]["after"]) == ("secrets:read", {"mail-server": 1})
@@ -166,12 +169,12 @@ def test_one_rejected_item_blocks_the_apply_and_each_rejection_has_a_reason(web)
     assert web.post("/api/v1/views", {"id": "critical", "title": "Mine", "screen": "alarms"}, "reader").status == 201
     view = BY_ID["critical"]
     expected = [
-        (BY_ID["default"] | {"password": "********"}, "the secret itself, because none is stored"),
+        (BY_ID["default"] | {"password": "********"}, "no secret is stored. Enter the secret itself"),
         (
             BY_ID["default"] | {"id": "env", "password": {"$env": "HOME"}},
             "only the command and Ansible read references",
         ),
-        (BY_ID["by-mail"], "make it first (kind: mail-server)"),
+        (BY_ID["by-mail"], "Create it first (kind: mail-server)"),
         (DROP | {"id": "typo", "patern": {}}, "patern"),
         (DROP | {"id": "twice"}, "it is given 2 times"),
         (WINDOW | {"id": ""}, "a name of your choice"),
@@ -372,7 +375,7 @@ def test_the_command_names_the_file_of_a_refused_item_and_rules_apply_saves_the_
     path = tmp_path / "rules.yml"
     path.write_text(json.dumps([DROP, DROP | {"id": "bad", "type": "no"}]))
     assert command.main(["apply", str(path)]) == 1
-    assert capsys.readouterr().err.startswith(f"error: {path}: event-filter bad: type: 'no' is refused")
+    assert capsys.readouterr().err.startswith(f"error: {path}: event-filter bad: type: 'no' is not valid")
     for result in ("made", "unchanged"):
         assert rules_command.main(["apply", str(path)]) == 1
         assert capsys.readouterr().out == f"event-filter drop: {result}\n"
@@ -433,4 +436,4 @@ def test_the_ansible_role_supports_check_mode_and_is_idempotent(web, tmp_path):
 
 def test_the_role_fails_for_a_refused_item(web, tmp_path):
     said = play(web, tmp_path, webserver_config_items=[BY_ID["default"] | {"port": 0}])
-    assert ("items: mail-server default: port: 0 is refused" in said, "failed=1" in said) == (True, True)
+    assert ("items: mail-server default: port: 0 is not valid" in said, "failed=1" in said) == (True, True)

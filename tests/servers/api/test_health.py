@@ -251,7 +251,7 @@ def test_a_frozen_or_dead_process_is_reported_until_its_host_is_removed(web, eng
     assert problems(web) == {}
     again = subprocess.run(forget, env=environment, check=False, timeout=60, capture_output=True, text=True)
     assert again.returncode == 2
-    assert "hosts of engine processes" in again.stderr
+    assert "HOST: no engine is registered on" in again.stderr
 
 
 def _long_ago(db: Store) -> Any:

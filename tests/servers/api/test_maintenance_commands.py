@@ -109,7 +109,7 @@ def test_a_window_is_commented_ended_and_deleted(run, site):
 
 def test_a_window_in_the_past_is_not_saved(run):
     code, _, errors = run("maintenance", "add", "web1", "--from", "2025-03-25 22:00", "--for", "1h")
-    assert (code, "over already" in errors) == (2, True)
+    assert (code, "is in the past" in errors) == (2, True)
 
 
 def outcomes(run, file, *more):

@@ -49,7 +49,7 @@ def test_a_fallback_recipient_cannot_be_deleted_while_it_is_named(web):
     receiver = "/api/v1/receivers/chat"
     assert web.call("PUT", receiver, "admin", CHAT).status == 201
     assert web.call("PUT", SETTINGS, "admin", {"fallback": ["chat"]}).status == 201
-    assert web.call("DELETE", receiver).json["detail"].endswith("first change notification settings default")
+    assert web.call("DELETE", receiver).json["detail"].endswith("First remove it from notification settings default.")
     assert [web.call("DELETE", path).status for path in (SETTINGS, receiver)] == [200, 200]
 
 

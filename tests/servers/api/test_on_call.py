@@ -80,7 +80,7 @@ def test_an_override_without_a_contact_goes_to_the_contact_of_the_caller(site):
 def test_pruning_cannot_delete_a_contact_used_by_an_override(site):
     site.data("POST", OVERRIDES, TONIGHT)
     items = [*PEOPLE[:2], SITE[-1] | {"every": "2w"}]
-    assert "first change rota ops" in refusal(site, "POST", "/config/apply", {"items": items, "prune": True})
+    assert "First remove it from rota ops" in refusal(site, "POST", "/config/apply", {"items": items, "prune": True})
 
 
 def test_an_override_added_meanwhile_is_not_lost(site, monkeypatch):
@@ -107,11 +107,13 @@ def test_changing_on_call_data_requires_the_right_and_an_unscoped_role(site, met
 
 def test_referenced_contacts_and_rotas_must_exist_and_cannot_be_deleted(site):
     assert "members[1]: 'bbo'" in refusal(site, "PATCH", "/rotas/ops", {"members": ["alice", "bbo"]})
-    assert "make nights first" in refusal(site, "POST", "/contacts", {"id": "team", "to": ["rota:nights"]})
-    assert "make some-admin first" in refusal(site, "POST", OVERRIDES, TONIGHT)
+    assert "there is no rota nights. Create it first" in refusal(
+        site, "POST", "/contacts", {"id": "team", "to": ["rota:nights"]}
+    )
+    assert "there is no contact some-admin. Create it first" in refusal(site, "POST", OVERRIDES, TONIGHT)
     site.data("POST", OVERRIDES, TONIGHT)
     for name in ("bob", "some-operator"):
-        assert "first change rota ops" in refusal(site, "DELETE", f"/contacts/{name}")
+        assert "First remove it from rota ops" in refusal(site, "DELETE", f"/contacts/{name}")
     site.now += DAY
     assert "in the future" in refusal(site, "POST", OVERRIDES, TONIGHT, "operator")
     site.data("DELETE", "/contacts/some-operator", role="admin")
@@ -124,9 +126,9 @@ def test_referenced_contacts_and_rotas_must_exist_and_cannot_be_deleted(site):
 def test_a_cycle_between_contacts_and_rotas_is_rejected(site):
     site.data("POST", "/contacts", {"id": "team", "to": ["rota:ops/2"]}, "admin")
     said = refusal(site, "PATCH", "/contacts/bob", {"to": ["contact:team"]})
-    assert "contact:bob > contact:team > rota:ops > contact:bob is a circle" in said
-    assert "is a circle" in refusal(site, "POST", OVERRIDES, TONIGHT | {"contact": "team"})
-    assert "first change contact team" in refusal(site, "DELETE", "/rotas/ops")
+    assert "the cycle contact:bob > contact:team > rota:ops > contact:bob." in said
+    assert "would create the cycle" in refusal(site, "POST", OVERRIDES, TONIGHT | {"contact": "team"})
+    assert "First remove it from contact team" in refusal(site, "DELETE", "/rotas/ops")
 
 
 def test_one_file_makes_and_prunes_a_team_its_rota_and_its_members(site):
@@ -143,7 +145,7 @@ def test_one_file_makes_and_prunes_a_team_its_rota_and_its_members(site):
 @pytest.mark.parametrize(
     ("path", "said"),
     [
-        ("/rotas/ops/shifts?to=2028-01-01T00:00:00Z", "at most 366 days"),
+        ("/rotas/ops/shifts?to=2028-01-01T00:00:00Z", "within 366 days"),
         ("/on-call?at=9999-01-01T00:00:00Z", "before 2199"),
         ("/on-call-calendar", "either rota=ID or contact=ID"),
         ("/on-call-calendar?contact=nobody", "404 there is no contact"),

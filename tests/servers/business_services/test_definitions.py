@@ -51,7 +51,7 @@ def test_a_reference_must_exist_and_keeps_its_target_from_being_deleted(shop):
     assert shop.call("PUT", "/business-services/a", contains("wbe")).json["field"] == "members[0].business_service"
     window = {"business_services": ["wbe"], "stop": iso(shop.now + 60)}
     assert shop.call("POST", "/maintenance-windows", window).json["field"] == "business_services[0]"
-    assert "first change business service shop" in shop.call("DELETE", "/business-services/web").json["detail"]
+    assert "First remove it from business service shop" in shop.call("DELETE", "/business-services/web").json["detail"]
 
 
 def test_a_scope_shows_only_its_business_services_and_its_members_and_allows_no_change(web):

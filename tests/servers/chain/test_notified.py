@@ -81,7 +81,7 @@ def test_mail_is_held_until_a_mail_server_is_configured_and_then_sent(site, feed
         site.run_in_thread(process)
     site.await_running()
     feed.events([check("web", 2)])
-    eventually(lambda: stored(site, state="waiting", reason={"$regex": "mail server of the site"}))
+    eventually(lambda: stored(site, state="waiting", reason={"$regex": "there is no mail server"}))
     server = {"id": "default", "host": smtp.hostname, "port": smtp.port, "security": "none", "sender": "a@example.org"}
     rules.put(site.db, RuleUpdate("mail-server", server))
     eventually(lambda: stored(site, state="sent"))

@@ -158,7 +158,7 @@ def test_mail_is_sent_over_verified_tls_with_authentication(start, tls, certific
     given = {"security": security, "user": "ops", "password": "right", "ca_file": certificate[0]}
     assert send(port, **given) == "250 queued as 42"
     refused = failure(port, **given | {"password": "s3cret"})
-    assert (str(refused), refused.again) == (f"localhost:{port} refuses the user: 535", True)
+    assert (str(refused), refused.again) == (f"localhost:{port} refuses the user: 535; check user and password", True)
     assert "CERTIFICATE_VERIFY_FAILED" in str(failure(port, **given | {"ca_file": ""}))
     assert send(port, **given | {"ca_file": "", "verify": False}) == "250 queued as 42"
 

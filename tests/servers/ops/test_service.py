@@ -254,7 +254,7 @@ def test_supervisord_that_cannot_start_says_why(host):
 def test_a_missing_supervisord_conf_is_reported(host):
     host.program("collectd")
     host.prefix.supervisord_conf.unlink()
-    with pytest.raises(SiteError, match=r"supervisord\.conf is missing: site.yml writes it"):
+    with pytest.raises(SiteError, match=r"supervisord\.conf is missing: run site.yml to write it"):
         services.start(host.prefix, "collectd", host.say)
 
 

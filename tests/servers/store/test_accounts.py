@@ -114,7 +114,7 @@ def test_a_private_view_is_hidden_from_other_users(store):
     assert views.get(store, "mine", "bob") is None
     assert [each["id"] for each in views.listing(store, ViewQuery(), "bob").data] == ["ours"]
     assert [each["id"] for each in views.listing(store, ViewQuery(shared=False), "ann").data] == ["mine"]
-    with pytest.raises(InputError, match="id: 'mine' is not valid"):
+    with pytest.raises(InputError, match="id: 'mine' is already used"):
         views.put(store, view("mine"), "bob", None)
     changed = views.put(store, view("ours", shared=True, title="Ours"), "bob", 1)
     assert changed is not None

@@ -197,8 +197,8 @@ def test_a_template_error_fails_the_message_and_missing_configuration_delays_it(
     assert [out.row(key)["state"] for key in keys] == ["failed", "failed", "waiting", "waiting"]
     assert [out.row(key)["reason"] for key in keys[1:]] == [
         "the rule moved has no notifier of its own any more",
-        "there is no active rule gone",
-        "there is no receiver room",
+        "there is no active rule gone; enable it to send this notification",
+        "there is no receiver room; create it, or change the rule",
     ]
     out.receiver()
     assert out.after(5) == opened("a")
@@ -209,7 +209,7 @@ def test_a_message_that_keeps_crashing_the_sender_is_marked_failed(out):
     key = out.put("a")
     out.db.notifications.update_one({"_id": key}, {"$set": {"attempts": 3}})
     assert out.after() == []
-    assert out.row(key)["reason"] == "the sending process stopped without reporting a result"
+    assert out.row(key)["reason"] == "the sending process stopped without reporting a result; see its log"
 
 
 @pytest.mark.parametrize(("asked", "rest"), [(0, 2), (30, 30), (3000, 60)])

@@ -94,12 +94,12 @@ class TestUser:
 
     def test_missing_password_file_is_rejected(self, database, capsys):
         assert user.main(["ensure", "bob", "--password-file", "/nowhere"]) == 2
-        assert "--password-file: '/nowhere' is not valid. Use a readable text file" in capsys.readouterr().err
+        assert "--password-file: '/nowhere' cannot be read (No such file or directory)" in capsys.readouterr().err
         assert database == {}
 
     def test_short_password_is_rejected(self, database, tmp_path, capsys):
         assert user.main(["ensure", "bob", "--password-file", secret(tmp_path, "short")]) == 2
-        assert "password: '5 characters' is not valid" in capsys.readouterr().err
+        assert "password: it has 5 characters" in capsys.readouterr().err
         assert database == {}
 
     @pytest.mark.parametrize("key", ["short", "k" * 257, "k" * 20 + " x", "é" * 20, "k" * 20 + "\x7f"])
@@ -148,10 +148,10 @@ class TestUser:
     @pytest.mark.parametrize("verb", ["logout", "enable", "disable"])
     def test_unknown_user_error_lists_the_existing_users(self, database, verb, capsys):
         assert user.main([verb, "bob"]) == 2
-        assert "NAME: 'bob' is not valid. Use (no users yet)" in capsys.readouterr().err
+        assert "NAME: there is no user 'bob'. Choose an existing one: (no users yet)" in capsys.readouterr().err
         database["alice"] = User(name="alice")
         user.main([verb, "bob"])
-        assert "Use alice" in capsys.readouterr().err
+        assert "Choose an existing one: alice" in capsys.readouterr().err
 
     def test_user_list_omits_password_and_key_hashes(self, database, capsys):
         database["bob"] = User(name="bob", roles=["operator"], password="hash", authkeys=[AuthKey("main", "abc")])
@@ -220,9 +220,9 @@ class TestKey:
         ("argv", "refusal"),
         [
             (["bob", "--for", "soon"], "--for: 'soon' is not valid. Use a time from 1m"),
-            (["bob", "--role", "king"], "--role: 'king' is not valid. Use reader, operator, admin"),
+            (["bob", "--role", "king"], "--role: 'king' is not valid. Use one of: reader, operator, admin"),
             (["bob", "--state-scale", "mine"], "state_scale: 'mine' is not valid. Use nagios, severity, canopsis4"),
-            (["eve"], "NAME: 'eve' is not valid. Use bob"),
+            (["eve"], "NAME: there is no user 'eve'. Choose an existing one: bob"),
         ],
     )
     def test_invalid_key_options_are_rejected(self, database, argv, refusal, capsys):

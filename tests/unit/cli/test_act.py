@@ -82,7 +82,7 @@ def test_alarms_can_be_selected_by_a_search_query(done):
     ("argv", "text"),
     [
         (["ack"], "ids of alarms, or one of"),
-        (["ack", "a1", "--component", "web1"], "not both"),
+        (["ack", "a1", "--component", "web1"], "cannot be combined with filter options"),
         (["snooze", "a1", "--duration", "long"], "--duration"),
         (["snooze", "a1", "--duration", "1M"], "1m for minutes, or days such as 30d"),
         (["changestate", "a1", "--state", "bad"], "--state"),

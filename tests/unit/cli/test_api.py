@@ -65,7 +65,7 @@ class TestApi:
     def test_missing_data_file_is_rejected(self, api, capsys):
         api.answer([])
         assert run_api("POST", "/x", "--data", "@/nowhere") == 2
-        assert "--data: '@/nowhere' is not valid. Use @ followed by a readable file" in capsys.readouterr().err
+        assert "--data: '@/nowhere' cannot be read (No such file or directory)" in capsys.readouterr().err
         assert api.asked == []
 
     def test_path_without_a_leading_slash_is_rejected(self, api, capsys):

@@ -150,7 +150,7 @@ class TestInput:
 
     def test_missing_input_file_is_rejected(self, accepting_api, capsys):
         assert send_event.main(["/nowhere.json"]) == 2
-        assert "FILE: '/nowhere.json' is not valid. Use a readable file" in capsys.readouterr().err
+        assert "FILE: '/nowhere.json' cannot be read (No such file or directory)" in capsys.readouterr().err
         assert accepting_api.asked == []
 
     def test_non_utf8_input_keeps_its_accented_characters(self, accepting_api, monkeypatch):

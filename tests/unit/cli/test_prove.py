@@ -118,7 +118,7 @@ def test_proof_does_not_run_on_an_unhealthy_site(fake, monkeypatch, capsys):
             "--strikes: 'disks' is not valid. Use engines, webserver, broker, database, freeze",
         ),
         (("--strikes", ""), "needs at least one fault"),
-        (("--events", "4000"), "--events: 4000 is not valid. Use at most 40 for each of 12 entities"),
+        (("--events", "4000"), "--events: 4000 is over the limit. Use at most 40 for each of 12 entities"),
     ],
 )
 def test_invalid_arguments_are_rejected_before_sending_events(fake, arguments, text, capsys):
@@ -132,7 +132,7 @@ def test_numbers_out_of_bounds_are_refused(arguments, capsys):
     with pytest.raises(SystemExit) as caught:
         prove.main(arguments)
     assert caught.value.code == 2
-    assert "is refused; allowed: " in capsys.readouterr().err
+    assert "is not valid. Use " in capsys.readouterr().err
 
 
 def test_every_url_uses_the_configured_api_key(prefix):

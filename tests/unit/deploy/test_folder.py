@@ -50,7 +50,7 @@ def test_init_rejects_an_ssh_user_that_it_cannot_set(tmp_path):
         folders.init(ROOT, tmp_path / "a", "local", "debian")
     assert not (tmp_path / "a").exists()
     folders.init(ROOT, tmp_path / "a", "small")
-    with pytest.raises(InputError, match="set ansible_user in"):
+    with pytest.raises(InputError, match="Set ansible_user in"):
         folders.init(ROOT, tmp_path / "a", "small", "debian")
     assert folders.ssh_user_of(tmp_path / "a") == "root"
 

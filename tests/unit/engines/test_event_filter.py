@@ -43,7 +43,7 @@ def test_rule_failure_is_counted_and_the_event_is_forwarded():
     ctx.rules_of["table"] = [{"id": "t", "rows": {"db": {"a": 1}}}]
     effects = EventFilter(4).process(Batch([event("web", event_id="w1"), event("web", event_id="w2")]), ctx)
     assert len(effects.forward) == 2
-    reason = "table t has no a for 'web'"
+    reason = "table t has no a for 'web'; add it to the table"
     assert effects.rules == {(FILTER, "r"): RuleCount(2, 0, 2, reason, "w2", NOW)}
 
 

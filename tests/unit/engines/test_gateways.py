@@ -144,7 +144,7 @@ def test_custom_collectd_types_extend_the_bundled_ones(tmp_path):
     own = tmp_path / "ups.db"
     own.write_text("ups_power in:GAUGE:0:U, out:GAUGE:0:U\nload value:GAUGE:U:U # ours has one value\n")
     (letter,) = process_messages(CollectdGateway(), UPS).dead
-    assert letter.reason.endswith("collectd_types_db")
+    assert letter.reason.endswith("collectd_types_db.")
     engine = registry()["collectdgw"].engine({"types_db": (str(own),)}, 8)
     assert isinstance(engine, CollectdGateway)
     events = process_messages(engine, UPS, b"PUTVAL h1/users/users N:5", b"PUTVAL h1/load/load N:1").forward

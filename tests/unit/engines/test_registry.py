@@ -74,7 +74,7 @@ def test_engine_from_an_installed_package_can_be_used_in_the_chain(package):
     assert "A component is counted up to this." in canopsis(package, "config", "explain", "engine:tally.most").stdout
     write_chain(package, most=1001)
     assert (
-        "[engine:tally] most: '1001' is refused; allowed: a whole number from 1 to 1000"
+        "[engine:tally] most: '1001' is not valid. Use a whole number from 1 to 1000"
         in canopsis(package, "config", "check").stderr
     )
 

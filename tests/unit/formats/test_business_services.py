@@ -93,7 +93,7 @@ def test_import_notes_list_the_semantic_differences():
     [
         ("a = x;1 & y;2 | z;3", "f.conf, line 1: a: 'x;1 & y;2 | z;3' is not valid. Use one kind of operator"),
         ("\na = x;1 + y;2", "f.conf, line 2"),
-        ("a = b", "f.conf, line 1: member of a: 'b' is not valid. Use a node that the file defines"),
+        ("a = b", "f.conf, line 1: member of a: 'b' was not found. Use a node that the file defines"),
         ("define host {", "NAME = MEMBERS"),
         ("# only a comment", "at least one node"),
         ('{"hosts": []}', "the result of Zabbix's service.get"),
@@ -108,8 +108,8 @@ def test_parse_error_names_the_file_and_line(content, message):
 @pytest.mark.parametrize(
     ("line", "note"),
     [
-        ("a = y;1", "f.conf, line 2: Left out: node: 'a' is not valid"),
-        ("display 1;b;B", "f.conf, line 2: Left out: display: 'b' is not valid"),
+        ("a = y;1", "f.conf, line 2: Left out: node: 'a' is already used"),
+        ("display 1;b;B", "f.conf, line 2: Left out: display: 'b' was not found"),
         ("state_overrides a!gone;1|2-1", "f.conf, line 2: Left out: state_overrides: 'gone;1|2-1'"),
         ("b = x;1 & y;2 | z;3", "f.conf, line 2: Left out: b: "),
         ("b = ;http", "f.b: Left out: "),

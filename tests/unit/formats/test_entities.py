@@ -116,7 +116,7 @@ def test_each_bad_row_is_named_by_line_and_column():
     [
         ("asset,team\nweb1,web", "no host column was found. The columns seem to be: asset, team"),
         ('host,note\nweb1,"open\nweb2,x\n', "line 2: .*each quoted cell is closed"),
-        ("host,Hostname\na,b", "one column for component"),
+        ("host,Hostname\na,b", "both read as component"),
         ("host,$x\na,b", "does not begin with"),
         ("PK\x03\x04", "save the sheet as CSV"),
         ('{"entities": [\n {"host": "a"},\n {"host": b}]}', "line 3, column 11"),
@@ -127,7 +127,7 @@ def test_each_bad_row_is_named_by_line_and_column():
         ('```json\n[{"host": "a"}]\n```', "Markdown code block"),
         ("Here are the hosts:\n\n```\nhost\nweb1\n```\n", "Markdown code block"),
         ("<!DOCTYPE html>\n<title>Log in</title>", "XML or HTML"),
-        (" \n", "an empty file"),
+        (" \n", "file: it is empty"),
         ("{entities: []}", "a name in double quotes"),
         ("[" * 100_000, "less nesting"),
     ],

@@ -90,7 +90,7 @@ def test_spreadsheet_becomes_a_table_keyed_by_its_first_column():
 
 
 def test_totals_row_is_rejected_as_a_table_key():
-    with pytest.raises(InputError, match="CSV line 3: 'Total' is not valid"):
+    with pytest.raises(InputError, match="CSV line 3: 'Total' looks like a row of totals"):
         spreadsheets.table(["host,disks\n", "web1,2\n", "Total,2\n"])
 
 

@@ -158,7 +158,7 @@ def test_skipped_definition_produces_a_warning(text, expected_text):
 @pytest.mark.parametrize(
     ("text", "expected_text"),
     [
-        ("\ndefine host {\n host_name a\n", "line 2: .*without an end"),
+        ("\ndefine host {\n host_name a\n", "line 2: .*is never closed"),
         ("define host {\n host_name a\n" + define(), "line 3: .*define of line 1"),
         ("define host {\n host_name a\n} parents b", "line 3: .*define of line 1"),
         ("/*\n  Hosts of the lab\n*/\nobject Host NodeName {\n}", "only Icinga can resolve"),

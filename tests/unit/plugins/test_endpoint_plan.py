@@ -36,18 +36,18 @@ def test_mongodb_url_options_are_parsed():
 @pytest.mark.parametrize(
     ("url", "kind", "why"),
     [
-        ("b1:5672", "amqp", "has the wrong scheme; allowed: amqp:// or amqps://"),
-        ("http://b1", "amqp", "allowed: amqp:// or amqps://"),
-        ("amqp://d1", "mongodb", "allowed: mongodb://"),
-        ("mongodb+srv://d1", "mongodb", "allowed: mongodb://"),
+        ("b1:5672", "amqp", "has the wrong scheme; use amqp:// or amqps://"),
+        ("http://b1", "amqp", "use amqp:// or amqps://"),
+        ("amqp://d1", "mongodb", "use mongodb://"),
+        ("mongodb+srv://d1", "mongodb", "use mongodb://"),
         ("amqp://user@b1", "amqp", "a user without a password"),
         ("amqp://b1:0", "amqp", "no port from 1 to 65535 at its host 1"),
         ("amqp://b1:port", "amqp", "no port from 1 to 65535 at its host 1"),
         ("amqp://b0,b1:65536", "amqp", "no port from 1 to 65535 at its host 2"),
         ("amqp://b1,,b2", "amqp", "no name or address as its host 2"),
         ("amqp://:5672", "amqp", "no name or address as its host 1"),
-        ("amqp://b1/v?heartbeat=3", "amqp", "an option that is not allowed; allowed: none"),
-        ("mongodb://d1/?ssl=true", "mongodb", "allowed; allowed: authSource, replicaSet, tls"),
+        ("amqp://b1/v?heartbeat=3", "amqp", "an option that is not supported (supported: none"),
+        ("mongodb://d1/?ssl=true", "mongodb", "supported (supported: authSource, replicaSet, tls"),
     ],
 )
 def test_invalid_urls_are_rejected_with_the_reason(url, kind, why):
@@ -99,7 +99,7 @@ def test_an_unencoded_password_never_appears_in_the_error(scheme, kind, password
     ],
 )
 def test_error_messages_quote_no_part_of_the_url(url):
-    with pytest.raises(ValueError, match=r"allowed|%") as refused:
+    with pytest.raises(ValueError, match=r"; use |%") as refused:
         parse(url, "amqp")
     assert not any(each in str(refused.value) for each in ("xsecret", "'se'", "hidden", "99999", "b1"))
 

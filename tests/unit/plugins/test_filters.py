@@ -166,7 +166,7 @@ def test_a_custom_package_folder_missing_on_the_controller_is_reported(filters, 
 
 
 def test_an_invalid_url_error_names_its_variable(filters):
-    with pytest.raises(AnsibleFilterError, match="canopsis_amqp_url has the wrong scheme; allowed: amqp://"):
+    with pytest.raises(AnsibleFilterError, match="canopsis_amqp_url has the wrong scheme; use amqp://"):
         filters["canopsis_endpoint"]("http://x", "amqp")
 
 

@@ -90,7 +90,7 @@ def test_all_selects_only_the_secret_groups_that_the_site_uses():
 @pytest.mark.parametrize(
     ("which", "absent", "says"),
     [
-        ("cooky", {}, "which names cooky; allowed: all, or some of database,"),
+        ("cooky", {}, "which=cooky is not valid; use all, or some of database,"),
         ("keyfile", rotation.absent_parts([], True, False), "the group mongodb has no host"),
         ("authority", rotation.absent_parts(TIERS, False, False), "canopsis_tls is off"),
         ("certificates", rotation.absent_parts(TIERS, True, True), "your own certificates"),
@@ -137,7 +137,12 @@ def test_another_rotation_than_the_prepared_one_is_refused(state, asked, says):
 @pytest.mark.parametrize(
     ("record", "new", "old", "says"),
     [
-        (Record(), NEW, {"keyfile": "x"}, "names keyfile; allowed: mongodb_keyfile"),
+        (
+            Record(),
+            NEW,
+            {"keyfile": "x"},
+            "names keyfile, which is not a secret to rotate; use one of: mongodb_keyfile",
+        ),
         (Record(), NEW, {KEY: NEW[KEY]}, "mongodb_keyfile needs a different new value"),
         (Record(), NEW, {KEY: None}, "needs the old value"),
         (SIGN.record, NEW, {}, "began with other values"),

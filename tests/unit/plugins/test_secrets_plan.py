@@ -31,7 +31,7 @@ def test_an_empty_value_is_missing(value, expected):
 
 
 def test_an_unknown_kind_is_refused():
-    with pytest.raises(ValueError, match="'token' is refused; allowed: password, keyfile, cookie"):
+    with pytest.raises(ValueError, match=r"'token' is not valid\. Use password, keyfile, cookie"):
         complete({}, {"a": "token"}, zeros)
 
 
@@ -67,7 +67,7 @@ def test_the_file_is_yaml_and_reads_back(value):
 
 @pytest.mark.parametrize("line", ["name: plain", "name", ' indented: "x"', 'Name: "x"', 'name: "x'])
 def test_a_malformed_line_is_rejected_without_showing_its_value(line):
-    with pytest.raises(ValueError, match=r"line 1 is refused"):
+    with pytest.raises(ValueError, match=r"line 1 is not valid"):
         parse(line)
 
 
@@ -122,5 +122,5 @@ def test_previous_values_are_a_block_that_ansible_reads_as_one_variable():
     assert yaml.safe_load(render(secrets)) == {"a": "new", "z": "other", "rotate_previous": {"a": "old"}}
     assert parse(render(secrets)) == secrets
     assert parse('rotate_previous:\n  a: "old"\nz: "other"\n') == {"rotate_previous.a": "old", "z": "other"}
-    with pytest.raises(ValueError, match="line 2 is refused"):
+    with pytest.raises(ValueError, match="line 2 is not valid"):
         parse('z: "other"\n  a: "old"\n')

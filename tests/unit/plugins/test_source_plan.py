@@ -88,6 +88,6 @@ def test_an_archive_with_path_traversal_is_rejected(tmp_path, name):
     buffer = io.BytesIO()
     with tarfile.open(fileobj=buffer, mode="w") as archive:
         archive.addfile(tarfile.TarInfo(name), io.BytesIO(b""))
-    with pytest.raises(ValueError, match="is refused"):
+    with pytest.raises(ValueError, match="is not a plain file"):
         unpack(tmp_path / "to", buffer.getvalue())
     assert not (tmp_path / "to").exists()

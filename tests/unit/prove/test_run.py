@@ -152,7 +152,7 @@ def test_a_server_error_is_recorded_and_the_event_is_resent():
 
 
 def test_sending_fails_when_the_retry_time_runs_out():
-    with pytest.raises(SiteError, match="nothing was accepted for 0 s, event e1 first"):
+    with pytest.raises(SiteError, match="the API accepted no events for 0 s, event e1 first"):
         sender(FakeSite([AWAY] * 9), patience=0.0).send([(0, turn(1))])
 
 
@@ -461,7 +461,7 @@ def test_a_permanent_outage_fails_the_round():
     site = FakeSite([AWAY] * 10_000)
     (found,) = proof(site, Recorded("cut"), Options("p", 1, 20, 2, 10_000.0, 0.02, 0.2)).rounds()
     assert found.differences.wrong >= 1
-    assert any("nothing was accepted" in text for text in found.differences.texts)
+    assert any("the API accepted no events" in text for text in found.differences.texts)
 
 
 def test_a_failed_fault_injection_is_undone_and_open_alarms_are_closed():

@@ -26,7 +26,7 @@ PARAMETER = masking.KEY
 MAX_KEY_LIFETIME = 3650 * 86_400
 """Maximum lifetime of an API key that has an expiry date, in seconds."""
 
-_UNKNOWN = "this key is not known, or its user is disabled"
+_UNKNOWN = "this key is not known, or its user is disabled; check the key, or create one: canopsis key make"
 
 
 def digest(key: str) -> str:

@@ -46,7 +46,7 @@ class Cas(RedirectLogin):
         """Validate the ticket with the CAS server and return its user."""
         ticket = given.get("ticket", "")
         if not ticket:
-            raise unauthorized("the CAS server sent no ticket")
+            raise unauthorized("the CAS server sent no ticket: log in again")
         query = urlencode({"service": kept["service"], "ticket": ticket})
         with self._limiter.slot():
             response = fetch(f"{self._settings.url}/{_VALIDATE[self._settings.version]}?{query}", self._settings)
@@ -93,7 +93,8 @@ def _parse_xml(data: bytes) -> Element:
     try:
         found: Element = fromstring(data, forbid_dtd=True)
     except (ParseError, DefusedXmlException, ValueError) as error:
-        raise LoginServerError(f"the CAS server returned invalid XML: {error}") from error
+        reason = f"the CAS server returned invalid XML: {error}; check its URL in webserver.conf"
+        raise LoginServerError(reason) from error
     return found
 
 

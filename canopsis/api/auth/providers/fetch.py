@@ -30,12 +30,13 @@ class LoginServerResponse:
         try:
             return msgspec.json.decode(self.data, type=dict[str, object])
         except msgspec.MsgspecError as error:
-            raise LoginServerError(f"{host_of(self.url)} answers {self.status} without a JSON object") from error
+            reason = f"{host_of(self.url)} returned HTTP {self.status} without a JSON object; check its URL"
+            raise LoginServerError(reason) from error
 
     def require_ok(self) -> LoginServerResponse:
         """Return this response if its status is 200; otherwise raise LoginServerError."""
         if self.status != HTTPStatus.OK:
-            raise LoginServerError(f"{host_of(self.url)} answers {self.status}")
+            raise LoginServerError(f"{host_of(self.url)} returned HTTP {self.status}; check its URL and its log")
         return self
 
 

@@ -37,7 +37,7 @@ class ProxyHeader:
         user = self._users.get(f"{name}\n{_text(request, self._settings.groups)}")
         found = identity_of_user(user, "header") if user else None
         if found is None:
-            raise unauthorized("the proxy authenticated you, but your account here is disabled")
+            raise unauthorized("the proxy authenticated you, but your account here is disabled; ask an administrator")
         return found
 
     def _account(self, cache_key: str) -> User:

@@ -95,7 +95,10 @@ class Ldap(PasswordChecker):
         """Yield a connection bound as the search account. Raises LoginServerError."""
         with self._directory.bound(self._settings.bind_dn, self._settings.bind_password) as reader:
             if reader is None:
-                raise LoginServerError(f"it rejects bind_dn ({self._settings.bind_dn or 'anonymous'})")
+                reason = (
+                    f"the LDAP server rejects bind_dn ({self._settings.bind_dn or 'anonymous'}); check its password"
+                )
+                raise LoginServerError(reason)
             yield reader
 
     def _check_base(self) -> None:

@@ -75,5 +75,13 @@ def _read_credentials(path: Path | None) -> dict[str, ini.SectionValues]:
         allowed = f"a file that {current_user()} can read ({error.strerror})"
         raise InputError("credentials file", str(path), allowed) from error
     if is_world_accessible:
-        raise InputError("credentials file", str(path), "a file that others cannot read; do: chmod 600 FILE")
+        problem = "other users have access to {value}"
+        advice = "Run chmod 600 on it"
+        raise InputError(
+            "credentials file",
+            str(path),
+            "a file that others cannot read; do: chmod 600 FILE",
+            problem=problem,
+            advice=advice,
+        )
     return ini.require_valid(ini.read(path, _FILE, str(path))).sections

@@ -98,7 +98,7 @@ class TestClients:
             ({"matchers": [{"name": "instance", "value": "db"}]}, 404, "no firing alarm matches"),
             ({"matchers": [{"name": "instance", "value": "(", "isRegex": True}]}, 400, "instance"),
             ({"matchers": [{"name": "instance", "value": "a)|(b", "isRegex": True}]}, 400, "instance"),
-            ({"matchers": [{"name": "team", "value": "ops", "isEqual": False}]}, 400, "demands a label"),
+            ({"matchers": [{"name": "team", "value": "ops", "isEqual": False}]}, 400, "requires a label"),
             ({"startsAt": "soon"}, 400, "startsAt"),
             ({"startsAt": "2025-06-17T00:00:00Z"}, 400, "endsAt"),
             ({"startsAt": "2025-06-16T00:00:00Z"}, 403, "maintenance_windows:create"),

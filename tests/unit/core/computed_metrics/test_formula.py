@@ -70,7 +70,7 @@ def test_thresholds_are_nagios_ranges(thresholds, state):
 @pytest.mark.parametrize(
     ("formula", "fields", "message"),
     [
-        ("totl", {}, "formula: 'totl' is not valid. Use the name of an input: errors, total"),
+        ("totl", {}, "formula: 'totl' was not found. Use the name of an input: errors, total"),
         ("total +", {}, "formula: 'total +' is not valid"),
         ("open('x')", {}, "formula: \"open('x')\" is not valid"),
         ("total.real", {}, "formula: 'total.real' is not valid"),

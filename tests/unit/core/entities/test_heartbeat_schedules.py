@@ -54,7 +54,7 @@ def test_the_alarm_names_the_schedule():
     ("fields", "message"),
     [
         ({}, "every: .* or else a schedule in cron"),
-        ({"cron": "@daily", "every": "1d"}, "not both"),
+        ({"cron": "@daily", "every": "1d"}, "cannot be combined with every"),
         ({"cron": "0 3 * * * /usr/bin/backup"}, "five fields"),
         ({"cron": "0 24 * * *"}, "bad hour"),
         ({"cron": "0 0 */31 2 1#5"}, "a day that exists"),

@@ -230,7 +230,10 @@ class TestActions:
         [
             (set_("state", 7), "the event would be invalid: state: 7"),
             (set_("text.a", 1), "text is not an object"),
-            ({"type": "copy", "from": "text.a", "field": "b"}, "text.a: there is no such field"),
+            (
+                {"type": "copy", "from": "text.a", "field": "b"},
+                "text.a: there is no such field in this event; check the path",
+            ),
             ({"type": "append", "field": "text", "value": 1}, "is not a list"),
             ({"type": "remove", "field": "state"}, "state"),
             ({"type": "template", "field": "b", "template": "{{ missing.a }}"}, "undefined value"),
@@ -252,7 +255,10 @@ class TestActions:
     def test_on_failure_selects_drop_break_or_pass(self):
         bad = {"type": "copy", "from": "nothing", "field": "b"}
         last = rule("last", "drop")
-        assert failure(event(), bad, on_failure="drop").reason == "nothing: there is no such field"
+        assert (
+            failure(event(), bad, on_failure="drop").reason
+            == "nothing: there is no such field in this event; check the path"
+        )
         stopped = apply_rules(event(), rule("a", actions=[bad], on_failure="break"), last)
         assert not stopped.dropped
         passed = apply_rules(event(), rule("a", actions=[bad]), last)
@@ -319,7 +325,7 @@ def test_explain_reports_the_outcome_and_rule_trail():
         "outcome": "pass",
         "changes": {"output": {"from": None, "to": "x"}},
     }
-    assert explanation["trail"][1]["failure"] == "nothing: there is no such field"
+    assert explanation["trail"][1]["failure"] == "nothing: there is no such field in this event; check the path"
     assert explain(made, event(state=2), NOW)["reason"] == "type drop"
     untouched = event()
     assert explain(filters(), untouched, NOW) == {"outcome": "forwarded", "event": to_document(untouched), "trail": []}

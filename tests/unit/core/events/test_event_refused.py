@@ -150,7 +150,7 @@ def test_nesting_is_limited_to_20_levels():
     assert event.warnings == []
     [warning] = normalise(raw_check(mine=nested(500)), NOW).warnings
     assert warning.startswith("mine.a[0]")
-    assert "is left out; allowed: values nested at most 20 deep" in warning
+    assert "is left out; use values nested at most 20 deep" in warning
 
 
 DECORATION: dict[str, tuple[dict[str, Any], str]] = {

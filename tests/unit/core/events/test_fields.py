@@ -271,7 +271,7 @@ def test_invalid_timestamp_becomes_the_time_of_receipt_with_a_warning(value):
     warnings = Warnings()
     assert fields.timestamp(value, NOW, warnings) == (NOW, None)
     [warning] = warnings.texts()
-    assert "is not a time: the time of receipt is taken; allowed: seconds since the epoch" in warning
+    assert "is not a time: the time of receipt is taken; use seconds since the epoch" in warning
 
 
 @given(anything)
@@ -356,7 +356,7 @@ def test_oversized_extra_fields_are_dropped_largest_first():
     found, [warning] = storable({"small": 1, "mine": [1] * 200_000, "other": "x"})
     assert found == {"small": 1, "other": "x"}
     assert warning.startswith("mine: [1, 1,")
-    assert "is left out; allowed: 1048576 bytes of extra fields" in warning
+    assert "is left out; use at most 1048576 bytes of extra fields" in warning
 
 
 def test_warnings_are_bounded():

@@ -277,14 +277,14 @@ def test_values_are_kept_up_to_the_item_limit():
     assert len(parse(text)) == MAX_ITEMS == 4096
     items, [warning] = read(f"{text} one=1 two=x")
     assert len(items) == MAX_ITEMS
-    assert warning.startswith("perf_data: 'one=1 two=x' and what follows is left out; allowed: 4096 values")
+    assert warning.startswith("perf_data: 'one=1 two=x' and what follows is left out; use at most 4096 values")
     items, _ = read(f"one=1 two=x {text}")
     assert len(items) == MAX_ITEMS
 
 
 def test_the_warning_names_the_value():
     _, [warning] = read("a=1 b=x c=2")
-    assert warning.startswith("perf_data: 'b=x' is left out; allowed: label=value[unit]")
+    assert warning.startswith("perf_data: 'b=x' is left out; use label=value[unit]")
 
 
 @pytest.mark.parametrize(
@@ -522,4 +522,4 @@ def _without_type(item: PerfData) -> tuple[Any, ...]:
 
 def test_the_hint_for_a_bad_minimum_asks_for_a_number():
     _, [warning] = read("a=1;;;x")
-    assert warning.endswith("allowed: a number")
+    assert warning.endswith("use a number")

@@ -144,9 +144,9 @@ def test_each_item_of_a_list_becomes_an_event():
     assert map_with(mapper({"output": "{{ item }}"}, each="$.alerts"), {"host": "h", "alerts": ["x"]}) == [
         {"output": "x"}
     ]
-    refused = "Use a list, because the mapper's each points here."
-    assert map_with(mapper(each="$.none"))[0] == f"$.none: a value is required. {refused}"
-    assert map_with(mapper(each="$.host"))[0] == f"$.host: 'web1' is not valid. {refused}"
+    refused = "the payload has no list here. Correct 'each' in the mapper, or send a list."
+    assert map_with(mapper(each="$.none"))[0] == f"$.none: {refused}"
+    assert map_with(mapper(each="$.host"))[0] == f"$.host: {refused}"
 
 
 def test_decode_parses_embedded_json_and_keeps_other_text():
@@ -176,9 +176,9 @@ def test_unmatched_payload_error_lists_the_available_mappers():
     (found,) = (
         str(each.found) for each in map_payload(ready(mapper(), mapper(id="n", sources=["x"])), [5], "one", NOW)
     )
-    assert found == "[0]: 5 is not valid. Use a payload that a mapper for 'one' matches: m."
+    assert found == "[0]: no mapper matches 5. Use a payload that a mapper for 'one' matches: m."
     (found,) = (str(each.found) for each in map_payload(RuleSet(), {"a": 1}, "one", NOW))
-    assert found.endswith("nothing: there is no mapper for 'one'; PUT one to /api/v1/mappers/ID.")
+    assert found.endswith("payload: there is no mapper for 'one'. PUT one to /api/v1/mappers/ID.")
     many = ready(*(mapper(id=f"m{number:02}") for number in range(MAX_LISTED_MAPPERS + 2)))
     (found,) = (str(each.found) for each in map_payload(many, {}, "one", NOW))
     assert found.endswith("m19 and 2 more.")
@@ -191,7 +191,7 @@ REFUSED = [
     (mapper({"a..b": "x"}), "fields", "a field of an event"),
     (mapper({"extra.$a": "x"}), "fields", "a field of an event"),
     (mapper({"output": "$.a["}), "fields.output", "a path such as"),
-    (mapper({"output": ["{{ x"]}), "fields.output[0]", "a template"),
+    (mapper({"output": ["{{ x"]}), "fields.output[0]", "Correct the template"),
     (mapper({"output": {"a": {"from": "$..x"}}}), "fields.output.a.from", "a path such as"),
     (mapper({"output": {"from": "$.a", "nope": 1}}), "fields.output.nope", "use one of: from, map, default, as"),
     (mapper({"output": {"from": []}}), "fields.output.from", "length >= 1"),
@@ -246,7 +246,7 @@ def test_mapper_with_correct_embedded_tests_is_accepted():
         (
             embedded_test(payload={}, events=[{}]),
             "refused",
-            "found 'payload' (payload: {} is not valid. Use a match of pattern",
+            "found 'payload' (payload: {} does not match the mapper's pattern",
         ),
     ],
 )

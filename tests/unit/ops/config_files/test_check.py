@@ -27,8 +27,8 @@ def test_problems_in_several_files_are_reported_together(prefix):
     change(prefix, "amqp2engines.conf", "next = eventstore", "next = cleaner_events")
     found = texts(prefix)
     assert len(found) == 3
-    assert found[0].startswith("etc/amqp.conf [master] hosts: '127.0.0.1' is refused; allowed: HOST:PORT")
-    assert found[1].startswith("etc/webserver.conf [webservices] metrics: 'maybe' is refused; allowed: true or false")
+    assert found[0].startswith("etc/amqp.conf [master] hosts: '127.0.0.1' is not valid. Use HOST:PORT")
+    assert found[1].startswith("etc/webserver.conf [webservices] metrics: 'maybe' is not valid. Use true or false")
     assert "events go in a circle: cleaner_events -> event_filter -> alarm -> cleaner_events" in found[2]
 
 
@@ -121,7 +121,7 @@ def test_custom_collectd_types_files_are_validated(prefix):
     assert problem.startswith(f"etc/amqp2engines.conf [engine:collectdgw]: {path} line 1: 'in:GAUGE' is not")
     change(prefix, "amqp2engines.conf", str(path), "ups.db")
     (problem,) = map(str, check.problems(prefix))
-    assert "'ups.db' is refused; allowed: absolute paths" in problem
+    assert "'ups.db' is not valid. Use absolute paths" in problem
 
 
 @pytest.fixture

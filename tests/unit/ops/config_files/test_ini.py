@@ -73,36 +73,36 @@ def test_all_problems_in_a_file_are_reported_together(tmp_path):
     text = "[master]\nhosts = nowhere\nsize = 10\nsise = 2\n[extras]\non = 1\n[engine:x]\nnext = a,a\n"
     assert problems(tmp_path, text) == [
         "etc/sample.conf [master] sise: unknown key; allowed keys: hosts, password, size; did you mean size?",
-        "etc/sample.conf [master] hosts: 'nowhere' is refused; allowed: HOST:PORT, several separated by commas; "
-        "an IPv6 address in [ ]",
-        "etc/sample.conf [master] size: '10' is refused; allowed: a whole number from 1 to 9",
+        "etc/sample.conf [master] hosts: 'nowhere' is not valid. Use HOST:PORT, several separated by commas; "
+        "an IPv6 address in [ ].",
+        "etc/sample.conf [master] size: '10' is not valid. Use a whole number from 1 to 9.",
         "etc/sample.conf [extras]: unknown section; "
         "allowed sections: engine:NAME, extra, master, user; did you mean extra?",
-        "etc/sample.conf [engine:x] next: 'a,a' is refused; "
-        "allowed: names of letters, digits, _ . and -, each once, separated by commas",
+        "etc/sample.conf [engine:x] next: 'a,a' is not valid. "
+        "Use names of letters, digits, _ . and -, each once, separated by commas.",
     ]
 
 
 def test_missing_keys_and_sections_are_reported(tmp_path):
     assert problems(tmp_path, "[master]\nsize = 2\n") == [
-        "etc/sample.conf [master] hosts: missing; "
-        "allowed: HOST:PORT, several separated by commas; an IPv6 address in [ ]"
+        "etc/sample.conf [master] hosts: missing. "
+        "Set it to HOST:PORT, several separated by commas; an IPv6 address in [ ]."
     ]
     assert problems(tmp_path, "") == ["etc/sample.conf [master]: section missing; it must give hosts"]
     assert problems(tmp_path, GOOD + "[user]\n") == [
-        "etc/sample.conf [user] name: missing; allowed: one line of text, not empty"
+        "etc/sample.conf [user] name: missing. Set it to one line of text, not empty."
     ]
 
 
 def test_a_refused_secret_is_not_shown(tmp_path):
     (problem,) = problems(tmp_path, GOOD + "password =\n")
-    assert problem == "etc/sample.conf [master] password: the value is refused; allowed: one line of text, not empty"
+    assert problem == "etc/sample.conf [master] password: the value is not valid. Use one line of text, not empty."
 
 
 @pytest.mark.parametrize("value", ["amqp://user:hunter2@b1:5672", "user:hunter2@b1", "hunter2@b1:5672"])
 def test_a_password_inside_an_invalid_value_is_not_shown(tmp_path, value):
     (problem,) = problems(tmp_path, f"[master]\nhosts = {value}\n")
-    assert "the value is refused" in problem
+    assert "the value is not valid" in problem
     assert "hunter2" not in problem
 
 

@@ -92,7 +92,7 @@ class TestServes:
 
 class TestRefused:
     def test_start_fails_with_a_remedy_if_supervisord_conf_is_missing(self, prefix):
-        with pytest.raises(SiteError, match=r"supervisord\.conf is missing: site\.yml writes it"):
+        with pytest.raises(SiteError, match=r"supervisord\.conf is missing: run site\.yml to write it"):
             daemon.ensure(prefix, print, everything=True)
 
     def test_a_prefix_too_long_for_a_unix_socket_is_rejected(self, tmp_path):

@@ -85,7 +85,7 @@ def test_a_service_name_resolves_to_its_programs(service, found):
 
 
 def test_an_unknown_service_is_rejected_with_a_suggestion():
-    with pytest.raises(InputError, match=r"Use amqp2engines, mongodb, webserver; did you mean webserver\?"):
+    with pytest.raises(InputError, match=r"Use one of: amqp2engines, mongodb, webserver; did you mean webserver\?"):
         programs.members("webservr", NAMES)
 
 
