@@ -1,4 +1,4 @@
-"""`canopsis prove`: what it refuses, what it says before it begins, how it ends."""
+"""``canopsis prove``: argument validation, confirmation and exit codes."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def struck(tmp_path):
 
 @pytest.fixture
 def fake(prefix, monkeypatch, struck):
-    """A site in memory, well, with one strike that notes itself in a file."""
+    """A healthy in-memory site, with one injected fault that logs itself to a file."""
     assert prefix.path.is_dir()
     site = FakeSite()
 
