@@ -612,7 +612,7 @@ def test_pager_of_someone_now_off_call_still_gets_the_resolution():
     assert desk.end() == ["a resolve > pager bob@example.org"]
 
 
-def test_routing_notes_who_acted_on_one_alarm_and_from_which_message():
+def test_routing_records_individual_actions_and_their_originating_message():
     desk = Desk()
     desk.open()
     ack = SOURCE | {"event_id": "e", "event_type": "ack"}
@@ -914,7 +914,7 @@ def upgraded(*rules: dict[str, Any], last_messages=None, **stored: Any) -> Desk:
     return desk
 
 
-def test_an_escalation_of_an_earlier_release_goes_on_from_its_step_and_its_time():
+def test_escalation_stored_by_an_earlier_release_resumes_at_its_step():
     steps = [{"after": "15m", "to": ["room"]}, {"after": "15m", "to": ["boss"]}]
     stored = {"told": ["pager", "room"], "told_at": MONDAY - 600, "level": 1, "level_at": MONDAY - 600}
     desk = upgraded(rule(escalate=steps), last_messages={"room": "n2"}, **stored)
