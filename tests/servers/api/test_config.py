@@ -260,7 +260,7 @@ def test_applying_each_kind_requires_the_same_rights_as_its_own_endpoints(full):
     assert (left_out, full.get("/api/v1/config?kind=role").status) == ({"report-schedule", "role"}, 403)
 
 
-def test_a_reader_can_look_for_drift_but_cannot_try_out_secrets(full):
+def test_a_reader_can_detect_drift_but_cannot_guess_secrets_through_a_plan(full):
     assert send(full, "plan", export(full, kind="mail-server,notification-rule"), "reader").unchanged == 3
     right, wrong = (send(full, "plan", [BY_ID["default"] | {"password": each}], "reader") for each in (SECRETS[0], "x"))
     assert right.refused == wrong.refused != []
@@ -296,7 +296,7 @@ def test_each_applied_change_is_audited_under_the_right_of_its_kind(full):
     assert (deleted["right"], deleted["user"], deleted["before"][0]["id"]) == ("mappers:delete", "some-admin", "door")
 
 
-def test_only_the_expected_plan_is_applied(web):
+def test_apply_requires_the_fingerprint_of_the_current_plan(web):
     items = [DROP, WINDOW | {"id": "from-now"}]
     seen = send(web, "plan", items)
     assert "start" not in "".join(seen.lines())
@@ -326,7 +326,7 @@ def test_a_rule_that_this_release_cannot_use_is_a_comment_and_the_export_loads(w
 
 
 @pytest.mark.long
-def test_ten_thousand_windows_and_five_thousand_rules_go_through(web):
+def test_apply_handles_ten_thousand_windows_and_five_thousand_rules(web):
     window = BY_ID["sundays"] | {"reason": "Weekly patching of the web servers"}
     items = [window | {"id": f"w{number}", "hosts": [f"a{number}", f"b{number}"]} for number in range(10_000)]
     items += [BY_ID[name] | {"id": f"{name}{number}"} for name in ("owners", "by-chat") for number in range(2500)]

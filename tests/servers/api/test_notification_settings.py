@@ -45,7 +45,7 @@ def test_invalid_settings_are_rejected_with_a_hint(web, given, field, hint):
     assert hint in response.json["allowed"]
 
 
-def test_a_fallback_recipient_cannot_be_deleted_while_it_is_named(web):
+def test_a_recipient_cannot_be_deleted_while_it_is_the_fallback(web):
     receiver = "/api/v1/receivers/chat"
     assert web.call("PUT", receiver, "admin", CHAT).status == 201
     assert web.call("PUT", SETTINGS, "admin", {"fallback": ["chat"]}).status == 201

@@ -132,7 +132,7 @@ def test_a_program_that_exits_during_startup_is_reported_as_failed(host):
         services.start(host.prefix, "mongodb", host.say)
 
 
-def test_a_missing_command_is_named(host):
+def test_a_missing_executable_is_reported_with_its_path(host):
     host.program("collectd", command="/nowhere/collectd -f", autostart=False)
     with pytest.raises(SiteError, match=r"collectd: supervisord refuses.*/nowhere/collectd"):
         services.start(host.prefix, "collectd", host.say)

@@ -242,7 +242,7 @@ def test_a_pem_file_that_check_mode_did_not_make_is_empty(filters, tmp_path):
     assert filters["canopsis_pem"](str(tmp_path / "none.pem"), "key") == ""
 
 
-def test_the_controller_sends_the_files_that_the_command_would_read(filters, tmp_path):
+def test_the_config_file_filter_selects_the_same_files_as_the_cli(filters, tmp_path):
     for name in (*(f"a{suffix}" for suffix in SUFFIXES), "B.YML", ".hidden.yml", "README.md"):
         (tmp_path / name).write_bytes(b"\xff")
     sent = filters["canopsis_config_contents"]([str(tmp_path), str(tmp_path / "README.md")])

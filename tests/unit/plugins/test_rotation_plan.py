@@ -53,7 +53,7 @@ def test_consecutive_rotation_steps_share_a_mongodb_key():
     assert keys == [{"old"}, {"old", "new"}, {"old", "new"}, {"new"}, {"new"}]
 
 
-def test_a_service_can_log_in_while_the_accounts_are_a_step_ahead():
+def test_services_can_log_in_when_accounts_are_one_rotation_step_ahead():
     accounts: dict[str, str] = {}
     logins = [("", "old")]
     for state in states():

@@ -51,7 +51,7 @@ def test_a_database_only_host_needs_only_hypcontrol_conf(prefix):
     assert texts(prefix) == []
 
 
-def test_a_file_that_nobody_needs_is_still_checked(prefix):
+def test_a_config_file_that_no_service_needs_is_still_checked(prefix):
     write(prefix, "hypcontrol.conf", "[backend]\nservices = mongodb\n")
     change(prefix, "webserver.conf", "debug = true", "debug = perhaps")
     assert [text.split(":")[0] for text in texts(prefix)] == ["etc/webserver.conf [server] debug"]
@@ -149,7 +149,7 @@ def test_an_extension_that_fails_to_load_is_reported_with_a_remedy(prefix):
 
 
 @pytest.mark.usefixtures("package")
-def test_an_engine_in_the_chain_that_cannot_be_loaded_is_named_once(prefix):
+def test_an_engine_that_fails_to_load_is_reported_once(prefix):
     change(prefix, "amqp2engines.conf", "[engine:cleaner_events]", "[engine:engine]\n[engine:cleaner_events]")
     found = [text for text in texts(prefix) if "ours.engine" in text]
     assert len(found) == 1

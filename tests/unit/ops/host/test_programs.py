@@ -59,7 +59,7 @@ def test_a_non_numeric_stop_timeout_falls_back_to_the_default(prefix):
 
 
 @pytest.mark.parametrize("text", ["command=a\n", "[program:x\n", b"[program:x]\ncommand=\xff\n"])
-def test_a_file_that_cannot_be_read_is_named(prefix, text):
+def test_an_unreadable_program_file_is_reported_with_its_path(prefix, text):
     path = write(prefix, "engines/a.conf", "")
     path.write_bytes(text if isinstance(text, bytes) else text.encode())
     with pytest.raises(SiteError, match=r"etc/engines/a\.conf cannot be read"):
