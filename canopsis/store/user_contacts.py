@@ -27,6 +27,14 @@ def of_user(db: Store, user: str) -> list[Document]:
     return list(rules.get_all(db, contact.KIND.name, ids).values())
 
 
+def find_own(db: Store, user: str) -> Document | None:
+    """Return the contact that is linked to a user, or else an unlinked one with their name as id. Raises StoreError."""
+    if linked := of_user(db, user):
+        return min(linked, key=lambda each: (each["id"] != user, each["id"]))
+    namesake = rules.get(db, contact.KIND.name, user)
+    return None if namesake is None or namesake.get("user") else namesake
+
+
 def follow(db: Store, user: str, before: Person, after: Person) -> None:
     """Apply a user's new name or address to their contacts. Values that were set by hand stay. Raises StoreError."""
     for stored in of_user(db, user) if before != after else ():
@@ -37,6 +45,10 @@ def follow(db: Store, user: str, before: Person, after: Person) -> None:
         # A removed or invalid address leaves the old one in place: an extra message is better than a missed one.
         if ADDRESS.fullmatch(after.mail):
             new["to"] = [after.mail if each == before.mail else each for each in old["to"]]
+            if channels := old.get("channels"):
+                new["channels"] = [
+                    each | {"to": after.mail} if each["to"] == before.mail else each for each in channels
+                ]
         if new != old:
             rules.put(db, rules.RuleUpdate(contact.KIND.name, new, author=user), stored["rev"])
 

@@ -121,7 +121,7 @@ def _check_recipient_exists(call: Call, link: AckLink) -> None:
     if link.destination.startswith("rule:"):
         needed.append((rule.KIND.name, link.destination.removeprefix("rule:")))
     elif "@" not in link.destination:
-        needed.append((receiver.KIND.name, link.destination))
+        needed.append((receiver.KIND.name, receiver.split_destination(link.destination)[0]))
     for kind, name in needed:
         if stored_rule(call, kind, name) is None:
             raise LinkError(HTTPStatus.FORBIDDEN, "recipient_deleted", name=name)

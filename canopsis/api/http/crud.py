@@ -105,6 +105,7 @@ class Crud(Generic[S, Q]):
         allow: An extra permission check on the call, the new item (None to delete) and the stored document. Raises
             RequestError (403).
         fill: Adds omitted fields, even the id, to a body before it is parsed.
+        requires_id: The body of a new item needs an id, although there is a ``fill``.
         get_all: Loads documents by id for ``allow`` and ``fill``, ignoring the caller's scope.
         shown: Adds computed fields to a response.
         shown_all: Does the same for a page of the list at once.
@@ -144,6 +145,7 @@ class Crud(Generic[S, Q]):
     normal: Callable[[S], S] = _keep_as_sent
     ambiguities: Callable[[S], Sequence[InputError]] = _no_ambiguities
     depths: Callable[[Sequence[Mapping[str, Any]]], Mapping[str, int]] = _no_depths
+    requires_id: bool = False
 
     def declare(self, resource: Resource) -> None:
         """Register the list, read, create, update and delete endpoints on ``resource``."""
@@ -152,7 +154,7 @@ class Crud(Generic[S, Q]):
         if self.limit is not None:
             body, part = replace(body, limit=self.limit), replace(part, limit=self.limit)
         full = replace(body, kind=with_optional_id(self.kind))
-        new = body if self.fill is _as_sent else full
+        new = body if self.fill is _as_sent or self.requires_id else full
         common: dict[str, Any] = {"answer": self.answer} | ({"bounded": True} if self.bounded else {})
         read, write = common | {"role": self.reading}, common | {"role": self.role}
         on_one = write | {"segments": self.thing.segments}

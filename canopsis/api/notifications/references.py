@@ -104,6 +104,11 @@ def _to_references(item: Document) -> Iterator[Reference]:
     return filter(None, map(_reference_of, item.get("to", ())))
 
 
+def _contact_references(item: Document) -> Iterator[Reference]:
+    yield from _to_references(item)
+    yield from filter(None, (_reference_of(each["to"]) for each in item.get("channels", ())))
+
+
 def _fallback_references(item: Document) -> Iterator[Reference]:
     return filter(None, map(_reference_of, item.get("fallback", ())))
 
@@ -133,7 +138,7 @@ def _reference_finders(call: Call) -> dict[str, Callable[[Document], Iterator[Re
     return {
         notification.KIND.name: _rule_references,
         receiver.KIND.name: _settings_references,
-        contact.KIND.name: _to_references,
+        contact.KIND.name: _contact_references,
         rota.KIND.name: partial(_rota_references, call.now),
         team.KIND.name: _team_references,
         notification_settings.KIND.name: _fallback_references,

@@ -3,22 +3,27 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection, Mapping
 from dataclasses import replace
-from typing import cast
+from typing import Any, cast
 
 from flask import Response
+from msgspec import structs
 
 from canopsis.api.access.users_routes import USERS
 from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
-from canopsis.api.notifications.references import demand_known, demand_no_cycle, demand_unused
-from canopsis.api.rules.crud import crud_of
-from canopsis.core.on_call.addresses import ADDRESS
+from canopsis.api.notifications.references import demand_known, demand_no_cycle, demand_stored, demand_unused
+from canopsis.api.rules.crud import crud_of, stored_rule
+from canopsis.core.notifications import receiver
+from canopsis.core.on_call.addresses import ADDRESS, address_of
 from canopsis.core.on_call.contact import KIND, Contact
+from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, RequestError
-from canopsis.store import user_contacts
+from canopsis.store import rules, user_contacts
+from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("contacts", service="contacts")
@@ -30,11 +35,44 @@ def _allow(call: Call, sent: Contact | None, found: Document | None) -> None:
             demand_no_cycle(call, (KIND.name, sent.id), address, f"to[{place}]")
         # People can be entered before the mail server. The set-up checklist reports that it is missing.
         demand_known(call, sent.to, "to", needs_mail_server=False)
+        _demand_usable_receivers(call, sent)
     elif found is not None:
         demand_unused(call, KIND.name, found["id"])
 
 
-CONTACTS = replace(crud_of(KIND), allow=_allow)
+def _demand_usable_receivers(call: Call, person: Contact) -> None:
+    for field, address in person.addresses().items():
+        if address_of(address).kind != "receiver":
+            continue
+        stored = stored_rule(call, receiver.KIND.name, address)
+        if stored is None:
+            demand_stored(call, (receiver.KIND.name, address), field, address)
+        elif not person.phone and parse(receiver.Receiver, rules.without_metadata(stored)).needs_phone:
+            raise InputError.missing(
+                "phone", person.phone, f"a number for the receiver {address}, such as +33612345678"
+            )
+
+
+def _keep_own_fields(_call: Call, sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
+    """Keep what the contact's user has chosen. A body with ``own_fields``, as from the console, replaces it."""
+    if found is None or "own_fields" in sent or not found.get("own_fields"):
+        return sent
+    kept = {"own_fields", *found["own_fields"]}
+    declared = {name: value for name, value in sent.items() if name not in kept}
+    return declared | {name: found[name] for name in kept & found.keys()}
+
+
+def _normalize_for_export(person: Contact) -> Contact:
+    return structs.replace(person, own_fields=[])
+
+
+def _get_all(db: Store, ids: Collection[str]) -> dict[str, Document]:
+    return rules.get_all(db, KIND.name, ids)
+
+
+CONTACTS = replace(
+    crud_of(KIND), allow=_allow, fill=_keep_own_fields, requires_id=True, get_all=_get_all, normal=_normalize_for_export
+)
 CONTACTS.declare(resource)
 
 

@@ -94,6 +94,7 @@ class Directory:
         tracking: The receivers that open an incident or a ticket for each alarm, and must be sent its resolution.
         repeating: The receivers that keep alerting until they are sent an acknowledgement.
         inactive: The ids of the contacts whose user is disabled or deleted.
+        phone_receivers: The receivers that send to the phone number of a contact.
     """
 
     receivers: Collection[str]
@@ -104,6 +105,7 @@ class Directory:
     repeating: Collection[str] = ()
     teams: Mapping[str, Team] = field(default_factory=dict)
     inactive: Collection[str] = ()
+    phone_receivers: Collection[str] = ()
     _shifts: dict[str, Shift] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     @classmethod
@@ -127,6 +129,7 @@ class Directory:
             tracking={name for name, each in receivers.items() if each.notifier in tracking_notifiers},
             repeating={name for name, each in receivers.items() if each.notifier in repeating_notifiers},
             inactive=inactive,
+            phone_receivers={name for name, each in receivers.items() if each.needs_phone},
         )
 
     @cached_property
@@ -149,6 +152,12 @@ class Directory:
             audience.personal, audience.names_people = set(of_people.destinations), True
         return audience
 
+    def destination_name(self, text: str, person: Contact | None) -> str | None:
+        """Return the outbox destination of an address of ``person``, or None if it forwards or leads nowhere."""
+        if text in self.phone_receivers:
+            return receiver.phone_destination(text, person.id) if person is not None and person.phone else None
+        return text if text in self.receivers or _parse_address(text).kind == "mail" else None
+
     def _resolve(self, addresses: Iterable[str], owners: Collection[str], now: float) -> Audience:
         audience = Audience()
         queue: deque[tuple[str, Contact | None, bool]] = deque((text, None, False) for text in addresses)
@@ -156,13 +165,14 @@ class Directory:
         seen: set[tuple[str, bool]] = set()
         while queue:
             text, person, via_rota = queue.popleft()
-            if (text, via_rota) in seen:
+            name = self.destination_name(text, person)
+            if (name or text, via_rota) in seen:
                 continue
-            seen.add((text, via_rota))
+            seen.add((name or text, via_rota))
 
             address = _parse_address(text)
-            if address.kind == "mail" or (address.kind == "receiver" and text in self.receivers):
-                _add_destination(audience, text, person, via_rota=via_rota)
+            if name is not None:
+                _add_destination(audience, name, person, via_rota=via_rota)
             elif address.kind == "contact" and address.name in self.inactive:
                 audience.missing.append(Verdict("inactive", text))
             elif address.kind == "contact" and address.name in self.contacts:

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Annotated, Any
 
 import msgspec
 from msgspec import Meta
 
+from canopsis.core.on_call.contact import Contact
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 
 DEFAULT_PER_MINUTE = 10
+
+NO_PHONE_NUMBER = "This receiver has no number. Use it in a contact that has a phone, and test it under My paging."
 
 
 class Receiver(ConfigObject, kw_only=True):
@@ -23,10 +27,38 @@ class Receiver(ConfigObject, kw_only=True):
         int, Meta(description="At most this many messages in any minute; none is dropped.", ge=1, le=100_000)
     ] = DEFAULT_PER_MINUTE
 
+    @property
+    def needs_phone(self) -> bool:
+        """Whether it sends to the phone of the contact who names it, because it has no number of its own."""
+        return self.notifier in ("sms", "twilio_voice") and not self.settings.get("to")
+
 
 def mailbox(address: str) -> Receiver:
     """Return an implicit mail receiver for an address that a rule or contact lists directly."""
     return Receiver(id=address, notifier="mail", settings={"to": [address]})
+
+
+def phone_destination(receiver_id: str, contact_id: str) -> str:
+    """Name the destination for one contact's phone, such as ``sms/alice``. It has its own queue and rate limit."""
+    return f"{receiver_id}/{contact_id}"
+
+
+def split_destination(name: str) -> tuple[str, str]:
+    """Return a destination's address, and the id of the contact whose phone it uses, if any."""
+    address, _, contact_id = name.partition("/")
+    return (name, "") if "@" in name else (address, contact_id)
+
+
+def find_receiver(name: str, receivers: Mapping[str, Receiver], contacts: Mapping[str, Contact]) -> Receiver | None:
+    """Return the receiver that delivers to a destination, or None if it no longer exists."""
+    if "@" in name:
+        return mailbox(name)
+    receiver_id, contact_id = split_destination(name)
+    found, person = receivers.get(receiver_id), contacts.get(contact_id)
+    if found is None or person is None or not found.needs_phone or not person.phone:
+        return found
+    to = [person.phone] if found.notifier == "sms" else person.phone
+    return msgspec.structs.replace(found, settings=found.settings | {"to": to})
 
 
 KIND: ConfigKind[Receiver] = ConfigKind("receiver", Receiver, columns=("notifier", "per_minute"), secrets=("settings",))

@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
+import re
 from typing import Annotated
 
-from msgspec import Meta
+from msgspec import Meta, field
 
 from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
+from canopsis.core.on_call.channels import MAX_CHANNELS, Channel, check_direct_address
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.schedules.zones import zone_of
+from canopsis.errors import InputError
+
+OWN_FIELDS = ("phone", "timezone", "channels")
+"""The fields that users may change in their own contact."""
+
+PHONE_NUMBER = re.compile(r"\+[1-9][0-9]{2,14}")
+PHONE_NUMBER_HINT = "a number with its country code and no spaces, such as +33612345678"
 
 
 class Contact(ConfigObject, kw_only=True):
@@ -22,12 +31,37 @@ class Contact(ConfigObject, kw_only=True):
     timezone: Annotated[
         str, Meta(description="Where this person sleeps, such as Europe/Paris; empty: the zone of the reports.")
     ] = ""
+    phone: Annotated[
+        str, Meta(description="For SMS and voice receivers that have no number, such as +33612345678.")
+    ] = ""
+    channels: Annotated[
+        list[Channel],
+        Meta(description="How this person is paged. If none matches or works, to is used.", max_length=MAX_CHANNELS),
+    ] = field(default_factory=list)
+    own_fields: Annotated[
+        list[str],
+        Meta(title="Set by the user", description="Applying a configuration keeps these fields.", max_length=10),
+    ] = field(default_factory=list)
+
+    def addresses(self) -> dict[str, str]:
+        """Return the addresses in ``to`` and ``channels``, by field, such as ``channels[0].to``."""
+        of_channels = {f"channels[{index}].to": each.to for index, each in enumerate(self.channels)}
+        return {f"to[{index}]": text for index, text in enumerate(self.to)} | of_channels
 
     def check(self) -> None:
         super().check()
         check_addresses(self.to, "to")
         if self.timezone:
             zone_of(self.timezone)
+        if self.phone and not PHONE_NUMBER.fullmatch(self.phone):
+            raise InputError("phone", self.phone, PHONE_NUMBER_HINT)
+        for index, channel in enumerate(self.channels):
+            channel.check(f"channels[{index}].", self.timezone)
+        for index, text in enumerate(self.to if self.channels else ()):
+            check_direct_address(text, f"to[{index}]")
+        for index, name in enumerate(self.own_fields):
+            if name not in OWN_FIELDS:
+                raise InputError(f"own_fields[{index}]", name, ", ".join(OWN_FIELDS))
 
 
 KIND: ConfigKind[Contact] = ConfigKind("contact", Contact, columns=("name", "to"))

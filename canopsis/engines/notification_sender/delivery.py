@@ -11,9 +11,10 @@ from dataclasses import dataclass, field, replace
 from math import inf
 
 from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.receiver import Receiver, mailbox
+from canopsis.core.notifications.receiver import Receiver, find_receiver
 from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
 from canopsis.core.notifications.write_back import WINDOW
+from canopsis.core.on_call.contact import Contact
 from canopsis.engines.notification_sender import reports, safety_summary, tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
 from canopsis.engines.notification_sender.links import LinkBuilder
@@ -51,6 +52,7 @@ class SenderSnapshot:
     options: SenderOptions
     rules: Mapping[str, CompiledRule]
     receivers: Mapping[str, Receiver]
+    contacts: Mapping[str, Contact]
     links: LinkBuilder
     outbox: BatchedOutbox
     _made: float = field(default_factory=time.monotonic)
@@ -65,8 +67,8 @@ class SenderSnapshot:
         return self.began + self.age
 
     def receiver(self, name: str) -> Receiver | None:
-        """Return the receiver for an id or a mail address, or None if there is no such receiver."""
-        return mailbox(name) if "@" in name else self.receivers.get(name)
+        """Return the receiver for a destination, or None if there is no such receiver."""
+        return find_receiver(name, self.receivers, self.contacts)
 
 
 @dataclass(frozen=True, slots=True)

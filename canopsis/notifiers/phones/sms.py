@@ -12,6 +12,7 @@ import msgspec
 
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.message_subjects import summarize_output
+from canopsis.core.notifications.receiver import NO_PHONE_NUMBER
 from canopsis.core.rules.template import Template
 from canopsis.errors import DeliveryError, InputError, RuleFailure, bounded
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, basic, check_headers, check_url, request
@@ -32,10 +33,12 @@ _SAMPLE = {"to": "+15555550100", "id": "0" * 32}
 _PLACEHOLDERS = "{{ to }}, {{ text }} and {{ id }}"
 
 
-class SmsSettings(HttpSettings, frozen=True):
+class SmsSettings(HttpSettings, frozen=True, kw_only=True):
     """The phone numbers, and the format of the request to the SMS gateway."""
 
-    to: Annotated[list[str], setting("The phone numbers, one per line.", min_length=1, max_length=50)]
+    to: Annotated[list[str], setting("The phone numbers, one per line; empty: that of the contact.", max_length=50)] = (
+        msgspec.field(default_factory=list)
+    )
     url: Annotated[str, secret_url("The URL of the gateway.")]
     method: Annotated[Literal["POST", "GET", "PUT"], setting("GET sends the fields in the URL.")] = "POST"
     format: Annotated[Literal["form", "json"], setting("How POST and PUT send the fields.")] = "form"
@@ -77,6 +80,8 @@ class SmsSettings(HttpSettings, frozen=True):
 
 def deliver(message: Message, settings: SmsSettings) -> Receipt:
     """Send an SMS to each phone number that an earlier attempt has not reached. Raises DeliveryError."""
+    if not settings.to:
+        raise DeliveryError(NO_PHONE_NUMBER, again=False)
     values = {"text": _text(message, settings.length), "id": message.id}
     pending = [number for number in dict.fromkeys(settings.to) if number not in message.reached]
     sent: dict[str, Receipt] = {}

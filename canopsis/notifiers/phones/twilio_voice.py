@@ -14,6 +14,8 @@ from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED, RESOLVED
 from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.receiver import NO_PHONE_NUMBER
+from canopsis.core.on_call.contact import PHONE_NUMBER, PHONE_NUMBER_HINT
 from canopsis.core.text import Language
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.http_call import HttpSettings, basic, check_token, check_url, request
@@ -34,13 +36,12 @@ _UNANSWERED_STATUSES = frozenset({"busy", "no-answer", "failed", "canceled"})
 _ANSWERED_STATUSES = frozenset({"in-progress", "completed"})
 
 _ACCOUNT_SID = re.compile(r"AC[0-9a-fA-F]{32}")
-_PHONE_NUMBER = re.compile(r"\+[1-9][0-9]{1,14}")
 
 
-class TwilioVoiceSettings(HttpSettings, frozen=True):
+class TwilioVoiceSettings(HttpSettings, frozen=True, kw_only=True):
     """The phone to call, and the Twilio account."""
 
-    to: Annotated[str, setting("The phone number to call, such as +33612345678.")]
+    to: Annotated[str, setting("The phone number to call, such as +33612345678; empty: that of the contact.")] = ""
     caller: Annotated[str, setting("The calling number: one of your Twilio numbers, or a verified caller ID.")]
     account: Annotated[str, setting("The account SID; it starts with AC.")]
     token: Annotated[str, secret("The auth token of the account.")]
@@ -52,9 +53,10 @@ class TwilioVoiceSettings(HttpSettings, frozen=True):
     url: Annotated[str, setting("The URL of Twilio's API.")] = "https://api.twilio.com"
 
     def check(self) -> None:
-        for field, number in (("to", self.to), ("caller", self.caller)):
-            if not _PHONE_NUMBER.fullmatch(number):
-                raise InputError(field, number, "a number with its country code and no spaces, such as +33612345678")
+        if self.to and not PHONE_NUMBER.fullmatch(self.to):
+            raise InputError("to", self.to, PHONE_NUMBER_HINT)
+        if not PHONE_NUMBER.fullmatch(self.caller):
+            raise InputError("caller", self.caller, PHONE_NUMBER_HINT)
         if not _ACCOUNT_SID.fullmatch(self.account):
             raise InputError("account", self.account, "the account SID: AC and 32 hexadecimal digits")
         check_url(self.url, credentials="put them in account and token")
@@ -76,6 +78,8 @@ def deliver(message: Message, settings: TwilioVoiceSettings) -> Receipt:
     """
     if not _deserves_call(message):
         return "no call was made: this receiver calls only for pages"
+    if not settings.to:
+        raise DeliveryError(NO_PHONE_NUMBER, again=False)
     deadline = time.monotonic() + MAX_WAIT
     call = _wait_for_outcome(_place_call(message, settings), settings, deadline)
 

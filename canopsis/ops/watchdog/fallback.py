@@ -94,7 +94,9 @@ class Fallback:
         return outcomes
 
     def _deliver(self, name: str, message: Message) -> Receipt | TicketReceipt:
-        target = receiver.mailbox(name) if "@" in name else self._items[receiver.KIND.name][name]
+        target = receiver.find_receiver(name, self._items[receiver.KIND.name], self._directory.contacts)
+        if target is None:
+            raise DeliveryError(f"there is no receiver {name}", again=True)
         notifier = notifier_of(target.notifier)
         return notifier.deliver(message, notifier.read(target.settings).completed(self._look_up))
 

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from pymongo import ASCENDING, DESCENDING
 
 from canopsis.core.health import FailingDestination
+from canopsis.core.notifications.receiver import split_destination
 from canopsis.core.reports.report_schedule import OUTBOX_PREFIX
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store, store_errors
@@ -21,7 +22,7 @@ RECEIVER_LOOKBACK, RULE_LOOKBACK = 7 * 86_400, 86_400
 RETRY_GRACE = 180.0
 """Seconds for which a notification may be retried before its destination counts as failing."""
 
-_ADDRESS_FIELDS = ("rule.to", "rule.escalate.to", "rule.fallback")
+_ADDRESS_FIELDS = ("rule.channels.to", "rule.to", "rule.escalate.to", "rule.fallback")
 
 
 def find_failing(db: Store, now: float) -> list[FailingDestination]:
@@ -78,15 +79,18 @@ def _label_if_configured(db: Store, lane: Lane) -> str | None:
         return f"notification rule {lane.name}" if rule and rule.get("enabled", True) else None
 
     is_mail = "@" in lane.name
-    if not is_mail and rules.get(db, "receiver", lane.name) is None:
+    address, phone_owner = split_destination(lane.name)
+    if not is_mail and rules.get(db, "receiver", address) is None:
         return None
     kinds = ["contact", "notification-rule", "notification-settings"]
-    naming = {"kind": {"$in": kinds}, "$or": [{field: lane.name} for field in _ADDRESS_FIELDS]}
+    naming = {"kind": {"$in": kinds}, "$or": [{field: address} for field in _ADDRESS_FIELDS]}
+    if phone_owner:
+        naming |= {"id": {"$in": [phone_owner]}}
     items = list(db[rules.COLLECTION].find(naming, ["kind", "id", "rule.name"]).sort("id"))
-    if is_mail and not items:
+    if (is_mail or phone_owner) and not items:
         return None
     people = ", ".join(each["rule"].get("name") or each["id"] for each in items if each["kind"] == "contact")
-    return f"{'mail to' if is_mail else 'receiver'} {lane.name}" + (f" ({people})" if people else "")
+    return f"{'mail to' if is_mail else 'receiver'} {address}" + (f" ({people})" if people else "")
 
 
 def _ago(now: float, seconds: float) -> datetime:

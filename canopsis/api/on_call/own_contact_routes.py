@@ -1,0 +1,185 @@
+"""Routes with which users choose how they are paged, without the right to edit contacts."""
+
+from __future__ import annotations
+
+import re
+from typing import Annotated, cast
+
+import msgspec
+from flask import Response
+
+from canopsis.api.auth import Identity
+from canopsis.api.http.body import JSON, Body, body_of, object_in, text
+from canopsis.api.http.call import Call
+from canopsis.api.http.crud import MERGE_PATCH, merge_patch
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import one
+from canopsis.api.notifications.references import demand_known, directory
+from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
+from canopsis.api.on_call.contacts_routes import CONTACTS
+from canopsis.api.rules.crud import parse_storable_rule, stored_rule, stored_rules
+from canopsis.core.notifications import receiver
+from canopsis.core.notifications.happenings import TEST
+from canopsis.core.notifications.rule import BY_HAND
+from canopsis.core.on_call import team
+from canopsis.core.on_call.addresses import ADDRESS, address_of
+from canopsis.core.on_call.contact import KIND, OWN_FIELDS, Contact
+from canopsis.core.rules.rule import parse
+from canopsis.errors import InputError, RequestError
+from canopsis.store import notifications, rules, user_contacts
+from canopsis.store.access import users
+from canopsis.store.live_rules import parse_usable
+from canopsis.store.mongo.operations import Document
+from canopsis.store.notifications.outbox import State
+
+resource = Resource("own_contact", service="contacts")
+
+_NO_CONTACT = {409: "You have no contact, and an admin must create it."}
+
+
+class ChannelChoice(msgspec.Struct):
+    """An address that a user may choose for a channel. With ``needs_phone``, it uses the contact's phone number."""
+
+    to: str
+    notifier: str
+    description: str = ""
+    needs_phone: bool = False
+
+
+class OwnContact(msgspec.Struct):
+    """The caller's contact. If it is not stored yet, the first change creates it."""
+
+    contact: Contact
+    is_stored: bool
+    choices: list[ChannelChoice]
+
+
+class ChannelTest(msgspec.Struct, forbid_unknown_fields=True):
+    """The channel to test."""
+
+    to: Annotated[str, text("An address of your contact, or one of its choices.", 320)]
+
+
+class ChannelTestResult(msgspec.Struct):
+    """The delivery of a test message. ``reason`` says why its last attempt failed."""
+
+    state: State
+    reason: str = ""
+
+
+@resource.get("/me/contact", "Show how you are paged.", own=True, answer=OwnContact, answers=_NO_CONTACT)
+def show_own_contact(call: Call) -> Response:
+    person, stored = find_own_contact(call)
+    return one(OwnContact(person, stored is not None, _list_choices(call, person)))
+
+
+@resource.patch(
+    "/me/contact",
+    f"Change how you are paged: {', '.join(OWN_FIELDS)}.",
+    own=True,
+    body=Body({"type": "object"}, (MERGE_PATCH, JSON)),
+    answer=OwnContact,
+    answers=_NO_CONTACT,
+)
+def change_own_contact(call: Call) -> Response:
+    _demand_operator(call)
+    patch = object_in(call.content)
+    for name in patch.keys() - set(OWN_FIELDS):
+        raise InputError(name, patch[name], f"only {', '.join(OWN_FIELDS)}", problem="you cannot change this field")
+
+    before, stored = find_own_contact(call)
+    person = parse_storable_rule(KIND, merge_patch(msgspec.to_builtins(before), patch))
+    for index, channel in enumerate(person.channels):
+        if not ADDRESS.fullmatch(channel.to):
+            _demand_choice(call, before, channel.to, f"channels[{index}].to")
+    changed = {name for name in patch if getattr(person, name) != getattr(before, name)}
+    person.own_fields = sorted(changed.union(before.own_fields))
+    CONTACTS.store(call, person, stored["rev"] if stored else 0, stored)
+    return one(OwnContact(person, True, _list_choices(call, person)))
+
+
+@resource.post(
+    "/me/contact/tests",
+    "Send a test message to one of your channels.",
+    own=True,
+    verb="update",
+    body=body_of(ChannelTest),
+    answer=QueuedTestMessage,
+    answers={202: "The message is queued."} | _NO_CONTACT,
+)
+def send_channel_test(call: Call) -> Response:
+    _demand_operator(call)
+    person, _ = find_own_contact(call)
+    _demand_choice(call, person, call.body.to, "to")
+    demand_known(call, [call.body.to], "to")
+    destination = directory(call).destination_name(call.body.to, person)
+    if destination is None:
+        raise InputError.missing("phone", person.phone, "your phone number, and save it before the test")
+    call.changes["after"] = call.body
+    output = f"This is a test for {person.name or person.id}: nothing is wrong."
+    (queued,) = queue_test(call, BY_HAND, [destination], output)
+    return one(queued, status=202)
+
+
+@resource.get(
+    "/me/contact/tests/<notification_id>",
+    "Show whether a test of one of your channels was delivered.",
+    own=True,
+    segments={"notification_id": "Id of the test message."},
+    answer=ChannelTestResult,
+    answers={404: "There is no such test."} | _NO_CONTACT,
+)
+def show_channel_test(call: Call) -> Response:
+    key = call.path["notification_id"]
+    found = call.ask(notifications.get, key)
+    if found is None or found["happened"] != [TEST] or found.get("receiver", "") not in _own_destinations(call):
+        raise RequestError(404, f"there is no test {key}", {"field": "notification_id", "value": key})
+    # Over the receiver's rate limit, the test is delivered in a digest.
+    found = call.ask(notifications.get, found.get("digest", key)) or found
+    return one(ChannelTestResult(found["state"], found.get("reason", "")))
+
+
+def find_own_contact(call: Call) -> tuple[Contact, Document | None]:
+    """Return the caller's contact and its stored document, or else a new contact and None. Raises RequestError."""
+    stored = call.ask(user_contacts.find_own, call.user)
+    if stored is not None:
+        return parse(Contact, rules.without_metadata(stored)), stored
+
+    user = call.ask(users.get, call.user)
+    if user is None or not ADDRESS.fullmatch(user.mail):
+        raise RequestError(409, "Your account has no mail address. Ask an admin to add one, or to create your contact.")
+    contact_id = re.sub(r"[^A-Za-z0-9_.-]", "_", call.user)
+    # A contact with a team's id would take the pages for alarm:team away from that team.
+    if any(stored_rule(call, kind.name, contact_id) for kind in (KIND, team.KIND)):
+        raise RequestError(409, f"The id {contact_id} is already in use. Ask an admin to create your contact.")
+    return Contact(id=contact_id, name=user.full_name, to=[user.mail], user=call.user), None
+
+
+def _demand_operator(call: Call) -> None:
+    """Deny those who cannot act on alarms, such as a read-only key: these routes redirect pages and send SMS."""
+    call.site.roles.scope(cast(Identity, call.identity), "alarms:act")
+
+
+def _list_choices(call: Call, person: Contact) -> list[ChannelChoice]:
+    """Return the contact's own addresses, and the receivers that send to each contact's phone number."""
+    receivers = dict(parse_usable(receiver.KIND, stored_rules(call, receiver.KIND.name)[receiver.KIND.name]))
+    shared = sorted(name for name, each in receivers.items() if each.needs_phone)
+    choices = []
+    for address in dict.fromkeys([*person.addresses().values(), *shared]):
+        if found := receivers.get(address):
+            choices.append(ChannelChoice(address, found.notifier, found.description, found.needs_phone))
+        elif address_of(address).kind == "mail":
+            choices.append(ChannelChoice(address, "mail"))
+    return choices
+
+
+def _demand_choice(call: Call, person: Contact, address: str, field: str) -> None:
+    choices = [each.to for each in _list_choices(call, person)]
+    if address not in choices:
+        raise InputError(field, address, f"one of {', '.join(choices)}", problem="{value} is not available to you")
+
+
+def _own_destinations(call: Call) -> set[str | None]:
+    person, _ = find_own_contact(call)
+    site = directory(call)
+    return {site.destination_name(each.to, person) for each in _list_choices(call, person)}
