@@ -13,6 +13,7 @@ from urllib.parse import quote
 from canopsis.cli.alarms import FILTERS, add_filters, filters, id_of, states
 from canopsis.cli.arguments import seconds_argument
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, print_progress, show_json
+from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import EventType
@@ -21,8 +22,6 @@ from canopsis.core.notifications.wording import counted
 from canopsis.core.schedules.durations import read_duration
 from canopsis.errors import InputError, SiteError
 from canopsis.ops import wait
-from canopsis.ops.config_files import files
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis act ack K7QX-27AB --message 'looking into it'
@@ -46,7 +45,7 @@ _LEAD = "lead"
 def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis act``. The exit code is 0 if every selected alarm was changed."""
     args = _parse(argv)
-    api = Api(files.client(Prefix.find()))
+    api = site_api()
     args.ids = [id_of(api, each) for each in args.ids]
     if args.action == _LEAD:
         return _lead(api, args)
@@ -146,8 +145,7 @@ def _selection(args: argparse.Namespace) -> dict[str, Any]:
 def _confirm(api: Api, which: Mapping[str, Any], args: argparse.Namespace) -> None:
     """Ask the user to confirm a bulk action, showing the number of alarms. Raises SiteError unless confirmed."""
     response = api.call("GET", f"{PREFIX}/alarms", query={**which, "limit": 0})
-    if not response.good:
-        raise SiteError(f"cannot count the alarms: {response.problem()}")
+    response.require_success("cannot count the alarms")
     question = f"{args.action}: {counted(response.json()['total'], 'alarm')}"
     question += " and those behind" if args.with_followers else ""
     if not sys.stdin.isatty():

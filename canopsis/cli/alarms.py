@@ -16,6 +16,7 @@ from typing import Any
 
 from canopsis.cli.arguments import count_argument, seconds_argument
 from canopsis.cli.common import DONE, clear_screen, command, parser, print_line, show_json, table
+from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import parts
 from canopsis.core.alarms.change import DISPLAY_NAME
@@ -26,8 +27,6 @@ from canopsis.core.notifications.wording import counted
 from canopsis.core.status import NAMES as STATUSES
 from canopsis.core.status import OFF, STATES, WEIGHTS
 from canopsis.errors import InputError, SiteError
-from canopsis.ops.config_files import files
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis alarms                              open alarms, newest first
@@ -92,7 +91,7 @@ _UNITS = ((86400, "d"), (3600, "h"), (60, "m"))
 @command
 def main(argv: Sequence[str] | None = None) -> int:
     args = _parse(argv)
-    api = Api(files.client(Prefix.find()))
+    api = site_api()
     query = _query(args) | {"cause": args.cause and id_of(api, args.cause)}
     if args.watch:
         return _watch(api, query, args)
@@ -229,8 +228,7 @@ def states(text: str) -> str:
 
 def _listing(api: Api, query: Mapping[str, object]) -> Mapping[str, Any]:
     response = api.call("GET", f"{PREFIX}/alarm-groups" if "by" in query else f"{PREFIX}/alarms", query=query)
-    if not response.good:
-        raise SiteError(f"cannot list alarms: {response.problem()}")
+    response.require_success("cannot list alarms")
     found: Mapping[str, Any] = response.json()
     return found
 

@@ -8,10 +8,9 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line
-from canopsis.client.apiclient import Api, ApiResponse
+from canopsis.cli.site_api import site_api
+from canopsis.client.apiclient import ApiResponse
 from canopsis.errors import InputError
-from canopsis.ops.config_files import files
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis api GET /api/v1/status
@@ -35,7 +34,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if not args.path.startswith("/"):
         raise InputError("PATH", args.path, "a path that begins with /, such as /api/v1/status")
     body = None if args.data is None else read_data(args.data)
-    response = Api(files.client(Prefix.find())).call(args.method, args.path, body)
+    response = site_api().call(args.method, args.path, body)
     show(response)
     return DONE if response.good else NOT_DONE
 

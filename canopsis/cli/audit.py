@@ -10,11 +10,10 @@ from typing import Any
 from canopsis.cli.alarms import cut
 from canopsis.cli.arguments import count_argument
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
-from canopsis.client.apiclient import PREFIX, Api
+from canopsis.cli.site_api import site_api
+from canopsis.client.apiclient import PREFIX
 from canopsis.client.pagination import pages
 from canopsis.core.schedules.durations import has_unit
-from canopsis.ops.config_files import files
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis audit list                           the latest entries
@@ -42,7 +41,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     run: Callable[[Iterator[Mapping[str, Any]], argparse.Namespace], None] = args.run
     query = {name: getattr(args, name) for name in _FILTERS}
     query |= {name: _time_for_api(query[name]) for name in ("from", "to")}
-    run(pages(Api(files.client(Prefix.find())), f"{PREFIX}/audit", query, _PAGE), args)
+    run(pages(site_api(), f"{PREFIX}/audit", query, _PAGE), args)
     return DONE
 
 

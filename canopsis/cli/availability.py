@@ -11,12 +11,11 @@ from zoneinfo import ZoneInfo
 from canopsis.cli.alarms import states
 from canopsis.cli.common import DONE, command, parser, print_line, print_progress, show_json, table
 from canopsis.cli.maintenance import times
-from canopsis.client.apiclient import PREFIX, Api
+from canopsis.cli.site_api import site_api
+from canopsis.client.apiclient import PREFIX
 from canopsis.core.entities.entity import id_of
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES
-from canopsis.ops.config_files.files import client
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis availability web1 web1/http                          the last 30 days
@@ -30,7 +29,7 @@ _HEADER = ("WHAT", "AVAILABLE", *(each.upper() for each in STATES), "MAINTENANCE
 @command
 def main(argv: Sequence[str] | None = None) -> int:
     args = _parse(argv)
-    api, zone, now = Api(client(Prefix.find())), times.zone_named(args.zone), time.time()
+    api, zone, now = site_api(), times.zone_named(args.zone), time.time()
     query = {
         "from": args.start and times.past_moment(args.start, "--from", zone, now),
         "to": args.until and times.past_moment(args.until, "--until", zone, now),

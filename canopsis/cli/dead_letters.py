@@ -11,11 +11,10 @@ from urllib.parse import quote
 from canopsis.cli.alarms import cut
 from canopsis.cli.arguments import count_argument
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
+from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import pages
 from canopsis.errors import SiteError
-from canopsis.ops.config_files import files
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis dead-letters list --engine cleaner_events --limit 5
@@ -36,7 +35,7 @@ _WIDTH = 120
 def main(argv: Sequence[str] | None = None) -> int:
     args = _parse(argv)
     run: Callable[[Api, argparse.Namespace], int] = args.run
-    return run(Api(files.client(Prefix.find())), args)
+    return run(site_api(), args)
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:

@@ -134,8 +134,7 @@ def _path(entity_id: str) -> str:
 
 
 def _check_response(response: ApiResponse) -> ApiResponse:
-    if not response.good:
-        raise SiteError(response.problem())
+    response.require_success()
     return response
 
 

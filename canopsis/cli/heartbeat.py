@@ -15,7 +15,7 @@ from canopsis.cli.send_options import add_retry, direct_sender_of
 from canopsis.client.apiclient import PREFIX
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES
-from canopsis.errors import CanopsisError, SiteError
+from canopsis.errors import CanopsisError
 
 EXAMPLES = """
 canopsis heartbeat backup -- /usr/local/bin/backup --full   run the job, report its exit code, and exit with it
@@ -74,5 +74,4 @@ def _report(args: argparse.Namespace, code: int, message: str) -> None:
     path = f"{PREFIX}/heartbeats/{quote(args.name, safe='')}"
     query = {"exit": code or None, "state": args.state}
     response = direct_sender_of(args).post(path, message.encode(errors="replace"), query, "text/plain")
-    if not response.good:
-        raise SiteError(f"heartbeat {args.name}: {response.problem()}")
+    response.require_success(f"heartbeat {args.name}")

@@ -6,10 +6,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
-from canopsis.client.apiclient import PREFIX, Api
+from canopsis.cli.site_api import site_api
+from canopsis.client.apiclient import PREFIX
 from canopsis.core.status import STATES
-from canopsis.ops.config_files.files import client
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis hosts                               the worst first
@@ -26,7 +25,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
     query = {"q": " ".join(args.search) or None, "limit": args.limit}
-    hosts = Api(client(Prefix.find())).data("GET", f"{PREFIX}/hosts", query=query)
+    hosts = site_api().data("GET", f"{PREFIX}/hosts", query=query)
     if args.json:
         show_json(hosts)
     else:

@@ -16,13 +16,12 @@ import msgspec
 
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_line, read_text, show_json, table, write_export
 from canopsis.cli.maintenance import times
+from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.health import inactive_contact_warning
 from canopsis.core.on_call.inactive import InactiveContact
 from canopsis.core.schedules.zones import earliest, latest, local
-from canopsis.errors import InputError, SiteError
-from canopsis.ops.config_files.files import client
-from canopsis.ops.prefix import Prefix
+from canopsis.errors import InputError
 
 EXAMPLES = """
 canopsis on-call
@@ -48,7 +47,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     given = list(sys.argv[1:] if argv is None else argv)
     has_verb = given and (not given[0].startswith("-") or given[0] in ("-h", "--help"))
     args = _parse(given if has_verb else ["now", *given])
-    return _VERBS[args.verb][0](Api(client(Prefix.find())), args, times.zone_named(args.zone))
+    return _VERBS[args.verb][0](site_api(), args, times.zone_named(args.zone))
 
 
 def _parse(argv: Sequence[str]) -> argparse.Namespace:
@@ -196,8 +195,7 @@ def _alias(text: str) -> tuple[str, str]:
 
 def _export(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
     response = api.call("GET", _CALENDAR, query={"rota": args.rota, "contact": args.contact})
-    if not response.good:
-        raise SiteError(response.problem())
+    response.require_success()
     write_export(response.content)
     return DONE
 
@@ -242,8 +240,7 @@ def _path(args: argparse.Namespace, below: str) -> str:
 
 def _request(api: Api, method: str, path: str, body: Found | None = None, query: Found | None = None) -> dict[str, Any]:
     response = api.call(method, path, None if body is None else json.dumps(body).encode(), query=query)
-    if not response.good:
-        raise SiteError(response.problem())
+    response.require_success()
     found: dict[str, Any] = response.json()
     return found
 

@@ -8,12 +8,11 @@ from http import HTTPStatus
 from typing import Any
 
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
-from canopsis.client.apiclient import PREFIX, Api
+from canopsis.cli.site_api import site_api
+from canopsis.client.apiclient import PREFIX
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.status import STATES
 from canopsis.errors import SiteError
-from canopsis.ops.config_files.files import client
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis overview
@@ -40,7 +39,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse = parser("canopsis overview", "Show unhandled problems by cause, who is on call, and maintenance.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
-    api = Api(client(Prefix.find()))
+    api = site_api()
     found = {"problems": api.data("GET", f"{PREFIX}/problems", query={"limit": _MAX_PROBLEMS})}
     for name, path in _OPTIONAL_PARTS.items():
         response = api.call("GET", f"{PREFIX}/{path}")

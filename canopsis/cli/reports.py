@@ -82,8 +82,7 @@ def _export(api: Api, args: argparse.Namespace) -> int:
         raise InputError("FILE", str(args.file), "a name that ends with .pdf, .csv or .json")
     query = _query(args) | {"format": kind, "language": args.language, "people": "true" if args.people else None}
     response = api.call("GET", f"{_PATH}/export", query=query)
-    if not response.good:
-        raise SiteError(response.problem())
+    response.require_success()
     try:
         args.file.write_bytes(response.content)
     except OSError as error:

@@ -16,6 +16,7 @@ from canopsis.cli import config_client
 from canopsis.cli.alarms import cut
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
 from canopsis.cli.maintenance import times
+from canopsis.cli.site_api import site_api
 from canopsis.cli.why.command import ALARM, alarm_named
 from canopsis.cli.why.texts import ExplanationFormatter
 from canopsis.client.apiclient import PREFIX, Api
@@ -27,8 +28,6 @@ from canopsis.core.rules import notification
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import SERVER_FIELDS, ConfigKind, Rule
 from canopsis.formats.config_as_code import Located, as_list, documents_in, items_in, with_secrets
-from canopsis.ops.config_files.files import client
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis rules list                      every rule of the event filter, with its counts
@@ -68,7 +67,7 @@ def run(prog: str, description: str, examples: str, first: str, argv: Sequence[s
 def run_verb(args: argparse.Namespace) -> int:
     """Run the subcommand selected in the parsed arguments, and return its exit code."""
     verb: Callable[[Api, argparse.Namespace], int] = args.run
-    return verb(Api(client(Prefix.find())), args)
+    return verb(site_api(), args)
 
 
 def add_verbs(parse: argparse.ArgumentParser, first: str) -> argparse._SubParsersAction[argparse.ArgumentParser]:

@@ -7,11 +7,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
-from canopsis.client.apiclient import PREFIX, Api
+from canopsis.cli.site_api import site_api
+from canopsis.client.apiclient import PREFIX
 from canopsis.core.schedules.durations import text_of
-from canopsis.errors import SiteError
-from canopsis.ops.config_files.files import client
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis safety-check
@@ -26,9 +24,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse.add_argument("--limit", type=int, default=50, metavar="N", help="list at most this many alarms")
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
-    response = Api(client(Prefix.find())).call("GET", f"{PREFIX}/safety-check?limit={args.limit}")
-    if not response.good:
-        raise SiteError(f"GET {PREFIX}/safety-check: {response.problem()}")
+    response = site_api().call("GET", f"{PREFIX}/safety-check?limit={args.limit}")
+    response.require_success(f"GET {PREFIX}/safety-check")
     if args.json:
         show_json(response.json())
     else:

@@ -7,11 +7,9 @@ from pathlib import Path
 
 from canopsis.cli.arguments import seconds_argument
 from canopsis.cli.common import print_progress
-from canopsis.client.apiclient import Api
+from canopsis.cli.site_api import site_api
 from canopsis.client.sending import DEFAULT_RETRY_SECONDS, Sender
 from canopsis.client.spool import Spool
-from canopsis.ops.config_files import files
-from canopsis.ops.prefix import Prefix
 
 
 def add_options(parse: argparse.ArgumentParser) -> None:
@@ -32,7 +30,7 @@ def add_retry(parse: argparse.ArgumentParser) -> None:
 
 def direct_sender_of(args: argparse.Namespace) -> Sender:
     """Return an event sender that posts directly to the API, without a spool. Raises ConfigError."""
-    return Sender(Api(files.client(Prefix.find())), args.retry_for)
+    return Sender(site_api(), args.retry_for)
 
 
 def sender_of(args: argparse.Namespace) -> Sender | Spool:

@@ -11,10 +11,9 @@ from urllib.parse import quote
 from canopsis.cli.alarms import id_of
 from canopsis.cli.arguments import seconds_argument
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json
+from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.ops import wait
-from canopsis.ops.config_files import files
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis ticket K7QX-27AB helpdesk           the receiver helpdesk makes a ticket, and closes it with the alarm
@@ -26,7 +25,7 @@ canopsis ticket K7QX-27AB helpdesk --wait 0  do not wait for the number
 def main(argv: Sequence[str] | None = None) -> int:
     """Run ``canopsis ticket``. The exit code is 0 if the alarm was delivered, or was queued with ``--wait 0``."""
     args = _parse(argv)
-    api = Api(files.client(Prefix.find()))
+    api = site_api()
     path = f"{PREFIX}/alarms/{quote(id_of(api, args.alarm), safe='')}/send"
     (accepted,) = api.data("POST", path, json.dumps({"receiver": args.receiver}).encode())
     found = _wait_for_attempt(api, accepted, args) if args.wait > 0 else None

@@ -6,10 +6,9 @@ from collections.abc import Sequence
 
 from canopsis.cli.common import DONE, command, parser, write_export
 from canopsis.cli.maintenance import times
+from canopsis.cli.site_api import site_api
 from canopsis.cli.why.command import ALARM, alarm_named
-from canopsis.client.apiclient import PREFIX, Api
-from canopsis.ops.config_files.files import client
-from canopsis.ops.prefix import Prefix
+from canopsis.client.apiclient import PREFIX
 from canopsis.translations import LANGUAGES
 
 EXAMPLES = """
@@ -25,7 +24,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse.add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
     parse.add_argument("--language", choices=LANGUAGES, default="en", help="the language (default: %(default)s)")
     args = parse.parse_args(argv)
-    api, query = Api(client(Prefix.find())), {"timezone": times.zone_named(args.zone).key, "language": args.language}
+    api, query = site_api(), {"timezone": times.zone_named(args.zone).key, "language": args.language}
     [found] = api.data("GET", f"{PREFIX}/alarms/{alarm_named(api, args.alarm)}/timeline", query=query)
     write_export(found["markdown"].encode())
     return DONE

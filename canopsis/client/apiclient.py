@@ -37,6 +37,12 @@ class ApiResponse:
     def good(self) -> bool:
         return self.status < HTTPStatus.BAD_REQUEST
 
+    def require_success(self, context: str = "") -> ApiResponse:
+        """Return this response, or raise SiteError for an error status. ``context`` begins the message."""
+        if not self.good:
+            raise SiteError(f"{context}: {self.problem()}" if context else self.problem())
+        return self
+
     def json(self) -> Any:  # noqa: ANN401 - JSON is anything
         """Parse the response body. Raises SiteError if it is not JSON."""
         try:
@@ -96,8 +102,7 @@ class Api:
     ) -> Any:  # noqa: ANN401
         """Send a request and return the ``data`` field of the JSON response. Raises SiteError for an error status."""
         response = self.call(method, path, body, query=query)
-        if not response.good:
-            raise SiteError(f"{method} {path}: {response.problem()}")
+        response.require_success(f"{method} {path}")
         found = response.json()
         return found["data"] if isinstance(found, dict) and "data" in found else found
 

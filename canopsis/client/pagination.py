@@ -6,7 +6,6 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from canopsis.client.apiclient import Api
-from canopsis.errors import SiteError
 
 Found = Mapping[str, Any]
 
@@ -36,7 +35,6 @@ def parts(api: Api, path: str) -> Iterator[Found]:
 
 def _get(api: Api, path: str, query: Mapping[str, object]) -> Found:
     response = api.call("GET", path, query=query)
-    if not response.good:
-        raise SiteError(f"GET {path}: {response.problem()}")
+    response.require_success(f"GET {path}")
     found: Found = response.json()
     return found

@@ -66,8 +66,7 @@ def build_request(call: Caller, wanted: BulkAction, entities: Mapping[int, str])
 
 def _read(call: Caller, path: str, query: Mapping[str, object] | None = None) -> Sequence[Fields]:
     response = call("GET", f"{PREFIX}/{path}", query=query)
-    if not response.good:
-        raise SiteError(f"GET {PREFIX}/{path}: {response.problem()}")
+    response.require_success(f"GET {PREFIX}/{path}")
     found: Sequence[Fields] = response.json()["data"]
     return found
 

@@ -24,11 +24,10 @@ from canopsis.cli.common import (
 )
 from canopsis.cli.maintenance import planning, reports
 from canopsis.cli.maintenance.times import zone_named
+from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api, ApiResponse
 from canopsis.core.rules.rule import SERVER_FIELDS
-from canopsis.errors import InputError, SiteError
-from canopsis.ops.config_files.files import client
-from canopsis.ops.prefix import Prefix
+from canopsis.errors import InputError
 
 EXAMPLES = """
 canopsis maintenance add web1 --for 2h --reason reboot
@@ -51,7 +50,7 @@ Verb = Callable[[Api, argparse.Namespace], int]
 def main(argv: Sequence[str] | None = None) -> int:
     args = _parse(argv)
     verb: Verb = args.run
-    return verb(Api(client(Prefix.find())), args)
+    return verb(site_api(), args)
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
@@ -188,8 +187,7 @@ def _post(api: Api, path: str, body: Mapping[str, Any]) -> ApiResponse:
 
 
 def _check_response(response: ApiResponse) -> ApiResponse:
-    if not response.good:
-        raise SiteError(response.problem())
+    response.require_success()
     return response
 
 

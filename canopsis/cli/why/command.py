@@ -9,14 +9,13 @@ from collections.abc import Sequence
 import msgspec
 
 from canopsis.cli.common import DONE, command, parser, print_line, show_json
+from canopsis.cli.site_api import site_api
 from canopsis.cli.why.texts import ExplanationFormatter
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.entities.entity import id_of
 from canopsis.core.notifications.why.explanation import AlarmExplanation
 from canopsis.errors import SiteError
-from canopsis.ops.config_files.files import client
-from canopsis.ops.prefix import Prefix
 
 EXAMPLES = """
 canopsis why web1/disk       the newest alarm of a service, open or resolved
@@ -37,7 +36,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse.add_argument("alarm", metavar="ALARM", help=ALARM)
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
-    api = Api(client(Prefix.find()))
+    api = site_api()
     (found,) = api.data("GET", f"{PREFIX}/alarms/{alarm_named(api, args.alarm)}/why")
     if args.json:
         show_json(found)

@@ -64,8 +64,7 @@ def run(site, monkeypatch, capsys):
     monkeypatch.setenv("TZ", "Europe/Paris")
     monkeypatch.delenv("SUDO_USER", raising=False)
     for module in (verbs, availability):
-        monkeypatch.setattr(module, "Prefix", SimpleNamespace(find=lambda: None))
-        monkeypatch.setattr(module, "client", lambda _: ClientSettings(("http://site",), key_of("operator")))
+        monkeypatch.setattr(module, "site_api", lambda: Api(ClientSettings(("http://site",), key_of("operator"))))
         monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: site.now))
     return command
 

@@ -195,8 +195,7 @@ def run(site, monkeypatch, capsys):
 
     monkeypatch.setattr(Api, "_ask", ask)
     monkeypatch.setenv("TZ", "Europe/Paris")
-    monkeypatch.setattr(on_call, "Prefix", SimpleNamespace(find=lambda: None))
-    monkeypatch.setattr(on_call, "client", lambda _: ClientSettings(("http://site",), key_of("operator")))
+    monkeypatch.setattr(on_call, "site_api", lambda: Api(ClientSettings(("http://site",), key_of("operator"))))
     monkeypatch.setattr(on_call, "time", SimpleNamespace(time=lambda: site.now))
     return command
 

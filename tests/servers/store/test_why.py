@@ -115,8 +115,7 @@ def run(site, monkeypatch, capsys):
 
     monkeypatch.setattr(Api, "_ask", ask)
     for module in (command, rules):
-        monkeypatch.setattr(module, "Prefix", SimpleNamespace(find=lambda: None))
-        monkeypatch.setattr(module, "client", lambda _: ClientSettings(("http://site",), key_of("operator")))
+        monkeypatch.setattr(module, "site_api", lambda: Api(ClientSettings(("http://site",), key_of("operator"))))
         monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: site.now))
     return lambda *argv: (main(argv), "".join(capsys.readouterr()))
 
