@@ -21,13 +21,14 @@ from canopsis.cli.why.command import ALARM, alarm_named
 from canopsis.cli.why.texts import ExplanationFormatter
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import pages
+from canopsis.core.batches import chunks_by_size
 from canopsis.core.config_as_code.items import DEFAULT_KIND, item_of, kind_names
 from canopsis.core.config_as_code.yaml_text import yaml_of
 from canopsis.core.notifications.why.dry_run import RuleDryRun
 from canopsis.core.rules import notification
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import SERVER_FIELDS, ConfigKind, Rule
-from canopsis.formats.config_as_code import Located, as_list, documents_in, items_in, with_secrets
+from canopsis.formats.config_as_code import as_list, documents_in, items_in, with_secrets
 
 EXAMPLES = """
 canopsis rules list                      every rule of the event filter, with its counts
@@ -187,26 +188,12 @@ def _apply(api: Api, args: argparse.Namespace) -> int:
     wanted = {(each.item.kind, each.item.id): each for each in with_secrets(items_in(args.files, args.kind))}
     order = kind_names()
     results: dict[str, tuple[bool, str]] = {}
-    for part in _parts(sorted(wanted.values(), key=lambda each: order.index(each.item.kind))):
+    ordered = sorted(wanted.values(), key=lambda each: order.index(each.item.kind))
+    for part in chunks_by_size(ordered, lambda each: len(_json(each.item.fields)), max_size=_PART_BYTES):
         results |= {f"{each.item.kind} {each.item.id}": (True, "unchanged") for each in part}
         for change in config_client.send(api, "apply", part, {"partial": True}).changes:
             results[f"{change.kind} {change.id}"] = (not change.reason, change.reason or _DONE[change.action])
     return _print_results(args, results)
-
-
-def _parts(items: Sequence[Located]) -> Iterator[list[Located]]:
-    """Split ``items`` into batches that each fit in one API request."""
-    part: list[Located] = []
-    size = 0
-    for each in items:
-        weight = len(_json(each.item.fields))
-        if part and size + weight > _PART_BYTES:
-            yield part
-            part, size = [], 0
-        part.append(each)
-        size += weight
-    if part:
-        yield part
 
 
 def _delete(api: Api, args: argparse.Namespace) -> int:

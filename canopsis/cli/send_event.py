@@ -10,8 +10,9 @@ from typing import Any
 
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, print_progress, show_json
 from canopsis.cli.send_options import add_options, sender_of
-from canopsis.client.sending import Sender, SendResult, chunks
+from canopsis.client.sending import Sender, SendResult
 from canopsis.client.spool import Spool
+from canopsis.core.batches import chunks
 from canopsis.core.event_types import FIELDS, SENT_BY_SOURCES
 from canopsis.errors import InputError
 from canopsis.formats.encodings import read_lines

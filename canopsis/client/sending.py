@@ -6,17 +6,16 @@ import json
 import random
 import time
 import uuid
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
-from itertools import islice
-from typing import Any, TypeVar
+from typing import Any
 
 from canopsis.client.apiclient import PREFIX, Api, ApiResponse
+from canopsis.core.batches import chunks
 from canopsis.errors import SiteAwayError
 
 Event = dict[str, Any]
-T = TypeVar("T")
 
 DEFAULT_RETRY_SECONDS = 30.0
 """The default time limit, in seconds, for retrying a request after a Retry-After response."""
@@ -46,13 +45,6 @@ class SendResult:
     warnings: tuple[str, ...] = ()
     unread: bool = False
     spooled: bool = False
-
-
-def chunks(items: Iterable[T], size: int) -> Iterator[list[T]]:
-    """Yield lists of up to ``size`` items."""
-    iterator = iter(items)
-    while chunk := list(islice(iterator, size)):
-        yield chunk
 
 
 def with_defaults(event: Mapping[str, Any], **defaults: object) -> Event:

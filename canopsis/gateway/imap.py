@@ -13,6 +13,7 @@ from hashlib import blake2b
 
 import msgspec
 
+from canopsis.core.batches import chunks
 from canopsis.errors import UndecodableError
 from canopsis.gateway.connections import open_connection
 from canopsis.gateway.readers import TIMEOUT, ReaderError, ReaderSession
@@ -63,8 +64,7 @@ def read(settings: ImapSettings, session: ReaderSession) -> None:
         while not session.stop.is_set():
             uids = _new_uids(client, settings, state)
             session.store("mail", [], state)
-            for start in range(0, len(uids), _MAILS_PER_BATCH):
-                batch = uids[start : start + _MAILS_PER_BATCH]
+            for batch in chunks(uids, _MAILS_PER_BATCH):
                 messages = [message for uid in batch if (message := _fetch(client, uid, state, session))]
                 state.last_uid = batch[-1]
                 session.store("mail", messages, state)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import groupby
@@ -14,6 +14,7 @@ from canopsis.api.config_as_code.sections import ORIGIN, Section, sections
 from canopsis.api.http import audit
 from canopsis.api.http.call import Call
 from canopsis.api.json_encoding import encode
+from canopsis.core.batches import chunks_by_size
 from canopsis.store import rules
 from canopsis.store.access.audit import MAX_VALUE_BYTES
 
@@ -33,25 +34,16 @@ def write(call: Call, steps: Sequence[PlanStep], *, claim: bool) -> None:
     calls = [sections()[kind].authorize(call, "DELETE" if deletes else "PUT") for (kind, deletes), _ in groups]
     for ((kind, deletes), group), authorized in zip(groups, calls, strict=True):
         section = sections()[kind]
-        for batch in _batches(group):
+        # Each batch must fit in one entry of the audit trail.
+        for batch in chunks_by_size(group, _audit_size, max_size=MAX_VALUE_BYTES // 2, max_items=MAX_BATCH_ITEMS):
             handler = partial(_delete, section, batch) if deletes else partial(_put, section, batch, claim)
             audit.handle_audited(
                 replace(authorized, endpoint=replace(authorized.endpoint, handler=handler), changes={})
             )
 
 
-def _batches(steps: Sequence[PlanStep]) -> Iterator[list[PlanStep]]:
-    """Split the steps into batches that are small enough for one audit trail entry each."""
-    batch: list[PlanStep] = []
-    size = 0
-    for step in steps:
-        step_size = max(len(encode(step.parsed)), len(encode(step.found)))
-        if batch and (size + step_size > MAX_VALUE_BYTES // 2 or len(batch) == MAX_BATCH_ITEMS):
-            yield batch
-            batch, size = [], 0
-        batch.append(step)
-        size += step_size
-    yield batch
+def _audit_size(step: PlanStep) -> int:
+    return max(len(encode(step.parsed)), len(encode(step.found)))
 
 
 def _put(section: Section, steps: Sequence[PlanStep], claim: bool, call: Call) -> Response:

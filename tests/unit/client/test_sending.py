@@ -12,7 +12,8 @@ from hypothesis import strategies as st
 
 from canopsis.client import sending
 from canopsis.client.apiclient import ApiResponse
-from canopsis.client.sending import Sender, SendResult, chunks
+from canopsis.client.sending import Sender, SendResult
+from canopsis.core.batches import chunks
 from canopsis.errors import SiteError
 
 
