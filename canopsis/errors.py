@@ -222,7 +222,11 @@ class _BoundedRepr(reprlib.Repr):
 
 def shorten(value: object, limit: int = 80) -> str:
     """Return ``repr(value)``, truncated to ``limit`` characters for an error message."""
-    text = _BoundedRepr(limit).repr(value)
+    return truncate(_BoundedRepr(limit).repr(value), limit)
+
+
+def truncate(text: str, limit: int) -> str:
+    """Shorten a text to ``limit`` characters, ending with an ellipsis."""
     return text if len(text) <= limit else text[: limit - 1] + "…"
 
 

@@ -26,7 +26,7 @@ from canopsis.core.notifications.problem_state import STATE_NAMES
 from canopsis.core.notifications.wording import counted
 from canopsis.core.status import NAMES as STATUSES
 from canopsis.core.status import OFF, STATES, WEIGHTS
-from canopsis.errors import InputError, SiteError
+from canopsis.errors import InputError, SiteError, truncate
 
 EXAMPLES = """
 canopsis alarms                              open alarms, newest first
@@ -348,7 +348,7 @@ def _cut_lines(text: str, width: int) -> str:
     """Truncate a table's lines to ``width``, but always leave some room for the last column."""
     lines = text.splitlines()
     room = max(width, len(lines[0]) + _MIN_OUTPUT_WIDTH)
-    return "\n".join(cut(line, room) for line in lines)
+    return "\n".join(truncate(line, room) for line in lines)
 
 
 def _cells(alarm: Mapping[str, Any], now: float, columns: Sequence[str]) -> list[str]:
@@ -389,11 +389,6 @@ def age(seconds: float) -> str:
     """Format a duration in its largest unit, such as ``3h``."""
     seconds = max(0.0, seconds)
     return next((f"{seconds / size:.0f}{unit}" for size, unit in _UNITS if seconds >= size), f"{seconds:.0f}s")
-
-
-def cut(line: str, width: int) -> str:
-    """Truncate ``line`` to ``width`` characters, ending with an ellipsis."""
-    return line if len(line) <= width else line[: width - 1] + "…"
 
 
 def _width() -> int:

@@ -7,13 +7,13 @@ import itertools
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
-from canopsis.cli.alarms import cut
 from canopsis.cli.arguments import count_argument
 from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
 from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX
 from canopsis.client.pagination import pages
 from canopsis.core.schedules.durations import has_unit
+from canopsis.errors import truncate
 
 EXAMPLES = """
 canopsis audit list                           the latest entries
@@ -70,7 +70,7 @@ def _list(entries: Iterator[Mapping[str, Any]], args: argparse.Namespace) -> Non
         show_json(found)
     else:
         text = table(HEADER, map(_row, found)) if found else "no entries"
-        print_line("\n".join(cut(line, _WIDTH) for line in text.splitlines()))
+        print_line("\n".join(truncate(line, _WIDTH) for line in text.splitlines()))
 
 
 def _row(entry: Mapping[str, Any]) -> tuple[str, ...]:

@@ -8,13 +8,12 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 from urllib.parse import quote
 
-from canopsis.cli.alarms import cut
 from canopsis.cli.arguments import count_argument
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
 from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import pages
-from canopsis.errors import SiteError
+from canopsis.errors import SiteError, truncate
 
 EXAMPLES = """
 canopsis dead-letters list --engine cleaner_events --limit 5
@@ -78,7 +77,7 @@ def _list(api: Api, args: argparse.Namespace) -> int:
         show_json(letters)
     else:
         text = table(HEADER, map(_row, letters)) if letters else "no dead letters"
-        print_line("\n".join(cut(line, _WIDTH) for line in text.splitlines()))
+        print_line("\n".join(truncate(line, _WIDTH) for line in text.splitlines()))
     return DONE
 
 

@@ -13,7 +13,6 @@ from urllib.parse import quote
 import msgspec
 
 from canopsis.cli import config_client
-from canopsis.cli.alarms import cut
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
 from canopsis.cli.maintenance import times
 from canopsis.cli.site_api import site_api
@@ -28,6 +27,7 @@ from canopsis.core.notifications.why.dry_run import RuleDryRun
 from canopsis.core.rules import notification
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import SERVER_FIELDS, ConfigKind, Rule
+from canopsis.errors import truncate
 from canopsis.formats.config_as_code import as_list, documents_in, items_in, with_secrets
 
 EXAMPLES = """
@@ -136,7 +136,7 @@ def _list(api: Api, args: argparse.Namespace) -> int:
     else:
         rows = [_row(KINDS[args.kind], each) for each in found]
         lines = table([*rows[0]], [[*row.values()] for row in rows]).splitlines()
-        print_line("\n".join(cut(line, _WIDTH) for line in lines))
+        print_line("\n".join(truncate(line, _WIDTH) for line in lines))
         for each in found:
             if "unusable" in each:
                 print_line(f"{each['id']} cannot be used: {each['unusable']}")

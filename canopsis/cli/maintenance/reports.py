@@ -8,12 +8,12 @@ from datetime import datetime
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from canopsis.cli.alarms import cut
 from canopsis.cli.common import table
 from canopsis.cli.maintenance.times import format_period
 from canopsis.core.maintenance.maintenance_window import DEFAULT_TYPE
 from canopsis.core.notifications.wording import counted
 from canopsis.core.status import STATES
+from canopsis.errors import truncate
 
 Found = Mapping[str, Any]
 
@@ -29,7 +29,7 @@ def listing(windows: Sequence[Found], zone: ZoneInfo) -> str:
             _status(each),
             each.get("type", DEFAULT_TYPE),
             _when(each, zone),
-            cut(_covers(each), 40),
+            truncate(_covers(each), 40),
             _why(each),
         )
         for each in windows
@@ -96,7 +96,9 @@ def preview(found: Found, zone: ZoneInfo) -> Iterator[str]:
     yield _line("Alarms", f"{least}{alarms['total']} open now, {alarms['critical']} critical")
     for each in alarms["items"][:_MAX_NAMES]:
         what = "/".join(filter(None, (each["component"], each["resource"])))
-        yield cut(_line("", f"{STATES[each['state']].upper():<9}{what}  {' '.join(each['output'].split())}"), _WIDTH)
+        yield truncate(
+            _line("", f"{STATES[each['state']].upper():<9}{what}  {' '.join(each['output'].split())}"), _WIDTH
+        )
     # A server of an earlier release does not send this field.
     if "behind" in found:
         yield _line("Behind", "The window also mutes every alarm that is grouped under an alarm that it covers.")

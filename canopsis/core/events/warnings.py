@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from canopsis.errors import InvalidEvent, shorten
+from canopsis.errors import InvalidEvent, shorten, truncate
 
 MAX_WARNINGS = 20
 """Maximum number of warnings per event. A final line counts the omitted ones."""
@@ -21,11 +21,13 @@ class Warnings:
 
     def add(self, field: str, value: object, done: str, allowed: str = "") -> None:
         """Add a warning about a field's value. ``done`` says what happened to it, such as "is left out"."""
-        self._add(f"{_cut(field, _MAX_FIELD)}: {shorten(value, _MAX_VALUE)} {done}", allowed)
+        self._add(f"{truncate(field, _MAX_FIELD)}: {shorten(value, _MAX_VALUE)} {done}", allowed)
 
     def refused(self, error: InvalidEvent) -> None:
         """Add a warning that the value named in a validation error was dropped."""
-        self._add(f"{_cut(error.field, _MAX_FIELD)}: {_cut(error.value, _MAX_VALUE)} is left out", error.allowed)
+        self._add(
+            f"{truncate(error.field, _MAX_FIELD)}: {truncate(error.value, _MAX_VALUE)} is left out", error.allowed
+        )
 
     def texts(self) -> list[str]:
         return [*self._texts, f"and {self._omitted} more"] if self._omitted else self._texts
@@ -35,8 +37,4 @@ class Warnings:
             self._omitted += 1
         else:
             message = f"{text}; use {allowed}" if allowed else text
-            self._texts.append(_cut(message, MAX_WARNING_LENGTH).encode("utf-8", "replace").decode())
-
-
-def _cut(text: str, limit: int) -> str:
-    return text if len(text) <= limit else text[: limit - 1] + "…"
+            self._texts.append(truncate(message, MAX_WARNING_LENGTH).encode("utf-8", "replace").decode())

@@ -10,7 +10,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from canopsis.errors import SiteError
+from canopsis.errors import SiteError, truncate
 from canopsis.ops.host import daemon, orphans, processes, programs
 from canopsis.ops.host.daemon import ProgressCallback
 from canopsis.ops.host.probes import Probe, probe_of
@@ -320,4 +320,4 @@ def tail(path: Path, lines: int = _TAIL_LINES) -> list[str]:
     with path.open("rb") as file:
         file.seek(max(0, path.stat().st_size - _TAIL_BYTES))
         text = file.read().decode(errors="replace")
-    return [line if len(line) <= _MAX_WIDTH else line[: _MAX_WIDTH - 1] + "…" for line in text.splitlines()[-lines:]]
+    return [truncate(line, _MAX_WIDTH) for line in text.splitlines()[-lines:]]

@@ -13,7 +13,7 @@ import pytest
 from canopsis.cli import alarms, api, dead_letters
 from canopsis.client import apiclient
 from canopsis.client.apiclient import ApiResponse
-from canopsis.errors import InputError, SiteError
+from canopsis.errors import InputError, SiteError, truncate
 from canopsis.ops.config_files import files
 from tests.unit.cli.cli_fakes import Asked
 
@@ -243,8 +243,8 @@ class TestAlarms:
         assert alarms.age(seconds) == text
 
     def test_long_text_is_truncated_with_an_ellipsis(self):
-        assert alarms.cut("abcdef", 6) == "abcdef"
-        assert alarms.cut("abcdefg", 6) == "abcde…"
+        assert truncate("abcdef", 6) == "abcdef"
+        assert truncate("abcdefg", 6) == "abcde…"
 
     def test_a_narrow_terminal_keeps_all_columns(self):
         lines = alarms.render({"data": [ALARM | {"output": "x" * 500}], "total": 1}, 1000.0, 10).splitlines()
