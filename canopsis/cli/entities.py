@@ -26,7 +26,7 @@ from canopsis.cli.common import (
     write_export,
 )
 from canopsis.client import entity_imports
-from canopsis.client.apiclient import PREFIX, Api, ApiResponse
+from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.entities.edits import EDITABLE_FIELDS, INFO, KINDS
 from canopsis.core.entities.entity import id_of
 from canopsis.core.facts import INFOS, parent_host_names
@@ -133,15 +133,12 @@ def _path(entity_id: str) -> str:
     return f"{_PATH}/{quote(entity_id, safe='')}"
 
 
-def _check_response(response: ApiResponse) -> ApiResponse:
-    response.require_success()
-    return response
-
-
 def _list(api: Api, args: argparse.Namespace) -> int:
-    page = _check_response(
+    page = (
         api.call("GET", _PATH, query={"q": search.write(args.words) or None, "limit": args.limit})
-    ).json()
+        .require_success()
+        .json()
+    )
     if args.json:
         show_json(page["data"])
         return DONE
@@ -181,7 +178,7 @@ def _text(value: object) -> str:
 
 def _show(api: Api, args: argparse.Namespace) -> int:
     [entity_id] = args.entities
-    [entity] = _check_response(api.call("GET", _path(entity_id))).json()["data"]
+    [entity] = api.call("GET", _path(entity_id)).require_success().json()["data"]
     comments = api.data("GET", f"{_path(entity_id)}/comments")
     if args.json:
         show_json(entity | {"comments": comments})
@@ -209,7 +206,7 @@ def _set(api: Api, args: argparse.Namespace) -> int:
     is_new = response.status == HTTPStatus.NOT_FOUND and kind != "connector"
     if is_new:
         response = api.call("POST", _PATH, json.dumps({"component": host, "resource": service} | facts).encode())
-    _check_response(response)
+    response.require_success()
     print_line(f"{entity_id}: {'created' if is_new else 'saved'}")
     return DONE
 
@@ -231,21 +228,21 @@ def _parse_assignments(pairs: Sequence[str]) -> dict[str, object]:
 
 def _switch(api: Api, args: argparse.Namespace) -> int:
     for entity_id in args.entities:
-        _check_response(api.call("PATCH", _path(entity_id), json.dumps({"enabled": args.verb == "enable"}).encode()))
+        api.call("PATCH", _path(entity_id), json.dumps({"enabled": args.verb == "enable"}).encode()).require_success()
         print_line(f"{entity_id}: {args.verb}d")
     return DONE
 
 
 def _delete(api: Api, args: argparse.Namespace) -> int:
     for entity_id in args.entities:
-        _check_response(api.call("DELETE", _path(entity_id)))
+        api.call("DELETE", _path(entity_id)).require_success()
         print_line(f"{entity_id}: deleted")
     return DONE
 
 
 def _comment(api: Api, args: argparse.Namespace) -> int:
     [entity_id] = args.entities
-    _check_response(api.call("POST", f"{_path(entity_id)}/comments", json.dumps({"message": args.message}).encode()))
+    api.call("POST", f"{_path(entity_id)}/comments", json.dumps({"message": args.message}).encode()).require_success()
     print_line(f"{entity_id}: comment added")
     return DONE
 
@@ -293,7 +290,7 @@ def _quote(value: object) -> str:
 def _export(api: Api, args: argparse.Namespace) -> int:
     form = args.format or ("json" if args.output and args.output.suffix.lower() == ".json" else "csv")
     query = {"q": search.write(args.words) or None, "separator": "semicolon" if args.semicolons else None}
-    content = _check_response(api.call("GET", f"{PREFIX}/entity-exports/{form}", query=query)).content
+    content = api.call("GET", f"{PREFIX}/entity-exports/{form}", query=query).require_success().content
     if args.output is None:
         write_export(content)
         return DONE

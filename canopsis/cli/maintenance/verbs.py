@@ -110,7 +110,7 @@ def _add(api: Api, args: argparse.Namespace) -> int:
 
 def _list(api: Api, args: argparse.Namespace) -> int:
     query = {"when": args.when, "limit": args.limit, "search": " ".join(args.words) or None}
-    page = _check_response(api.call("GET", _WINDOWS, query=query)).json()
+    page = api.call("GET", _WINDOWS, query=query).require_success().json()
     if args.json:
         show_json(page["data"])
     elif not page["data"]:
@@ -162,7 +162,7 @@ def _each(ids: Sequence[str], done: str, call: Callable[[str], ApiResponse]) -> 
 
 def _import(api: Api, args: argparse.Namespace) -> int:
     body = {"content": read_text(args.file), "timezone": zone_named(args.zone).key, "dry_run": args.dry_run}
-    found = _check_response(_post(api, _CALENDAR, body | planning.coverage_of(args))).json()["data"]
+    found = _post(api, _CALENDAR, body | planning.coverage_of(args)).require_success().json()["data"]
     if args.json:
         show_json(found)
     else:
@@ -174,7 +174,7 @@ def _import(api: Api, args: argparse.Namespace) -> int:
 
 
 def _export(api: Api, args: argparse.Namespace) -> int:
-    write_export(_check_response(api.call("GET", _CALENDAR, query={"id": args.id})).content)
+    write_export(api.call("GET", _CALENDAR, query={"id": args.id}).require_success().content)
     return DONE
 
 
@@ -186,13 +186,8 @@ def _post(api: Api, path: str, body: Mapping[str, Any]) -> ApiResponse:
     return api.call("POST", path, json.dumps(body).encode())
 
 
-def _check_response(response: ApiResponse) -> ApiResponse:
-    response.require_success()
-    return response
-
-
 def _one(response: ApiResponse) -> dict[str, Any]:
-    found: dict[str, Any] = _check_response(response).json()["data"][0]
+    found: dict[str, Any] = response.require_success().json()["data"][0]
     return found
 
 

@@ -14,7 +14,7 @@ from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.facts import BUSINESS_SERVICES
 from canopsis.core.matching.pattern import fields_in
 from canopsis.core.rules.rule import ID, Rule, Time
-from canopsis.core.rules.rule_set import LoadedRule, RuleKind, RuleSet
+from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.text import MAX_NAME, NAMES, is_name
 from canopsis.errors import InputError
@@ -113,7 +113,6 @@ KIND: RuleKind[MaintenanceWindow, None] = RuleKind(
     uses_tables=False,
 )
 
-Window = LoadedRule[MaintenanceWindow, None]
 Windows = RuleSet[MaintenanceWindow, None]
 
 
