@@ -16,6 +16,7 @@ from typing import Any
 
 from canopsis.cli.arguments import count_argument, seconds_argument
 from canopsis.cli.common import DONE, clear_screen, command, parser, print_line, show_json, table
+from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import parts
 from canopsis.core.alarms.change import DISPLAY_NAME
@@ -25,9 +26,7 @@ from canopsis.core.notifications.problem_state import STATE_NAMES
 from canopsis.core.notifications.wording import counted
 from canopsis.core.status import NAMES as STATUSES
 from canopsis.core.status import OFF, STATES, WEIGHTS
-from canopsis.errors import InputError, SiteError
-from canopsis.ops.config_files import files
-from canopsis.ops.prefix import Prefix
+from canopsis.errors import InputError, SiteError, truncate
 
 EXAMPLES = """
 canopsis alarms                              open alarms, newest first
@@ -92,7 +91,7 @@ _UNITS = ((86400, "d"), (3600, "h"), (60, "m"))
 @command
 def main(argv: Sequence[str] | None = None) -> int:
     args = _parse(argv)
-    api = Api(files.client(Prefix.find()))
+    api = site_api()
     query = _query(args) | {"cause": args.cause and id_of(api, args.cause)}
     if args.watch:
         return _watch(api, query, args)
@@ -229,8 +228,7 @@ def states(text: str) -> str:
 
 def _listing(api: Api, query: Mapping[str, object]) -> Mapping[str, Any]:
     response = api.call("GET", f"{PREFIX}/alarm-groups" if "by" in query else f"{PREFIX}/alarms", query=query)
-    if not response.good:
-        raise SiteError(f"cannot list alarms: {response.problem()}")
+    response.require_success("cannot list alarms")
     found: Mapping[str, Any] = response.json()
     return found
 
@@ -350,7 +348,7 @@ def _cut_lines(text: str, width: int) -> str:
     """Truncate a table's lines to ``width``, but always leave some room for the last column."""
     lines = text.splitlines()
     room = max(width, len(lines[0]) + _MIN_OUTPUT_WIDTH)
-    return "\n".join(cut(line, room) for line in lines)
+    return "\n".join(truncate(line, room) for line in lines)
 
 
 def _cells(alarm: Mapping[str, Any], now: float, columns: Sequence[str]) -> list[str]:
@@ -391,11 +389,6 @@ def age(seconds: float) -> str:
     """Format a duration in its largest unit, such as ``3h``."""
     seconds = max(0.0, seconds)
     return next((f"{seconds / size:.0f}{unit}" for size, unit in _UNITS if seconds >= size), f"{seconds:.0f}s")
-
-
-def cut(line: str, width: int) -> str:
-    """Truncate ``line`` to ``width`` characters, ending with an ellipsis."""
-    return line if len(line) <= width else line[: width - 1] + "…"
 
 
 def _width() -> int:

@@ -24,11 +24,10 @@ from canopsis.cli.common import (
 )
 from canopsis.cli.maintenance import planning, reports
 from canopsis.cli.maintenance.times import zone_named
+from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api, ApiResponse
 from canopsis.core.rules.rule import SERVER_FIELDS
-from canopsis.errors import InputError, SiteError
-from canopsis.ops.config_files.files import client
-from canopsis.ops.prefix import Prefix
+from canopsis.errors import InputError
 
 EXAMPLES = """
 canopsis maintenance add web1 --for 2h --reason reboot
@@ -51,7 +50,7 @@ Verb = Callable[[Api, argparse.Namespace], int]
 def main(argv: Sequence[str] | None = None) -> int:
     args = _parse(argv)
     verb: Verb = args.run
-    return verb(Api(client(Prefix.find())), args)
+    return verb(site_api(), args)
 
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
@@ -111,7 +110,7 @@ def _add(api: Api, args: argparse.Namespace) -> int:
 
 def _list(api: Api, args: argparse.Namespace) -> int:
     query = {"when": args.when, "limit": args.limit, "search": " ".join(args.words) or None}
-    page = _check_response(api.call("GET", _WINDOWS, query=query)).json()
+    page = api.call("GET", _WINDOWS, query=query).require_success().json()
     if args.json:
         show_json(page["data"])
     elif not page["data"]:
@@ -163,7 +162,7 @@ def _each(ids: Sequence[str], done: str, call: Callable[[str], ApiResponse]) -> 
 
 def _import(api: Api, args: argparse.Namespace) -> int:
     body = {"content": read_text(args.file), "timezone": zone_named(args.zone).key, "dry_run": args.dry_run}
-    found = _check_response(_post(api, _CALENDAR, body | planning.coverage_of(args))).json()["data"]
+    found = _post(api, _CALENDAR, body | planning.coverage_of(args)).require_success().json()["data"]
     if args.json:
         show_json(found)
     else:
@@ -175,7 +174,7 @@ def _import(api: Api, args: argparse.Namespace) -> int:
 
 
 def _export(api: Api, args: argparse.Namespace) -> int:
-    write_export(_check_response(api.call("GET", _CALENDAR, query={"id": args.id})).content)
+    write_export(api.call("GET", _CALENDAR, query={"id": args.id}).require_success().content)
     return DONE
 
 
@@ -187,14 +186,8 @@ def _post(api: Api, path: str, body: Mapping[str, Any]) -> ApiResponse:
     return api.call("POST", path, json.dumps(body).encode())
 
 
-def _check_response(response: ApiResponse) -> ApiResponse:
-    if not response.good:
-        raise SiteError(response.problem())
-    return response
-
-
 def _one(response: ApiResponse) -> dict[str, Any]:
-    found: dict[str, Any] = _check_response(response).json()["data"][0]
+    found: dict[str, Any] = response.require_success().json()["data"][0]
     return found
 
 
