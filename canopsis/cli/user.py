@@ -200,7 +200,7 @@ def _secret(path: str | None, option: str) -> str | None:
         raise InputError.unreadable(option, path, f"a readable text file ({error})", error) from error
     line = text.split("\n", 1)[0].strip("\r")
     if not line:
-        raise InputError(option, path, "a file whose first line is not empty")
+        raise InputError(option, path, "a file whose first line is not empty", problem="{value} is empty")
     return line
 
 

@@ -170,7 +170,7 @@ def _run(name: str, command: str) -> None:
             ["/bin/sh", "-c", command], capture_output=True, text=True, timeout=_COMMAND_SECONDS, check=False
         )
     except subprocess.TimeoutExpired:
-        raise SiteError(f"{name}: not done within {_COMMAND_SECONDS:g} s: {command}") from None
+        raise SiteError(f"{name}: this command did not finish within {_COMMAND_SECONDS:g} s: {command}") from None
     if done.returncode:
         raise SiteError(f"{name}: ended with {done.returncode}: {command}\n{(done.stderr or done.stdout).strip()}")
 

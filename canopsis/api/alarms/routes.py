@@ -72,7 +72,8 @@ def steps(call: Call) -> Response:
     begin, shown = (alarm.get("older", ""), own) if older is None else (older, [])
     found = call.ask(alarm_steps.read_older_steps, alarm["_id"], begin, MAX_STEPS_PER_PAGE - len(shown))
     if found is None:
-        raise RequestError(404, f"alarm {alarm['_id']} has no part {begin}", {"field": "older", "value": begin})
+        detail = f"the history of alarm {alarm['_id']} has no part {begin}; read the alarm again"
+        raise RequestError(404, detail, {"field": "older", "value": begin})
     return part_of([*found[0], *shown][::-1], sum(counters) + len(own), found[1] or None)
 
 

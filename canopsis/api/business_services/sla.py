@@ -201,7 +201,9 @@ def _replay_alarms(call: Call, service: BusinessService, span: Period) -> list[T
         known = history_of(call, entity, span, deadline - monotonic())
         if monotonic() > deadline or known.span != (known_since(entity, known.alarms, span), span.stop):
             allowed = "recorded, or a shorter period: its members have too much history to replay"
-            raise InputError("definition", "current", allowed)
+            problem = "the members have too much history to replay"
+            advice = "Use recorded, or a shorter period"
+            raise InputError("definition", "current", allowed, problem=problem, advice=advice)
         timelines[entity_id] = transitions_of(intervals(*known)) if entity.get("connectors") else []
         graph.set_status(entity_id, MISSING)
     return [transition for name, transition in replay(graph, timelines) if name == service.id]

@@ -99,7 +99,8 @@ def apply(call: Call) -> Response:
     wanted: ApplyRequest = call.body
     is_all_or_nothing = not (wanted.partial or wanted.skip_rejected)
     if wanted.prune and not is_all_or_nothing:
-        raise InputError("prune", wanted.prune, "false when partial or skip_rejected is set")
+        others = "partial or skip_rejected"
+        raise InputError.conflict("prune", wanted.prune, f"false when {others} is set", others)
     planner = Planner(call, wanted, strict=wanted.partial)
     found = planner.plan()
     if is_all_or_nothing:

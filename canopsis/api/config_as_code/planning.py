@@ -144,7 +144,7 @@ class Planner:
         """Yield the step that writes an item, unless it is unchanged. Raises InputError, RequestError."""
         crud, found = section.crud, stored.get(item.id)
         if found and not section.is_in_scope(self._authorize_read(section), found):
-            raise InputError("id", item.id, "an unused id: this one belongs to an item outside your scope")
+            raise InputError.duplicate("id", item.id, "an unused id: this one belongs to an item outside your scope")
         before = section.stored_form(found) if found else None
         # Skip parsing, which takes most of the time, for an item that is identical to its export.
         if found and before and "unusable" not in found and is_same(item.fields, crud.masked(before)):

@@ -307,8 +307,8 @@ def _parts(call: Call) -> Iterator[bytes]:
     query: ImportQuery = call.query
     if bool(query.upload) == bool(call.content.data):
         allowed = "the file, or nothing if upload names its parts"
-        problem = "exactly one of a body and the parameter upload is required"
-        advice = "Send the file in one way"
+        problem = "the file is missing, or is given twice"
+        advice = "Send it either as the body, or in parts that upload names"
         raise InputError("body", f"{len(call.content.data)} bytes", allowed, problem=problem, advice=advice)
     if not query.upload:
         yield call.content.data

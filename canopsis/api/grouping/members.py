@@ -63,7 +63,8 @@ def named_cause(call: Call, parameters: Mapping[str, Any]) -> Alarm | None:
     found = _find_in_scope(call, given.upper() if DISPLAY_NAME.fullmatch(given.upper()) else given)
     if found is None or not found.open:
         why = "there is no such alarm" if found is None else "this one is resolved"
-        raise InputError("cause", given, f"the id or the short name of an open alarm; {why}")
+        wanted = "the id or the short name of an open alarm"
+        raise InputError("cause", given, f"{wanted}; {why}", problem=f"{{value}}: {why}", advice=f"Use {wanted}")
     return found
 
 

@@ -52,7 +52,9 @@ def _replay(known: StoredResponse, digest: str, given: str) -> Response:
     members = {"field": HEADER, "value": given}
     if known.digest != digest:
         allowed = {"allowed": "a key that no other request used in the last 24 hours"}
-        raise RequestError(422, f"{HEADER}: a different request already used this key", members | allowed)
+        raise RequestError(
+            422, f"{HEADER}: a different request already used this key; use a new key", members | allowed
+        )
     if not known.status:
         detail = f"{HEADER}: a request with this key is still running; retry to get its response"
         raise RequestError(409, detail, members, {"Retry-After": "2"})

@@ -147,7 +147,7 @@ class BusinessService(ConfigObject, kw_only=True):
             key = member.business_service, member.entity and entity_id_of(member.entity), repr(member.pattern)
             if first_index.setdefault(key, index) != index:
                 allowed = f"each member once: it is also members[{first_index[key]}]; use weight to count it twice"
-                raise InputError(
+                raise InputError.duplicate(
                     f"members[{index}]", member.business_service or member.entity or member.pattern, allowed
                 )
         total = sum(each.weight for each in self.members)

@@ -165,6 +165,7 @@ def _lines_in_components(content: str) -> Iterator[tuple[str, Line]]:
             open_components.pop()
     if open_components:
         begin = open_components[-1]
-        raise InputError("content", content[-60:], f"{_FILE_HINT}; {begin.text} in line {begin.number} has no END")
+        allowed = f"{_FILE_HINT}; {begin.text} in line {begin.number} has no END"
+        raise InputError("content", content[-60:], allowed, problem="the file is incomplete")
     if not has_calendar:
         raise InputError("content", content[:60], _FILE_HINT)

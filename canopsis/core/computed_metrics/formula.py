@@ -109,7 +109,7 @@ def _compile(node: ast.expr, inputs: Collection[str]) -> _Term:
 def _aggregate(name: str, numbers: Sequence[float], node: ast.expr) -> float:
     # The sum of nothing would be 0, and would hide that the data is missing.
     if not numbers and name != "count":
-        raise NoValueError(f"{ast.unparse(node)} has no recent value")
+        raise NoValueError(f"{ast.unparse(node)} has no recent value; check its source")
     return _AGGREGATES[name](numbers)
 
 
@@ -117,7 +117,7 @@ def _single(term: _Term, node: ast.expr) -> Formula:
     def one(values: Values) -> float:
         found = term(values)
         if not found:
-            raise NoValueError(f"{ast.unparse(node)} has no recent value")
+            raise NoValueError(f"{ast.unparse(node)} has no recent value; check its source")
         if len(found) > 1:
             name = ast.unparse(node)
             raise NoValueError(f"{name} has {len(found)} values: combine them, as in sum({name}) or avg({name})")

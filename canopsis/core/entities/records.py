@@ -83,7 +83,7 @@ def _changed_names(before: Facts, after: Facts) -> set[str]:
 def apply_entity_edit(record: Record | None, edit: Edit, origin: Origin) -> Record | None:
     """Return an entity's editable state after an edit. None stands for a missing entity. Raises InputError."""
     if record is None and edit.action == "update":
-        raise InputError("entity", edit.id, MUST_EXIST)
+        raise InputError.not_found("entity", edit.id, MUST_EXIST)
     if edit.action == "delete" or (record is None and edit.action in ("unlink", "release")):
         return None
     record = record or Record()

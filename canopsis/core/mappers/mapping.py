@@ -204,7 +204,7 @@ def _convert_and_map(lookup: Lookup, value: object) -> object:
         return value
     key = _map_key(value)
     if key not in lookup.map:
-        raise RuleFailure(f"{shorten(value)} is not in map, which has {shorten(sorted(lookup.map))}, and no default")
+        raise RuleFailure(f"{shorten(value)} is not in map {shorten(sorted(lookup.map))}; add it, or set a default")
     return lookup.map[key]
 
 

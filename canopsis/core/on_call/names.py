@@ -111,7 +111,8 @@ class ContactMatcher:
         else:
             expected = "a contact's id, name or mail address"
         shown = title or " ".join(each.address for each in (*guests.invited, *guests.declined, *guests.organisers))
-        raise InputError("event", shown, f"{expected}; say who is meant with names (--name 'NAME=CONTACT')")
+        allowed = f"{expected}; say who is meant with names (--name 'NAME=CONTACT')"
+        raise InputError("event", shown, allowed, problem="{value} names no single contact")
 
     def _by_alias(self, title: str, guests: Guests) -> set[str]:
         exported_title = _NAMED.fullmatch(title)

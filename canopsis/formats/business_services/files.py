@@ -46,5 +46,5 @@ def convert(files: Sequence[SourceFile]) -> Conversion:
         first = next(each for each in found.notes if each.text.startswith(LEFT_OUT))
         raise InputError("files", names, allowed, f"{first.where}: {first.text.removeprefix(LEFT_OUT)}")
     if not found.items and not found.notes:
-        raise InputError("files", names, allowed)
+        raise InputError("files", names, allowed, problem="{value} defines nothing")
     return found

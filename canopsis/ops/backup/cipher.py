@@ -41,7 +41,13 @@ def read_passphrase(path: Path) -> bytes:
         allowed = f"a file that can be read ({error.strerror})"
         raise InputError.unreadable("passphrase file", str(path), allowed, error) from error
     if len(line) < _MIN_PASSPHRASE_LENGTH:
-        raise InputError("passphrase file", str(path), f"a first line of at least {_MIN_PASSPHRASE_LENGTH} characters")
+        problem = "the passphrase in {value} is too short"
+        raise InputError(
+            "passphrase file",
+            str(path),
+            f"a first line of at least {_MIN_PASSPHRASE_LENGTH} characters",
+            problem=problem,
+        )
     return line
 
 

@@ -87,9 +87,7 @@ class Supervisor:
         except (OSError, http.client.HTTPException) as error:
             # A failed connection cannot be reused. Close it, so that the next call reconnects.
             self._proxy("close")()
-            reason = (
-                f"supervisord does not answer on {self._path} ({error or type(error).__name__}); try: hypcontrol start"
-            )
+            reason = f"supervisord does not answer on {self._path} ({error or type(error).__name__}); see its log"
             raise SiteError(reason) from error
 
     def answers(self) -> bool:

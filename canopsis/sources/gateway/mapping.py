@@ -81,7 +81,8 @@ def map_message(message: Message, mappers: Mappers, gateway: str, now: float) ->
         return Mapped("", [])
     results = list(islice(found.act(message), MAX_EVENTS + 1))
     if len(results) > MAX_EVENTS:
-        return Mapped(found.rule.id, [InvalidEvent("each", len(results), f"at most {MAX_EVENTS} events of a message")])
+        too_many = InvalidEvent.over_limit("each", len(results), f"at most {MAX_EVENTS} events of a message")
+        return Mapped(found.rule.id, [too_many])
     source = {"connector": message["kind"], "connector_name": gateway}
     for number, result in enumerate(results):
         if not isinstance(result, InvalidEvent):

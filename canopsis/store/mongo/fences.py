@@ -90,4 +90,4 @@ def hold(db: Store, claim: Claim, session: ClientSession) -> None:
     mine = {"_id": {"$in": list(claim.names)}, "holder": claim.holder}
     held = db[COLLECTION].update_many(mine, {"$inc": {"n": 1}}, session=session).matched_count
     if held != len(claim.names):
-        raise Fenced(f"{len(claim.names) - held} of {', '.join(claim.names)} belong to another instance now")
+        raise Fenced(f"another instance has taken over {len(claim.names) - held} of {', '.join(claim.names)}")

@@ -204,7 +204,7 @@ def test_each_change_is_in_the_audit_trail(web):
     ]
     assert (trail[0]["via"], trail[0]["address"]) == ("authkey", "192.0.2.7")
     assert trail[0]["before"]["rows"] == {"web1": {"team": "net"}}
-    assert trail[1]["reason"] == "there is no table none; create it, or correct the name"
+    assert trail[1]["reason"] == "there is no table none; check the id"
     assert (trail[2]["before"]["rows"], trail[2]["after"]["rows"]) == (
         {"web1": {"team": "ops"}},
         {"web1": {"team": "net"}},

@@ -347,7 +347,7 @@ def test_a_row_that_conflicts_with_the_stored_entity_is_reported(api):
     from_events(api, "web1", infos={str(number): 1 for number in range(200)})
     report = imported(api, "host,site\nweb1,paris\nweb2,paris\n")
     assert outcomes(report) == {WEB1: "refused", "component:web2": "made"}
-    assert report["entities"][0]["reason"].startswith("line 2, infos: '201 infos'")
+    assert report["entities"][0]["reason"].startswith("line 2, infos: 201 infos is over the limit")
 
 
 def test_import_batches_are_accessible_only_to_the_uploader(api, monkeypatch):

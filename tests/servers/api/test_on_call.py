@@ -106,7 +106,7 @@ def test_changing_on_call_data_requires_the_right_and_an_unscoped_role(site, met
 
 
 def test_referenced_contacts_and_rotas_must_exist_and_cannot_be_deleted(site):
-    assert "members[1]: 'bbo'" in refusal(site, "PATCH", "/rotas/ops", {"members": ["alice", "bbo"]})
+    assert "members[1]: there is no contact bbo" in refusal(site, "PATCH", "/rotas/ops", {"members": ["alice", "bbo"]})
     assert "there is no rota nights. Create it first" in refusal(
         site, "POST", "/contacts", {"id": "team", "to": ["rota:nights"]}
     )

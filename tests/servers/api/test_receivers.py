@@ -66,7 +66,7 @@ def test_a_recipient_referenced_by_a_rule_must_exist_and_cannot_be_deleted(web):
         .json["detail"]
         .endswith("First remove it from notification rule night.")
     )
-    assert web.call("DELETE", server, "admin").json["detail"].endswith("notification rule night, receiver list")
+    assert web.call("DELETE", server, "admin").json["detail"].endswith("notification rule night, receiver list.")
     places = (f"{RULES}/night", f"{PATH}/bot", f"{PATH}/list", server)
     assert [web.call("DELETE", each, "admin").status for each in places] == [200] * 4
 

@@ -41,7 +41,7 @@ def test_a_computed_metric_ignores_stale_values_and_deleting_it_resolves_its_ala
     shop.run_for(60)
     assert [alarm_of(shop)[name] for name in ("state", "output")] == [
         3,
-        "rate has no value: sum(errors) has no recent value",
+        "rate has no value: sum(errors) has no recent value; check its source",
     ]
     shop.delete("computed-metric", "rate")
     assert alarm_of(shop) is None

@@ -25,6 +25,30 @@ def test_an_input_error_names_field_value_and_what_is_allowed():
     assert str(error) == "state: 7 is not valid. Use 0, 1, 2 or 3."
 
 
+@pytest.mark.parametrize(
+    ("error", "message"),
+    [
+        (InputError.missing("id", "", "a name"), "id: a value is required. Provide a name."),
+        (InputError.unknown("on", "x", "a, b"), "on: 'x' is not valid. Use one of: a, b."),
+        (InputError.over_limit("ids", "9 alarms", "at most 5"), "ids: 9 alarms is over the limit. Use at most 5."),
+        (InputError.conflict("a", 1, "a or b", "b"), "a: it cannot be combined with b. Remove one of them."),
+    ],
+)
+def test_the_message_states_the_problem_and_the_remedy(error, message):
+    assert str(error) == message
+
+
+def test_an_error_keeps_its_wording_and_value_under_another_path():
+    error = InputError("to", "x", "a time", problem="{value} is too late", advice="Choose another").at("rule.to")
+    assert (error.field, error.value, error.allowed) == ("rule.to", "'x'", "a time")
+    assert str(error) == "rule.to: 'x' is too late. Choose another."
+
+
+def test_a_masked_value_stays_masked_when_the_error_moves_again():
+    error = InputError("key", "s3cret", "32 characters").at("key", mask="***").at("settings.key")
+    assert (error.value, str(error)) == ("'***'", "settings.key: the value is not valid. Use 32 characters.")
+
+
 @pytest.mark.parametrize("kind", [InvalidEvent, InvalidPattern])
 def test_input_errors_inherit_from_canopsis_error(kind):
     assert issubclass(kind, InputError)

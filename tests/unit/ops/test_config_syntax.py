@@ -14,7 +14,7 @@ from canopsis.formats.config_as_code import documents_of
         ("kind:\u00a0heartbeat\nid: a\n", "line 1 has a no-break space"),
         ("id: a\npattern:\n\tcomponent: b\n", "line 3 has a tab"),
         ("id: a\ndescription: note: b\n", "quote a text that contains a colon"),
-        ('{"id": "a", "enabled": false, "enabled": true}', "the key enabled twice"),
+        ('{"id": "a", "enabled": false, "enabled": true}', "the key enabled appears twice"),
     ],
 )
 def test_a_syntax_error_message_names_its_cause(text, cause):

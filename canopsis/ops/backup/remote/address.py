@@ -73,7 +73,7 @@ def _read_credentials(path: Path | None) -> dict[str, ini.SectionValues]:
         is_world_accessible = path.stat().st_mode & 0o007
     except OSError as error:
         allowed = f"a file that {current_user()} can read ({error.strerror})"
-        raise InputError("credentials file", str(path), allowed) from error
+        raise InputError.unreadable("credentials file", str(path), allowed, error) from error
     if is_world_accessible:
         problem = "other users have access to {value}"
         advice = "Run chmod 600 on it"

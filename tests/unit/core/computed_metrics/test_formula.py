@@ -43,8 +43,8 @@ def test_a_formula_is_evaluated(formula, value):
 @pytest.mark.parametrize(
     ("formula", "reason"),
     [
-        ("sum(nothing)", "sum(nothing) has no recent value"),
-        ("nothing + 1", "nothing has no recent value"),
+        ("sum(nothing)", "sum(nothing) has no recent value; check its source"),
+        ("nothing + 1", "nothing has no recent value; check its source"),
         ("errors + 1", "errors has 3 values: combine them, as in sum(errors)"),
         ("total / 0", "the formula divides by zero"),
         ("9^9^9^9", "the result is not a finite number"),

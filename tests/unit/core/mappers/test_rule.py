@@ -116,7 +116,7 @@ def test_value_map_matches_booleans_and_numbers_by_their_text(given, name):
         ({"output": "{{ nope }}"}, "output: template '{{ nope }}': undefined value"),
         ({"output": ["{{ nope }}"]}, "output: template"),
         ({"output": {"from": ["$.x", "{{ nope }}"]}}, "output: template"),
-        ({"state": {"from": "$.level", "map": {"good": 0}}}, "state: 'bad' is not in map, which has ['good'], and no"),
+        ({"state": {"from": "$.level", "map": {"good": 0}}}, "state: 'bad' is not in map ['good']; add it, or set a"),
         ({"state": {"from": "$.level", "as": "number"}}, "state: 'bad' is not a number"),
         ({"state": {"from": "$.yes", "as": "number"}}, "state: True is not a number"),
         ({"extra.a": 1, "extra.a.b": 2}, "extra.a.b: a is not an object"),
