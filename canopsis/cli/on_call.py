@@ -19,6 +19,7 @@ from canopsis.cli.maintenance import times
 from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.health import inactive_contact_warning
+from canopsis.core.notifications import readiness
 from canopsis.core.on_call.inactive import InactiveContact
 from canopsis.core.schedules.zones import earliest, latest, local
 from canopsis.errors import InputError
@@ -28,6 +29,9 @@ canopsis on-call
 canopsis on-call now --at 'saturday 03:00'
 canopsis on-call shifts ops --for 8w
 canopsis on-call override ops bob --from 18:00 --until 09:00
+canopsis on-call away alice --from 'monday 09:00' --for 2w
+canopsis on-call readiness
+canopsis on-call replace alice --with bob
 canopsis on-call overrides ops
 canopsis on-call remove ops 5c1e07a2
 canopsis on-call import ops pagerduty.ics --name 'Al=alice' --dry-run
@@ -57,7 +61,7 @@ def _parse(argv: Sequence[str]) -> argparse.Namespace:
     parsers = {name: verbs.add_parser(name, help=summary, description=summary) for name, (_, summary) in _VERBS.items()}
     for name in ("shifts", "override", "overrides", "remove", "import"):
         parsers[name].add_argument("rota", metavar="ROTA")
-    for name in ("now", "shifts", "override", "overrides", "import"):
+    for name in ("now", "shifts", "override", "overrides", "import", "away"):
         parsers[name].add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
         parsers[name].add_argument("--json", action="store_true", help="print JSON")
     for name in ("override", "import"):
@@ -66,6 +70,9 @@ def _parse(argv: Sequence[str]) -> argparse.Namespace:
         )
     _add_period(parsers["shifts"], required=False)
     _add_period(parsers["override"], required=True)
+    _add_replacement(parsers["away"], parsers["replace"])
+    for name in ("readiness", "replace"):
+        parsers[name].add_argument("--json", action="store_true", help="print JSON")
     _add_exchange(parsers["import"], parsers["export"])
     parsers["now"].add_argument(
         "--at", metavar="TIME", help="the time, such as 03:00, sunday 22:00 or 2026-05-01 22:00 (default: now)"
@@ -87,6 +94,23 @@ def _add_period(verb: argparse.ArgumentParser, *, required: bool) -> None:
     end = verb.add_mutually_exclusive_group(required=required)
     end.add_argument("--until", metavar="TIME", help="the end; 09:00 is the first 09:00 after the start")
     end.add_argument("--for", dest="length", metavar="DURATION", help="the length, such as 12h, 2d or 4w")
+
+
+def _add_replacement(away: argparse.ArgumentParser, replacing: argparse.ArgumentParser) -> None:
+    _add_period(away, required=True)
+    away.add_argument("contact", metavar="CONTACT", help="who is away")
+    away.add_argument(
+        "--with",
+        dest="replacement",
+        default="",
+        metavar="CONTACT",
+        help="who stands in (default: the next in each rota)",
+    )
+    away.add_argument("--dry-run", action="store_true", help="show what would happen, and save nothing")
+    replacing.add_argument("contact", metavar="CONTACT", help="who leaves")
+    replacing.add_argument(
+        "--with", dest="replacement", metavar="CONTACT", help="who takes over (default: only list what names them)"
+    )
 
 
 def _add_exchange(importing: argparse.ArgumentParser, exporting: argparse.ArgumentParser) -> None:
@@ -151,6 +175,41 @@ def _override(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     start, stop = (datetime.fromtimestamp(each or 0, zone).isoformat() for each in _period(args, zone))
     body = {"contact": args.contact, "start": start, "stop": stop, "place": args.place}
     return _show_overrides(args, _request(api, "POST", _path(args, "overrides"), body)["data"], zone)
+
+
+def _add_absence(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
+    start, stop = (datetime.fromtimestamp(each or 0, zone).isoformat() for each in _period(args, zone))
+    body = {name: getattr(args, name) for name in ("contact", "replacement", "dry_run")}
+    found = _request(api, "POST", f"{PREFIX}/absences", body | {"start": start, "stop": stop})["data"]
+    nobody = f"{_NOBODY}: {args.contact} stays second on call"
+    rows = [
+        (each["rota"], each["place"], times.format_period(each["start"], each["stop"], zone), each["name"] or nobody)
+        for each in found
+    ]
+    _show(args, found, ("ROTA", "PLACE", "WHEN", "STANDS IN"), rows, f"{args.contact} has no shift in this period")
+    if args.dry_run and not args.json:
+        print_line("nothing is saved")
+    return DONE
+
+
+def _replace_contact(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
+    path = f"{PREFIX}/contacts/{quote(args.contact, safe='')}/references"
+    body = {"replacement": args.replacement} if args.replacement else None
+    found = _request(api, "PUT" if body else "GET", path, body)["data"]
+    _show(args, found, ("KIND", "ID"), [(each["kind"], each["id"]) for each in found], f"nothing names {args.contact}")
+    if found and not args.json:
+        print_line(f"these now name {args.replacement}" if body else "nothing is changed: add --with CONTACT")
+    return DONE
+
+
+def _check_readiness(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
+    found = _request(api, "GET", f"{PREFIX}/on-call-readiness")["data"]
+    if args.json:
+        show_json(found)
+    else:
+        lines = [each.as_problem().text() for each in msgspec.convert(found, list[readiness.ReadinessFinding])]
+        print_line("\n".join(lines) or f"no problem found for the next {readiness.DAYS} days")
+    return NOT_DONE if found else DONE
 
 
 def _overrides(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
@@ -251,6 +310,9 @@ _VERBS: dict[str, tuple[Verb, str]] = {
     "override": (_override, "let a contact stand in for a time"),
     "overrides": (_overrides, "list the overrides that have not ended"),
     "remove": (_remove, "remove an override; one that is running ends now"),
+    "away": (_add_absence, "add the overrides for somebody who is away, in all their rotas"),
+    "replace": (_replace_contact, "list what names a contact, or replace the contact there"),
+    "readiness": (_check_readiness, "list the coming gaps, and the people on call without a working channel"),
     "import": (_import, "replace the imported overrides with the shifts of an iCalendar file"),
     "export": (_export, "print the shifts of a rota or a contact as an iCalendar file"),
 }

@@ -126,11 +126,21 @@ def configuration(now: float) -> list[Document]:
     for name in people:
         phone = f"{contact_id(name)}-phone"
         items.append({"kind": "receiver", "id": phone, "notifier": "log", "description": f"{name}'s phone"})
-        items.append({"kind": "contact", "id": contact_id(name), "name": name, "to": [phone], "timezone": ZONE})
+        items.append(
+            {
+                "kind": "contact",
+                "id": contact_id(name),
+                "name": name,
+                "to": [phone],
+                "remind": ["1d", "1h"],
+                "timezone": ZONE,
+            }
+        )
     items.append({"kind": "receiver", "id": "operations-chat", "notifier": "log", "description": "The team chat"})
     for team, (title, _) in _TEAMS.items():
         members, every = members_of(team), "1d" if team == "demo-web" else "1w"
         rota = {"members": members, "start": monday.isoformat(), "timezone": ZONE, "every": every}
+        rota["announce"] = ["operations-chat"]
         items.append({"kind": "rota", "id": team, "description": title} | rota)
         roles = {"members": members, "rota": team, "manager": contact_id(_MANAGER)}
         items.append({"kind": "team", "id": team, "name": title} | roles)

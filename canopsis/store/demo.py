@@ -27,7 +27,7 @@ from canopsis.store.migrations import META
 from canopsis.store.mongo import write
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Operation, Upsert
-from canopsis.store.notifications import ack_links, lanes, notices
+from canopsis.store.notifications import ack_links, lanes, notices, shift_notices
 from canopsis.store.reports import periods as report_periods
 from canopsis.store.reports import progress as report_progress
 from canopsis.store.reports import sums as report_sums
@@ -161,6 +161,7 @@ def purge(db: Store, record: DemoRecord, alarm_ids: list[str]) -> int:
     """Delete all that the engines stored about the demo, and return the number of documents. Raises StoreError."""
     own = {"$in": record.entity_ids}
     receivers = record.ids_of("receiver")
+    notified = [f"{kind} {name}" for kind in ("contact", "rota") for name in record.ids_of(kind)]
     since = datetime.fromtimestamp(record.since, UTC)
     deleted = event_log.remove_entities(db, frozenset(record.entity_ids), record.since)
     with store_errors("removing the demo"):
@@ -176,6 +177,8 @@ def purge(db: Store, record: DemoRecord, alarm_ids: list[str]) -> int:
             (ack_links.COLLECTION, of_alarms),
             (notifications.COLLECTION, of_alarms),
             (notifications.COLLECTION, {"receiver": {"$in": receivers}, "created": {"$gte": since}}),
+            (notifications.COLLECTION, {"alarm_id": {"$in": list(map(shift_notices.thread_id, receivers))}}),
+            (shift_notices.COLLECTION, {"_id": {"$in": list(map(shift_notices.record_id, notified))}}),
             (lanes.COLLECTION, {"_id": {"$in": [f"receiver/{name}" for name in receivers]}}),
             (metrics.HOURLY, {"_id.e": own}),
             (metrics.NAMES, {"_id.e": own}),

@@ -134,9 +134,11 @@ def read_if_changed(db: Store, kinds: Collection[str], known: Mapping[str, int],
     return Rules(found, of_kind)
 
 
-def listing(db: Store, kind: str, query: RuleQuery) -> Page:
+def listing(db: Store, kind: str, query: RuleQuery, only_ids: Collection[str] | None = None) -> Page:
     """Return a page of the rules of ``kind`` with their counters, by priority. Raises InputError, StoreError."""
     condition = build_filter(**{"rule.enabled": query.enabled, "rule.type": query.type})
+    if only_ids is not None:
+        condition |= _id_filter(kind, only_ids)
     return page_of(db, _LIST, {"kind": kind} | condition | search(query.search, _SEARCHED), query.paging)
 
 

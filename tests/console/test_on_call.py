@@ -1,9 +1,12 @@
 """The on-call screen: rotas, their weeks and gaps, overrides and calendar files."""
 
+from datetime import UTC, datetime, timedelta
+
 import pytest
 from playwright.sync_api import expect
 
 from tests.console.browser import visiting
+from tests.support.web import PASSWORD
 
 API = "/api/v1"
 MARCH = "screen=on-call&item=duty-ops&day=2041-03-27"
@@ -134,3 +137,57 @@ def test_deleting_a_user_warns_that_their_rota_lacks_them(admin, site):
     warning.get_by_role("link", name="rota duty-ops").click()
     expect(page.get_by_role("table", name="On call now")).to_contain_text("Ann <b>Lee</b> (not notified)")
     expect(warning).to_be_visible()
+
+
+def test_a_team_lead_goes_away_and_edits_the_rota_on_a_phone(browser, site):
+    role = {"id": "duty-lead", "rights": ["on_call:*", "rotas:*"], "facts": ["team:duty"]}
+    items = {
+        "rotas": ROTA | {"start": "2020-01-06T09:00", "members": ["duty_ann"]},
+        "teams": {"id": "duty", "rota": "duty-ops", "members": ["duty-bo"]},
+        "roles": role,
+        "users": {"id": "duty_ann", "roles": ["duty-lead"], "password": PASSWORD},
+    }
+    try:
+        for kind, item in items.items():
+            assert site.web.post(f"{API}/{kind}", item, "admin").status == 201
+        with visiting(browser, site) as lead:
+            lead.log_in("duty_ann", "screen=on-call")
+            session = lead.page.context.storage_state()
+        with visiting(browser, site, storage_state=session, locale="fr-FR", viewport={"width": 390, "height": 844}) as lead:
+            page, dialog = lead.page, lead.page.get_by_role("dialog")
+            lead.open("screen=on-call")
+            expect(page.locator(".readiness")).to_contain_text("14 prochains jours")
+            expect(page.get_by_role("button", name="Supprimer")).to_have_count(0)
+            page.get_by_role("button", name="Je m’absente").click()  # noqa: RUF001
+            dialog.get_by_label("Qui remplace").select_option(label="Bo")
+            dialog.get_by_label("Fin").fill(f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%dT09:00}")
+            expect(dialog.locator(".effect")).to_contain_text("Bo")
+            lead.take_picture("on-call-away")
+            dialog.get_by_role("button", name="Enregistrer").click()
+            expect(page.locator(".overrides b")).to_have_text("Bo")
+            lead.take_picture("on-call-team")
+            page.get_by_role("button", name="Modifier").click()
+            dialog.locator(".chooser select").first.select_option(label="Bo")
+            dialog.get_by_role("button", name="Enregistrer").click()
+            expect(dialog).to_have_count(0)
+            assert site.web.get(f"{API}/rotas/duty-ops").json["data"][0]["members"] == list(PEOPLE)
+    finally:
+        for kind, item in reversed(items.items()):
+            site.web.call("DELETE", f"{API}/{kind}/{item['id']}")
+
+
+def test_a_gap_is_shown_and_deleting_a_contact_offers_a_replacement(admin, site):
+    assert site.web.post(f"{API}/rotas", ROTA, "admin").status == 201
+    page, dialog = admin.page, admin.page.get_by_role("dialog")
+    admin.open(MARCH)
+    expect(page.get_by_role("list", name="Readiness")).to_contain_text("Nobody is on call")
+    admin.take_picture("on-call-readiness")
+    admin.open("screen=contacts&item=duty_ann")
+    page.get_by_role("button", name="Delete").click()
+    expect(dialog).to_contain_text("rota duty-ops")
+    dialog.get_by_label("Who takes over").select_option(label="Bo")
+    admin.take_picture("on-call-removal")
+    dialog.get_by_role("button", name="Confirm").click()
+    expect(dialog).to_have_count(0)
+    assert site.web.get(f"{API}/contacts/duty_ann").status == 404
+    assert site.web.get(f"{API}/rotas/duty-ops").json["data"][0]["members"] == ["duty-bo", "duty-bo"]

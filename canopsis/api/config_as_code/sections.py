@@ -61,8 +61,7 @@ class Section:
 
     def is_in_scope(self, call: Call, found: Document) -> bool:
         """Return whether a stored item is within the scope of an authorized call."""
-        lies_in = self.crud.thing.lies_in
-        return call.scope is None or lies_in is None or lies_in(call.scope, found)
+        return call.scope is None or self.crud.thing.is_in_scope(call, found)
 
     def prunable_ids(self, call: Call, ids: Collection[str]) -> set[str]:
         """Return those of ``ids`` that may be deleted by default when they are missing from the configuration files.

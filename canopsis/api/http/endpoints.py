@@ -45,6 +45,7 @@ class ItemLookup:
         entity: The field with the item's entity id. The item is hidden if that entity is outside the caller's scope.
         personal: Pass the caller's name to ``get``, because the result depends on the user.
         lies_in: For an item about several entities, returns whether a scope contains them all.
+        is_visible: For an item that belongs to a scope through other items, returns whether the caller may see it.
     """
 
     noun: str
@@ -54,6 +55,7 @@ class ItemLookup:
     entity: str = ""
     personal: bool = False
     lies_in: Callable[[Scope, Document], bool] | None = None
+    is_visible: Callable[[Call, Document], bool] | None = None
 
     @property
     def segments(self) -> Mapping[str, str]:
@@ -69,9 +71,11 @@ class ItemLookup:
         """Return the item in the request path, or None if it is missing or out of scope. Raises StoreError."""
         extra_args = [*([call.user] if self.personal else []), *([call.weigh] if self.weighed else [])]
         found = call.ask(self.get, call.path[self.segment], *extra_args)
-        return found if found is not None and self._is_in_scope(call, found) else None
+        return found if found is not None and self.is_in_scope(call, found) else None
 
-    def _is_in_scope(self, call: Call, found: Document) -> bool:
+    def is_in_scope(self, call: Call, found: Document) -> bool:
+        if self.is_visible is not None:
+            return self.is_visible(call, found)
         if self.lies_in is not None and call.scope is not None:
             return self.lies_in(call.scope, found)
         return not self.entity or call.reaches(found[self.entity])

@@ -65,15 +65,22 @@ def demand_no_cycle(call: Call, origin: Reference, address: str, field: str) -> 
             paths += [[*path, each] for each in finders[last[0]](found)]
 
 
+def find_referrers(call: Call, kind: str, item_id: str) -> list[Reference]:
+    """Return the other items that name an item. Raises StoreError."""
+    finders = _reference_finders(call)
+    found = []
+    for other, items in stored_rules(call, *finders).items():
+        for item in items:
+            # The finders leave out a rota's ``announce``, because it forwards no page and so cannot form a cycle.
+            named = [*finders[other](item), *map(_reference_of, item.get("announce", ()))]
+            if (other, item["id"]) != (kind, item_id) and (kind, item_id) in named:
+                found.append((other, item["id"]))
+    return sorted(found)
+
+
 def demand_unused(call: Call, kind: str, item_id: str) -> None:
     """Raise InputError if another item still refers to the item that is being deleted. Raises StoreError."""
-    finders = _reference_finders(call)
-    using = [
-        f"{_noun(other)} {item['id']}"
-        for other, items in stored_rules(call, *finders).items()
-        for item in items
-        if (other, item["id"]) != (kind, item_id) and (kind, item_id) in finders[other](item)
-    ]
+    using = [f"{_noun(other)} {other_id}" for other, other_id in find_referrers(call, kind, item_id)]
     if using:
         allowed = f"a {_noun(kind)} that nothing uses; first change {bounded(', '.join(sorted(using)))}"
         advice = f"First remove it from {bounded(', '.join(sorted(using)))}"

@@ -11,13 +11,21 @@ from msgspec import Meta
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import calendar, many, partial_success
 from canopsis.api.notifications.references import demand_stored
-from canopsis.api.on_call.rotas import change_overrides, demand_contact, find, names_of, rota_of
-from canopsis.api.rules.crud import stored_rule, stored_rules
-from canopsis.core.on_call import calendar_export, calendar_import, contact, overrides, rota
+from canopsis.api.on_call.rotas import (
+    change_overrides,
+    demand_contact,
+    find,
+    list_people,
+    list_rotas,
+    names_of,
+    rota_of,
+)
+from canopsis.api.on_call.team_scope import demand_own_person
+from canopsis.api.rules.crud import stored_rule
+from canopsis.core.on_call import calendar_export, calendar_import, contact, overrides
 from canopsis.core.on_call.names import ContactMatcher
 from canopsis.core.on_call.rota import OnCallPosition
 from canopsis.core.parameters import text
-from canopsis.core.rules.rule import parse
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError, RequestError
@@ -53,11 +61,11 @@ def export(call: Call) -> Response:
     if query.rota or not query.contact:
         problem = "exactly one calendar must be chosen"
         raise InputError("rota", query.rota, "either rota=ID or contact=ID", problem=problem)
+    demand_own_person(call, query.contact, "contact")
     if stored_rule(call, contact.KIND.name, query.contact) is None:
         detail = f"there is no contact {query.contact}; check the id"
         raise RequestError(404, detail, {"field": "contact", "value": query.contact})
-    rotas = map(rota_of, stored_rules(call, rota.KIND.name)[rota.KIND.name])
-    own = [each for each in rotas if query.contact in each.contacts()]
+    own = list_rotas(call, query.contact)
     return calendar(calendar_export.of_contact(query.contact, own, call.now), query.contact)
 
 
@@ -80,6 +88,6 @@ def import_shifts(call: Call) -> Response:
 
 def _names(call: Call, sent: ShiftImport) -> ContactMatcher:
     for name, contact_id in sent.names.items():
+        demand_own_person(call, contact_id, f"names.{name}")
         demand_stored(call, (contact.KIND.name, contact_id), f"names.{name}", contact_id)
-    stored = stored_rules(call, contact.KIND.name)[contact.KIND.name]
-    return ContactMatcher((parse(contact.Contact, each) for each in stored), sent.names)
+    return ContactMatcher(list_people(call), sent.names)

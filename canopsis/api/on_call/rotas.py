@@ -9,15 +9,19 @@ from typing import Any
 from msgspec import structs
 
 from canopsis.api.http.call import Call
-from canopsis.api.notifications.references import demand_no_cycle, demand_stored, demand_unused
-from canopsis.api.rules.crud import crud_of
+from canopsis.api.notifications.references import demand_known, demand_no_cycle, demand_stored, demand_unused
+from canopsis.api.on_call.team_scope import demand_own_person, demand_own_rota, find_own_people, is_own_rota
+from canopsis.api.rules.crud import crud_of, stored_rule, stored_rules
+from canopsis.core.notifications import receiver
+from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS
 from canopsis.core.on_call import contact
 from canopsis.core.on_call.overrides import prune_overrides
 from canopsis.core.on_call.rota import KIND, Override, Rota
 from canopsis.core.on_call.turns import counting_of
 from canopsis.core.rules.rule import parse
-from canopsis.errors import RequestError
-from canopsis.store import rules
+from canopsis.errors import InputError, RequestError
+from canopsis.store import rules, team_rotas, user_contacts
+from canopsis.store.live_rules import parse_usable
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 
@@ -55,10 +59,29 @@ def _with_overrides(sent: Mapping[str, Any], found: Document | None) -> Mapping[
 
 def _allow(call: Call, sent: Rota | None, found: Document | None) -> None:
     if sent is not None:
+        demand_own_rota(call, sent.id)
+        _check_announce(call, sent, found or {})
         for name, field in sent.contacts(call.now).items():
             demand_contact(call, sent.id, name, field)
     elif found is not None:
+        if call.scope is not None:
+            raise RequestError(403, "A team cannot delete its rota. Ask an admin.")
         demand_unused(call, KIND.name, found["id"])
+
+
+def _check_announce(call: Call, sent: Rota, stored: Document) -> None:
+    for index, address in enumerate(sent.announce):
+        field = f"announce[{index}]"
+        if address in stored.get("announce", ()):
+            continue
+        if call.scope is not None:
+            detail = f"{field}: recipients are site-wide. Ask an admin to add {address}."
+            raise RequestError(403, detail, {"field": field, "value": address})
+        named = stored_rule(call, receiver.KIND.name, address)
+        if named is not None and named["notifier"] not in QUIET_NOTIFIERS:
+            allowed = f"a receiver of one of these kinds: {', '.join(QUIET_NOTIFIERS)}"
+            raise InputError(field, address, allowed, problem="{value} does not take announcements")
+    demand_known(call, sent.announce, "announce")
 
 
 def _normalize_for_export(rota: Rota) -> Rota:
@@ -74,11 +97,22 @@ def _get_all(db: Store, ids: Collection[str]) -> dict[str, Document]:
     return rules.get_all(db, KIND.name, ids)
 
 
-ROTAS = replace(crud_of(KIND), allow=_allow, fill=_fill, get_all=_get_all, normal=_normalize_for_export)
+_CRUD = crud_of(KIND)
+ROTAS = replace(
+    _CRUD,
+    thing=replace(_CRUD.thing, is_visible=lambda call, found: is_own_rota(call, found["id"])),
+    listing=team_rotas.listing,
+    bounded=True,
+    allow=_allow,
+    fill=_fill,
+    get_all=_get_all,
+    normal=_normalize_for_export,
+)
 
 
 def demand_contact(call: Call, rota_id: str, name: str, field: str) -> None:
     """Raise InputError if a rota's contact does not exist or refers back to the rota. Raises StoreError."""
+    demand_own_person(call, name, field)
     demand_stored(call, (contact.KIND.name, name), field, name)
     demand_no_cycle(call, (KIND.name, rota_id), f"contact:{name}", field)
 
@@ -90,6 +124,25 @@ def rota_of(stored: Document) -> Rota:
 def find(call: Call, rota_id: str) -> Document:
     """Return a stored rota. Raises RequestError (404), StoreError."""
     return ROTAS.thing.find(replace(call, path={ROTAS.thing.segment: rota_id}))
+
+
+def list_rotas(call: Call, contact_id: str) -> list[Rota]:
+    """Return the rotas in the caller's scope that name a contact. Raises StoreError."""
+    rotas = parse_usable(KIND, stored_rules(call, KIND.name)[KIND.name])
+    return [each for key, each in rotas if contact_id in each.contacts() and is_own_rota(call, key)]
+
+
+def list_people(call: Call) -> list[contact.Contact]:
+    """Return the contacts that the caller may put on call. Raises StoreError."""
+    own = find_own_people(call)
+    people = parse_usable(contact.KIND, stored_rules(call, contact.KIND.name)[contact.KIND.name])
+    return [each for key, each in people if own is None or key in own]
+
+
+def own_contact_id(call: Call) -> str:
+    """Return the id of the contact that is linked to the caller, or else the caller's name."""
+    linked = [each["id"] for each in call.ask(user_contacts.of_user, call.user)]
+    return linked[0] if linked and call.user not in linked else call.user
 
 
 def names_of(call: Call, ids: Iterable[str]) -> dict[str, str]:

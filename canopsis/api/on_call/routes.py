@@ -15,19 +15,30 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import CALENDAR, many, one, page_of
-from canopsis.api.on_call import calendars
-from canopsis.api.on_call.rotas import ROTAS, change_overrides, demand_contact, names_of, rota_of
+from canopsis.api.on_call import absences, calendars
+from canopsis.api.on_call.rotas import (
+    ROTAS,
+    change_overrides,
+    demand_contact,
+    list_people,
+    names_of,
+    own_contact_id,
+    rota_of,
+)
+from canopsis.api.on_call.team_scope import demand_own_rota, find_own_rota_ids
 from canopsis.api.rules.crud import MAX_RULE_BYTES
+from canopsis.core.notifications import readiness
 from canopsis.core.on_call import overrides, shifts
+from canopsis.core.on_call.absences import Cover
 from canopsis.core.on_call.calendar_import import EventImportResult
-from canopsis.core.on_call.duty import Duty, duty_of
+from canopsis.core.on_call.duty import Duty, Person, duty_of
 from canopsis.core.on_call.inactive import InactiveContact
 from canopsis.core.on_call.rota import OnCallPosition, Override
 from canopsis.core.parameters import integer, moment
 from canopsis.core.rules.rule import Time
 from canopsis.core.schedules.schedule import YEARS
 from canopsis.errors import InputError, RequestError
-from canopsis.store import inactive_contacts, user_contacts
+from canopsis.store import inactive_contacts, on_call_readiness
 from canopsis.store.mongo.query import Page
 from canopsis.store.rules import RuleQuery
 
@@ -38,7 +49,7 @@ _MAX_TIMESTAMP = datetime(YEARS[-1], 1, 1, tzinfo=UTC).timestamp()
 _PATH = f"{ROTAS.path}/<{ROTAS.thing.segment}>"
 _NOT_FOUND = {404: ROTAS.thing.none}
 _CONFLICT = {409: "Other requests changed the rota at the same time: retry."}
-_OF_ROTA: dict[str, Any] = {"segments": ROTAS.thing.segments, "answers": _NOT_FOUND}
+_OF_ROTA: dict[str, Any] = {"segments": ROTAS.thing.segments, "answers": _NOT_FOUND, "bounded": True}
 
 
 class DutyQuery(RuleQuery, frozen=True):
@@ -55,6 +66,12 @@ class ShiftQuery(msgspec.Struct, frozen=True):
         msgspec.field(name="to", default=None)
     )
     limit: Annotated[int, integer("Maximum number of shifts; `exact` is false if there are more.", 1, 10_000)] = 1000
+
+
+class PeopleQuery(msgspec.Struct, frozen=True):
+    """Limits the list of people."""
+
+    limit: Annotated[int, integer("Maximum number of people.", 1, 10_000)] = 1000
 
 
 class NamedShift(shifts.Shift, frozen=True):
@@ -80,7 +97,7 @@ class ShownOverride(Override, kw_only=True, frozen=True):
     id: str
 
 
-@resource.get("/on-call", "Show who is on call in every rota.", query=DutyQuery, answer=Duty)
+@resource.get("/on-call", "Show who is on call in every rota.", query=DutyQuery, answer=Duty, bounded=True)
 def list_on_call(call: Call) -> Response:
     at = _time(call, call.query.at, "at")
     page = call.ask(ROTAS.listing, call.query)
@@ -97,6 +114,36 @@ def list_on_call(call: Call) -> Response:
 )
 def list_inactive_contacts(call: Call) -> Response:
     return many(call.ask(inactive_contacts.find_in_use, call.now))
+
+
+@resource.get(
+    "/on-call-people", "List the contacts that you may put on call.", query=PeopleQuery, answer=Person, bounded=True
+)
+def list_on_call_people(call: Call) -> Response:
+    inactive = call.ask(inactive_contacts.find_ids)
+    people = [Person(each.id, each.name or each.id, each.id in inactive) for each in list_people(call)]
+    return page_of(Page(len(people), []), sorted(people, key=lambda each: each.name)[: call.query.limit])
+
+
+@resource.get(
+    "/on-call-readiness",
+    f"List the gaps of the next {readiness.DAYS} days, and the people on call who have no working channel.",
+    answer=readiness.ReadinessFinding,
+    bounded=True,
+)
+def check_readiness(call: Call) -> Response:
+    return many(call.ask(on_call_readiness.check_rotas, call.now, find_own_rota_ids(call)))
+
+
+resource.post(
+    "/absences",
+    "Add the overrides that cover the shifts of somebody who is away.",
+    role="operator",
+    bounded=True,
+    body=body_of(absences.Absence),
+    answer=Cover,
+    answers={200: "The shifts, and who takes each."} | _CONFLICT,
+)(absences.add_absence)
 
 
 @resource.get(f"{_PATH}/shifts", "List the shifts and gaps of a rota.", query=ShiftQuery, answer=NamedShift, **_OF_ROTA)
@@ -130,18 +177,20 @@ def list_overrides(call: Call) -> Response:
     "Let a contact stand in for a time.",
     role="operator",
     segments=ROTAS.thing.segments,
+    bounded=True,
     body=body_of(NewOverride),
     answer=ShownOverride,
     answers={201: "Added."} | _NOT_FOUND | _CONFLICT,
 )
 def add_override(call: Call) -> Response:
     """Add an on-call override. Where overrides overlap, the newest takes precedence."""
+    demand_own_rota(call, call.path[ROTAS.thing.segment])
     sent: NewOverride = call.body
     rota_id = ROTAS.thing.find(call)["id"]
     start, stop = (
         each.replace(microsecond=0) for each in (sent.start or datetime.fromtimestamp(call.now, UTC), sent.stop)
     )
-    contact = sent.contact or _own_contact(call)
+    contact = sent.contact or own_contact_id(call)
     new = Override(contact=contact, start=start, stop=stop, place=sent.place, by=call.user)
     demand_contact(call, rota_id, new.contact, "contact")
     new.check()
@@ -151,17 +200,12 @@ def add_override(call: Call) -> Response:
     return one(_show_override(new), status=201)
 
 
-def _own_contact(call: Call) -> str:
-    """Return the id of the contact that is linked to the caller, or else the caller's name."""
-    linked = [each["id"] for each in call.ask(user_contacts.of_user, call.user)]
-    return linked[0] if linked and call.user not in linked else call.user
-
-
 @resource.delete(
     f"{_PATH}/overrides/<override_id>",
     "Remove an override; one that is running ends now.",
     role="operator",
     segments={**ROTAS.thing.segments, "override_id": f"Id of the override; `{overrides.IMPORTED}` for all imported."},
+    bounded=True,
     answer=Deleted,
     answers={404: "There is no such rota or override."} | _CONFLICT,
 )
@@ -183,6 +227,7 @@ resource.get(
     "Export the shifts of a rota or of a contact as an iCalendar file.",
     query=calendars.ShiftExportQuery,
     answer=str,
+    bounded=True,
     media=CALENDAR,
     answers={404: "There is no such rota or contact."},
 )(calendars.export)
@@ -192,6 +237,7 @@ resource.post(
     "Replace the imported overrides of a rota with the shifts of an iCalendar file.",
     role="operator",
     verb="update",
+    bounded=True,
     body=body_of(calendars.ShiftImport, limit=MAX_RULE_BYTES),
     answer=EventImportResult,
     answers={200: "No event is refused.", 207: "Some events are refused, as `data` says; the others are stored."}

@@ -10,6 +10,8 @@ Nothing here refers to Python code, which is free to be renamed. Names that look
 #   Alarm.ack                   a field of another schema
 #   FilterRule.actions[set]     one member of a tagged union
 SCHEMA_NAMES = {
+    "Absence": "POST /api/v1/absences body",
+    "AbsenceCover": "POST /api/v1/absences",
     "Accepted": "POST /api/v1/alarms/{alarm_id}/ack",
     "AccountThere": "PUT /api/v1/users/{user_id} body",
     "AckLinkForm": "POST /ack/{token} body",
@@ -58,6 +60,7 @@ SCHEMA_NAMES = {
     "DelayRule": "POST /api/v1/delay-rules body",
     "DelayRuleThere": "PUT /api/v1/delay-rules/{rule_id} body",
     "Deleted": "DELETE /api/v1/roles/{rule_id}",
+    "ContactReplacement": "PUT /api/v1/contacts/{rule_id}/references body",
     "Dependent": "InactiveContact.used_by",
     "Delivery": "Why.told",
     "Done": "GET /logout",
@@ -167,6 +170,7 @@ SCHEMA_NAMES = {
     "PublicService": "StatusPage.services",
     "Queued": "POST /api/v1/receivers/{rule_id}/test",
     "Reason": "POST /api/v1/dead-letters/{letter_id}/discard body",
+    "ReadinessFinding": "GET /api/v1/on-call-readiness",
     "Receiver": "POST /api/v1/receivers body",
     "ReceiverThere": "PUT /api/v1/receivers/{rule_id} body",
     "Remove": "FilterRule.actions[remove]",

@@ -10,11 +10,14 @@ from msgspec import Meta, field
 from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
 from canopsis.core.on_call.channels import MAX_CHANNELS, Channel, check_direct_address
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
+from canopsis.core.schedules.durations import ambiguity_of, seconds_of
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError
 
-OWN_FIELDS = ("phone", "timezone", "channels")
+OWN_FIELDS = ("phone", "timezone", "channels", "remind")
 """The fields that users may change in their own contact."""
+
+_MIN_REMINDER_LEAD, _MAX_REMINDER_LEAD = 300, 30 * 86_400
 
 PHONE_NUMBER = re.compile(r"\+[1-9][0-9]{2,14}")
 PHONE_NUMBER_HINT = "a number with its country code and no spaces, such as +33612345678"
@@ -38,6 +41,14 @@ class Contact(ConfigObject, kw_only=True):
         list[Channel],
         Meta(description="How this person is paged. If none matches or works, to is used.", max_length=MAX_CHANNELS),
     ] = field(default_factory=list)
+    remind: Annotated[
+        list[str],
+        Meta(
+            title="Shift reminders",
+            description="How long before each shift, one per line, such as 3d or 1h.",
+            max_length=5,
+        ),
+    ] = field(default_factory=list)
     own_fields: Annotated[
         list[str],
         Meta(title="Set by the user", description="Applying a configuration keeps these fields.", max_length=10),
@@ -48,9 +59,18 @@ class Contact(ConfigObject, kw_only=True):
         of_channels = {f"channels[{index}].to": each.to for index, each in enumerate(self.channels)}
         return {f"to[{index}]": text for index, text in enumerate(self.to)} | of_channels
 
+    def reminder_leads(self) -> list[float]:
+        """Return how many seconds before a shift each reminder is due. Raises InputError."""
+        leads = [seconds_of(text, f"remind[{index}]") for index, text in enumerate(self.remind)]
+        for index, text in enumerate(self.remind):
+            if ambiguity_of(text, _MAX_REMINDER_LEAD) or not _MIN_REMINDER_LEAD <= leads[index] <= _MAX_REMINDER_LEAD:
+                raise InputError(f"remind[{index}]", text, "a duration from 5m to 30d")
+        return leads
+
     def check(self) -> None:
         super().check()
         check_addresses(self.to, "to")
+        self.reminder_leads()
         if self.timezone:
             zone_of(self.timezone)
         if self.phone and not PHONE_NUMBER.fullmatch(self.phone):

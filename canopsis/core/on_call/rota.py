@@ -11,8 +11,10 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import Meta
 
+from canopsis.core.on_call.addresses import MAX_ADDRESSES, address_of
 from canopsis.core.rules.rule import ID, ConfigKind, ConfigObject, Time, with_zone_offsets
 from canopsis.core.schedules.durations import Duration, duration, seconds_of
+from canopsis.core.schedules.holidays import parse_holiday
 from canopsis.core.schedules.hours import weekly
 from canopsis.core.schedules.schedule import YEARS, Schedule
 from canopsis.core.schedules.zones import zone_of
@@ -80,6 +82,13 @@ class Rota(ConfigObject, kw_only=True):
         list[Override],
         Meta(description="Temporary replacements. If two overlap, the later entry wins.", max_length=MAX_OVERRIDES),
     ] = msgspec.field(default_factory=list)
+    holidays: Annotated[
+        list[str],
+        Meta(description="Days with the hours of a Sunday: 2026-12-24, or 12-25 for every year.", max_length=1000),
+    ] = msgspec.field(default_factory=list)
+    announce: Annotated[
+        list[str], Meta(description="Who is notified of each handover, by chat or mail.", max_length=MAX_ADDRESSES)
+    ] = msgspec.field(default_factory=list)
 
     @classmethod
     def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
@@ -122,6 +131,9 @@ class Rota(ConfigObject, kw_only=True):
         if not self.turn_months():
             self.turn()
         self.schedules()
+        for index, text in enumerate(self.holidays):
+            parse_holiday(text, f"holidays[{index}]")
+        self._check_announce()
         if self.start is not None:
             _check_year(self.start, "start")
         elif self.members:
@@ -131,6 +143,11 @@ class Rota(ConfigObject, kw_only=True):
                 raise InputError(f"members[{index}]", member, _CONTACT_HINT)
         for index, override in enumerate(self.overrides):
             override.check(f"overrides[{index}].")
+
+    def _check_announce(self) -> None:
+        for index, text in enumerate(self.announce):
+            if address_of(text, f"announce[{index}]").kind not in ("receiver", "mail", "contact", "rota", "team"):
+                raise InputError(f"announce[{index}]", text, "a chat, a mail address, a contact, a rota or a team")
 
 
 def _check_year(moment: Time, field: str) -> None:

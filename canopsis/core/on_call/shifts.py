@@ -6,6 +6,7 @@ Handovers keep their local time. If daylight saving repeats or skips that time, 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from datetime import timedelta
 from itertools import groupby
 from math import inf
 from typing import Annotated, Literal
@@ -16,6 +17,9 @@ from msgspec import Meta
 from canopsis.core.budget import spend
 from canopsis.core.on_call.rota import Override, Rota
 from canopsis.core.on_call.turns import turn_at
+from canopsis.core.schedules.holidays import list_covered_periods
+from canopsis.core.schedules.schedule import Period
+from canopsis.core.schedules.zones import local, zone_of
 
 Reason = Literal["turn", "override", "off-hours", "gap"]
 
@@ -74,10 +78,10 @@ def _override_intervals(
 
 def _regular_shift(rota: Rota, now: float) -> Shift:
     """Return the regular shift from ``now`` until its next possible change, ignoring overrides."""
-    periods = [period for each in rota.schedules() if (period := each.next(now))]
+    periods = _next_covered_periods(rota, now)
     stop = max((period.stop for period in periods if period.start <= now), default=inf)
-    if periods and stop == inf:
-        return Shift(now, min(period.start for period in periods), [], "off-hours")
+    if rota.hours and stop == inf:
+        return Shift(now, min((period.start for period in periods), default=now + 86_400), [], "off-hours")
     start = rota.start.timestamp() if rota.start and rota.members else inf
     if now < start:
         return Shift(now, min(start, stop), [], "gap")
@@ -85,6 +89,18 @@ def _regular_shift(rota: Rota, now: float) -> Shift:
     first = number % len(rota.members)
     members = dict.fromkeys(rota.members[first:] + rota.members[:first])
     return Shift(now, min(handover, stop), list(members), "turn")
+
+
+def _next_covered_periods(rota: Rota, now: float) -> list[Period]:
+    """Return the running or next periods of a rota's hours. If there is none, none begins within a day."""
+    if not rota.hours or not rota.holidays:
+        return [period for each in rota.schedules() if (period := each.next(now))]
+    # The periods are computed and cached a month at a time.
+    first = local(now, zone_of(rota.timezone)).date().replace(day=1)
+    last = first + timedelta(days=33)
+    periods = list_covered_periods(tuple(rota.hours), tuple(rota.holidays), rota.timezone, first, last, as_sundays=True)
+    spend(len(rota.holidays) // 10 + len(periods))
+    return [period for period in periods if period.stop > now][:1]
 
 
 def _apply_overrides(order: list[str], overrides: Sequence[Override]) -> list[str]:

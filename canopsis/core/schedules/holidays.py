@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from calendar import SUNDAY
 from datetime import date, datetime, time, timedelta
 from functools import lru_cache
 
@@ -44,8 +45,15 @@ def _spans_by_weekday(hours: tuple[str, ...]) -> list[list[tuple[int, int]]]:
 
 @lru_cache(200)
 def list_covered_periods(
-    hours: tuple[str, ...], holidays: tuple[str, ...], timezone: str, first: date, last: date
+    hours: tuple[str, ...],
+    holidays: tuple[str, ...],
+    timezone: str,
+    first: date,
+    last: date,
+    *,
+    as_sundays: bool = False,
 ) -> list[Period]:
+    """Return the periods of ``hours`` on these days. A holiday has none or, with ``as_sundays``, those of a Sunday."""
     zone, by_weekday = zone_of(timezone), _spans_by_weekday(hours)
     parsed = [parse_holiday(each) for each in holidays]
     yearly = {(day.month, day.day) for day, _, is_yearly in parsed if is_yearly}
@@ -53,10 +61,11 @@ def list_covered_periods(
     periods: list[Period] = []
     for number in range((last - first).days + 1):
         day = first + timedelta(days=number)
-        if (day.month, day.day) in yearly or any(start <= day <= end for start, end in dated):
+        is_holiday = (day.month, day.day) in yearly or any(start <= day <= end for start, end in dated)
+        if is_holiday and not as_sundays:
             continue
         midnight = datetime.combine(day, time.min)
-        for span in by_weekday[day.weekday()]:
+        for span in by_weekday[SUNDAY if is_holiday else day.weekday()]:
             spend(_STEPS_PER_PERIOD)
             start, stop = (int(earliest(midnight + timedelta(seconds=each), zone)) for each in span)
             if periods and start <= periods[-1].stop:

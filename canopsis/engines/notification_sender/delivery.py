@@ -15,7 +15,7 @@ from canopsis.core.notifications.receiver import Receiver, find_receiver
 from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
 from canopsis.core.notifications.write_back import WINDOW
 from canopsis.core.on_call.contact import Contact
-from canopsis.engines.notification_sender import reports, safety_summary, tickets
+from canopsis.engines.notification_sender import reports, safety_summary, shift_notices, tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
@@ -167,6 +167,8 @@ class DeliveryTurn:
 
     def _resolve_channel(self) -> _Channel:
         """Resolve the receiver's notifier and settings. Raises DeliveryError if they are missing or invalid."""
+        if shift_notices.is_shift_notice(self.lane.name):
+            return _Channel(shift_notices.build_relay(self._snapshot.receiver, self._stored), Settings(), None)
         receiver = self._receiver()
         # A rule with a notifier sends every change, so its private receiver has no limit.
         per_minute = receiver.per_minute if self.lane.field == "receiver" else None
@@ -296,6 +298,8 @@ class DeliveryTurn:
         """Render an outbox entry into a message with links. Raises DeliveryError if its template fails."""
         if reports.is_report(claimed.rule):
             return reports.message_of(claimed, self._snapshot.links)
+        if shift_notices.is_shift_notice(claimed.rule):
+            return shift_notices.message_of(claimed, self._snapshot.links)
         if safety_summary.is_summary(claimed.rule):
             return safety_summary.message_of(claimed, self._snapshot.links)
         if WINDOW in claimed.alert:

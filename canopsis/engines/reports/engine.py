@@ -1,4 +1,4 @@
-"""The report engine: precomputes report totals, mails scheduled reports, and deletes expired alarms.
+"""The report engine: precomputes report totals, queues report mails and shift notices, and deletes expired alarms.
 
 It receives no events.
 """
@@ -7,9 +7,11 @@ from __future__ import annotations
 
 from time import monotonic
 
+from canopsis.core.notifications import directory
 from canopsis.core.reports import report_schedule, report_settings
 from canopsis.engines.reports.expired_alarms import RetentionSweep, finish_deletion
 from canopsis.engines.reports.mailing import mail_due_report
+from canopsis.engines.reports.shift_notices import ShiftNotices
 from canopsis.engines.reports.summing import Summing
 from canopsis.runtime.contract import Context, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
@@ -22,7 +24,8 @@ RUN_SECONDS = 2.0
 
 class ReportEngine(Engine):
     def __init__(self) -> None:
-        self._declared = LiveDeclared([report_settings.KIND, report_schedule.KIND])
+        self._declared = LiveDeclared([report_settings.KIND, report_schedule.KIND, *directory.KINDS])
+        self._shift_notices = ShiftNotices(self.failed_items)
         self._summing = Summing(self.failed_items)
         self._retention = RetentionSweep(self.failed_items)
         self._deadline: float | None = None
@@ -37,7 +40,8 @@ class ReportEngine(Engine):
         settings = declared[report_settings.KIND.name].get(report_settings.DEFAULT, report_settings.DEFAULT_SETTINGS)
         applied = ctx.ask(retention.read)
         effects = (
-            finish_deletion(applied, ctx)
+            self._shift_notices.step(declared, now, ctx)
+            or finish_deletion(applied, ctx)
             or self._summing.step(settings, now, ctx)
             or mail_due_report(declared[report_schedule.KIND.name], settings, now, ctx, self.failed_items)
             or self._retention.step(applied, settings, now, ctx)

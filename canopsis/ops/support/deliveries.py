@@ -1,7 +1,8 @@
-"""The checks of ``canopsis doctor`` for the mail servers."""
+"""The checks of ``canopsis doctor`` for the mail servers and the people on call."""
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 
 from canopsis.core.health import Problem
@@ -13,13 +14,13 @@ from canopsis.ops.config_files import settings
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.support.checks import account
 from canopsis.outbound.proxy import set_site_proxy
-from canopsis.store import rules
+from canopsis.store import on_call_readiness, rules
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
 
 
 def problems(prefix: Prefix) -> list[Problem]:
-    """Return the problems of the mail servers.
+    """Return the problems of the mail servers and the rotas.
 
     The list is empty on a host that does not run the engines, because such a host sends no notifications.
     """
@@ -29,9 +30,15 @@ def problems(prefix: Prefix) -> list[Problem]:
         # An OAuth 2 login must fetch its token through the same proxy as the notification sender.
         set_site_proxy(settings.proxy(prefix))
         with client.opened(settings.storage(prefix, "engines")) as db:
-            return list(check_mail_servers(db))
+            return [*check_mail_servers(db), *check_readiness(db, time.time())]
     except (ConfigError, StoreError) as error:
         return [Problem("warning", "notifications", f"could not be checked: {error}", "run the doctor again")]
+
+
+def check_readiness(db: Store, now: float) -> list[Problem]:
+    """Return the warnings of the on-call readiness check. Raises StoreError."""
+    # The status already reports inactive contacts.
+    return [each.as_problem() for each in on_call_readiness.check_rotas(db, now) if each.reason != "inactive"]
 
 
 def check_mail_servers(db: Store) -> Iterator[Problem]:

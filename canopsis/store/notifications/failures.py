@@ -39,6 +39,14 @@ def find_failing(db: Store, now: float) -> list[FailingDestination]:
     return failing
 
 
+def find_failing_names(db: Store, now: float) -> set[str]:
+    """Return all receivers and addresses that have had no delivery since their last failure. Raises StoreError."""
+    with store_errors("reading notifications"):
+        failed_at = {Lane(**row["_id"]): row["at"] for row in _latest_failures(db, now)}
+        lanes = (lane for lane in failed_at if lane.field == "receiver")
+        return {lane.name for lane in lanes if not _has_delivery_since(db, lane, failed_at[lane], now)}
+
+
 def _latest_failures(db: Store, now: float) -> list[Document]:
     """Return the time, state and error of each destination's latest failure, newest first."""
     has_receiver: Document = {"receiver": {"$gt": ""}}

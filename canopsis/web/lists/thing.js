@@ -6,6 +6,7 @@ import { may } from "../base/me.js";
 import { change } from "../base/route.js";
 import { t, title } from "../base/text.js";
 import { recipientsInWords } from "../on_call/directory.js";
+import { REMOVALS } from "../on_call/removal.js";
 import { ask, confirm } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 import { Delivery } from "./delivery.js";
@@ -58,11 +59,12 @@ function Buttons({ path, one, id, item, etag, after, done, hasOwnActions }) {
     const { id: _, ...properties } = put?.body?.properties ?? {};
     ask(`${t("Edit")}: ${id}`, await formOf(path, { ...put?.body, properties }), save, { value: item, button: t("Save"), ...trying(path, id) });
   };
-  const remove = () => confirm(t("Delete {id}?", { id }), async () => {
+  const removeNow = async () => {
     await call("DELETE", place);
     change({ item: "" });
     done();
-  });
+  };
+  const remove = () => (path in REMOVALS ? REMOVALS[path](item, removeNow).catch(complain) : confirm(t("Delete {id}?", { id }), removeNow));
   const own = below(hasOwnActions ? "" : one).map((each) => operation("POST", each)).filter((each) => may(each));
   const [tests, setTests] = useState(/** @type {string[]} */ ([]));
   useEffect(() => setTests([]), [id]);

@@ -1,11 +1,13 @@
 /** The site's contacts, rotas, teams and receivers: their names for sentences, and the choices for a form. */
 import { useEffect } from "../base/html.js";
-import { optionalItems } from "../base/loading.js";
+import { mayRead, optionalItems } from "../base/loading.js";
 import { Store, useStore } from "../base/store.js";
 import { t } from "../base/text.js";
 
 /** @typedef {Record<string, any>} Item */
 /** @typedef {{contacts: Item[], rotas: Item[], teams: Item[], receivers: Item[], users: Item[]}} Directory */
+
+export const PEOPLE = "/api/v1/on-call-people";
 
 const directory = new Store(/** @type {Directory} */ ({ contacts: [], rotas: [], teams: [], receivers: [], users: [] }));
 
@@ -16,7 +18,9 @@ let loading = null;
 export function loadDirectory() {
   const read = async () => {
     const kinds = Object.keys(directory.value);
-    const lists = await Promise.all(kinds.map((kind) => optionalItems(`/api/v1/${kind}`)));
+    // A user with a team's scope cannot read contacts, but gets the names of the team.
+    const pathOf = (/** @type {string} */ kind) => (kind === "contacts" && !mayRead("/api/v1/contacts") ? PEOPLE : `/api/v1/${kind}`);
+    const lists = await Promise.all(kinds.map((kind) => optionalItems(pathOf(kind))));
     directory.set(/** @type {Directory} */ (Object.fromEntries(kinds.map((kind, index) => [kind, lists[index]]))));
     return directory.value;
   };
@@ -85,3 +89,22 @@ export const recipientsInWords = (addresses) => addresses.map(addressInWords).jo
  * @param {{name: string, inactive?: boolean} | null} person
  */
 export const nameOnCall = (person) => person && (person.inactive ? t("{name} (not notified)", { name: person.name }) : person.name);
+
+/** @type {Record<string, {screen: string, text: (id: string) => string}>} */
+export const DEPENDENT_KINDS = {
+  rota: { screen: "on-call", text: (id) => t("rota {id}", { id }) },
+  team: { screen: "teams", text: (id) => t("team {id}", { id: teamName(id) }) },
+  contact: { screen: "contacts", text: (id) => t("contact {id}", { id: contactName(id) }) },
+  "notification-rule": { screen: "notification-rules", text: (id) => t("notification rule {id}", { id }) },
+  "notification-settings": { screen: "notification-settings", text: () => t("the fallback") },
+};
+
+/**
+ * Returns the schema of a field that chooses one of the people who can be notified.
+ * @param {Item[]} people @param {string} empty the label for choosing none
+ */
+export function personField(people, empty) {
+  const labels = new Map([["", empty]]);
+  for (const { id, name, inactive } of people) if (!inactive) labels.set(id, name);
+  return { type: "string", default: "", enum: [...labels.keys()], "x-labels": labels };
+}

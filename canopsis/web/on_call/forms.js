@@ -6,21 +6,26 @@ import { t } from "../base/text.js";
 import { zones } from "../base/zones.js";
 import { ask, confirm } from "../ui/dialog.js";
 import { say } from "../ui/toast.js";
+import { PEOPLE } from "./directory.js";
 
 export const ROTAS = "/api/v1/rotas";
 export const ROTA = `${ROTAS}/{rule_id}`;
 export const OVERRIDES = `${ROTA}/overrides`;
 export const OVERRIDE = `${OVERRIDES}/{override_id}`;
 
-const CONTACTS = "/api/v1/contacts";
 const MOST_CHOICES = 500;
+
+/** Returns whether the user may do this to any rota. A team edits its own, but neither creates nor deletes one.
+ * @param {string} method @param {string} path */
+export const mayForAnyRota = (method, path) => may(operation(method, path)) && !me.value?.bounded.includes(operation(method, path)?.right ?? "");
 
 /** Returns the fields of a rota's form. Overrides are not among them, so saving keeps them all. */
 function fields() {
-  const { id, description, members, start, timezone, every, hours, turns } = operation("POST", ROTAS)?.body?.properties ?? {};
+  const { id, description, members, start, timezone, every, hours, turns, holidays, announce } = operation("POST", ROTAS)?.body?.properties ?? {};
   const turnLabels = new Map([["covered", t("Only turns within the hours")], ["all", t("All turns")]]);
   const people = { ...members, description: t("In the order of their turns."), "x-addresses": "turns" };
-  return { id, description, members: people, start: { ...start, "x-zoned": true }, timezone: { ...timezone, enum: zones(), format: "x-zone" }, every, hours, turns: { ...turns, "x-labels": turnLabels } };
+  return { id, description, members: people, start: { ...start, "x-zoned": true }, timezone: { ...timezone, enum: zones(), format: "x-zone" }, every, hours, turns: { ...turns, "x-labels": turnLabels },
+    holidays: { ...holidays, "x-with": "hours" }, announce: { ...announce, "x-addresses": "fixed" } };
 }
 
 /** @param {(id: string) => void} done */
@@ -46,10 +51,10 @@ export const deleteRota = (id, done) => confirm(t("Delete {id}?", { id }), () =>
 
 /** Returns what all contacts are called, by id; none where they cannot all be offered. */
 async function choices() {
-  const page = may(operation("GET", CONTACTS)) ? await get(CONTACTS, { limit: MOST_CHOICES }) : null;
+  const page = may(operation("GET", PEOPLE)) ? await get(PEOPLE, { limit: MOST_CHOICES }) : null;
   /** @type {{id: string, name?: string}[]} */
   const all = page && page.total <= MOST_CHOICES ? page.data : [];
-  return new Map(all.map(({ id, name }) => [id, name ? `${name} (${id})` : id]));
+  return new Map(all.map(({ id, name }) => [id, name !== id ? `${name} (${id})` : id]));
 }
 
 /** @param {string} rota @param {{start: number, stop: number} | null} span what the form begins with @param {() => void} done */

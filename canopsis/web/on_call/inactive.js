@@ -4,20 +4,12 @@ import { usePage } from "../base/loading.js";
 import { follow, link } from "../base/route.js";
 import { t } from "../base/text.js";
 import { List } from "../lists/list.js";
+import { DEPENDENT_KINDS } from "./directory.js";
 
 /** @typedef {{kind: string, id: string}} Dependent */
 /** @typedef {{name: string, user: string, state: string, used_by: Dependent[]}} InactiveContact */
 
 const REFRESH_MS = 60_000;
-
-/** @type {Record<string, {screen: string, text: (id: string) => string}>} */
-const KINDS = {
-  rota: { screen: "on-call", text: (id) => t("rota {id}", { id }) },
-  team: { screen: "teams", text: (id) => t("team {id}", { id }) },
-  contact: { screen: "contacts", text: (id) => t("contact {id}", { id }) },
-  "notification-rule": { screen: "notification-rules", text: (id) => t("notification rule {id}", { id }) },
-  "notification-settings": { screen: "notification-settings", text: () => t("the fallback") },
-};
 
 /** Give it a new `key` to load the warnings again. */
 export function InactiveContacts() {
@@ -35,7 +27,7 @@ function warning(contact) {
       : t("{name} is not notified: the user {user} is disabled.", { name, user });
   const links = used_by.map(
     ({ kind, id }, index) =>
-      html`${index ? ", " : " "}<a href=${link({ screen: KINDS[kind].screen, item: id })} onClick=${follow}>${KINDS[kind].text(id)}</a>`,
+      html`${index ? ", " : " "}<a href=${link({ screen: DEPENDENT_KINDS[kind].screen, item: id })} onClick=${follow}>${DEPENDENT_KINDS[kind].text(id)}</a>`,
   );
   return html`<li><b>${cause}</b> ${t("This affects:")}${links}<p>${t("Replace the contact there, or restore the user.")}</p></li>`;
 }

@@ -8,8 +8,9 @@ import { number, t } from "../base/text.js";
 import { dayNamed, dayOf, daysOf, format, inWords, moved, timesOn } from "../maintenance/days.js";
 import { complain } from "../ui/toast.js";
 import { colourOf } from "./bars.js";
+import { contactName, useDirectory } from "./directory.js";
 import { Exchange } from "./exchange.js";
-import { OVERRIDE, OVERRIDES, ROTA, addOverride, deleteRota, editRota, removeOverride } from "./forms.js";
+import { OVERRIDE, OVERRIDES, ROTA, addOverride, deleteRota, editRota, mayForAnyRota, removeOverride } from "./forms.js";
 
 /** @typedef {import("../maintenance/days.js").Day} Day */
 /** @typedef {{start: number, stop: number, names: string[], reason: string}} Shift */
@@ -42,7 +43,7 @@ export function Rota({ id, turn, changed }) {
       <div class="switch"><button aria-label=${t("Earlier")} onClick=${() => step(-1)}>‹</button><button onClick=${() => change({ day: "" })}>${t("Today")}</button>
         <button aria-label=${t("Later")} onClick=${() => step(1)}>›</button></div>
       <span class="range" aria-live="polite">${format({ dateStyle: "medium" }).formatRange(first?.date, last?.date)}</span>
-      ${may(operation("DELETE", ROTA)) && html`<button class="quiet" onClick=${() => deleteRota(id, changed)}>${t("Delete")}</button>`}
+      ${mayForAnyRota("DELETE", ROTA) && html`<button class="quiet" onClick=${() => deleteRota(id, changed)}>${t("Delete")}</button>`}
       ${may(operation("PUT", ROTA)) && html`<button onClick=${() => editRota(id, changed).catch(complain)}>${t("Edit")}</button>`}
       <${Exchange} rota=${id} changed=${changed} />
       ${standIn && html`<button class="main" onClick=${() => standIn(null)}>${t("Add an override")}</button>`}
@@ -71,10 +72,11 @@ function OneDay({ day, shifts, standIn }) {
 
 /** @param {{rota: string, overrides: Override[], changed: () => void}} props */
 function Overrides({ rota, overrides, changed }) {
+  useDirectory();
   const imported = overrides.filter((each) => each.imported).length;
   const remove = (/** @type {string} */ id) =>
     may(operation("DELETE", OVERRIDE)) && html`<button class="quiet" onClick=${() => removeOverride(rota, id, changed)}>${t("Remove")}</button>`;
-  const one = (/** @type {Override} */ { id, contact, start, stop, place = 1, by }) => html`<li><b>${contact}</b>
+  const one = (/** @type {Override} */ { id, contact, start, stop, place = 1, by }) => html`<li><b>${contactName(contact)}</b>
     <span>${inWords({ start: Date.parse(start) / 1000, stop: Date.parse(stop) / 1000 })}</span>
     ${place > 1 && html`<small>${t("place {place}", { place })}</small>`}${by && html`<small>${t("added by {name}", { name: by })}</small>`}${remove(id)}</li>`;
   return overrides.length > 0 && html`<h3>${t("Overrides")}</h3><ul class="overrides">

@@ -1,8 +1,6 @@
 /** The on-call screen: who is on call in every rota, and the coming weeks of one. */
 import { get } from "../base/api.js";
-import { operation } from "../base/document.js";
 import { html, useEffect, useState } from "../base/html.js";
-import { may } from "../base/me.js";
 import { change, follow, link, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { t } from "../base/text.js";
@@ -11,8 +9,10 @@ import { format } from "../maintenance/days.js";
 import { complain } from "../ui/toast.js";
 import { ShiftBars } from "./bars.js";
 import { nameOnCall } from "./directory.js";
-import { ROTAS, makeRota } from "./forms.js";
+import { ROTAS, makeRota, mayForAnyRota } from "./forms.js";
 import { InactiveContacts } from "./inactive.js";
+import { AwayButton } from "./own_shifts.js";
+import { Readiness } from "./readiness.js";
 import { Rota } from "./rota.js";
 
 /** @typedef {{id: string, name: string, inactive: boolean} | null} Person */
@@ -59,10 +59,12 @@ export function OnCall({ screen }) {
   return html`<main class="things on-call">
     <div class="tools"><h1>${t("Rotas")}</h1><span class="count">${ownZone()}</span>
       <button class="quiet" onClick=${again}>${t("Refresh")}</button>
-      ${may(operation("POST", ROTAS)) && html`<button class=${chosen ? "" : "main"} onClick=${() => makeRota(made)}>${t("New rota")}</button>`}
+      ${chosen && html`<${AwayButton} done=${again} />`}
+      ${mayForAnyRota("POST", ROTAS) && html`<button class=${chosen ? "" : "main"} onClick=${() => makeRota(made)}>${t("New rota")}</button>`}
     </div>
     <section class="list" tabindex="0" aria-label=${t("On call")}>
       <${InactiveContacts} key=${turns.asked} />
+      ${chosen && html`<${Readiness} revision=${turns.read} />`}
       ${duties && !chosen && html`<p class="empty">${t("There is no rota yet.")}</p>`}
       ${chosen && html`<table class="duties" aria-label=${t("On call now")}>
         <thead><tr>${[t("Rota"), t("On call now"), t("Second on call"), t("Next handover"), t("Next gap"), t("Next two weeks")].map((each) => html`<th>${each}</th>`)}</tr></thead>

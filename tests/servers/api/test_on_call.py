@@ -14,8 +14,12 @@ from canopsis.cli.main import main
 from canopsis.client.apiclient import Api, ApiResponse
 from canopsis.client.settings import ClientSettings
 from canopsis.formats.config_as_code import documents_of
+from canopsis.ops.support import deliveries
+from canopsis.store import notifications, rules
+from canopsis.store.access import users
 from tests.support.checkout import ROOT
 from tests.support.clocked import Clocked, at
+from tests.support.outbox import mark_sent
 from tests.support.web import key_of
 
 MANUAL = ROOT / "docs" / "on-call.md"
@@ -241,3 +245,162 @@ def test_the_command_moves_shifts_to_a_rota_without_turns(run, site, tmp_path):
     assert [each["contacts"] for each in site.data("GET", "/rotas/copy/shifts")] == [["alice"], ["bob"], ["alice"], []]
     assert run("remove", "copy", "imported")[0] == 0
     assert [each["reason"] for each in site.data("GET", "/rotas/copy/shifts")] == ["gap"]
+
+
+def test_an_absence_covers_the_shifts_as_first_and_second_in_every_rota(run, site):
+    apply(site, [SITE[-1] | {"id": "web", "members": ["alice", "bob", "some-operator"]}])
+    away = ("away", "alice", "--for", "3w")
+    assert "NOBODY: alice stays second on call" in "".join(run(*away, "--dry-run")[1])
+    assert site.data("GET", OVERRIDES) == []
+
+    def on_call_in(rota, places):
+        shifts = site.data("GET", f"/rotas/{rota}/shifts?to={NOW + 20 * DAY:.0f}")
+        return {name for each in shifts for name in each["contacts"][:places]}
+
+    assert run(*away)[0] == 0
+    assert (on_call_in("ops", 1), on_call_in("web", 2)) == ({"bob"}, {"bob", "some-operator"})
+    assert run(*away, "--with", "some-operator")[0] == 0
+    assert on_call_in("ops", 2) == {"bob", "some-operator"}
+    assert run(*away) == (0, ["alice has no shift in this period"])
+    assert first(site, "2026-04-21T12:00:00Z") == "alice"
+
+
+def test_an_absence_that_nobody_can_cover_changes_no_rota(site):
+    users.save(site.db, users.User(name="gone", enabled=False))
+    apply(site, [PEOPLE[0] | {"id": "gone"}, SITE[-1] | {"id": "web", "members": ["alice", "gone"]}])
+    absence = {"contact": "alice"} | TONIGHT
+    assert "the rota web has nobody else" in refusal(site, "POST", "/absences", absence)
+    assert "whose user is enabled" in refusal(site, "POST", "/absences", absence | {"replacement": "gone"})
+    assert site.data("GET", OVERRIDES) == []
+
+
+@pytest.fixture
+def teams(database, db):
+    """The user with the role ``lead`` has the scope of the team of ``ops``. Alice is also in another team's rota."""
+    made = Clocked(database, db, NOW)
+    roles = {"lead": ("*:*", "team:net"), "viewer": ("*:read", "team:net"), "part": ("*:*", "team:net tag:core")}
+    for name, (right, facts) in roles.items():
+        made.add_role(name, [right], [])
+        rules.put(db, rules.RuleUpdate("role", {"id": name, "rights": [right], "facts": [facts]}))
+    items = [
+        {"kind": "contact", "id": "foreign-person", "to": ["eve@example.org"]},
+        SITE[-1] | {"id": "foreign-rota", "members": ["alice", "foreign-person"]},
+        {"kind": "team", "id": "net", "rota": "ops", "members": ["some-operator"]},
+        {"kind": "team", "id": "dba", "rota": "foreign-rota"},
+    ]
+    apply(made, [*SITE, *items])
+    return made
+
+
+def test_a_team_sees_only_its_own_rota_and_people(teams):
+    lists = (
+        "/rotas",
+        "/on-call",
+        "/on-call-people",
+        "/on-call-readiness",
+        "/on-call-calendar?contact=alice",
+        "/config?kind=rota",
+    )
+    for path in lists:
+        assert b"foreign-" in teams.call("GET", path, role="admin").data, path
+        response = teams.call("GET", path, role="viewer")
+        assert (response.status, b"foreign-" in response.data) == (200, False), path
+    for path in ("/rotas/{}", "/rotas/{}/shifts", "/rotas/{}/overrides", "/on-call-calendar?rota={}"):
+        assert [teams.call("GET", path.format(rota), role="viewer").status for rota in ("ops", "foreign-rota")] == [
+            200,
+            404,
+        ]
+    assert [each["id"] for each in teams.data("GET", "/rotas", role="viewer")] == ["ops"]
+    assert teams.data("GET", "/rotas", role="part") == []
+
+
+def test_a_team_changes_only_its_own_rota_with_its_own_people(teams):
+    override = {"contact": "alice"} | TONIGHT
+    [added] = teams.data("POST", "/rotas/foreign-rota/overrides", override)
+    before = teams.data("GET", "/rotas/foreign-rota")
+    teams.data("PATCH", "/rotas/ops", {"members": ["alice", "some-operator"]}, "lead")
+    assert {each["rota"] for each in teams.data("POST", "/absences", override, "lead")} == {"ops"}
+    teams.data("POST", OVERRIDES, override, "lead")
+    denied = [
+        ("PUT", "/rotas/foreign-rota", {}),
+        ("PATCH", "/rotas/foreign-rota", {"every": "1d"}),
+        ("POST", "/rotas/foreign-rota/overrides", override),
+        ("DELETE", f"/rotas/foreign-rota/overrides/{added['id']}", None),
+        ("POST", "/on-call-calendar", {"rota": "foreign-rota", "content": ""}),
+        ("POST", "/rotas", {"id": "new"}),
+        ("DELETE", "/rotas/ops", None),
+        ("PATCH", "/teams/net", {"rota": "foreign-rota"}),
+        ("PATCH", "/rotas/ops", {"members": ["foreign-person"]}),
+        ("PATCH", "/rotas/ops", {"announce": ["team:dba"]}),
+        ("POST", OVERRIDES, override | {"contact": "foreign-person"}),
+    ]
+    assert [each for each in denied if teams.call(*each, "lead").status not in (403, 404)] == []
+    assert teams.call("PATCH", "/rotas/ops", {"every": "1d"}, "viewer").status == 403
+    teams.call("PUT", "/rotas", {"data": [{"id": "foreign-rota"}]}, "lead")
+    teams.call("POST", "/config/apply", {"items": [{"kind": "rota", "id": "foreign-rota"}]}, "lead")
+    assert teams.data("GET", "/rotas/foreign-rota") == before
+
+
+def test_a_replaced_contact_can_be_deleted_and_nobody_elses_turn_moves(run, site):
+    alice = ["contact:alice"]
+    rule = {"pattern": {"state": 2}, "to": ["rota:ops"], "escalate": [{"after": "5m", "to": alice}]}
+    items = [
+        SITE[-1] | {"announce": alice},
+        {"kind": "contact", "id": "desk", "to": alice},
+        {"kind": "team", "id": "net", "members": ["alice", "some-operator"], "manager": "alice"},
+        {"kind": "notification-rule", "id": "page"} | rule,
+        {"kind": "notification-settings", "id": "default", "fallback": alice},
+    ]
+    apply(site, items)
+    site.data("POST", OVERRIDES, {"contact": "alice", "stop": TONIGHT["stop"]})
+    site.now += 60
+    path = "/contacts/alice/references"
+    assert "cycle" in refusal(site, "PUT", path, {"replacement": "desk"})
+    assert site.call("PUT", path, {"replacement": "bob"}).status == 403
+    assert run("replace", "alice")[1][1:-1] == sorted(f"{each['kind']} | {each['id']}" for each in items)
+
+    site.data("PUT", path, {"replacement": "some-operator"}, "admin")
+    site.data("DELETE", "/contacts/alice", role="admin")
+    assert (first(site), first(site, "2026-03-31T12:00:00Z")) == ("some-operator", "bob")
+    assert site.data("GET", "/teams/net")[0]["members"] == ["some-operator"]
+
+
+def test_announcements_need_a_quiet_receiver_which_then_cannot_be_deleted(site):
+    sms = {"notifier": "sms", "settings": {"url": "http://127.0.0.1/", "to": ["+15555550100"]}}
+    apply(site, [{"kind": "receiver", "id": "room", "notifier": "log"}, {"kind": "receiver", "id": "sms"} | sms])
+    assert "does not take announcements" in refusal(site, "PATCH", "/rotas/ops", {"announce": ["sms"]})
+    items = [SITE[-1] | {"announce": ["room", "team:net/members"]}, {"kind": "team", "id": "net", "rota": "ops"}]
+    assert (len(apply(site, items)), apply(site, items)) == (2, [])
+    assert "rota ops" in refusal(site, "DELETE", "/receivers/room")
+
+
+def test_users_choose_their_reminders_and_a_configuration_keeps_them(site):
+    assert "5m to 30d" in refusal(site, "PATCH", "/me/contact", {"remind": ["9w"]}, "operator")
+    site.data("PATCH", "/me/contact", {"remind": ["3d"]})
+    assert apply(site, SITE) == []
+    assert site.data("GET", "/contacts/some-operator")[0]["remind"] == ["3d"]
+
+
+def test_readiness_finds_gaps_and_people_without_a_working_channel(run, site):
+    def findings():
+        return [(each["rota"], each["reason"], each["name"]) for each in site.data("GET", "/on-call-readiness")]
+
+    def claim_message(event_id):
+        alert = {"alarm_id": "a", "entity_id": "", "event_id": event_id}
+        entry = notifications.build_insert("page", alert, ["opened"], NOW, "pager")
+        notifications.add(site.db, entry)
+        return notifications.claim_one(site.db, entry.document["_id"], NOW)
+
+    apply(
+        site, [{"kind": "receiver", "id": "pager", "notifier": "log"}, PEOPLE[1] | {"to": ["pager", "b@example.org"]}]
+    )
+    apply(site, [SITE[-1] | {"hours": ["Mon-Fri"]}])
+    assert run("readiness") == (0, ["no problem found for the next 14 days"])
+
+    apply(site, [{"kind": "rota", "id": "vendor", "overrides": [{"contact": "alice"} | TONIGHT]}])
+    notifications.mark_failed(site.db, claim_message("first"), "HTTP 404")
+    gaps = [("vendor", "gap", "")] * 2
+    assert findings() == [("ops", "no-channel", "Bob"), *gaps]
+    assert run("readiness") == (1, [each.text() for each in deliveries.check_readiness(site.db, NOW)])
+    mark_sent(site.db, claim_message("second"), "HTTP 200")
+    assert findings() == gaps

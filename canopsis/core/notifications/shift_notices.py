@@ -1,0 +1,163 @@
+"""Decides which shift reminders, notices of moved shifts and handover announcements are due.
+
+Each decision compares the rotas with a stored record of what the recipients already know. The key of a notice depends
+only on that record and on the shifts, so repeating a decision after a crash produces the same notice.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import tzinfo
+from itertools import groupby
+from math import inf
+from typing import NamedTuple
+
+import msgspec
+
+from canopsis.core.notifications.directory import Directory
+from canopsis.core.notifications.receiver import Receiver, find_receiver
+from canopsis.core.notifications.wording import MAX_LISTED, format_time
+from canopsis.core.on_call import shifts
+from canopsis.core.on_call.contact import Contact
+from canopsis.core.on_call.rota import Rota
+from canopsis.core.schedules.zones import zone_of
+
+OUTBOX_PREFIX = "shifts:"
+
+QUIET_NOTIFIERS = ("mail", "slack", "mattermost", "teams", "telegram", "ntfy", "pushover", "log")
+"""The notifiers that carry shift notices. The others ring a phone, open an incident or feed a program."""
+
+_MAX_RECORD_AGE = 86_400
+
+
+class PrimaryShift(msgspec.Struct, frozen=True, order=True):
+    """A period in which one contact is first on call. ``stop`` is infinite if it lies beyond the range searched."""
+
+    start: float
+    stop: float
+    rota: str
+    contact: str
+
+
+class KnownShifts(msgspec.Struct, frozen=True):
+    """The record of a contact's running and next shifts: all those between ``at`` and ``until``."""
+
+    at: float
+    until: float
+    shifts: list[PrimaryShift]
+
+
+class KnownPrimary(msgspec.Struct, frozen=True):
+    """The record of who was last announced as first on call in a rota. ``contact`` is empty in a gap."""
+
+    at: float
+    contact: str
+
+
+class ShiftNotice(NamedTuple):
+    """A message about shifts. ``key`` is unique among the notices of one contact or rota."""
+
+    key: str
+    subject: str
+    text: str
+
+
+def list_primary_shifts(rota: Rota, since: float, until: float) -> list[PrimaryShift]:
+    found = []
+    for first, group in groupby(shifts.between(rota, since, until), lambda each: each.contacts[:1]):
+        parts = list(group)
+        if first:
+            stop = parts[-1].stop if parts[-1].stop < until else inf
+            found.append(PrimaryShift(start=parts[0].start, stop=stop, rota=rota.id, contact=first[0]))
+    return found
+
+
+def announce_handover(
+    rota: Rota, known: KnownPrimary | None, *, coming: Sequence[PrimaryShift], names: Mapping[str, str], now: float
+) -> tuple[KnownPrimary, list[ShiftNotice]]:
+    """Return the rota's new record, and an announcement if somebody else is first on call now."""
+    shift = next(shifts.between(rota, now, now + 1))
+    first = next(iter(shift.contacts), "")
+    if known is None:
+        return KnownPrimary(now, first), []
+    if shift.reason == "off-hours" or first == known.contact:
+        return known, []
+
+    lines = [f"Before: {names.get(known.contact, known.contact)}"] if known.contact else []
+    lines += [f"Second on call: {names.get(each, each)}" for each in shift.contacts[1:2]]
+    if successor := next((each for each in coming if each.contact != first), None):
+        start = format_time(successor.start, zone_of(rota.timezone))
+        lines.append(f"Next: {names.get(successor.contact, successor.contact)}, from {start}")
+    subject = f"{names.get(first, first) or 'Nobody'} is now on call for {rota.id}"
+    return KnownPrimary(now, first), [ShiftNotice(f"handover {known.at} {first}", subject, "\n".join(lines))]
+
+
+def notify_contact(
+    person: Contact,
+    known: KnownShifts | None,
+    *,
+    coming: Sequence[PrimaryShift],
+    zones: Mapping[str, str],
+    now: float,
+    horizon: float,
+) -> tuple[KnownShifts, list[ShiftNotice]]:
+    """Return the contact's new record, and the reminders and the notice of a moved shift that are due.
+
+    ``coming`` has the contact's sorted shifts from ``now`` to ``horizon``, and ``zones`` the time zone of each rota.
+    """
+    # The record reaches a second past the next shift, so that an extension of that shift counts as a change.
+    until = min(next((each.stop + 1 for each in coming if each.start > now), inf), horizon)
+    record = KnownShifts(now, until, [each for each in coming if each.start < until])
+    if known is None:
+        return record, []
+
+    def zone_for(shift: PrimaryShift) -> tzinfo:
+        return zone_of(person.timezone or zones.get(shift.rota, "UTC"))
+
+    def describe(listed: Sequence[PrimaryShift]) -> str:
+        lines = [_describe_shift(each, zone_for(each), now) for each in listed if each.stop > now]
+        return "\n".join(lines[:MAX_LISTED]) or "no shift"
+
+    name, notices = person.name or person.id, []
+    has_moved = _clip(known.shifts, now, known.until) != _clip(coming, now, known.until)
+    if has_moved:
+        key = f"moved {known.at} {[(each.rota, int(min(each.stop, known.until))) for each in record.shifts]}"
+        text = f"New: {describe(record.shifts)}\nBefore: {describe(known.shifts)}"
+        notices.append(ShiftNotice(key, f"The next on-call shift of {name} has changed", text))
+
+    leads = person.reminder_leads()
+    for shift in coming:
+        due = [lead for lead in leads if known.at < shift.start - lead <= now]
+        is_just_reported = has_moved and shift in record.shifts
+        if due and shift.start > now and not is_just_reported:
+            # After an outage, several reminders of one shift may be due. One is enough.
+            key = f"reminder {shift.rota} {shift.start:.0f} {min(due):.0f}"
+            subject = f"Reminder: {name} is on call for {shift.rota} from {format_time(shift.start, zone_for(shift))}"
+            notices.append(ShiftNotice(key, subject, f"Shift: {describe([shift])}"))
+
+    has_begun = any(known.at < each.start <= now for each in known.shifts)
+    is_outdated = has_begun or not 0 <= now - known.at < _MAX_RECORD_AGE
+    return (record if notices or is_outdated else known), notices
+
+
+def _clip(listed: Sequence[PrimaryShift], since: float, until: float) -> set[tuple[str, float, float]]:
+    clipped = ((each.rota, max(each.start, since), min(each.stop, until)) for each in listed)
+    return {(rota, start, stop) for rota, start, stop in clipped if start < stop}
+
+
+def _describe_shift(shift: PrimaryShift, zone: tzinfo, now: float) -> str:
+    start = format_time(shift.start, zone) if shift.start > now else "now"
+    stop = format_time(shift.stop, zone) if shift.stop < inf else "further notice"
+    return f"{shift.rota}, from {start} until {stop}"
+
+
+def find_quiet_destinations(
+    addresses: Sequence[str], directory: Directory, receivers: Mapping[str, Receiver], now: float
+) -> dict[str, str]:
+    """Resolve addresses to the destinations that carry shift notices, each with the kind of its notifier."""
+    found = {}
+    for name in directory.audience(addresses, (), now).destinations:
+        receiver = find_receiver(name, receivers, directory.contacts)
+        if receiver is not None and receiver.notifier in QUIET_NOTIFIERS:
+            found[name] = receiver.notifier
+    return found

@@ -1,0 +1,56 @@
+"""Plans the overrides that cover a contact's absence."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from datetime import UTC, datetime
+from itertools import groupby
+from typing import Annotated
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.core.on_call import shifts
+from canopsis.core.on_call.rota import OnCallPosition, Override, Rota
+from canopsis.core.schedules.schedule import Period
+
+
+class Cover(msgspec.Struct):
+    """A shift of an absent contact, and who stands in. Times are seconds since the epoch."""
+
+    rota: str
+    place: OnCallPosition
+    start: float
+    stop: float
+    contact: Annotated[str, Meta(description="Empty if the rota has nobody else: the absent contact keeps the shift.")]
+    name: str = ""
+
+    def as_override(self, by: str = "") -> Override:
+        start, stop = (datetime.fromtimestamp(int(each), UTC) for each in (self.start, self.stop))
+        return Override(contact=self.contact, start=start, stop=stop, place=self.place, by=by)
+
+
+def plan_covers(rota: Rota, absent: str, period: Period, *, stand_in: str, inactive: Collection[str]) -> list[Cover]:
+    """Return who takes each shift in which ``absent`` is first or second on call.
+
+    That is ``stand_in``, unless it is empty or already first on call. Otherwise it is the next in the on-call order.
+    """
+
+    def choose(order: list[str], place: int) -> str | None:
+        if order[place - 1 : place] != [absent]:
+            return None
+        candidates = filter(None, (stand_in, *order[place:]))
+        return next((each for each in candidates if each not in order[:place] and each not in inactive), "")
+
+    covers: list[Cover] = []
+    for place in (1, 2):
+        # Replacing the first on call can make the absent contact the second.
+        planned = [each.as_override() for each in covers if each.contact]
+        covered = msgspec.structs.replace(rota, overrides=[*rota.overrides, *planned])
+        choices = [(choose(each.contacts, place), each) for each in shifts.between(covered, period.start, period.stop)]
+        for contact, group in groupby(choices, lambda choice: choice[0]):
+            parts = [shift for _, shift in group]
+            start, stop = int(parts[0].start), int(parts[-1].stop)
+            if contact is not None and start < stop:
+                covers.append(Cover(rota=rota.id, place=place, start=start, stop=stop, contact=contact))
+    return sorted(covers, key=lambda each: each.start)

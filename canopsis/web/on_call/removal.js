@@ -1,0 +1,44 @@
+/** Before a person is deleted, shows what names them and offers a replacement. */
+import { call, get } from "../base/api.js";
+import { operation, placeOf } from "../base/document.js";
+import { html } from "../base/html.js";
+import { optionalItems } from "../base/loading.js";
+import { may } from "../base/me.js";
+import { t } from "../base/text.js";
+import { ask, confirm } from "../ui/dialog.js";
+import { DEPENDENT_KINDS, loadDirectory, PEOPLE, personField } from "./directory.js";
+
+/** @typedef {Record<string, any>} Item */
+
+const REFERENCES = "/api/v1/contacts/{rule_id}/references";
+
+/** @type {Record<string, (item: Item, remove: () => Promise<unknown>) => Promise<void>>} by the path of their list */
+export const REMOVALS = {
+  "/api/v1/contacts": ({ id, name }, remove) => askToRemove({ name: name || id, contactIds: [id], needsReplacement: true }, remove),
+
+  "/api/v1/users": async ({ id, full_name }, remove) => {
+    const { contacts } = await loadDirectory();
+    const contactIds = contacts.filter((contact) => (contact.user || contact.id) === id).map((contact) => contact.id);
+    return askToRemove({ name: full_name || id, contactIds, needsReplacement: false }, remove);
+  },
+};
+
+/** @param {{name: string, contactIds: string[], needsReplacement: boolean}} person @param {() => Promise<unknown>} remove */
+async function askToRemove({ name, contactIds, needsReplacement }, remove) {
+  const title = t("Delete {id}?", { id: name });
+  const paths = contactIds.map((id) => placeOf(REFERENCES, id));
+  const references = (await Promise.all(paths.map((path) => get(path)))).flatMap((page) => page.data);
+  if (!references.length) return confirm(title, remove);
+
+  const others = (await optionalItems(PEOPLE)).filter(({ id }) => !contactIds.includes(id));
+  const replacement = { title: "Who takes over", ...personField(others, needsReplacement ? t("Choose…") : t("Nobody")) };
+  const summary = () => html`<p>${t("{name} is still named in:", { name })}</p>
+    <ul>${references.map(({ kind, id }) => html`<li>${DEPENDENT_KINDS[kind].text(id)}</li>`)}</ul>`;
+  const replaceAndRemove = async (/** @type {Item} */ body) => {
+    for (const path of body.replacement ? paths : []) await call("PUT", path, { body });
+    await remove();
+  };
+  const properties = may(operation("PUT", REFERENCES)) ? { replacement } : {};
+  const required = needsReplacement ? Object.keys(properties) : [];
+  return ask(title, { properties, required, "x-summary": summary }, replaceAndRemove);
+}

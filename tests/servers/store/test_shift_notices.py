@@ -1,0 +1,167 @@
+"""Shift reminders and handover announcements, from the rota to a real mail server."""
+
+import msgspec
+import pytest
+from aiosmtpd.controller import Controller
+
+from canopsis.core.notifications import directory
+from canopsis.engines.notification_sender.engine import NotificationSender
+from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.engines.reports.engine import ReportEngine
+from canopsis.engines.reports.shift_notices import ShiftNotices
+from canopsis.runtime.context import StoreContext
+from canopsis.runtime.contract import Effects
+from canopsis.runtime.failed_items import FailedItems
+from canopsis.store import notifications
+from canopsis.store.access import users
+from canopsis.store.live_rules import LiveDeclared
+from canopsis.store.mongo import write
+from canopsis.store.notifications import shift_notices
+from tests.servers.store.clockwork import START, Clockwork
+from tests.servers.store.paging_site import at
+from tests.support.inbox import Inbox
+from tests.support.servers import HOST, eventually, free_port
+
+HOUR, DAY = 3600, 86_400
+OPS = {"members": ["ann", "bob"], "start": at(0), "announce": ["room"]}
+REMINDER = "bob@example.org: Reminder: Bob is on call for ops from Fri 30 Oct 23:00 CET"
+MOVED = "bob@example.org: The next on-call shift of Bob has changed"
+
+
+class Site(Clockwork):
+    def restart(self):
+        self.failed = FailedItems()
+        notices, declared = ShiftNotices(self.failed), LiveDeclared(directory.KINDS)
+        self.beats = {"shifts": lambda now, ctx: notices.step(declared.current(ctx), now, ctx) or Effects()}
+
+    def go_to(self, seconds):
+        self.wait(START + seconds - self.now)
+
+    def queued(self):
+        rows = self.db[notifications.COLLECTION].find(sort=[("order", 1)])
+        return [f"{msgspec.json.decode(row['alert'])['receiver']}: {row['subject']}" for row in rows]
+
+
+@pytest.fixture
+def site(store):
+    site = Site(store)
+    site.save("receiver", "room", notifier="log")
+    for notifier in ("twilio_voice", "sms", "pagerduty"):
+        site.save("receiver", notifier, notifier=notifier, settings={"to": "+15555550100"})
+    site.save("contact", "ann", name="Ann", to=["ann@example.org"])
+    site.save("rota", "ops", **OPS)
+    to = ["twilio_voice", "sms", "pagerduty", "bob@example.org"]
+    site.save("contact", "bob", name="Bob", to=to, remind=["3d", "1h"], timezone="Europe/Paris")
+    return site
+
+
+def test_each_reminder_and_handover_is_sent_once_and_rings_no_phone(site):
+    sent_at = []
+    for hour in (day * 24 + offset for day in range(1, 15) for offset in (-2, -1, 0, 1)):
+        site.go_to(hour * HOUR)
+        sent_at += [hour] * (len(site.queued()) - len(sent_at))
+    assert site.queued() == [REMINDER, REMINDER, "room: Bob is now on call for ops", "room: Ann is now on call for ops"]
+    assert sent_at == [4 * 24, 7 * 24 - 1, 7 * 24, 14 * 24]
+
+
+@pytest.mark.parametrize(
+    ("contact", "first_day", "last_day", "expected"),
+    [
+        ("ann", 7, 8, [MOVED]),
+        ("ann", 7, 14, [MOVED]),
+        ("bob", 2, 3, [MOVED]),
+        ("bob", 14, 15, [MOVED]),
+        ("ann", 21, 22, []),
+    ],
+    ids=["later", "taken", "added", "extended", "not the next"],
+)
+def test_a_moved_next_shift_gives_one_notice_and_an_unchanged_rota_none(site, contact, first_day, last_day, expected):
+    site.save("rota", "ops", **OPS)
+    assert site.queued() == []
+    override = {"contact": contact, "start": at(first_day * DAY), "stop": at(last_day * DAY)}
+    for _ in range(2):
+        site.save("rota", "ops", **OPS, overrides=[override])
+        site.wait(HOUR)
+    assert site.queued() == expected
+
+
+def test_a_shift_without_an_end_never_counts_as_moved(site):
+    site.save("rota", "ops", members=["bob"], start=at(0))
+    for day in (1, 2, 60, 200):
+        site.go_to(day * DAY)
+    assert site.queued() == [MOVED]
+
+
+def test_crashes_between_queueing_and_recording_repeat_nothing(site):
+    site.beats.clear()
+    site.save("rota", "ops", **OPS, overrides=[{"contact": "bob", "start": at(0), "stop": at(DAY)}])
+    for _ in range(2):
+        site.restart()
+        write.apply(site.db, site.beats["shifts"](site.now, StoreContext(site.db, site.now)).write)
+        site.now += 90
+    site.wait(0)
+    assert sorted(site.queued()) == [MOVED, "room: Bob is now on call for ops"]
+
+
+def test_an_outage_gives_one_reminder_and_only_the_latest_handover(site):
+    site.go_to(7 * DAY - 60)
+    site.go_to(22 * DAY)
+    assert site.queued() == [REMINDER, "room: Bob is now on call for ops"]
+
+
+def test_the_end_of_the_hours_is_not_announced_but_a_gap_is(site):
+    site.save("rota", "ops", **OPS, hours=["18:00-09:00"])
+    site.delete("contact", "bob")
+    site.db[notifications.COLLECTION].delete_many({})
+    for _ in range(4):
+        site.wait(12 * HOUR)
+    site.save("rota", "ops", announce=["room"])
+    assert site.queued() == ["room: Nobody is now on call for ops"]
+
+
+def test_a_disabled_user_gets_no_reminder(site):
+    users.save(site.db, users.User(name="bob", enabled=False))
+    site.go_to(5 * DAY)
+    assert site.queued() == []
+
+
+def test_a_damaged_record_does_not_stop_the_other_notices(site):
+    site.db[shift_notices.COLLECTION].update_one({"_id": "shifts/rota ops"}, {"$set": {"at": "damaged"}})
+    site.go_to(5 * DAY)
+    assert (site.queued(), site.failed.names()) == ([REMINDER], ["shift notices of rota ops"])
+
+
+def test_a_site_without_notices_keeps_no_records_and_reads_none(site, monkeypatch):
+    site.delete("contact", "bob")
+    site.save("rota", "ops", members=["ann"], start=at(0))
+    assert shift_notices.read_records(site.db) == {}
+    monkeypatch.setattr(shift_notices, "read_records", lambda _db: pytest.fail("the records were read"))
+    site.wait(HOUR)
+
+
+def test_two_senders_mail_a_reminder_once_outside_the_queue_of_pages(site):
+    inbox = Inbox()
+    smtp = Controller(inbox, hostname=HOST, port=free_port())
+    site.save("mail-server", "default", host=HOST, port=smtp.port, security="none", sender="canopsis@example.org")
+    site.now += 5 * DAY
+    ctx = StoreContext(site.db, site.now)
+    write.apply(site.db, ReportEngine().beat(site.now, ctx).write)
+    assert notifications.due_lanes(site.db, site.now) == [("rule", "shifts:mail")]
+
+    senders = [NotificationSender(SenderOptions(console_url="https://canopsis.example.org")) for _ in range(2)]
+    smtp.start()
+    try:
+        for sender in senders:
+            sender.beat(site.now, ctx)
+        eventually(lambda: site.db[notifications.COLLECTION].find_one({"state": "sent"}))
+    finally:
+        for sender in senders:
+            sender.close()
+        smtp.stop()
+    [mail] = inbox.mails
+    assert f"{mail['To']}: {mail['Subject']}" == REMINDER
+    assert mail.get_content().splitlines() == [
+        "Shift: ops, from Fri 30 Oct 23:00 CET until Fri 6 Nov 23:00 CET",
+        "",
+        "https://canopsis.example.org/console?screen=on-call",
+    ]
