@@ -24,6 +24,7 @@ from canopsis.core.notifications.notice import (
     Notice,
     Page,
     Problem,
+    Progress,
     Recipient,
 )
 from canopsis.core.notifications.outgoing import OutgoingMessage
@@ -110,6 +111,11 @@ class Escalator:
         self._counting: set[str] = set()
         """The responsible destinations whose deliveries count."""
         self._messages: list[OutgoingMessage] = []
+
+    def catch_up(self, earlier: Iterable[Progress]) -> None:
+        """Move on to the furthest step that one of the problems had reached under an earlier alarm or cause."""
+        if progress := Progress.furthest([self.run.progress, *earlier]):
+            self.run.step, self.run.step_at = progress
 
     def advance(self) -> None:
         """Send the pages and reminders that are due. The site's fallback recipients are paged separately."""
@@ -245,7 +251,7 @@ class Escalator:
         page = None if recipient is None else recipient.page
         if recipient is None or page is None or page.is_past or page.result is DeliveryResult.FAILED:
             return None
-        if self.run.occasion != "new_followers" or page.step != step:
+        if page.step != step or any(problem.alarm_id == self.notice.alarm_id for problem in self.problems):
             return None
         due_at = max(problem.due_at for problem in self.problems)
         has_just_come_due = page.at < due_at <= self.run.started_at and self._now < due_at + DUPLICATE_WINDOW

@@ -520,23 +520,18 @@ class _Transition:
             # While nobody has been reached, a run whose problems have recovered also serves the acknowledged ones.
             if run is None:
                 run = self._start_run(owners, escalates=escalates)
-                self._continue_earlier_escalation(run, demand)
+                notice.progress = None
             elif run.escalates != escalates and not _awaits_return(run, demand):
                 run = self._replace_run(run, owners, demand)
             run.paused_at = None
             if escalates:
                 run.follower_muted_at = demand.follower_muted_at
             problems = demand.active + demand.acknowledged if needs_announcement else demand.active
-            escalators.append(Escalator(run, problems, notice=notice, rule=self._rule.act, situation=self._situation))
+            escalator = Escalator(run, problems, notice=notice, rule=self._rule.act, situation=self._situation)
+            interrupted = (each.progress for each in self._interrupted if each.owners == owners and not each.paused_at)
+            escalator.catch_up([*self._earlier_progress(demand.active), *filter(None, interrupted)])
+            escalators.append(escalator)
         return escalators
-
-    def _continue_earlier_escalation(self, run: EscalationRun, demand: _Demand) -> None:
-        """Start a new escalation at the step that its problems had reached under an earlier alarm or cause."""
-        known = self._earlier_progress(demand.active)
-        interrupted = (each.progress for each in self._interrupted if each.owners == run.owners and not each.paused_at)
-        if progress := Progress.furthest([*known, *interrupted]):
-            run.step, run.step_at = progress
-        self._notice.progress = None
 
     def _earlier_progress(self, problems: Iterable[Problem]) -> Iterator[Progress]:
         """Yield how far these problems had escalated, except followers for which this alarm has been paged since."""
