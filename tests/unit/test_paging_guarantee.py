@@ -226,3 +226,16 @@ class TestPastProblems:
     def test_storm_that_ended_during_sender_downtime_sends_one_message(self):
         reports = [Report(at, name, state) for at, state in ((0, CRITICAL), (600, OK)) for name in ("sw", "db", "web")]
         assert [each[:2] for each in play(Restart(-1, HOUR), *reports)] == [(60, ALICE)]
+
+
+def test_a_follower_keeps_its_step_when_it_joins_a_running_escalation():
+    received = pages(
+        Report(0, "db", CRITICAL),
+        Report(1, "db/sql", CRITICAL),
+        Report(10 * MINUTE, "sw", CRITICAL),
+        # The change of state brings the host and its service into the group of the switch.
+        Report(12 * MINUTE, "db", UNKNOWN),
+        Act(13 * MINUTE, "db", "ack"),
+        rules=(THEN_BOSS,),
+    )
+    assert [each.minute for each in received if each.destination == BOSS] == [15]
