@@ -54,7 +54,7 @@ RULE = "(safety check)"
 NOT_COUNTED = frozenset({"resolve", "test", "write-back", SUMMARY})
 """A message with one of these change types does not make anybody aware of a problem."""
 
-Reason = Literal["no_rule", "idle", "off_hours", "young", "unnotified", "expired", "unseen", "lost", "stuck"]
+Reason = Literal["no_rule", "idle", "off_hours", "young", "unnotified", "expired", "unseen", "lost", "stuck", "damaged"]
 
 REASON_TEXTS: dict[Reason, str] = {
     "no_rule": "No notification rule matches the alarm.",
@@ -66,6 +66,7 @@ REASON_TEXTS: dict[Reason, str] = {
     "unseen": "The rule {rule} matches, but the notification sender has no record of the alarm.",
     "lost": "The rule {rule} has paged, but no message was delivered.",
     "stuck": "The rule {rule} is due, but has not paged.",
+    "damaged": "The alarm or its notification records are damaged.",
 }
 
 

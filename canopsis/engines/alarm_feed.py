@@ -7,6 +7,7 @@ from collections.abc import Collection, Set
 from dataclasses import replace
 
 from canopsis.runtime.contract import Context
+from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import alarms, change_feed
 from canopsis.store.change_feed import ChangedAlarms
 from canopsis.store.mongo.operations import Document
@@ -15,7 +16,8 @@ MAX_CHANGES = 50_000
 
 
 class AlarmFeed:
-    def __init__(self, topic: str) -> None:
+    def __init__(self, topic: str, failed: FailedItems) -> None:
+        self._failed = failed
         self._topic = topic
         self._revisions: ChainMap[str, int] = ChainMap()
         """The revisions of the alarms that the last reads found."""
@@ -25,7 +27,7 @@ class AlarmFeed:
 
         An old copy can appear late, if it was committed during an earlier read or could not be deleted afterwards.
         """
-        changed = ctx.ask(change_feed.unread_alarms, self._topic, fields, MAX_CHANGES)
+        changed = ctx.ask(change_feed.unread_alarms, self._topic, fields, MAX_CHANGES, self._failed.attempt)
         seen = self._revisions
         snapshots = {name: each for name, each in changed.snapshots.items() if each["rev"] >= seen.get(name, 0)}
         revisions = {name: each["rev"] for name, each in snapshots.items()}

@@ -41,7 +41,7 @@ class ComputedMetrics(Engine):
         definitions: dict[str, ComputedMetric] = self._definitions.current(ctx)[KIND.name]
         if definitions is self._unused:
             return Effects()
-        last = ctx.ask(computed_metrics.last_results)
+        last = ctx.ask(computed_metrics.last_results, None, self.failed_items.attempt)
         if not definitions and not last:
             self._unused = definitions
         deleted = last.keys() - definitions.keys()

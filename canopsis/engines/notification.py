@@ -37,7 +37,7 @@ class NotificationEngine(Engine):
         self._receivers = LiveDeclared([receiver.KIND])
         self._has_open_notices = False
         self._notices_checked_at = -inf
-        self._safety_check = SafetyCheck()
+        self._safety_check = SafetyCheck(self.failed_items)
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Run the safety check if it is due. Raises StoreError."""

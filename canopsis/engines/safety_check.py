@@ -24,12 +24,15 @@ from canopsis.core.safety_check import (
     SUMMARY,
     Diagnosis,
     MissedAlarm,
+    Patience,
     decide_summary,
     find_missed_alarms,
     was_named,
 )
 from canopsis.core.status import ONGOING
+from canopsis.core.subject import entity_label
 from canopsis.runtime.contract import Context, Effects
+from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import alarms, notifications, rules, safety_check
 from canopsis.store.coordination import leases
 from canopsis.store.live_rules import LiveDeclared, LiveRules
@@ -50,7 +53,8 @@ _EARLY = 5.0
 class SafetyCheck:
     """Runs in the periodic thread. Losing its in-memory state only repeats work."""
 
-    def __init__(self) -> None:
+    def __init__(self, failed: FailedItems | None = None) -> None:
+        self._failed = failed or FailedItems()
         self._rules = LiveRules(KIND)
         self._directory = LiveDeclared(directory.KINDS)
         self._delivered_at: dict[str, float] = {}
@@ -65,10 +69,10 @@ class SafetyCheck:
             return Effects()
         progress = structs.replace(progress, checked_at=now)
 
-        stored = ctx.ask(safety_check.read_stored_alarms)
+        stored = ctx.ask(safety_check.read_stored_alarms, self._failed.attempt)
         in_doubt = self._find_alarms_in_doubt(now, ctx)
         examined = self._choose_examined(in_doubt, stored, now)
-        missed = self._find_missed(examined, now, ctx) if examined else []
+        missed = self._examine(examined, in_doubt, now, ctx) if examined else []
 
         listed: dict[str, StoredAlarm] = {}
         outbox: list[Operation] = []
@@ -77,7 +81,7 @@ class SafetyCheck:
             if started_at is None:
                 progress = structs.replace(progress, sender_down_at=now)
             listed, overdue_ids = _update_entries(
-                missed, self._diagnose(missed, now, ctx), stored=stored, progress=progress, sender_started_at=started_at
+                missed, stored=stored, progress=progress, sender_started_at=started_at
             )
             outbox = self._queue_summary([listed[each] for each in overdue_ids], now, ctx) if overdue_ids else []
             # Without a fallback the alarms stay unreported, so that one which is added later gets them.
@@ -105,7 +109,7 @@ class SafetyCheck:
         candidates = ctx.ask(safety_check.find_candidates, now)
         cause_ids = {each.cause_id for each in candidates if each.cause_id}
         causes = ctx.ask(alarms.open_with_fields, cause_ids, ["entity_id"]) if cause_ids else []
-        cause_entities = {each["_id"]: each["entity_id"] for each in causes}
+        cause_entities = {each["_id"]: str(each.get("entity_id")) for each in causes}
 
         entity_ids = {*cause_entities.values(), *(each.entity_id for each in candidates)}
         self._delivered_at = {name: at for name, at in self._delivered_at.items() if name in entity_ids}
@@ -128,6 +132,27 @@ class SafetyCheck:
         chosen = list(dict.fromkeys([*awaiting_summary[: MAX_EXAMINED // 2], *alarm_ids]))[:MAX_EXAMINED]
         self._examined_at = examined_at | dict.fromkeys(chosen, now)
         return chosen
+
+    def _examine(
+        self, alarm_ids: Sequence[str], in_doubt: Sequence[Candidate], now: float, ctx: Context
+    ) -> list[StoredAlarm]:
+        """Return a new entry for each missed alarm. An alarm that cannot be examined counts as missed."""
+        unexamined = set(alarm_ids)
+
+        def examine(some_ids: Sequence[str]) -> list[StoredAlarm]:
+            missed = self._find_missed(some_ids, now, ctx)
+            diagnoses = self._diagnose(missed, now, ctx) if missed else {}
+            entries = [_describe_missed(each, diagnoses[each.alarm.id]) for each in missed]
+            unexamined.difference_update(some_ids)
+            return entries
+
+        entries = [each for part in self._failed.attempt_batch("alarm", alarm_ids, examine) for each in part]
+        for alarm in (each for each in in_doubt if each.alarm_id in unexamined):
+            item = f"notifications of {alarm.entity_id}"
+            delivered_at = self._failed.attempt(item, ctx.ask, safety_check.read_last_deliveries, [alarm.entity_id])
+            if not was_named([alarm.entity_id], alarm.created, delivered_at or {}):
+                entries.append(_describe_damaged(alarm))
+        return entries
 
     def _find_missed(self, alarm_ids: Sequence[str], now: float, ctx: Context) -> list[MissedAlarm]:
         examined = ctx.ask(alarms.by_ids, alarm_ids)
@@ -174,15 +199,37 @@ def _sender_started_at(now: float, ctx: Context) -> float | None:
     return now - max(uptimes) if uptimes else None
 
 
+def _describe_missed(missed: MissedAlarm, diagnosis: Diagnosis) -> StoredAlarm:
+    return StoredAlarm(
+        id=missed.alarm.id,
+        entity_id=missed.alarm.entity_id,
+        name=name_of({"component": missed.alarm.component, "resource": missed.alarm.resource}),
+        critical_since=missed.critical_since,
+        diagnosis=diagnosis,
+        patience=Patience(),
+    )
+
+
+def _describe_damaged(alarm: Candidate) -> StoredAlarm:
+    return StoredAlarm(
+        id=alarm.alarm_id,
+        entity_id=alarm.entity_id,
+        name=entity_label(alarm.entity_id),
+        critical_since=alarm.created,
+        diagnosis=Diagnosis("damaged", deadline=alarm.created),
+        patience=Patience(),
+    )
+
+
 def _update_entries(
-    missed: Sequence[MissedAlarm],
-    diagnoses: Mapping[str, Diagnosis],
+    missed: Sequence[StoredAlarm],
     *,
     stored: Mapping[str, StoredAlarm],
     progress: CheckProgress,
     sender_started_at: float | None,
 ) -> tuple[dict[str, StoredAlarm], list[str]]:
     """Return the new record of each missed alarm by id, and the ids of those to report now."""
+    diagnoses = {each.id: each.diagnosis for each in missed}
     known = [stored[each] for each in diagnoses if each in stored]
     reported_at = {each.id: each.reported_at for each in known if each.reported_at is not None}
     decision = decide_summary(
@@ -194,15 +241,7 @@ def _update_entries(
         now=progress.checked_at,
     )
     entries = {
-        each.alarm.id: StoredAlarm(
-            id=each.alarm.id,
-            entity_id=each.alarm.entity_id,
-            name=name_of({"component": each.alarm.component, "resource": each.alarm.resource}),
-            critical_since=each.critical_since,
-            diagnosis=diagnoses[each.alarm.id],
-            patience=decision.patience[each.alarm.id],
-            reported_at=reported_at.get(each.alarm.id),
-        )
+        each.id: structs.replace(each, patience=decision.patience[each.id], reported_at=reported_at.get(each.id))
         for each in missed
     }
     return entries, decision.alarm_ids

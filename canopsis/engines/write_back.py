@@ -20,7 +20,9 @@ from canopsis.core.notifications import rule
 from canopsis.core.notifications.rule import NotificationRule
 from canopsis.core.notifications.write_back import RemoteDowntime
 from canopsis.core.subject import NAMES, names_in
+from canopsis.engines.window_periods import next_periods
 from canopsis.runtime.contract import Context, Effects, Engine
+from canopsis.runtime.failed_items import FailedItems
 from canopsis.runtime.manifest import ChainPosition, Manifest
 from canopsis.store import notifications, write_back
 from canopsis.store.live_rules import LiveRules
@@ -63,7 +65,12 @@ class WriteBackEngine(Engine):
         if not rules:
             return Effects()
         due = dict(
-            _due_periods([each for each in rules.values() if each.sends_windows], self._windows.current(ctx), now)
+            _due_periods(
+                [each for each in rules.values() if each.sends_windows],
+                self._windows.current(ctx),
+                now,
+                self.failed_items,
+            )
         )
         written = ctx.ask(write_back.fingerprints)
         changed = {key: RemoteDowntime(window=key.window, start=key.start) for key in written.keys() - due.keys()}
@@ -89,10 +96,11 @@ class WriteBackEngine(Engine):
         )
 
 
-def _due_periods(rules: list[NotificationRule], windows: Windows, now: float) -> Iterator[tuple[PeriodKey, _DuePeriod]]:
-    for window in windows.rules if rules else ():
-        upcoming = window.schedule.next(now)
-        is_due = upcoming is not None and upcoming.start <= now + LEAD_SECONDS
+def _due_periods(
+    rules: list[NotificationRule], windows: Windows, now: float, failed: FailedItems
+) -> Iterator[tuple[PeriodKey, _DuePeriod]]:
+    for window, upcoming in next_periods(windows, now, failed) if rules else ():
+        is_due = upcoming.start <= now + LEAD_SECONDS
         if is_due and _can_be_sent(window.rule):
             for period in takewhile(lambda each: each.start <= now + LEAD_SECONDS, window.schedule.periods(now)):
                 start = int(max(period.start, 0))

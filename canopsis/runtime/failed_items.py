@@ -53,19 +53,22 @@ class FailedItems:
         return result
 
     def attempt_batch(self, noun: str, ids: Sequence[str], work: Callable[[Sequence[str]], R]) -> list[R]:
-        """Call ``work`` for all ids at once or, if that fails, for one at a time, and return the results.
+        """Call ``work`` for all ids at once or, if that fails, for each half in the same way, and return the results.
 
         The name of an item is ``noun`` followed by its id. Raises StoreError.
         """
+        if len(ids) == 1:
+            result = self.attempt(f"{noun} {ids[0]}", work, ids)
+            return [] if result is None else [result]
         if not any(f"{noun} {each}" in self._failures for each in ids):
             try:
                 return [work(ids)]
             except StoreError:
                 raise
             except Exception as error:  # noqa: BLE001 - the attempts below report it
-                _LOG.debug("a batch failed, so its items are tried one at a time: %s", error)
-        results = (self.attempt(f"{noun} {each}", work, [each]) for each in ids)
-        return [each for each in results if each is not None]
+                _LOG.debug("a batch failed, so it is split: %s", error)
+        halves = ids[: len(ids) // 2], ids[len(ids) // 2 :]
+        return [each for half in halves if half for each in self.attempt_batch(noun, half, work)]
 
     def names(self) -> list[str]:
         """Return the names of the items that have failed recently, and forget the others."""

@@ -22,6 +22,7 @@ from pymongo.cursor import Cursor
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.decoding import Attempt, skip_nothing
 from canopsis.store.mongo.operations import Delete, Document, Insert, Operation, Upsert
 
 T = TypeVar("T")
@@ -89,30 +90,40 @@ class ChangedAlarms:
         unknown: The ids of alarms that must be read from the database, because an entry lacks one of those fields.
         is_complete: No entry is left unread, so the snapshots are current.
         done: The writes that delete the entries.
+        has_gap: An entry could not be decoded, so any alarm may have changed.
     """
 
     snapshots: dict[str, Document] = field(default_factory=dict)
     unknown: set[str] = field(default_factory=set)
     is_complete: bool = True
     done: list[Operation] = field(default_factory=list)
+    has_gap: bool = False
 
 
-def unread_alarms(db: Store, topic: str, fields: Collection[str], enough: int) -> ChangedAlarms:
+def unread_alarms(
+    db: Store, topic: str, fields: Collection[str], enough: int, attempt: Attempt = skip_nothing
+) -> ChangedAlarms:
     """Return the oldest unprocessed alarm changes for one reader (``topic``) of the change feed. Raises StoreError.
 
     Reading stops after about ``enough`` changes. ``fields`` names the alarm fields that the reader needs.
     """
     needed = set(fields).intersection(Alarm.__struct_fields__)
     changed, count = ChangedAlarms(), 0
+
+    def read_entry(entry: Document) -> list[str]:
+        ids = msgspec.json.decode(entry["items"], type=list[str])
+        if "alarms" in entry and needed.issubset(entry["fields"]):
+            _keep_newest(changed.snapshots, ids, entry)
+        else:
+            changed.unknown.update(ids)
+        return ids
+
     with store_errors("reading the change feed"), _entries(db, topic) as entries:
         for entry in entries:
-            ids = msgspec.json.decode(entry["items"], type=list[str])
-            if "alarms" in entry and needed.issubset(entry["fields"]):
-                _keep_newest(changed.snapshots, ids, entry)
-            else:
-                changed.unknown.update(ids)
+            ids = attempt(f"change feed entry {entry['_id']}", read_entry, entry)
+            changed.has_gap |= ids is None
             changed.done.append(Delete(entry["_id"]))
-            count += len(ids)
+            count += len(ids or ())
             if count >= enough or len(changed.done) == MAX_BATCHES:
                 changed.is_complete = False
                 break
@@ -139,16 +150,28 @@ def add(db: Store, news: Insert) -> None:
         db[COLLECTION].insert_one(news.document)
 
 
-def read_oldest(db: Store, topic: str, kind: type[T], enough: int, now: float = inf) -> tuple[list[T], list[Operation]]:
+def read_oldest(
+    db: Store,
+    topic: str,
+    kind: type[T],
+    enough: int,
+    now: float = inf,
+    *,
+    attempt: Attempt = skip_nothing,
+    if_skipped: Sequence[T] = (),
+) -> tuple[list[T], list[Operation]]:
     """Return the oldest items of a change feed topic, and the writes that delete them. Raises StoreError.
 
     Complete batches are read until there are at least ``enough`` items. Those postponed beyond ``now`` are skipped.
+    ``if_skipped`` stands in for the items of a batch that cannot be decoded.
     """
+    decoder = msgspec.json.Decoder(list[kind])  # type: ignore[valid-type]
     items: list[T] = []
     done: list[Operation] = []
     with store_errors("reading the change feed"), _entries(db, topic, now) as found:
         for each in found:
-            items += msgspec.json.decode(each["items"], type=list[kind])  # type: ignore[valid-type]
+            batch = attempt(f"change feed entry {each['_id']}", decoder.decode, each.get("items", b""))
+            items += if_skipped if batch is None else batch
             done.append(Delete(each["_id"]))
             if len(items) >= enough:
                 break

@@ -15,6 +15,7 @@ from canopsis.errors import InputError
 from canopsis.store import metrics
 from canopsis.store.maintenance import coverage
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.decoding import Attempt, decode_each, skip_nothing
 from canopsis.store.mongo.operations import Operation, Upsert
 
 COLLECTION = "computed_metrics"
@@ -62,10 +63,13 @@ def _values(
     return found
 
 
-def last_results(db: Store, metric_ids: Collection[str] | None = None) -> dict[str, ComputedValue]:
+def last_results(
+    db: Store, metric_ids: Collection[str] | None = None, attempt: Attempt = skip_nothing
+) -> dict[str, ComputedValue]:
     wanted = {} if metric_ids is None else {"_id": {"$in": list(metric_ids)}}
     with store_errors("reading computed metrics"):
-        return {each["_id"]: msgspec.convert(each, ComputedValue) for each in db[COLLECTION].find(wanted)}
+        found = db[COLLECTION].find(wanted)
+        return decode_each("last result of", found, lambda each: msgspec.convert(each, ComputedValue), attempt)
 
 
 def result_update(metric_id: str, result: ComputedValue) -> Operation:

@@ -22,6 +22,7 @@ from canopsis.core.safety_check import (
 from canopsis.store import alarms, notifications
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.decoding import Attempt, decode_each, skip_nothing
 from canopsis.store.mongo.operations import Document, Upsert
 from canopsis.store.mongo.query import COUNT_LIMIT, Listing, Page, check_paging, restrict_to_scope, sort_order
 
@@ -37,7 +38,7 @@ _LIST = Listing(COLLECTION, {"critical_since": "critical_since"}, "-critical_sin
 
 
 class Candidate(NamedTuple):
-    """An old enough critical alarm without a mute of its own. ``cause_id`` is empty if it is not grouped."""
+    """An old enough critical alarm that may be unmuted. ``cause_id`` is empty if it is not grouped."""
 
     alarm_id: str
     entity_id: str
@@ -93,11 +94,16 @@ class SafetyCheckEntry(msgspec.Struct, kw_only=True):
 
 def find_candidates(db: Store, now: float) -> list[Candidate]:
     wanted: Document = {"open": True, "state": CRITICAL, "created": {"$lte": now - MIN_CRITICAL_TIME}}
-    wanted |= dict.fromkeys(alarms.HANDLED_BY) | {"tags": {"$ne": TEST_TAG}}
+    # The timers skip a damaged alarm, so its snooze, delay or maintenance would never end.
+    has_stuck_timer = {"wake_at": {"$gt": 0, "$lte": now - STALE_AFTER}}
+    wanted |= {"$or": [dict.fromkeys(alarms.HANDLED_BY), has_stuck_timer], "tags": {"$ne": TEST_TAG}}
     fields = {"entity_id": True, "created": True, "cause_id": "$cause.alarm_id"}
     with store_errors("reading alarms"):
         found = db[alarms.COLLECTION].find(wanted, fields, hint="by_state_and_created", batch_size=_BATCH_SIZE)
-        return [Candidate(each["_id"], each["entity_id"], each["created"], each.get("cause_id", "")) for each in found]
+        return [
+            Candidate(each["_id"], str(each.get("entity_id")), each["created"], str(each.get("cause_id") or ""))
+            for each in found
+        ]
 
 
 def read_last_deliveries(db: Store, entity_ids: Collection[str]) -> dict[str, float]:
@@ -129,10 +135,10 @@ def read_last_deliveries(db: Store, entity_ids: Collection[str]) -> dict[str, fl
     return latest
 
 
-def read_stored_alarms(db: Store) -> dict[str, StoredAlarm]:
+def read_stored_alarms(db: Store, attempt: Attempt = skip_nothing) -> dict[str, StoredAlarm]:
     with store_errors("reading the safety check"):
         found = db[COLLECTION].find(batch_size=_BATCH_SIZE)
-        return {each["_id"]: msgspec.convert(each, StoredAlarm) for each in found}
+        return decode_each("safety check entry", found, lambda each: msgspec.convert(each, StoredAlarm), attempt)
 
 
 def read_progress(db: Store) -> CheckProgress:

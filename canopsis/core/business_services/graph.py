@@ -6,7 +6,7 @@ Each business service counts its members by status, so a change updates only tho
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from graphlib import CycleError, TopologicalSorter
 from heapq import heapify, heappop, heappush
@@ -131,14 +131,25 @@ class Graph:
 
     def put_entity(self, entity_id: str, subject: Mapping[str, Any] | None, status: Status) -> None:
         """Add or update an entity. ``subject`` has the fields that member patterns test; None if it does not exist."""
-        listed = self.listed.get(entity_id, ())
-        by_node = {link.node: link for link in listed}
-        shadowed = []
+        matching = []
         if subject is not None and subject.get("component") not in (None, BUSINESS_SERVICES_HOST):
-            for place in self._index.places(subject):
-                link = self._pattern_links[place]
-                if self._matchers[place](subject) and by_node.setdefault(link.node, link) is not link:
-                    shadowed.append(link)
+            places = self._index.places(subject)
+            matching = [self._pattern_links[place] for place in places if self._matchers[place](subject)]
+        self._put_member(entity_id, matching, status)
+
+    def put_unreadable_entity(self, entity_id: str, service_ids: Collection[str], status: Status) -> None:
+        """Add an entity that patterns cannot be tested on, as if it matched those of the given business services."""
+        matching = [each for each in self._pattern_links if each.node.definition.id in service_ids]
+        self._put_member(entity_id, matching, status)
+
+    def _put_member(self, entity_id: str, matching: Iterable[Link], status: Status) -> None:
+        by_node = {link.node: link for link in self.listed.get(entity_id, ())}
+        shadowed = []
+        for link in matching:
+            if link.node in by_node:
+                shadowed.append(link)
+            else:
+                by_node[link.node] = link
         new = Membership(tuple(by_node.values()), tuple(shadowed), status)
         old = self.members.get(entity_id)
         if old is not None and (old.links, old.shadowed) == (new.links, new.shadowed):

@@ -6,7 +6,17 @@ from collections.abc import Collection, Mapping
 from typing import Any
 
 from canopsis.core.business_services.graph import MISSING
-from canopsis.core.business_services.health import HEALTHY, Status, without_data
+from canopsis.core.business_services.health import (
+    CRITICAL,
+    HEALTHY,
+    NOT_EVALUATED,
+    OK,
+    UNKNOWN,
+    WARNING,
+    Status,
+    without_data,
+)
+from canopsis.errors import InputError
 
 ALARM_FIELDS = frozenset({"entity_id", "state", "ack", "snooze", "cancel", "maintenance", "pending_until"})
 """The fields of an alarm that ``status_of_alarm`` reads."""
@@ -15,7 +25,12 @@ SILENT = without_data("silent")
 
 
 def status_of_alarm(alarm: Mapping[str, Any]) -> Status:
-    """Return the status of an open alarm. A problem that a delay rule holds back does not count yet."""
+    """Return the status of an open alarm. A problem that a delay rule holds back does not count yet.
+
+    Raises InputError if the stored state is invalid.
+    """
+    if alarm["state"] not in (OK, WARNING, CRITICAL, UNKNOWN):
+        raise InputError("state", alarm["state"], "0 to 3")
     if not alarm["state"] or alarm.get("pending_until") is not None:
         return HEALTHY
     window = alarm.get("maintenance")
@@ -25,6 +40,11 @@ def status_of_alarm(alarm: Mapping[str, Any]) -> Status:
         excused=window is not None and window.get("excuses_downtime", True),
         handled=any(alarm.get(name) for name in ("ack", "snooze", "cancel")),
     )
+
+
+def status_of_damaged_alarm(alarm: Mapping[str, Any]) -> Status:
+    """Return the problem that an alarm shows although ``status_of_alarm`` fails on it, or else "no data"."""
+    return Status(alarm["state"]) if alarm.get("state") in (WARNING, CRITICAL) else NOT_EVALUATED.status
 
 
 def status_of_entity(alarm: Status | None, sources: Collection[str], silent: Collection[str]) -> Status:

@@ -129,7 +129,8 @@ class AlarmEngine(Engine):
         self._rules = LifecycleRules(**structs.asdict(options))
         self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping_rule.KIND)
         self._delays = LiveRules(delay_rule.KIND)
-        self._timers, self._sweep = AlarmTimers(self._rules), WindowSweep(self._windows)
+        self._timers = AlarmTimers(self._rules, self.failed_items)
+        self._sweep = WindowSweep(self._windows, self.failed_items)
         self._topics = FeedTopics()
         self._grouping = AlarmGrouper(self.failed_items)
 
@@ -166,7 +167,7 @@ class AlarmEngine(Engine):
 
         They report new ticket numbers, expired timers, changed maintenance windows and changed alarm groups.
         """
-        effects = ticket_numbers.events_for_new_tickets(now, ctx)
+        effects = ticket_numbers.events_for_new_tickets(now, ctx, self.failed_items)
         regroup_events, writes = self._grouping.beat(now, ctx)
         timed = [*self._timers.events(now, ctx), *self._sweep.events(now, ctx)]
         effects.publish += to_the_chain([*timed, *regroup_events])

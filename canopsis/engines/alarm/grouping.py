@@ -61,7 +61,7 @@ class AlarmGrouper:
         self._host_checks = HostChecks()
         self._stored: dict[str, GroupMembership] = {}
         self._retries: dict[str, _RegroupRetry] = {}
-        self._feed = AlarmFeed(change_feed.GROUPING)
+        self._feed = AlarmFeed(change_feed.GROUPING, failed)
         self._last_run = -inf
         self._stored_pending_since: float | None = None
 
@@ -78,7 +78,7 @@ class AlarmGrouper:
             return [], {}
         fields = fields_needed(rules)
         changed = self._feed.read(fields, ctx)
-        if reload_all:
+        if reload_all or changed.has_gap:
             ids, found = set[str](), ctx.ask(alarms.open_with_fields, None, fields)
             self._rules, self._causes, self._stored, self._retries = rules, CauseGraph(rules), {}, {}
             self._host_checks = HostChecks()
@@ -103,10 +103,12 @@ class AlarmGrouper:
     def _update_graph(self, found: Iterable[Document], changed_ids: set[str]) -> set[str]:
         read = set()
         for alarm in found:
-            node = self._failed.attempt(f"grouping of alarm {alarm['_id']}", node_of, alarm, self._rules)
-            if node is None:
+            item = f"grouping of alarm {alarm['_id']}"
+            node = self._failed.attempt(item, node_of, alarm, self._rules)
+            stored = self._failed.attempt(item, _standing_of, alarm)
+            if node is None or stored is None:
                 continue
-            stored = self._stored[alarm["_id"]] = _standing_of(alarm)
+            self._stored[alarm["_id"]] = stored
             self._causes.put(node, stored)
             read.add(alarm["_id"])
         for name in changed_ids - read:

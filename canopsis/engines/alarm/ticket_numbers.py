@@ -9,16 +9,17 @@ from __future__ import annotations
 from canopsis.core.event_types.ticket import AssocTicket
 from canopsis.core.lifecycle.timers import internal_event
 from canopsis.runtime.contract import Context, Effects, to_the_chain
+from canopsis.runtime.failed_items import FailedItems
 from canopsis.store.notifications import tickets
 from canopsis.store.notifications.tickets import TicketAnnouncement
 
 
-def events_for_new_tickets(now: float, ctx: Context) -> Effects:
+def events_for_new_tickets(now: float, ctx: Context, failed: FailedItems) -> Effects:
     """Return an event for each newly created ticket, to link it to its alarm. Raises StoreError.
 
     The result also has a write, applied after publishing, that marks those tickets as announced.
     """
-    if not (news := ctx.ask(tickets.pending_events)):
+    if not (news := ctx.ask(tickets.pending_events, failed.attempt)):
         return Effects()
     events = [_event(each, now) for each in news]
     return Effects(publish=to_the_chain(events), afterwards={tickets.COLLECTION: [tickets.published_update(news)]})

@@ -16,7 +16,9 @@ from canopsis.core.events.event import Event
 from canopsis.core.lifecycle.timers import internal_event
 from canopsis.core.maintenance.maintenance_window import MaintenanceWindow, Windows, find_covering_window
 from canopsis.core.schedules.schedule import Period
+from canopsis.engines.window_periods import next_periods
 from canopsis.runtime.contract import Context
+from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import alarms
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.mongo.operations import Document
@@ -53,7 +55,8 @@ class WindowSweep:
     It shares the engine's thread-safe rule cache, so that thousands of windows are compiled only once.
     """
 
-    def __init__(self, live: LiveRules[MaintenanceWindow, None]) -> None:
+    def __init__(self, live: LiveRules[MaintenanceWindow, None], failed: FailedItems) -> None:
+        self._failed = failed
         self._live = live
         self._windows: Windows | None = None
         self._running: Running = {}
@@ -74,13 +77,16 @@ class WindowSweep:
         due = [each for each in self._sweeps if each.due <= now]
         found = _alarms(due, windows, ctx) if due else []
         self._sweeps = [each for each in self._sweeps if each.due > now]
+        # An alarm that cannot be compared is woken too, or a deleted window could go on muting it.
         stale = (
-            each for each in found if to_builtins(find_covering_window(windows, each, now)) != each.get("maintenance")
+            each
+            for each in found
+            if not self._failed.attempt(f"maintenance of alarm {each['_id']}", _is_current, each, windows, now)
         )
         return [internal_event(Wake, each, now) for each in stale]
 
     def _compare(self, windows: Windows, now: float, *, from_scratch: bool) -> None:
-        periods = [(each.rule, period) for each in windows.rules if (period := each.schedule.next(now)) is not None]
+        periods = [(each.rule, period) for each, period in next_periods(windows, now, self._failed)]
         running = {window.id: (window, period) for window, period in periods if period.start <= now}
         self._next_change = min((each.start if each.start > now else each.stop for _, each in periods), default=inf)
         before = {} if from_scratch else self._running
@@ -92,6 +98,10 @@ class WindowSweep:
         elif patterns or interrupted:
             self._sweeps += [_Sweep(now + delay, patterns, interrupted) for delay in SWEEP_DELAYS]
         self._windows, self._running = windows, running
+
+
+def _is_current(alarm: Document, windows: Windows, now: float) -> bool:
+    return bool(to_builtins(find_covering_window(windows, alarm, now)) == alarm.get("maintenance"))
 
 
 def _alarms(sweeps: list[_Sweep], windows: Windows, ctx: Context) -> list[Document]:

@@ -36,7 +36,8 @@ class _Evaluation:
     ) -> None:
         self._definitions = definitions
         self._progress = progress
-        self._tracker = MemberTracker(definitions.values())
+        self._tracker = MemberTracker(definitions.values(), failed)
+        self._failed = failed
         self._upkeep = SlaUpkeep(self._tracker, failed)
         self._recorder: Recorder | None = None
         self._subscribed = -inf
@@ -65,7 +66,7 @@ class _Evaluation:
         # Stored times never go back, even if this host's clock is behind that of the last instance.
         second = int(now) if last is None else max(int(now), last.at)
         if self._recorder is None:
-            self._recorder = Recorder(tracker, ctx)
+            self._recorder = Recorder(tracker, ctx, self._failed)
             if last is not None and (gap_start := last.gap_start(now)) is not None:
                 self._recorder.record_gap(gap_start)
             self._recorder.record_definitions(second, ctx)

@@ -19,9 +19,10 @@ from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.entity_changes import EntityDeleted
 from canopsis.core.events.event import Event
 from canopsis.core.lifecycle.timers import internal_event
-from canopsis.core.status import WEIGHTS
+from canopsis.core.status import STATES, WEIGHTS
 from canopsis.engines.business_services.tracker import MemberTracker
 from canopsis.runtime.contract import Context
+from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import entities, rules
 from canopsis.store.business_services import history, states
 from canopsis.store.business_services.states import State
@@ -64,9 +65,12 @@ class Recorder:
     It buffers the resulting database writes and events, which the caller collects with ``take()``.
     """
 
-    def __init__(self, tracker: MemberTracker, ctx: Context) -> None:
+    def __init__(self, tracker: MemberTracker, ctx: Context, failed: FailedItems) -> None:
+        self._failed = failed
         self._tracker, self._nodes = tracker, tracker.graph.nodes
-        intervals, stored = ctx.ask(history.last_transitions), ctx.ask(states.read_states)
+        # A record that cannot be read is left out, so the first run writes a new one.
+        intervals = ctx.ask(history.last_transitions, failed.attempt)
+        stored = ctx.ask(states.read_states, None, failed.attempt)
         self._records = {
             name: _Record(
                 interval=intervals.get(name),
@@ -110,7 +114,7 @@ class Recorder:
             service, author = self._nodes[name].definition, stored.get(name, {}).get("author", "")
             version = Version(since=second, author=author, name=service.name, sla=service.sla)
             self._write(history.VERSIONS, history.version_write(name, version, current[name]))
-        for name, versions in ctx.ask(history.versions, recorded.keys() - current.keys()).items():
+        for name in sorted(recorded.keys() - current.keys()):
             own = business_service_entity(name)
             self._write(entities.COLLECTION, entity_timers.deletion([own, own + BUDGET_SUFFIX]))
             # A check that is still queued may yet open the alarm. This event follows it, and resolves that.
@@ -118,8 +122,9 @@ class Recorder:
                 self._events[each] = internal_event(EntityDeleted, SOURCE | {"resource": each}, ctx.now)
             self._write(history.INTERVALS, history.interval_write(name, second, NOT_EVALUATED))
             self._write(states.COLLECTION, Delete(name))
-            last = msgspec.structs.replace(versions[-1], since=second, author="", deleted=True)
-            self._write(history.VERSIONS, history.version_write(name, last))
+            if versions := self._failed.attempt(f"deleted business service {name}", ctx.ask, history.versions, [name]):
+                last = msgspec.structs.replace(versions[name][-1], since=second, author="", deleted=True)
+                self._write(history.VERSIONS, history.version_write(name, last))
 
     def record_changes(self, changed: Iterable[str], second: int, now: float) -> None:
         """Queue the writes that store the new state of the ``changed`` business services, and events for their alarms.
@@ -144,7 +149,11 @@ class Recorder:
     def _record(self, name: str, second: int, now: float) -> None:
         node, record = self._nodes[name], self._records[name]
         self._outdated_details.pop(name, None)
-        health = health_of(self._tracker.graph, node, self._tracker.alarm_ids)
+        item = f"members of business service {name}"
+        health = self._failed.attempt(item, health_of, self._tracker.graph, node, self._tracker.alarm_ids)
+        if health is None:
+            # Only the explanation is missing. The SLA and the alarm must still follow the status.
+            health = Health(**node.status._asdict(), output=f"{node.definition.label} is {STATES[node.status.state]}.")
         last = record.interval
         if last is None or interval_key(last.status) != interval_key(node.status):
             last = record.interval = Transition(second if last is None else max(second, last.start), node.status)

@@ -63,7 +63,7 @@ class EntityTimers:
         documents = [*{each["_id"]: each for each in (*filterfalse(_has_pending_event, scanned), *due)}.values()]
         operations, skipped = self._check_entities(documents, progress, now, ctx)
         # A skipped entity stays due, and would otherwise be announced again in every run.
-        due = [each for each in due if each["_id"] not in skipped]
+        due = [each for each in due if each["_id"] not in skipped and self._find_names(each)]
         changed_hosts = [names_in(each["_id"])[1] for each in due if _is_changed_host(each)]
         if changed_hosts and self._monitor.gives_teams_to_services:
             operations.append(entity_timers.wake_watched_services(changed_hosts))
@@ -82,6 +82,9 @@ class EntityTimers:
         )
         return effects
 
+    def _find_names(self, document: Document) -> Document | None:
+        return self._failed.attempt(f"entity {document['_id']}", _names, document)
+
     def _due(self, now: float, ctx: Context) -> tuple[list[Document], list[Document]]:
         """Load the entities that are due to be processed. Also return the services of those that are edited hosts.
 
@@ -92,7 +95,8 @@ class EntityTimers:
         hosts = {each["_id"]: names_in(each["_id"])[1] for each in found if _is_changed_host(each)}
         services_by_host: dict[str, list[Document]] = {}
         for each in ctx.ask(entity_timers.inheriting_entities, [*hosts.values()]) if hosts else ():
-            services_by_host.setdefault(_names(each)["component"], []).append(each)
+            if names := self._find_names(each):
+                services_by_host.setdefault(names["component"], []).append(each)
         due: list[Document] = []
         heirs: list[Document] = []
         for each in found:

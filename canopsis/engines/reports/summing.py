@@ -92,8 +92,8 @@ class Summing:
         """
         day = local(left.start, settings.zone).date()
         end = min(left.stop, midnight(day + DAY, settings.zone))
-        checks, stop = ctx.ask(activity.count_checks, Period(left.start, end))
-        found = sum_events(checks, ctx.ask(activity.entity_fields, checks), settings.site_info)
+        checks, stop = ctx.ask(activity.count_checks, Period(left.start, end), self._failed.attempt)
+        found = sum_events(checks, ctx.ask(activity.entity_fields, checks, self._failed.attempt), settings.site_info)
         if (pages_since := max(left.start, done.pages_since or 0)) < stop:
             of_people = self._people_activity(Period(pages_since, stop), settings, ctx)
             found = added_up(chain(found.items(), of_people.items()))
@@ -104,7 +104,7 @@ class Summing:
     def _people_activity(self, span: Period, settings: ReportSettings, ctx: Context) -> SumsBySubject:
         declared = self._people.current(ctx)
         found = sum_pages(
-            ctx.ask(activity.pages, Period(span.start - SAME_INTERRUPTION, span.stop)),
+            ctx.ask(activity.pages, Period(span.start - SAME_INTERRUPTION, span.stop), self._failed.attempt),
             span.start,
             contacts=declared[contact.KIND.name],
             receivers=declared[receiver.KIND.name],

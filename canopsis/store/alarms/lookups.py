@@ -17,6 +17,7 @@ from canopsis.store.alarms.collection import (
     WITHOUT_LARGE_FIELDS,
 )
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.decoding import Attempt, decode_each
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.prefilter import build_prefilter
 
@@ -63,7 +64,9 @@ def latest(db: Store, entity_ids: Sequence[str], count: int = 5) -> list[Alarm]:
     return [msgspec.convert(document, Alarm) for document in found]
 
 
-def find_due(db: Store, now: float, limit: int = 1000, but: Collection[tuple[str, float]] = ()) -> list[Alarm]:
+def find_due(
+    db: Store, now: float, limit: int = 1000, but: Collection[tuple[str, float]] = (), attempt: Attempt | None = None
+) -> list[Alarm]:
     """Return the alarms whose timer is due at ``now``, earliest first, without large fields such as the history.
 
     ``but`` lists (id, ``wake_at``) pairs to skip, which still count towards ``limit``. A document that is not a valid
@@ -73,7 +76,7 @@ def find_due(db: Store, now: float, limit: int = 1000, but: Collection[tuple[str
         due = db[COLLECTION].find({"wake_at": {"$gt": 0, "$lte": now}}, ["wake_at"], sort=_BY_WAKE_AT, limit=limit)
         ids = [each["_id"] for each in due if (each["_id"], each["wake_at"]) not in but]
         found = list(db[COLLECTION].find({"_id": {"$in": ids}}, WITHOUT_LARGE_FIELDS, sort=_BY_WAKE_AT)) if ids else []
-    return [alarm for alarm in map(_decode_or_skip, found) if alarm is not None]
+    return _decode_valid(found, attempt)
 
 
 _BY_WAKE_AT = [("wake_at", ASCENDING)]
@@ -135,7 +138,7 @@ def stored_field(name: str) -> str | None:
     return name if is_info or name in plain else None
 
 
-def with_timers(db: Store, limit: int = 1000) -> list[Alarm]:
+def with_timers(db: Store, limit: int = 1000, attempt: Attempt | None = None) -> list[Alarm]:
     """Return the open alarms whose timers may need recomputing, because the configured delays may have changed.
 
     This includes OK or cancelled alarms that lack a timer, which an older release can write during an upgrade. It scans
@@ -145,7 +148,7 @@ def with_timers(db: Store, limit: int = 1000) -> list[Alarm]:
     with store_errors("reading alarms"):
         timed: Document = {"open": True, "$or": [{"wake_at": {"$gt": 0}}, untimed]}
         found = list(db[COLLECTION].find(timed, WITHOUT_LARGE_FIELDS).limit(limit))
-    return [alarm for alarm in map(_decode_or_skip, found) if alarm is not None]
+    return _decode_valid(found, attempt)
 
 
 def set_wake_at(db: Store) -> None:
@@ -180,6 +183,12 @@ _RENAMED_END_IN = 86_400.0
 
 _AWAITING_RESOLUTION: list[Document] = [{"state": 0}, {"cancel": {"$ne": None}}]
 """Matches the alarms that are waiting to be resolved. Earlier releases used this instead of ``wake_at``."""
+
+
+def _decode_valid(documents: Sequence[Document], attempt: Attempt | None) -> list[Alarm]:
+    if attempt is None:
+        return [alarm for alarm in map(_decode_or_skip, documents) if alarm is not None]
+    return list(decode_each("alarm", documents, lambda each: msgspec.convert(each, Alarm), attempt).values())
 
 
 def _decode_or_skip(document: Document) -> Alarm | None:

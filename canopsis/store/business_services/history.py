@@ -16,12 +16,13 @@ from datetime import UTC, datetime
 import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
-from canopsis.core.business_services.health import NOT_EVALUATED, Health, Status
+from canopsis.core.business_services.health import NOT_EVALUATED, Health, HealthSummary, Status
 from canopsis.core.business_services.history import Correction, History, Transition, Version
 from canopsis.core.schedules.schedule import Period
 from canopsis.store.business_services import states
 from canopsis.store.business_services.states import State
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.decoding import Attempt, decode_each, skip_nothing
 from canopsis.store.mongo.operations import Document, Operation, Upsert
 
 VERSIONS, INTERVALS = "business_service_versions", "business_service_intervals"
@@ -71,16 +72,26 @@ def _newest_of_each(db: Store, collection: str) -> list[Document]:
 
 def fingerprints(db: Store) -> dict[str, str]:
     """Return the fingerprint of the last recorded definition of each existing business service. Raises StoreError."""
-    return {each["service"]: each["fingerprint"] for each in _newest_of_each(db, VERSIONS) if not each["deleted"]}
+    newest = _newest_of_each(db, VERSIONS)
+    return {each["service"]: each.get("fingerprint", "") for each in newest if not each.get("deleted")}
 
 
-def last_transitions(db: Store) -> dict[str, Transition]:
+def last_transitions(db: Store, attempt: Attempt = skip_nothing) -> dict[str, Transition]:
     """Return the time and status of each business service's last recorded status change. Raises StoreError."""
-    return {each["service"]: _transition(each) for each in _newest_of_each(db, INTERVALS)}
+    newest = (each | {"_id": each["service"]} for each in _newest_of_each(db, INTERVALS))
+    return decode_each("history of business service", newest, _decode_transition, attempt)
+
+
+def _decode_transition(document: Document) -> Transition:
+    return Transition(int(document["start"]), msgspec.convert(document.get("health"), HealthSummary).status)
 
 
 def _transition(document: Document) -> Transition:
-    return Transition(document["start"], Status(*(document["health"][name] for name in Status._fields)))
+    """Decode a status change. A damaged one has no data; skipping it would extend the status before it."""
+    try:
+        return _decode_transition(document)
+    except msgspec.ValidationError:
+        return Transition(document["start"], NOT_EVALUATED.status)
 
 
 def _of(service_ids: Collection[str] | None) -> Document:

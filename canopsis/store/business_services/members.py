@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from sys import intern
 from time import monotonic
 from typing import Any, NamedTuple
 
@@ -15,6 +16,7 @@ from canopsis.store import alarms, entities
 from canopsis.store.business_services import states
 from canopsis.store.maintenance import coverage
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.decoding import Attempt, skip_nothing
 from canopsis.store.mongo.operations import Document, Operation, Update
 
 _FIELDS = [*FACTS, "connectors", "enabled", "deleted", BUSINESS_SERVICES, "business_impact"]
@@ -35,42 +37,53 @@ class Candidate(NamedTuple):
         subject: The fields that member patterns are matched against. None if the entity is deleted or disabled.
         sources: The ids of the sources that report on it.
         recorded: The business services that its stored document lists. None if it is not stored.
+        is_unreadable: Its document, or that of its host, is damaged.
     """
 
     entity_id: str
     subject: dict[str, Any] | None = None
     sources: tuple[str, ...] = ()
     recorded: Containers | None = None
+    is_unreadable: bool = False
 
 
-def page(db: Store, after: str, limit: int) -> list[Candidate]:
+def page(db: Store, after: str, limit: int, attempt: Attempt = skip_nothing) -> list[Candidate]:
     """Return up to ``limit`` entities with an id greater than ``after``, in id order. Raises StoreError."""
     with store_errors("reading entities"):
         found = list(db[entities.COLLECTION].find({"_id": {"$gt": after}}, _FIELDS, sort=[("_id", 1)], limit=limit))
-    return _candidates(db, found)
+    return _candidates(db, found, attempt)
 
 
-def by_ids(db: Store, entity_ids: Collection[str]) -> list[Candidate]:
+def by_ids(db: Store, entity_ids: Collection[str], attempt: Attempt = skip_nothing) -> list[Candidate]:
     """Load entities as possible business service members. An unknown id gives an empty entry. Raises StoreError."""
     with store_errors("reading entities"):
         found = list(db[entities.COLLECTION].find({"_id": {"$in": list(entity_ids)}}, _FIELDS, batch_size=_BATCH_SIZE))
-    return [*_candidates(db, found), *map(Candidate, set(entity_ids) - {each["_id"] for each in found})]
+    return [*_candidates(db, found, attempt), *map(Candidate, set(entity_ids) - {each["_id"] for each in found})]
 
 
-def _candidates(db: Store, documents: Sequence[Document]) -> list[Candidate]:
+def _candidates(db: Store, documents: Sequence[Document], attempt: Attempt) -> list[Candidate]:
     with_hosts = entities.with_hosts(db, documents)
-    found = []
-    for each in documents:
-        entity_id, sources = each["_id"], tuple(each.get("connectors", ()))
-        facts = entities.facts_of(entity_id, with_hosts)
-        recorded = Containers(tuple(each.get(BUSINESS_SERVICES, ())), each.get("business_impact", 0))
-        if each.get("deleted"):
-            found.append(Candidate(entity_id))
-        elif facts.enabled:
-            found.append(Candidate(entity_id, subject_of(entity_id, facts, sources), sources, recorded))
-        else:
-            found.append(Candidate(entity_id, recorded=recorded))
-    return found
+    return [
+        attempt(f"entity {each['_id']}", _decode_candidate, each, with_hosts)
+        or Candidate(each["_id"], recorded=_recorded_containers(each), is_unreadable=True)
+        for each in documents
+    ]
+
+
+def _decode_candidate(document: Document, with_hosts: Mapping[str, Document]) -> Candidate:
+    entity_id = document["_id"]
+    if document.get("deleted"):
+        return Candidate(entity_id)
+    facts, recorded = entities.facts_of(entity_id, with_hosts), _recorded_containers(document)
+    if not facts.enabled:
+        return Candidate(entity_id, recorded=recorded)
+    sources = tuple(map(intern, document.get("connectors", ())))
+    return Candidate(entity_id, subject_of(entity_id, facts, sources), sources, recorded)
+
+
+def _recorded_containers(document: Document) -> Containers:
+    ids = document.get(BUSINESS_SERVICES)
+    return Containers(tuple(ids) if isinstance(ids, list) else (), document.get("business_impact", 0))
 
 
 def silent_sources(db: Store) -> frozenset[str]:

@@ -15,6 +15,7 @@ import msgspec
 from canopsis.core.business_services.health import NOT_EVALUATED, Health
 from canopsis.core.business_services.history import MAX_EVALUATION_GAP
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.decoding import Attempt, decode_each, skip_nothing
 from canopsis.store.mongo.operations import Delete, Operation, Upsert, Writes
 
 COLLECTION, PROGRESS = "business_service_states", "business_service_progress"
@@ -48,11 +49,14 @@ def progress_update(done: Progress | None) -> Writes:
     return {PROGRESS: [Delete(_PROGRESS_ID) if done is None else Upsert(_PROGRESS_ID, {"$set": done._asdict()})]}
 
 
-def read_states(db: Store, service_ids: Collection[str] | None = None) -> dict[str, State]:
+def read_states(
+    db: Store, service_ids: Collection[str] | None = None, attempt: Attempt = skip_nothing
+) -> dict[str, State]:
     """Return the last stored state of each business service, by id. Raises StoreError."""
     wanted = {} if service_ids is None else {"_id": {"$in": list(service_ids)}}
     with store_errors("reading business services"):
-        return {each["_id"]: msgspec.convert(each, State) for each in db[COLLECTION].find(wanted)}
+        found = db[COLLECTION].find(wanted)
+        return decode_each("state of business service", found, lambda each: msgspec.convert(each, State), attempt)
 
 
 def current(db: Store, service_ids: Collection[str], now: float) -> dict[str, State]:

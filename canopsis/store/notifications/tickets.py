@@ -16,6 +16,7 @@ from canopsis.core.notifications.message import FiledTicket
 from canopsis.core.structs import prepare
 from canopsis.store import notifications
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.decoding import Attempt, decode_each, skip_nothing
 from canopsis.store.mongo.operations import Document, Update
 
 COLLECTION = "tickets"
@@ -83,11 +84,12 @@ def _set(db: Store, mark: str, fields: Document) -> None:
         db[COLLECTION].update_one({"_id": mark}, {"$set": fields}, upsert=True)
 
 
-def pending_events(db: Store) -> list[TicketAnnouncement]:
+def pending_events(db: Store, attempt: Attempt = skip_nothing) -> list[TicketAnnouncement]:
     """Return the events that attach new tickets to their alarms and may not be published yet. Raises StoreError."""
     with store_errors("reading tickets"):
         found = db[COLLECTION].find(_UNANNOUNCED, ["news"], limit=MAX_ANNOUNCED)
-        return [msgspec.convert(each["news"], TicketAnnouncement) for each in found]
+        by_id = decode_each("ticket", found, lambda each: msgspec.convert(each["news"], TicketAnnouncement), attempt)
+    return list(by_id.values())
 
 
 def published_update(news: list[TicketAnnouncement]) -> Update:

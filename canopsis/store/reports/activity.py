@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterator
 import msgspec
 from pymongo import ASCENDING
 
-from canopsis.core.facts import BUSINESS_SERVICES, fields_of
+from canopsis.core.facts import BUSINESS_SERVICES, UNKNOWN, fields_of
 from canopsis.core.notifications.context import split_context
 from canopsis.core.notifications.happenings import TEST
 from canopsis.core.notifications.message_status import needs_attention
@@ -17,6 +17,7 @@ from canopsis.core.schedules.schedule import Period
 from canopsis.store import entities, notifications
 from canopsis.store.history import event_log, segments
 from canopsis.store.mongo.client import Store, store_errors
+from canopsis.store.mongo.decoding import Attempt, skip_nothing
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import date_of
 
@@ -39,7 +40,7 @@ def oldest(db: Store, now: float) -> tuple[float, float]:
     return events_since, max(now - notifications.KEPT, min(events_since, first_sent))
 
 
-def count_checks(db: Store, span: Period) -> tuple[Counter[str], float]:
+def count_checks(db: Store, span: Period, attempt: Attempt = skip_nothing) -> tuple[Counter[str], float]:
     """Count the check results that were received in a span, by entity id. Raises StoreError.
 
     Also return the time up to which they were counted. That is before the end of the span if there are too many.
@@ -54,7 +55,7 @@ def count_checks(db: Store, span: Period) -> tuple[Counter[str], float]:
         ) as found,
     ):
         for segment in found:
-            for group in segments.head_groups(segment):
+            for group in attempt(f"events of segment {segment['_id']}", segments.head_groups, segment) or ():
                 checked = [each.entity_id for each in group.events if each.event_type == "check"]
                 batches[group.received, group.events[0].event_id] = checked
             received, events_read = segments.received_at(segment["_id"]), events_read + segment["n"]
@@ -69,29 +70,33 @@ def count_checks(db: Store, span: Period) -> tuple[Counter[str], float]:
     return counts, stop
 
 
-def entity_fields(db: Store, entity_ids: Collection[str]) -> dict[str, Document]:
+def entity_fields(db: Store, entity_ids: Collection[str], attempt: Attempt = skip_nothing) -> dict[str, Document]:
     """Return each entity's current metadata, such as its team, in the form of alarm fields. Raises StoreError."""
     ids, found = sorted(entity_ids), {}
     for start in range(0, len(ids), _ENTITIES_PER_QUERY):
         part = ids[start : start + _ENTITIES_PER_QUERY]
         stored = entities.by_ids(db, entities.with_host_ids(part))
         for entity_id in part:
-            facts = entities.facts_of(entity_id, stored)
+            facts = attempt(f"entity {entity_id}", entities.facts_of, entity_id, stored) or UNKNOWN
             found[entity_id] = fields_of(facts) | {BUSINESS_SERVICES: facts.business_services}
     return found
 
 
-def pages(db: Store, span: Period) -> list[Page]:
+def pages(db: Store, span: Period, attempt: Attempt = skip_nothing) -> list[Page]:
     """Return the pages (urgent notifications) that were delivered during ``span``. Raises StoreError."""
     rows = db[notifications.COLLECTION]
     fields = ["sent", "receiver", "entity_id", "happened", "alert", "folded", "digest"]
+
+    def read_urgent(row: Document) -> list[tuple[str, Document]]:
+        return attempt(f"notification {row['_id']}", lambda: list(_urgent(row))) or []
+
     with store_errors("counting pages"):
         wanted = {"sent": {"$gte": date_of(span.start), "$lt": date_of(span.stop)}}
-        found = [(row, [*_urgent(row)]) for row in rows.find(wanted, fields, hint="by_sent")]
+        found = [(row, read_urgent(row)) for row in rows.find(wanted, fields, hint="by_sent")]
         in_digests: dict[str, list[tuple[str, Document]]] = defaultdict(list)
         if digest_ids := [row["_id"] for row, _ in found if row.get("folded")]:
             for row in rows.find({"digest": {"$in": digest_ids, "$gt": ""}}, fields):
-                in_digests[row["digest"]] += _urgent(row)
+                in_digests[row["digest"]] += read_urgent(row)
     return [
         Page(row["sent"].timestamp(), row.get("receiver", ""), urgent[0][0], [alert for _, alert in urgent])
         for row, own in found

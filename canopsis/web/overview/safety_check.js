@@ -18,6 +18,7 @@ function reasonOf({ reason, rule, text }) {
     expired: t("The rule {rule} has sent nothing lately, and older messages are no longer stored.", { rule }),
     unseen: t("The rule {rule} matches, but the notification sender has no record of the alarm.", { rule }),
     lost: t("The rule {rule} has paged, but no message was delivered.", { rule }),
+    damaged: t("The alarm or its notification records are damaged."),
     stuck: t("The rule {rule} is due, but has not paged.", { rule }),
   };
   return texts[reason] ?? text;

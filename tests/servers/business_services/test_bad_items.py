@@ -1,12 +1,19 @@
 """In each periodic task, a damaged item does not block the other items."""
 
+import pytest
+
+from canopsis.engines.alarm import window_sweep
+from canopsis.engines.business_services import recorder
 from canopsis.engines.eventstore import EventStore
 from canopsis.engines.perfdata import Perfdata
+from canopsis.engines.reports.engine import ReportEngine
 from canopsis.runtime.context import StoreContext
-from canopsis.store import entities, metrics
-from canopsis.store.business_services import history, sums
+from canopsis.store import change_feed, entities, metrics
+from canopsis.store.business_services import history, states, sums
 from canopsis.store.history import event_log
 from canopsis.store.mongo import write
+from canopsis.store.notifications import tickets
+from canopsis.store.reports import progress
 
 HOUR, DAY = 3600, 86_400
 
@@ -70,3 +77,101 @@ def test_a_damaged_event_log_segment_does_not_block_merging_of_the_others(shop):
     shop.now += 2 * HOUR
     assert len(run_once(shop, EventStore())) == 1
     assert log.count_documents({}) == in_first_hour + 1
+
+
+def damage_alarm(shop, name, **fields):
+    alarm_id = shop.alarm(name)["_id"]
+    shop.db.alarms.update_one({"_id": alarm_id}, {"$set": fields})
+    return f"alarm {alarm_id}"
+
+
+def fail(*_arguments):
+    raise ValueError("a bug")
+
+
+def test_a_damaged_alarm_or_ticket_does_not_block_timers_and_other_tickets(shop):
+    shop.report(2, "bad", "good/disk")
+    shop.report(0, "bad", "good/disk")
+    damaged = damage_alarm(shop, "bad", status="damaged")
+    announcement = {
+        "event_id": "e1",
+        "alarm_id": shop.alarm("good/disk")["_id"],
+        "names": shop.event("good/disk"),
+        "system": "jira",
+        "ticket": {"number": "OPS-1"},
+    }
+    shop.db[tickets.COLLECTION].insert_many([{"_id": "bad", "news": {"event_id": "e0"}}, {"news": announcement}])
+    shop.run_for(120)
+    assert "OPS-1" in shop.alarm("good/disk")["ticket"].values()
+    assert not shop.alarm("good/disk")["open"]
+    assert shop.skipped("alarm") == [damaged, "ticket bad"]
+
+
+def test_an_alarm_on_which_the_sweep_fails_still_leaves_a_deleted_window(shop, monkeypatch):
+    shop.window("work", HOUR, hosts=["other"])
+    shop.report(2, "other")
+    assert shop.alarm("other")["maintenance"]
+    monkeypatch.setattr(window_sweep, "find_covering_window", fail)
+    shop.delete("maintenance-window", "work")
+    assert not shop.alarm("other").get("maintenance")
+    assert shop.skipped("alarm") == [f"maintenance of alarm {shop.alarm('other')['_id']}"]
+
+
+@pytest.mark.parametrize(("damage", "category"), [({"state": None}, "no_data"), ({"maintenance": "damaged"}, "down")])
+def test_a_member_with_a_damaged_alarm_is_never_up(shop, damage, category):
+    shop.report(2, "db1/postgres")
+    damaged = damage_alarm(shop, "db1/postgres", **damage)
+    shop.restart()
+    shop.wait(1)
+    before = shop.seconds()
+    shop.wait(50)
+    assert shop.seconds() == before | {category: before[category] + 50}
+    assert (shop.health("web")["state"], shop.skipped("business_services")) == (0, [damaged])
+
+
+def test_a_damaged_entity_stays_a_member_with_its_problem_or_without_data(shop):
+    shop.save("business-service", "pool", members=[{"pattern": {"infos.pool": "web"}}])
+    shop.save("business-service", "database", members=[{"pattern": {"resource": "postgres"}}])
+    shop.report(2, "db1/postgres")
+    damaged = ["resource:db1/postgres", "resource:web1/http"]
+    shop.db[entities.COLLECTION].update_many({"_id": {"$in": damaged}}, {"$set": {"infos": "damaged"}})
+    shop.restart()
+    shop.wait(1)
+    assert [shop.health(name)["state"] for name in ("web", "database", "pool")] == [0, 2, 3]
+    assert shop.health("pool")["no_data"]
+    assert shop.skipped("business_services") == [f"entity {each}" for each in damaged]
+
+
+def test_a_damaged_state_and_interval_are_replaced_and_their_time_has_no_data(shop):
+    for collection in (states.COLLECTION, history.INTERVALS):
+        shop.db[collection].update_many({"_id": {"$regex": "^shop"}}, {"$set": {"health.state": None}})
+    shop.restart()
+    shop.report(2, "db1/postgres")
+    assert (shop.health()["state"], shop.seconds()["up"]) == (2, 0)
+    assert shop.skipped("business_services") == ["history of business service shop", "state of business service shop"]
+
+
+def test_a_business_service_that_cannot_be_explained_still_opens_its_alarm(shop, monkeypatch):
+    monkeypatch.setattr(recorder, "health_of", fail)
+    shop.report(2, "db1/postgres")
+    shop.wait(10)
+    assert (shop.open_alarm()["output"], shop.seconds()["down"]) == ("Shop is critical.", 10)
+
+
+def test_the_changes_in_damaged_feed_entries_are_read_from_the_database(shop):
+    shop.wait(30)
+    shop.check(2, "db1/postgres")
+    shop.check(0, "web4/http", infos={"pool": "web"})
+    shop.beat("context")
+    shop.db[change_feed.COLLECTION].update_many({"items": {"$exists": True}}, {"$set": {"items": b"damaged"}})
+    shop.wait(1)
+    assert (shop.health()["state"], shop.health("web")["total"]) == (2, 4)
+
+
+def test_a_damaged_segment_does_not_block_reports(shop):
+    damage_segment(shop, -1, z=b"damaged")
+    shop.now += HOUR
+    engine = ReportEngine()
+    shop.beats = {"reports": engine.beat}
+    shop.wait(0)
+    assert (progress.read(shop.db).counted_until, len(engine.failed_items.names())) == (shop.now - 60, 1)

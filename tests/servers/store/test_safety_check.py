@@ -175,3 +175,20 @@ def test_alarms_grouped_under_a_paged_cause_count_as_notified_and_are_not_reread
     assert not [asked for asked, stages in reads if "alarms" in asked.values() and "COLLSCAN" in stages]
     assert site.db.alarms.count_documents({"cause.alarm_id": site.alarm("web")["_id"]}) == 2
     assert set(safety_check.read_last_deliveries(site.db, [id_of("web"), id_of("web", "disk")])) == {id_of("web")}
+
+
+@pytest.mark.parametrize("is_snoozed", [False, True])
+def test_a_damaged_alarm_is_reported_with_the_others(site, is_snoozed):
+    site.set_fallback()
+    site.checks(2, "db")
+    if is_snoozed:
+        site.act("snooze", "db", duration=120)
+    site.lose_changes("web")
+    damaged_id = site.alarm("db")["_id"]
+    site.db.alarms.update_one({"_id": damaged_id}, {"$set": {"status": "damaged"}})
+    site.db[safety_check.COLLECTION].insert_one({"_id": "broken"})
+
+    assert site.minutes(16) == [SUMMARY]
+    reported = site.db[safety_check.COLLECTION].find({"reported_at": {"$gt": 0}})
+    assert {each["name"]: each["diagnosis"]["reason"] for each in reported} == {"web": "unseen", "db": "damaged"}
+    assert site.skipped("notification") == [f"alarm {damaged_id}", "safety check entry broken"]

@@ -91,7 +91,7 @@ class FakeContext:
     def has_open_notices(self) -> bool:
         return False
 
-    def new_tickets(self) -> list[tickets.TicketAnnouncement]:
+    def new_tickets(self, _attempt) -> list[tickets.TicketAnnouncement]:
         return []
 
     def open_alarms(self, entity_ids: Sequence[str]) -> dict[str, Alarm]:
@@ -152,11 +152,11 @@ class FakeContext:
         self._read("last_swings", *entity_ids)
         return {each.entity_id: each.swings for each in self.resolved if each.entity_id in entity_ids}
 
-    def due_alarms(self, now: float, _limit: int, but: Collection[tuple[str, float]]) -> list[Alarm]:
+    def due_alarms(self, now: float, _limit: int, but: Collection[tuple[str, float]], _attempt) -> list[Alarm]:
         self._read("due_alarms", now)
         return [each for each in self.due if (each.id, each.wake_at or 0.0) not in but]
 
-    def mistimed_alarms(self, _limit: int) -> list[Alarm]:
+    def mistimed_alarms(self, _limit: int, _attempt) -> list[Alarm]:
         self._read("mistimed_alarms")
         return list(self.alarms.values())
 

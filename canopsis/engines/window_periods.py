@@ -1,0 +1,19 @@
+"""Finds the current or next period of each maintenance window, for periodic tasks."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from canopsis.core.maintenance.maintenance_window import MaintenanceWindow, Windows
+from canopsis.core.rules.rule_set import LoadedRule
+from canopsis.core.schedules.schedule import Period
+from canopsis.runtime.failed_items import FailedItems
+
+
+def next_periods(
+    windows: Windows, now: float, failed: FailedItems
+) -> Iterator[tuple[LoadedRule[MaintenanceWindow, None], Period]]:
+    """Yield each window with its period, except those that have ended or whose schedule fails."""
+    for window in windows.rules:
+        if period := failed.attempt(f"schedule of maintenance window {window.rule.id}", window.schedule.next, now):
+            yield window, period
