@@ -9,7 +9,7 @@ from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.runtime.manifest import ChainPosition, Manifest
-from canopsis.store import metrics
+from canopsis.store import metrics, retention
 from canopsis.store.history import event_log, segments
 from canopsis.store.history.event_log import Progress
 from canopsis.store.mongo.operations import Operation
@@ -29,6 +29,9 @@ DOCUMENTS_AT_ONCE = 5_000
 MAX_CACHED_SERIES = 1_000_000
 """The cache is cleared when it holds this many series. Their names are then written again."""
 
+DELETION_CHECK_SECONDS = 300
+"""How often a worker checks whether the retention has deleted names that its cache may still have."""
+
 Series = tuple[str, str]
 """A tuple of entity id and metric name."""
 
@@ -41,11 +44,13 @@ class Perfdata(Engine):
     def __init__(self, partitions: int) -> None:
         self._partitions = partitions
         self._known: set[Series] = set()
+        self._deletion_checked_at = self._deleted_until = 0.0
         self._compaction = _Compaction(self.failed_items)
 
-    def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - required by the interface
+    def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward every event, and store the names of metrics that were not seen before."""
         effects = Effects(forward=list(batch.events))
+        self._forget_deleted_names(ctx)
         names = self._new_names([event for event in batch.events if event.perf_data_array])
         if names:
             effects.write[metrics.NAMES] = names
@@ -60,6 +65,15 @@ class Perfdata(Engine):
             self._known.clear()
         else:
             self._known = {key for key in self._known if partition_of(key[0], self._partitions) not in partitions}
+
+    def _forget_deleted_names(self, ctx: Context) -> None:
+        if not self._known:
+            self._deletion_checked_at = ctx.now
+        elif abs(ctx.now - self._deletion_checked_at) >= DELETION_CHECK_SECONDS:
+            deleted_until = ctx.ask(retention.read, retention.METRIC_NAMES).deleted_until
+            if deleted_until != self._deleted_until:
+                self._known.clear()
+            self._deletion_checked_at, self._deleted_until = ctx.now, deleted_until
 
     def _new_names(self, events: Sequence[Event]) -> list[Operation]:
         known = self._known

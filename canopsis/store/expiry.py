@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
 from pymongo import ASCENDING, IndexModel, timeout
 
 from canopsis.store import alarms, dead_letters, metrics
+from canopsis.store import retention as applied_retention
 from canopsis.store.access import audit
 from canopsis.store.alarms import retention as alarm_retention
+from canopsis.store.business_services import history
+from canopsis.store.business_services import retention as sla_retention
 from canopsis.store.history import event_log
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.settings import DAY, Retention
+from canopsis.store.reports import retention as report_retention
+from canopsis.store.reports import sums
 
 INDEX = "time_to_live"
 
@@ -37,6 +43,24 @@ COLLECTIONS = {
     metrics.HOURLY: ExpiringCollection("metrics_hourly", "at"),
     dead_letters.COLLECTION: ExpiringCollection("dead_letters", "received"),
     audit.COLLECTION: ExpiringCollection("audit", "at"),
+}
+
+
+@dataclass(frozen=True, slots=True)
+class SweptCollection:
+    """A collection whose old documents the report engine deletes."""
+
+    name: str
+    kind: str
+    """Its id in ``store/retention.py``."""
+    count_before: Callable[[Store, float], int]
+
+
+_SWEPT_BY_SETTING = {
+    "resolved_alarms": SweptCollection(alarms.COLLECTION, applied_retention.ALARMS, alarm_retention.count_expired),
+    "metric_names": SweptCollection(metrics.NAMES, applied_retention.METRIC_NAMES, metrics.count_unused),
+    "report_days": SweptCollection(sums.COLLECTION, applied_retention.REPORT_DAYS, report_retention.count_expired),
+    "sla_history": SweptCollection(history.INTERVALS, applied_retention.SLA_HISTORY, sla_retention.count_expired),
 }
 
 
@@ -108,30 +132,34 @@ def pending_cuts(db: Store, retention: Retention) -> list[RetentionCut]:
             )
             for name, current in longer_in_database(db, retention).items()
         ]
-        of_alarms = _cut_of_alarms(db, retention.resolved_alarms)
-    return [*cuts, of_alarms] if of_alarms else cuts
+        of_sweeps = [_cut_of_sweep(db, setting, getattr(retention, setting)) for setting in _SWEPT_BY_SETTING]
+    return [*cuts, *filter(None, of_sweeps)]
 
 
-def apply_to_alarms(db: Store, retention: Retention, *, may_shorten: bool) -> list[str]:
-    """Store the retention of resolved alarms for the engine that deletes them, and describe the change, if any."""
-    seconds = retention.resolved_alarms
-    if seconds == alarm_retention.read(db).seconds or (not may_shorten and _cut_of_alarms(db, seconds)):
-        return []
-    alarm_retention.set_seconds(db, seconds)
-    return [f"retention of resolved_alarms: {format_seconds(seconds or UNLIMITED)}"]
+def apply_to_sweeps(db: Store, retention: Retention, *, may_shorten: bool) -> list[str]:
+    """Store the retentions that the report engine applies, and describe the changes."""
+    changes = []
+    for setting, collection in _SWEPT_BY_SETTING.items():
+        seconds = getattr(retention, setting)
+        has_changed = seconds != applied_retention.read(db, collection.kind).seconds
+        if has_changed and (may_shorten or not _cut_of_sweep(db, setting, seconds)):
+            applied_retention.set_seconds(db, collection.kind, seconds)
+            changes.append(f"retention of {setting}: {format_seconds(seconds or UNLIMITED)}")
+    return changes
 
 
-def _cut_of_alarms(db: Store, seconds: int) -> RetentionCut | None:
-    current = alarm_retention.read(db).seconds or UNLIMITED
+def _cut_of_sweep(db: Store, setting: str, seconds: int) -> RetentionCut | None:
+    collection = _SWEPT_BY_SETTING[setting]
+    current = applied_retention.read(db, collection.kind).seconds or UNLIMITED
     if not 0 < seconds < current:
         return None
     with timeout(_COUNT_TIMEOUT):
-        documents = db[alarms.COLLECTION].count_documents(alarm_retention.resolved_before(time.time() - seconds))
+        documents = collection.count_before(db, time.time() - seconds)
     if current == UNLIMITED and not documents:
         return None
     return RetentionCut(
-        setting="resolved_alarms",
-        collection=alarms.COLLECTION,
+        setting=setting,
+        collection=collection.name,
         current_seconds=current,
         configured_seconds=seconds,
         documents=documents,

@@ -29,7 +29,7 @@ from canopsis.store.filters import TaggedQuery
 from canopsis.store.history import event_log, segments
 from canopsis.store.history.segments import Value
 from canopsis.store.mongo.client import Store, store_errors
-from canopsis.store.mongo.operations import Insert, Operation, Upsert
+from canopsis.store.mongo.operations import Document, Insert, Operation, Upsert
 from canopsis.store.mongo.query import Listing, Page, SizeCheck, allow_any_size, fetch, search
 
 HOURLY, NAMES = "metrics_hourly", "metric_names"
@@ -92,6 +92,38 @@ def names(db: Store, query: MetricQuery) -> Page:
     if query.entity_id is not None:
         condition["_id"] = {"$gte": {"e": query.entity_id}, "$lt": {"e": query.entity_id, "m": MaxKey()}}
     return fetch(db, _NAMES_LIST, condition, members.narrow_scope(db, query))
+
+
+def names_after(db: Store, after: Document | None, limit: int) -> list[Document]:
+    """Return the next ids of metric names, each ``{e, m}``. Raises StoreError."""
+    with store_errors("reading metrics"):
+        found = db[NAMES].find(
+            {"_id": {"$gt": after}} if after else {}, ["_id"], sort=[("_id", ASCENDING)], limit=limit
+        )
+        return [each["_id"] for each in found]
+
+
+def without_values(db: Store, name_ids: Sequence[Document], since: float, now: float) -> list[Document]:
+    """Return those ids of metric names that have no stored value since a Unix time. Raises StoreError."""
+    # Read the progress first, or a value that is copied meanwhile would be found in neither place.
+    copied = event_log.progress(db, event_log.HOURLY).segment
+    unused = []
+    for each in name_ids:
+        span = _Span(each["e"], each["m"], int(since * 1000), int(now * 1000) + HOUR_MS)
+        if not _has_hourly_values(db, each, since) and not _recent_points(db, span, copied, allow_any_size):
+            unused.append(each)
+    return unused
+
+
+def count_unused(db: Store, since: float) -> int:
+    """Estimate how many metrics have no value since a Unix time. Those that began in the last hour count too."""
+    return sum(not _has_hourly_values(db, each["_id"], since) for each in db[NAMES].find({}, ["_id"]))
+
+
+def _has_hourly_values(db: Store, name_id: Document, since: float) -> bool:
+    hours = {"$gt": name_id | {"h": since * 1000 - HOUR_MS}, "$lt": name_id | {"h": MaxKey()}}
+    with store_errors("reading metrics"):
+        return db[HOURLY].find_one({"_id": hours}, ["_id"]) is not None
 
 
 def window(

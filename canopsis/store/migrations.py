@@ -32,8 +32,8 @@ from canopsis.store import (
     views,
     write_back,
 )
+from canopsis.store import retention as applied_retention
 from canopsis.store.access import audit, login_attempts, login_states, sessions, users
-from canopsis.store.alarms import retention as alarm_retention
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.business_services import history as business_history
 from canopsis.store.business_services import states as business_states
@@ -64,7 +64,7 @@ Migration = Callable[[Store], None]
 COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     alarms.COLLECTION: alarms.INDEXES,
     alarm_steps.COLLECTION: (),
-    alarm_retention.COLLECTION: (),
+    applied_retention.COLLECTION: (),
     entities.COLLECTION: entities.INDEXES,
     comments.COLLECTION: comments.INDEXES,
     staging.COLLECTION: staging.INDEXES,
@@ -156,7 +156,7 @@ def ensure(
         if not shorten_retention:
             ttl_seconds |= expiry.longer_in_database(db, retention)
         changes = _ensure_collections(db, ttl_seconds)
-        changes += expiry.apply_to_alarms(db, retention, may_shorten=shorten_retention)
+        changes += expiry.apply_to_sweeps(db, retention, may_shorten=shorten_retention)
         changes += _run_steps(db)
         return changes + rules.mark_unusable(db)
 

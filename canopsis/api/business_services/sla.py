@@ -39,7 +39,7 @@ from canopsis.core.parameters import choice, integer, period, texts
 from canopsis.core.schedules.schedule import Period
 from canopsis.errors import InputError, RequestError
 from canopsis.store import entities
-from canopsis.store.business_services import figures, history
+from canopsis.store.business_services import figures, history, sums
 
 MAX_OUTAGES = 1000
 REPLAY_SECONDS = 10.0
@@ -86,6 +86,7 @@ class SlaReport(SlaFigures, kw_only=True):
     outages: Annotated[list[Outage], Meta(description=f"The longest {MAX_OUTAGES}, in the order of time.")]
     corrections: Annotated[list[Correction], Meta(description="Those that this revision includes.")]
     changes: list[DefinitionChange]
+    outages_deleted: Annotated[bool, Meta(description="The retention may have deleted some outages.")] = False
 
 
 class NewCorrection(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
@@ -134,7 +135,15 @@ def report(call: Call) -> Response:
     found = [(int(totals_of(each, frame.measured).down), each) for each in outages(pieces)]
     counted = [(seconds, each) for seconds, each in found if seconds]
     longest = sorted(counted, key=lambda each: -each[0])[:MAX_OUTAGES]
-    measured = figures_of(service_id, frame, totals_of(pieces, frame.measured), revision=number, now=call.now)
+    outages_deleted = service is None and _is_past_retention(call, service_id, frame.measured.start)
+    if outages_deleted:
+        [totals] = call.ask(sums.measure, [(service_id, frame.measured)], {service_id: versions}, call.now)
+        totals = call.ask(
+            sums.apply_corrections, service_id, frame.measured, totals, corrections=past.corrections, now=call.now
+        )
+    else:
+        totals = totals_of(pieces, frame.measured)
+    measured = figures_of(service_id, frame, totals, revision=number, now=call.now)
     start, stop = frame.measured
     return one(
         SlaReport(
@@ -142,6 +151,7 @@ def report(call: Call) -> Response:
             revisions=len(revisions),
             outage_count=len(counted),
             outages=_describe_periods(call, service_id, past, longest, with_causes=service is None),
+            outages_deleted=outages_deleted,
             corrections=list(past.corrections),
             changes=[DefinitionChange(each.since, each.author) for each in versions[1:] if start <= each.since < stop],
         )
@@ -158,12 +168,20 @@ def correct(call: Call) -> Response:
     if not max(start, created) < stop <= call.now:
         allowed = "a past time after start, at which the business service existed; for the future, plan maintenance"
         raise InputError("stop", sent.stop.isoformat(), allowed)
+    if _is_past_retention(call, service_id, start):
+        text = "start: the history of that time was deleted after its retention, so its figures are final."
+        raise InputError("start", sent.start.isoformat(), "a time within the retention of sla_history", text)
     correction = Correction(
         start=start, stop=stop, counts_as=sent.counts_as, reason=sent.reason, author=call.user, created=call.now
     )
     call.ask(history.add_correction, service_id, correction, call.backend.new_id())
     call.changes["after"] = {"id": service_id} | msgspec.to_builtins(correction)
     return one(correction, 201)
+
+
+def _is_past_retention(call: Call, service_id: str, moment: float) -> bool:
+    deleted = call.ask(sums.last_deleted_span, service_id)
+    return deleted is not None and moment < deleted.stop
 
 
 def _versions(call: Call, service_id: str) -> list[Version]:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Annotated
 
 import msgspec
 from msgspec import Meta
 
 from canopsis.core.availability import Totals, as_percent, error_budget, overlap
-from canopsis.core.business_services.history import Correction, Version
-from canopsis.core.schedules.periods import calendar_period
+from canopsis.core.business_services.history import Correction, Version, version_at
+from canopsis.core.schedules.periods import DAY, calendar_period, midnight
 from canopsis.core.schedules.schedule import Period
+from canopsis.core.schedules.zones import local, zone_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,6 +59,29 @@ def frame_of(versions: Sequence[Version], name: str, now: float) -> ReportFrame 
             is_running = start == end == int(now)
             return ReportFrame(version, period, Period(start, end)) if start < end or is_running else None
     return None
+
+
+def deletable_spans(versions: Sequence[Version], corrections: Sequence[Correction], within: Period) -> Iterator[Period]:
+    """Yield the runs of complete days of which the reports of months, quarters and years need only the totals."""
+    # A report can begin or end at each of these times. A year uses its last zone, which may not be January's.
+    edges: set[float] = {within.start}
+    for earlier, later in pairwise(versions):
+        if (earlier.deleted, earlier.terms.timezone) != (later.deleted, later.terms.timezone):
+            edges.add(later.since)
+    for timezone in {each.terms.timezone for each in versions}:
+        month_start = within.start
+        while month_start < within.stop:
+            month_start = calendar_period("", timezone, month_start).stop
+            edges.add(month_start)
+
+    for start, stop in pairwise(sorted(each for each in edges if within.start <= each <= within.stop)):
+        version = version_at(versions, start)
+        zone = zone_of(version.terms.timezone)
+        days = Period(int(midnight(local(start - 1, zone).date() + DAY, zone)), version.terms.midnight(stop))
+        # Each revision of a corrected report is computed from the status changes.
+        is_corrected = any(each.start < days.stop and days.start < each.stop for each in corrections)
+        if days.start < days.stop and not is_corrected and not version.deleted:
+            yield days
 
 
 class SlaSeconds(msgspec.Struct):

@@ -1,4 +1,4 @@
-"""The report engine: precomputes report totals, mails scheduled reports, and deletes expired alarms.
+"""The report engine: precomputes report totals, mails scheduled reports, and deletes expired data.
 
 It receives no events.
 """
@@ -9,11 +9,12 @@ from time import monotonic
 
 from canopsis.core.reports import report_schedule, report_settings
 from canopsis.engines.reports.expired_alarms import RetentionSweep, finish_deletion
+from canopsis.engines.reports.expired_history import HistorySweep
 from canopsis.engines.reports.mailing import mail_due_report
 from canopsis.engines.reports.summing import Summing
 from canopsis.runtime.contract import Context, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
-from canopsis.store.alarms import retention
+from canopsis.store import retention
 from canopsis.store.live_rules import LiveDeclared
 
 RUN_SECONDS = 2.0
@@ -25,22 +26,24 @@ class ReportEngine(Engine):
         self._declared = LiveDeclared([report_settings.KIND, report_schedule.KIND])
         self._summing = Summing(self.failed_items)
         self._retention = RetentionSweep(self.failed_items)
+        self._history = HistorySweep(self.failed_items)
         self._deadline: float | None = None
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Update some report totals, queue the mail of a due report, or delete some alarms. Raises StoreError.
+        """Update some report totals, queue the mail of a due report, or delete expired data. Raises StoreError.
 
         After doing work, it asks to be called again at once, for up to ``RUN_SECONDS`` in a row.
         """
         deadline, self._deadline = self._deadline or monotonic() + RUN_SECONDS, None
         declared = self._declared.current(ctx)
         settings = declared[report_settings.KIND.name].get(report_settings.DEFAULT, report_settings.DEFAULT_SETTINGS)
-        applied = ctx.ask(retention.read)
+        applied = ctx.ask(retention.read, retention.ALARMS)
         effects = (
             finish_deletion(applied, ctx)
             or self._summing.step(settings, now, ctx)
             or mail_due_report(declared[report_schedule.KIND.name], settings, now, ctx, self.failed_items)
             or self._retention.step(applied, settings, now, ctx)
+            or self._history.step(now, ctx)
         )
         if effects is None:
             return Effects()

@@ -15,21 +15,22 @@ from canopsis.core.schedules.zones import local
 from canopsis.runtime.contract import Context, Effects
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import alarms, demo, rules
+from canopsis.store import retention as applied_retention
 from canopsis.store.alarms import retention
 from canopsis.store.alarms import steps as alarm_steps
-from canopsis.store.alarms.retention import AlarmRetention
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.operations import Delete, Operation
 from canopsis.store.mongo.pages import Place
 from canopsis.store.reports import alarms as report_alarms
 from canopsis.store.reports import periods
+from canopsis.store.retention import AppliedRetention
 
 ROUND_SECONDS = 3600
 ALARMS_PER_STEP = 1000
 DOCUMENTS_PER_STEP = 200
 
 
-def finish_deletion(applied: AlarmRetention, ctx: Context) -> Effects | None:
+def finish_deletion(applied: AppliedRetention, ctx: Context) -> Effects | None:
     """Return the writes that delete the alarms whose figures are archived, or None. Raises StoreError."""
     pending = ctx.ask(periods.pending_deletions) if applied.deleted_until else {}
     if not pending:
@@ -50,7 +51,7 @@ class RetentionSweep:
         self._last_steps: str | None = None
         """None until the round has gone through the alarms."""
 
-    def step(self, applied: AlarmRetention, settings: ReportSettings, now: float, ctx: Context) -> Effects | None:
+    def step(self, applied: AppliedRetention, settings: ReportSettings, now: float, ctx: Context) -> Effects | None:
         """Return the next writes of the round, or None if no round is due. Raises StoreError."""
         is_due = applied.seconds and not 0 <= now - self._round_ended < ROUND_SECONDS
         # New events need the same database, and this can wait.
@@ -88,7 +89,9 @@ class RetentionSweep:
         )
         return Effects(
             write={
-                retention.COLLECTION: [retention.record_deletion(expired[-1]["resolved"])],
+                applied_retention.COLLECTION: [
+                    applied_retention.record_deletion(applied_retention.ALARMS, expired[-1]["resolved"])
+                ],
                 periods.COLLECTION: [each for each in archives if each],
             }
         )

@@ -21,7 +21,7 @@ from canopsis.core.schedules.zones import local
 from canopsis.runtime.contract import Context, Effects
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store.live_rules import LiveDeclared
-from canopsis.store.reports import activity, alarms, periods, progress, sums
+from canopsis.store.reports import activity, alarms, periods, progress, retention, sums
 from canopsis.store.reports.periods import StalePeriod
 from canopsis.store.reports.progress import Progress
 
@@ -134,6 +134,8 @@ def _mark_changed_days(settings: ReportSettings, done: Progress, now: float, ctx
     present = ctx.ask(alarms.open_revisions, settings.zone)
     changed = {day for day in summed.keys() | present.keys() if summed.get(day, "") != present.get(day, "")}
     changed |= ctx.ask(alarms.days_of_resolved, min(done.checked, now) - REGROUP_SECONDS, settings.zone)
+    kept_from = ctx.ask(retention.first_kept_day).isoformat()
+    changed = {day for day in changed if day >= kept_from}
     return Effects(
         write={periods.COLLECTION: periods.mark_stale(changed, ctx.new_id())},
         afterwards={progress.COLLECTION: [progress.update(checked=now)]},
@@ -141,6 +143,11 @@ def _mark_changed_days(settings: ReportSettings, done: Progress, now: float, ctx
 
 
 def _sum_period(period: StalePeriod, settings: ReportSettings, ctx: Context) -> Effects:
+    first_kept_month = ctx.ask(retention.first_kept_day).isoformat()[: sums.MONTH]
+    has_lost_its_days = bool(period.parent) and period.name < first_kept_month
+    if has_lost_its_days:
+        return Effects(write={periods.COLLECTION: [periods.mark_summed(period, "")]})
+
     if period.day is None:
         found, revision = ctx.ask(sums.of_parts, period.name), ""
     else:

@@ -24,7 +24,7 @@ from canopsis.ops.config_files.model import (
 from canopsis.ops.prefix import Prefix
 from canopsis.outbound.proxy import NO_PROXY, ProxySettings
 from canopsis.runtime.settings import ChainSettings, EngineSettings, ProcessSettings
-from canopsis.store.mongo.settings import DAY, Retention, StoreSettings
+from canopsis.store.mongo.settings import MIN_RETENTION, Retention, StoreSettings
 from canopsis.transport.settings import AmqpSettings
 
 
@@ -42,8 +42,7 @@ def retention(prefix: Prefix) -> Retention:
     """Return the data retention periods from storage.conf. Raises ConfigError."""
     kept = load(prefix, STORAGE).sections["retention"]
     seconds = {name: int(value) for name, value in fields_of(Retention, kept).items()}
-    if seconds["resolved_alarms"]:
-        seconds["resolved_alarms"] = max(seconds["resolved_alarms"], DAY)
+    seconds |= {name: max(seconds[name], shortest) for name, shortest in MIN_RETENTION.items() if seconds[name]}
     # Keep events for at least three hours: they hold the metric values until each hour is compacted.
     return Retention(**seconds | {"events": max(seconds["events"], 3 * 3600)})
 

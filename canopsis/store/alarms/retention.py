@@ -1,4 +1,4 @@
-"""Stores how long resolved alarms are kept, and finds the alarms and steps that have expired.
+"""Finds the resolved alarms and steps that have expired.
 
 A TTL index cannot delete them: reports must keep their figures first, and one document holds many alarms' steps.
 """
@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import NamedTuple
 
-import msgspec
 from pymongo import ASCENDING
 
 from canopsis.ids import derived_id
@@ -18,22 +17,7 @@ from canopsis.store.mongo import pages
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Delete, Document, Operation, Update
 
-COLLECTION = "alarm_retention"
-
-_ID = "resolved"
 _ORDER = [("resolved", ASCENDING), ("_id", ASCENDING)]
-
-
-class AlarmRetention(msgspec.Struct, frozen=True):
-    """The retention of resolved alarms that the database applies.
-
-    Attributes:
-        seconds: How long an alarm is kept after it was resolved. 0 keeps it for ever.
-        deleted_until: The Unix time at which the most recent of the deleted alarms was resolved. 0 if none was deleted.
-    """
-
-    seconds: int = 0
-    deleted_until: float = 0.0
 
 
 class ExpiredAlarms(NamedTuple):
@@ -48,19 +32,8 @@ class ExpiredAlarms(NamedTuple):
     last: pages.Place | None
 
 
-def read(db: Store) -> AlarmRetention:
-    with store_errors("reading the retention of alarms"):
-        return msgspec.convert(db[COLLECTION].find_one({"_id": _ID}) or {}, AlarmRetention)
-
-
-def set_seconds(db: Store, seconds: int) -> None:
-    with store_errors("storing the retention of alarms"):
-        db[COLLECTION].update_one({"_id": _ID}, {"$set": {"seconds": seconds}}, upsert=True)
-
-
-def record_deletion(resolved: float) -> Operation:
-    """Return the write that records that the history of alarms is incomplete until the time ``resolved``."""
-    return Update({"_id": _ID}, {"$max": {"deleted_until": resolved}})
+def count_expired(db: Store, before: float) -> int:
+    return db[alarms.COLLECTION].count_documents(resolved_before(before))
 
 
 def resolved_before(moment: float) -> Document:

@@ -3,6 +3,8 @@
 A document is ``{_id: <business service>/<start>, service, start, seconds, status}``. It has the totals from the
 creation of the business service until ``start``, a local midnight, and the status just before. The totals of a period
 are the difference between those at its two ends. They exclude corrections, which are applied when reading.
+
+A document with ``deleted_until`` begins a span whose status changes and daily totals the retention has deleted.
 """
 
 from __future__ import annotations
@@ -33,6 +35,8 @@ class RunningTotal(NamedTuple):
     at: float
     totals: Totals
     status: Status
+    deleted_span: Period | None = None
+    """The span that begins at the last stored total, if its history is deleted."""
 
 
 def insert(service_id: str, total: RunningTotal) -> Operation:
@@ -46,7 +50,23 @@ def measure(db: Store, spans: Sequence[tuple[str, Period]], versions: Versions, 
     Manual SLA corrections are not applied. Raises StoreError.
     """
     found = running_totals(db, {(name, edge) for name, span in spans for edge in span}, versions, now)
-    return [found[name, span.stop].totals - found[name, span.start].totals for name, span in spans]
+    measured = []
+    for name, span in spans:
+        at_start, deleted = found[name, span.start].totals, found[name, span.start].deleted_span
+        if deleted is not None and deleted.start < span.start < deleted.stop <= span.stop:
+            # The totals of a deleted span cannot be divided, so a part of it has no data.
+            [after] = running_totals(db, [(name, deleted.stop)], versions, now).values()
+            at_start = after.totals - History(versions[name], ()).totals(Period(span.start, deleted.stop))
+        measured.append(found[name, span.stop].totals - at_start)
+    return measured
+
+
+def last_deleted_span(db: Store, service_id: str) -> Period | None:
+    """Return the most recent span whose history the retention has deleted. Raises StoreError."""
+    wanted = {"service": service_id, "deleted_until": {"$exists": True}}
+    with store_errors("reading the sums of business services"):
+        found = db[COLLECTION].find_one(wanted, sort=[("start", DESCENDING)])
+    return _decode(found).deleted_span if found else None
 
 
 def apply_corrections(
@@ -83,7 +103,9 @@ def running_totals(db: Store, moments: Iterable[Moment], versions: Versions, now
             known = [Transition(int(span.start) - 1, before.status), *transitions]
             past = History(versions[name], history.ending_in_gap(known, gap_start))
             totals = before.totals + past.totals(span)
-            found[name, span.stop] = RunningTotal(span.stop, totals, past.transition_at(span.stop - 1).status)
+            found[name, span.stop] = before._replace(
+                at=span.stop, totals=totals, status=past.transition_at(span.stop - 1).status
+            )
     return found
 
 
@@ -103,4 +125,5 @@ def _last_stored(db: Store, moments: Sequence[Moment], versions: Versions) -> di
 
 
 def _decode(document: Document) -> RunningTotal:
-    return RunningTotal(document["start"], Totals(*document["seconds"]), Status(*document["status"]))
+    deleted = Period(document["start"], document["deleted_until"]) if "deleted_until" in document else None
+    return RunningTotal(document["start"], Totals(*document["seconds"]), Status(*document["status"]), deleted)

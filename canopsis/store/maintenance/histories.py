@@ -12,8 +12,7 @@ from canopsis.core.alarms.muting import ENTER, LEAVE
 from canopsis.core.alarms.steps import split_counter
 from canopsis.core.alarms.worst_state import STATE_STEPS
 from canopsis.core.maintenance.availability import AlarmHistory
-from canopsis.store import alarms
-from canopsis.store.alarms import retention
+from canopsis.store import alarms, retention
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
@@ -29,7 +28,7 @@ def of_entity(
     That time is later than ``since`` if reading takes more than ``seconds``, or if expired alarms were deleted.
     Raises StoreError.
     """
-    since = max(since, min(retention.read(db).deleted_until, until))
+    since = max(since, min(retention.read(db, retention.ALARMS).deleted_until, until))
     deadline = monotonic() + seconds
     found: list[AlarmHistory] = []
     wanted = {"entity_id": entity_id, "created": {"$lt": until}}

@@ -3,6 +3,8 @@
 from dataclasses import dataclass, field
 from typing import Annotated
 
+from msgspec import Meta
+
 from canopsis.settings import CaFile, Password, Tls, setting, time_limit
 
 DAY = 86400
@@ -32,6 +34,15 @@ class StoreSettings:
     certificate_key_file: Annotated[str, setting("Client certificate and its private key, in one file.")] = ""
 
 
+MIN_RETENTION = {"resolved_alarms": DAY, "metric_names": DAY, "report_days": 400 * DAY, "sla_history": 400 * DAY}
+"""The shortest value of each retention that can be off. The figures of a running year need all of its history."""
+
+
+def _optional_retention(name: str, doc: str) -> Meta:
+    days = MIN_RETENTION[name] // DAY
+    return setting(f"{doc} 0 keeps them for ever. Less than {days}d counts as {days}d.", "duration", 0, _LONGEST)
+
+
 @dataclass(frozen=True, slots=True)
 class Retention:
     """How long documents are kept, in seconds."""
@@ -48,12 +59,12 @@ class Retention:
     )
     audit: Annotated[int, setting("The audit trail.", "duration", DAY, _LONGEST)] = 400 * DAY
     resolved_alarms: Annotated[
-        int,
-        setting(
-            "Resolved alarms and their steps; 0 keeps them for ever. Less than 1d counts as 1d. Reports and SLAs keep "
-            "their figures.",
-            "duration",
-            0,
-            _LONGEST,
-        ),
+        int, _optional_retention("resolved_alarms", "Resolved alarms and their steps. Reports keep their figures.")
+    ] = 0
+    metric_names: Annotated[int, _optional_retention("metric_names", "Names of metrics that get no more values.")] = 0
+    report_days: Annotated[
+        int, _optional_retention("report_days", "Daily totals of reports. Months keep their figures.")
+    ] = 0
+    sla_history: Annotated[
+        int, _optional_retention("sla_history", "Status changes of business services. Months keep their figures.")
     ] = 0

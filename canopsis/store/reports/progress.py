@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from datetime import date
+
 import msgspec
 
 from canopsis.store.mongo.client import Store, store_errors
@@ -22,6 +24,7 @@ class Progress(msgspec.Struct, frozen=True):
         counted_until: The totals include everything before this time. None until the existing history is summed.
         events_since, pages_since: The times of the oldest stored event and notification when the job first ran.
         demo_since: The start of the sample history that ``canopsis demo`` added.
+        first_day: The first day that ever had totals, once the retention has deleted it.
     """
 
     settings: str = ""
@@ -30,6 +33,7 @@ class Progress(msgspec.Struct, frozen=True):
     events_since: float | None = None
     pages_since: float | None = None
     demo_since: float | None = None
+    first_day: date | None = None
 
 
 class ScheduleState(msgspec.Struct, frozen=True):

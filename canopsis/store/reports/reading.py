@@ -24,10 +24,11 @@ from canopsis.core.reports.subjects import ON_CALL
 from canopsis.core.reports.sums import Sums
 from canopsis.core.rules.rule import ConfigKind, D, parse
 from canopsis.core.schedules.periods import CalendarPeriod, midnight
+from canopsis.errors import InputError
 from canopsis.store import rules
 from canopsis.store.business_services import figures, history
 from canopsis.store.mongo.client import Store
-from canopsis.store.reports import progress, sums
+from canopsis.store.reports import progress, retention, sums
 
 
 def settings(db: Store) -> ReportSettings:
@@ -40,14 +41,22 @@ def _read_rules(db: Store, kind: ConfigKind[D]) -> dict[str, D]:
 
 
 def report(db: Store, request: ReportRequest) -> PeriodReport:
-    """Return the report of a period. Raises StoreError."""
+    """Return the report of a period. Raises InputError, StoreError."""
     key, period = request.subject.key, request.period
     both = sums.read(db, key, period), sums.read(db, key, period.previous())
-    return build_report(request, both, _coverage(db, request.settings), _sla_results(db, request))
+    return build_report(request, both, _coverage(db, request), _sla_results(db, request))
 
 
-def _coverage(db: Store, current_settings: ReportSettings) -> Coverage:
-    done, first_day = progress.read(db), sums.first_day(db)
+def _coverage(db: Store, request: ReportRequest) -> Coverage:
+    """Return since when a report has data. Raises InputError if the retention has deleted some of its days."""
+    done, current_settings, kept_from = progress.read(db), request.settings, retention.first_kept_day(db)
+    if sums.needs_days_before(request.period, kept_from):
+        text = f"period: the days before {kept_from} were deleted after their retention. Choose complete months."
+        raise InputError("period", request.period.name, f"complete months, or days from {kept_from} on", text)
+    first_day = done.first_day or sums.first_day(db)
+    if sums.needs_days_before(request.period.previous(), kept_from):
+        # This leaves out the comparison with the previous period, which would be incomplete.
+        first_day = request.period.first
 
     def with_demo(since: float | None) -> float | None:
         return min(filter(None, (since, done.demo_since)), default=None)
@@ -101,6 +110,7 @@ def workloads(db: Store, request: ReportRequest) -> list[Workload]:
         listed = set(current.people)
     elif subject.kind == "team" and (own := _read_rules(db, team.KIND).get(subject.name)):
         listed |= set(own.members)
-    since = _coverage(db, request.settings).pages_since
-    has_previous = since is not None and since < earlier.in_zone(request.settings.zone).stop
+    since = _coverage(db, request).pages_since
+    is_deleted = sums.needs_days_before(earlier, retention.first_kept_day(db))
+    has_previous = since is not None and since < earlier.in_zone(request.settings.zone).stop and not is_deleted
     return build_workloads(listed, current, previous if has_previous else None, _read_rules(db, contact.KIND))

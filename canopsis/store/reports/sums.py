@@ -1,7 +1,7 @@
 """Stores report totals, such as alarm counts, per day, month and year, so a year is as cheap to read as a month.
 
 A document is ``{_id, period, subject, z}``. ``subject`` is what a report is about, such as a team, a site or a business
-service. ``z`` holds the compressed totals. Totals can always be computed again: a day's from its alarms and its stored
+service. ``z`` holds the compressed totals. Totals can be computed again: a day's from its alarms and its stored
 event, notification and on-call counts, a month's from its days, and a year's from its months.
 """
 
@@ -81,6 +81,11 @@ def read(db: Store, subject: str, period: CalendarPeriod) -> Sums:
     with store_errors("reading the sums of reports"):
         found = db[COLLECTION].find({"_id": {"$in": ids}})
         return added_up(item for each in found for item in decode(each["z"]).items())[subject]
+
+
+def needs_days_before(period: CalendarPeriod, day: date) -> bool:
+    """Return whether reading a period takes the totals of single days before ``day``."""
+    return any(len(part) > MONTH and part < day.isoformat() for part in _largest_parts(period.first, period.stop))
 
 
 def _largest_parts(day: date, stop: date) -> Iterator[str]:

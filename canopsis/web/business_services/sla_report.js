@@ -60,6 +60,7 @@ function Loaded({ id, query, changed, setRevision }) {
       <dt>${t("Coverage")}</dt><dd>${percent(report.coverage)}</dd></dl>
     <h3>${t("Outages")} <small>${number(report.outage_count)}</small></h3>
     <ul class="outages">${report.outages.map((/** @type {Figures} */ each) => html`<${Outage} id=${id} outage=${each} zone=${report.timezone} correct=${correct} />`)}</ul>
+    ${report.outages_deleted && html`<p>${t("Old outages were deleted after their retention. Complete months keep their figures.")}</p>`}
     ${report.outage_count > report.outages.length && html`<small>${t("Only the longest are listed.")}</small>`}
     <${Corrections} report=${report} />
     ${report.changes.map((/** @type {Figures} */ { at, author }) => html`<p><small>${t("Definition changed on {time}", { time: exact(at) })} ${author && `(${author})`}</small></p>`)}

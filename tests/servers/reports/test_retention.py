@@ -6,10 +6,10 @@ from math import inf
 import pytest
 
 from canopsis.engines.reports import expired_alarms
-from canopsis.store import alarms, expiry, migrations, rules
-from canopsis.store.alarms import retention
+from canopsis.store import alarms, expiry, migrations, retention, rules
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.mongo.settings import Retention
+from canopsis.store.reports import periods, sums
 
 HOUR, DAY = 3600, 86_400
 TEN_DAYS = Retention(resolved_alarms=10 * DAY)
@@ -108,13 +108,40 @@ def test_availability_does_not_take_a_deleted_outage_for_uptime(history):
 def test_a_retention_that_deletes_alarms_needs_consent_and_can_be_turned_off(store):
     store[alarms.COLLECTION].insert_one({"_id": "old", "open": False, "resolved": 1e9})
     migrations.ensure(store, TEN_DAYS)
-    assert retention.read(store).seconds == 0
+    assert retention.read(store, retention.ALARMS).seconds == 0
     [cut] = expiry.pending_cuts(store, TEN_DAYS)
     assert (
         str(cut) == "shortening the retention of resolved_alarms from unlimited to 10d deletes 1 document of alarms now"
     )
 
     migrations.ensure(store, TEN_DAYS, shorten_retention=True)
-    assert (retention.read(store).seconds, expiry.pending_cuts(store, TEN_DAYS)) == (10 * DAY, [])
+    assert (retention.read(store, retention.ALARMS).seconds, expiry.pending_cuts(store, TEN_DAYS)) == (10 * DAY, [])
     migrations.ensure(store, Retention())
-    assert retention.read(store).seconds == 0
+    assert retention.read(store, retention.ALARMS).seconds == 0
+
+
+def test_old_days_are_deleted_and_their_month_keeps_its_figures(history):
+    def monthly_figures():
+        found = [history.report(f"period={period}") for period in ("2037-10", "2037-10&team=web", "2037-11")]
+        return [(each["current"], each["previous"], each["noisiest_checks"], each["history_since"]) for each in found]
+
+    def october(collection):
+        return history.db[collection].count_documents({"_id": {"$regex": "^2037-10-"}})
+
+    run_rounds(history)
+    assert october(sums.COLLECTION)
+    history.now += DAY
+    history.sum_up()
+    before, dice = monthly_figures(), random.Random(1)
+    migrations.ensure(history.db, Retention(report_days=DAY))
+    history.restart_reports()
+    history.sum_up(lambda writes: dice.randrange(len(writes)) if dice.random() < 0.4 else None)
+    run_rounds(history)
+    assert (october(sums.COLLECTION), october(periods.COLLECTION)) == (0, 0)
+
+    # Other settings make the engine sum every period again.
+    history.save("report-settings", "default", site_info="room")
+    history.catch_up()
+    assert monthly_figures() == before
+    assert "before 2037-11-01 were deleted" in history.get("/report?period=2037-10-23").json["detail"]
+    assert history.report("period=2037-11-01")["previous"] is None
