@@ -105,7 +105,7 @@ def file(call: Call) -> Response:
 def manual_page(call: Call) -> Response:
     name = call.path["name"]
     if name not in manual.names():
-        raise RequestError(404, f"the manual has no page {name}; use its search", {"field": "name", "value": name})
+        raise RequestError(404, f"the manual has no page {name}; see its index", {"field": "name", "value": name})
     if not name.endswith(".md"):
         media = "image/png" if name.endswith(".png") else "text/plain; charset=utf-8"
         return Response((manual.FOLDER / name).read_bytes(), content_type=media)
