@@ -61,7 +61,7 @@ def test_nothing_is_deleted_by_default(history):
 
 
 @pytest.mark.parametrize("crashes", [False, True])
-def test_expired_alarms_and_their_steps_go_and_reports_stay_the_same(history, monkeypatch, crashes):
+def test_expired_alarms_and_their_steps_are_deleted_without_changing_reports(history, monkeypatch, crashes):
     site, dice = history, random.Random(1)
     monkeypatch.setattr(expired_alarms, "ALARMS_PER_STEP", 3)
     monkeypatch.setattr(expired_alarms, "DOCUMENTS_PER_STEP", 3)
