@@ -7,7 +7,8 @@ import signal
 import subprocess
 import threading
 import time
-from contextlib import ExitStack, contextmanager, suppress
+import uuid
+from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import pytest
@@ -18,6 +19,7 @@ from tests.support.inbox import Inbox
 from tests.support.servers import free_port
 
 pytestmark = pytest.mark.long
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount a small disk")
 
 SERVERS = ("rabbitmq-server", "mongodb")
 ENGINES = ("engine-cleaner", "engine-worker", "engine-sender")
@@ -146,24 +148,53 @@ def small_broker_disk(site, outside, tmp_path):
         run("umount", "--lazy", folder)
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can mount a small disk")
-def test_a_full_disk_is_reported_and_the_site_recovers_once_it_has_room(
-    site, outside, record_property, small_broker_disk
-):
-    event = json.dumps(
-        {"connector": "test", "connector_name": "disk", "component": "h", "state": 0, "output": "x" * 9000}
-    )
-    filler = small_broker_disk / "filler"
-    with reported_outage(site, outside, record_property) as await_mail, ExitStack() as stack:
-        stack.callback(filler.unlink)
+@contextmanager
+def filled(folder):
+    """Take every free block of the folder's disk at once, before the broker can block its publishers."""
+    filler = folder / "filler"
+    try:
         with filler.open("wb", buffering=0) as file:
             for size in (1 << 26, 1 << 20, 1 << 12):
                 with suppress(OSError):
                     while True:
                         os.posix_fallocate(file.fileno(), filler.stat().st_size, size)
+        yield
+    finally:
+        filler.unlink()
+
+
+def post_large_event(site, component):
+    """Post a check that is larger than a disk block, and return whether the site confirmed it."""
+    event = {"connector": "test", "connector_name": "disk", "component": component, "state": 0, "output": "x" * 9000}
+    return site.ask("POST", "events", json.dumps(event).encode()).good
+
+
+@needs_root
+def test_a_full_disk_is_reported_and_the_site_recovers_once_it_has_room(
+    site, outside, record_property, small_broker_disk
+):
+    with reported_outage(site, outside, record_property) as await_mail, filled(small_broker_disk):
         # The broker must try to write before it notices the full disk.
-        site.ask("POST", "events", event.encode())
+        post_large_event(site, "h")
         assert "is full" in await_mail()
+
+
+@needs_root
+def test_queued_events_survive_a_full_disk_and_a_crash_of_the_broker(site, small_broker_disk):
+    component = f"queued-{uuid.uuid4()}"
+    log = site.prefix.log / "rabbitmq-server.log"
+    log.write_text("")
+    site.good("service", "engine-cleaner", "stop")
+    try:
+        assert all(post_large_event(site, component) for _ in range(20))
+        with filled(small_broker_disk):
+            post_large_event(site, "h")
+            site.kill("rabbitmq-server")
+            eventually(lambda: "waiting for disk space" in log.read_text(), 60, "the broker does not start")
+    finally:
+        site.good("service", "engine-cleaner", "start")
+    site.ready()
+    eventually(lambda: len(site.listed("events", component=component)) == 20, 60, "every confirmed event is stored")
 
 
 def test_a_deliberate_stop_and_a_deployment_send_nothing(site, outside):
