@@ -65,8 +65,22 @@ class Icinga:
         )
         (folder / "icinga2.conf").write_text(text + more_configuration)
 
+    def use_own_ca(self):
+        """Restart with the certificates that ``icinga2 api setup`` creates. They are valid only for ``NODE``."""
+        self.stop()
+        node = self._folder / "data/certs" / NODE
+        for arguments in (
+            ["new-ca"],
+            ["new-cert", "--cn", NODE, "--key", f"{node}.key", "--csr", f"{node}.csr"],
+            ["sign-csr", "--csr", f"{node}.csr", "--cert", f"{node}.crt"],
+        ):
+            subprocess.run(icinga_command(self._folder, "pki", *arguments), check=True, capture_output=True)
+        Path(self.ca_file).write_bytes((self._folder / "data/ca/ca.crt").read_bytes())
+        self.start()
+
     def start(self):
-        process = self._server.enter_context(running(icinga_command(self._folder), self._folder / "icinga.log"))
+        command = icinga_command(self._folder, "daemon", "-c", self._folder / "icinga2.conf")
+        process = self._server.enter_context(running(command, self._folder / "icinga.log"))
         eventually(lambda: process.poll() is not None or self._responds())
         assert process.poll() is None, self.log()
 
@@ -88,7 +102,10 @@ class Icinga:
         headers = {"Accept": "application/json", "Authorization": f"Basic {credentials}"}
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(self.url + path, data, headers, method=method)  # noqa: S310 - our own server
-        tls = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.ca_file))
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.load_verify_locations(self.ca_file)
+        context.check_hostname = False
+        tls = urllib.request.HTTPSHandler(context=context)
         try:
             response = urllib.request.build_opener(urllib.request.ProxyHandler({}), tls).open(request, timeout=10)
         except urllib.error.HTTPError as error:
@@ -111,10 +128,10 @@ class Icinga:
             self.act("process-check-result", host, service, **fields)
 
 
-def icinga_command(folder: Path):
-    """Return the command that runs Icinga with ``icinga2.conf`` and its other files in ``folder``."""
+def icinga_command(folder: Path, *arguments):
+    """Return an ``icinga2`` command that keeps its files in ``folder``."""
     folders = {"Data": "data", "Log": "log", "Cache": "cache", "Spool": "spool", "InitRun": "run", "Zones": "zones"}
-    argv = ["icinga2", "daemon", "-c", folder / "icinga2.conf"]
+    argv = ["icinga2", *arguments]
     for name, place in folders.items():
         (folder / place).mkdir(exist_ok=True)
         argv += ["-D", f"{name}Dir={folder / place}"]

@@ -146,3 +146,11 @@ def test_errors_of_certificate_and_password_name_the_remedy(icinga, tmp_path):
             eventually(lambda: remedy in gateway.log())  # noqa: B023 - it is called in this round
     with gateway_of(icinga, tmp_path, url=url, server_name=NODE) as gateway:
         wait_until_connected(gateway)
+
+
+def test_the_gateway_trusts_the_ca_that_icinga_creates(icinga, tmp_path):
+    """Its certificates have no key identifiers, which Python demands by default from 3.13 on."""
+    icinga.use_own_ca()
+    icinga.result("db1", "", 2)
+    with gateway_of(icinga, tmp_path, server_name=NODE) as gateway:
+        arrival(gateway, component="db1", state=2)
