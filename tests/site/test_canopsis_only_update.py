@@ -1,4 +1,4 @@
-"""A site of the last release is updated to this checkout, and again to a changed copy. No server restarts.
+"""A site of the last release is updated to this checkout, and again to a changed copy. Only changed servers restart.
 
 The tests are one story, in the order of this file.
 """
@@ -50,18 +50,26 @@ def event_retention_days(site):
         return db.event_log.index_information()["time_to_live"]["expireAfterSeconds"] / DAY
 
 
-@pytest.mark.parametrize("checkout", ["new", "changed"])
-def test_an_upgrade_shows_its_plan_first_and_restarts_no_server(single_host, checkout):
+@pytest.mark.parametrize(
+    ("checkout", "restarted", "not_restarted"),
+    [
+        # The last release does not reserve disk space for RabbitMQ's write-ahead log.
+        ("new", ["rabbitmq-server"], "MongoDB"),
+        ("changed", [], "MongoDB, RabbitMQ"),
+    ],
+    ids=["new", "changed"],
+)
+def test_an_upgrade_shows_its_plan_and_restarts_only_changed_servers(single_host, checkout, restarted, not_restarted):
     site = single_host
     (site.prefix.path.parent / "vars.yml").write_text("environment_retention: {events: 60d}\nengines_own: [tally]\n")
-    servers, web_server = [site.pid(name) for name in SERVERS], site.pid("webserver")
+    servers, web_server = {name: site.pid(name) for name in SERVERS}, site.pid("webserver")
 
     consent = f"canopsis_confirm_upgrade={site.prefix.path}"
     screen = site.install(checkout, "upgrade", "--", "-e", "@vars.yml", "-e", consent)
 
-    assert [site.pid(name) for name in SERVERS] == servers
+    assert [name for name in SERVERS if site.pid(name) != servers[name]] == restarted
     assert site.pid("webserver") != web_server
-    assert screen.count("Not restarted: MongoDB, RabbitMQ.\nExpected interruption: ") == 2
+    assert screen.count(f"Not restarted: {not_restarted}.\nExpected interruption: ") == 2
     assert screen.index("Preliminary plan:") < screen.index("In all, about") < screen.index("role engines")
     assert event_retention_days(site) == 60
 
