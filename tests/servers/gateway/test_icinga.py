@@ -96,7 +96,7 @@ def test_changes_while_the_gateway_was_stopped_are_caught_up(icinga, tmp_path):
     ]
 
 
-def test_flexible_downtime_begins_with_the_problem_and_deleted_host_recovers(icinga, tmp_path):
+def test_a_flexible_downtime_starts_with_the_problem_and_deleting_a_host_clears_its_alarm(icinga, tmp_path):
     icinga.call("PUT", "/v1/objects/hosts/old1", {"attrs": {"check_command": "passive"}})
     icinga.result("old1", "", 0)
     schedule(icinga, "flexible", "old1", fixed=False, duration=600)
