@@ -238,3 +238,9 @@ def test_an_sla_of_zabbix_goes_to_the_services_with_its_tags():
     assert items["Shop"]["sla"] == {"target": 99.9, "timezone": "Europe/Paris", "hours": hours, "down": "warning"}
     assert "sla" not in items["web1"]
     assert any("Gold is not monthly" in each for each in notes)
+
+
+@pytest.mark.parametrize("wrapper", ["```json\n{}\n```\n", "~~~\r\n{}\r\n~~~", "// exported by Ann\n{}"])
+def test_markdown_fences_and_comments_are_ignored(wrapper):
+    for content in (json.dumps([zabbix_service(1, "web")]), "web = w1;http"):
+        assert converted("shop", wrapper.format(content)) == converted("shop", content)

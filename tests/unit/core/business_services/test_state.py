@@ -10,12 +10,12 @@ from canopsis.core.business_services.business_service import BusinessService, co
 from canopsis.core.business_services.explain import health_of
 from canopsis.core.business_services.graph import MISSING, Graph, OwnMarks
 from canopsis.core.business_services.health import HEALTHY, Status, without_data
-from canopsis.core.business_services.members import SILENT, status_of_alarm, status_of_entity
+from canopsis.core.business_services.members import SILENT, status_of_alarm, status_of_damaged_alarm, status_of_entity
 from canopsis.core.business_services.replay import replay, transitions_of
 from canopsis.core.facts import KnownEntity, subject_of
 from canopsis.core.maintenance.availability import Interval
 from canopsis.core.rules.rule import parse
-from canopsis.errors import InvalidRule
+from canopsis.errors import InputError, InvalidRule
 
 OK, WARNING, CRITICAL, UNKNOWN = map(Status, range(4))
 PLANNED = Status(2, maintenance=True, excused=True)
@@ -259,3 +259,13 @@ def test_nesting_depth_is_the_longest_chain_and_excludes_cycles():
     children = {"a": ["b", "c"], "b": ["c"], "c": [], "x": ["y"], "y": ["x"], "z": ["x", "c"]}
     assert nesting_depths(children) == {"a": 3, "b": 2, "c": 1}
     assert [count_levels(name, children.__getitem__) for name in "acx"] == [2, 0, 50]
+
+
+def test_a_member_with_an_invalid_state_has_no_data_only_where_it_was_a_member():
+    with pytest.raises(InputError):
+        status_of_alarm({"state": None})
+    members = [{"pattern": {"resource": "http"}, "when_missing": "ok"}]
+    graph = Graph(parse(BusinessService, {"id": name, "members": members}) for name in ("shop", "mail"))
+    graph.put_unreadable_entity("resource:web/http", ["shop"], status_of_damaged_alarm({"state": None}))
+    graph.settle()
+    assert [bool(node.status.no_data) for node in graph.nodes.values()] == [True, False]
