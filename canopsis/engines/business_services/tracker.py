@@ -25,6 +25,7 @@ from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import alarms, change_feed
 from canopsis.store.business_services import members
 from canopsis.store.business_services.members import Candidate, Containers
+from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document, Operation
 
 ENTITIES_PER_RUN = 5000
@@ -89,14 +90,7 @@ class MemberTracker:
 
     def follow(self, windows: Windows, now: float, ctx: Context) -> list[Operation]:
         """Update the business services from the change feed. Return the writes that delete the processed entries."""
-        entity_ids, done = ctx.ask(
-            change_feed.read_oldest,
-            change_feed.MEMBER_ENTITIES,
-            str,
-            ENTITIES_PER_RUN,
-            attempt=self._failed.attempt,
-            if_skipped=[_ANY_ENTITY],
-        )
+        entity_ids, done = ctx.ask(self._read_changed_entities)
         if _ANY_ENTITY in entity_ids:
             self.is_loaded, self._loaded_until = False, ""
             # Loading all entities again does not show which members were deleted.
@@ -123,6 +117,16 @@ class MemberTracker:
         """Return the next batch of writes that store, on each entity, the business services that contain it."""
         taken = {name: self._unrecorded.pop(name) for name in list(islice(self._unrecorded, UPDATES_PER_RUN))}
         return members.container_updates(taken)
+
+    def _read_changed_entities(self, db: Store) -> tuple[list[str], list[Operation]]:
+        return change_feed.read_oldest(
+            db,
+            change_feed.MEMBER_ENTITIES,
+            str,
+            ENTITIES_PER_RUN,
+            attempt=self._failed.attempt,
+            if_skipped=[_ANY_ENTITY],
+        )
 
     def _put_entities(self, candidates: Iterable[Candidate]) -> None:
         for each in candidates:
