@@ -96,7 +96,7 @@ def test_changes_while_the_gateway_was_stopped_are_caught_up(icinga, tmp_path):
     ]
 
 
-def test_flexible_downtime_begins_with_the_problem_and_deleted_host_recovers(icinga, tmp_path):
+def test_a_flexible_downtime_starts_with_the_problem_and_deleting_a_host_clears_its_alarm(icinga, tmp_path):
     icinga.call("PUT", "/v1/objects/hosts/old1", {"attrs": {"check_command": "passive"}})
     icinga.result("old1", "", 0)
     schedule(icinga, "flexible", "old1", fixed=False, duration=600)
@@ -146,3 +146,11 @@ def test_errors_of_certificate_and_password_name_the_remedy(icinga, tmp_path):
             eventually(lambda: remedy in gateway.log())  # noqa: B023 - it is called in this round
     with gateway_of(icinga, tmp_path, url=url, server_name=NODE) as gateway:
         wait_until_connected(gateway)
+
+
+def test_the_gateway_trusts_the_ca_that_icinga_creates(icinga, tmp_path):
+    """Its certificates have no key identifiers, which Python demands by default from 3.13 on."""
+    icinga.use_own_ca()
+    icinga.result("db1", "", 2)
+    with gateway_of(icinga, tmp_path, server_name=NODE) as gateway:
+        arrival(gateway, component="db1", state=2)
