@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.notifications.shift_notices import ShiftNotice
 from canopsis.core.rules.notification import USUAL, Folded, Message
+from canopsis.engines.notification_sender.shift_notices import message_of
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.notifier import notifier_of
+from canopsis.store.notifications import ClaimedNotification, shift_notices
 
 LINK = "https://canopsis.example.org/console?alarm=a1&x=(1)"
 ACK_LINK = "https://canopsis.example.org/ack/t0ken"
@@ -83,6 +87,12 @@ LONG = {
         "ticks": "`",
     }.items()
 }
+
+
+def shift_notice() -> Message:
+    notice = ShiftNotice("key", "Bob is now on call for ops", "Before: Ann")
+    entry = shift_notices.build_outbox_entry("rota ops", notice, destination="room", notifier="log", now=0)
+    return message_of(ClaimedNotification.of(entry.document), SimpleNamespace(console_link=lambda **_query: LINK))
 
 
 def send(kind: str, sent: Message, settings: dict[str, Any]) -> str:

@@ -27,6 +27,7 @@ from tests.support.messages import (
     failure,
     message,
     send,
+    shift_notice,
 )
 from tests.support.services import KEY, Jsm, Mattermost, PagerDuty, ScriptedResponse, Slack, Teams, Telegram, serving
 
@@ -283,3 +284,10 @@ def test_a_rejected_priority_update_fails_a_severity_increase_but_not_a_first_pa
 def test_markup_in_a_jsm_title_stays_text(kind, service):
     send(kind, replace(PROBLEM, subject="<img src=x> R&D"), service.settings())
     assert service.seen[0] == "<img src=x> R&D"
+
+
+@of("slack", "mattermost", "teams", "telegram")
+def test_a_shift_notice_is_displayed(kind, service):
+    send(kind, shift_notice(), service.settings())
+    assert "Bob is now on call for ops" in service.shown
+    assert "Before: Ann" in service.shown

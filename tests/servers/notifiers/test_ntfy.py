@@ -24,6 +24,7 @@ from tests.support.messages import (
     failure,
     message,
     send,
+    shift_notice,
 )
 from tests.support.servers import HOST, Server, listening, locate
 
@@ -117,3 +118,8 @@ def test_a_rate_limited_delivery_is_retried(tmp_path):
         send("ntfy", PROBLEM, server.settings("full"))
         error = failure("ntfy", PROBLEM, server.settings("full"))
     assert (str(error)[:3], error.again) == ("429", True)
+
+
+def test_a_shift_notice_has_the_priority_without_sound(ntfy):
+    send("ntfy", shift_notice(), ntfy.settings("shifts"))
+    assert ntfy.latest("shifts")["priority"] == 2

@@ -12,7 +12,7 @@ import pytest
 from canopsis.core.notifications.context import MessageContext
 from canopsis.errors import InputError
 from canopsis.notifiers.notifier import notifier_of
-from tests.support.messages import EMPTY, END, GROUP, LINK, LONG, PROBLEM, TEST, failure, message, send
+from tests.support.messages import EMPTY, END, GROUP, LINK, LONG, PROBLEM, TEST, failure, message, send, shift_notice
 from tests.support.services import Request, ScriptedResponse, Service, demand, serving
 
 TOKEN, USER_KEY = "S3CRET" + "a" * 24, "S3CRET" + "u" * 24
@@ -74,6 +74,7 @@ def push(pushover: Pushover, *messages, **settings: Any) -> dict[str, str]:
         (message("comment"), "-1"),
         (message("opened", "ack", ack=MARK), "-1"),
         (END, "-1"),
+        (shift_notice(), "-1"),
     ],
 )
 def test_only_a_critical_page_repeats_and_updates_are_quiet(pushover, sent, priority):
