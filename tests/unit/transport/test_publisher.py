@@ -145,20 +145,20 @@ def test_small_messages_are_buffered_before_writing(broker):
     assert b"".join(broker.written).count(b"\x00\x3c\x00\x28") == 201
 
 
-def test_publish_method_frame_is_cached_per_routing_key(broker, monkeypatch):
-    made: list[str] = []
-    monkeypatch.setattr(module, "publish_method", lambda *facts: made.append(facts[2]) or b"m")
+def test_publish_method_frame_is_cached_per_routing_key(broker):
+    module._method_frame.cache_clear()
     publisher = publisher_of(broker)
     for key in ("a", "b", "a", "a", "b"):
         publisher.send("", key, b"x")
-    assert made == ["a", "b"]
+    assert module._method_frame.cache_info().misses == 2
 
 
 def test_method_frame_cache_distinguishes_the_mandatory_flag(broker):
+    module._method_frame.cache_clear()
     publisher = publisher_of(broker)
     publisher.send("e", "k", b"x", mandatory=True)
     publisher.send("e", "k", b"x", mandatory=False)
-    assert len(publisher._methods) == 2
+    assert module._method_frame.cache_info().misses == 2
 
 
 def test_full_confirm_window_blocks_until_half_is_confirmed(broker):
