@@ -2,4 +2,4 @@
 
 import pytest
 
-pytest.register_assert_rewrite("story_telling")
+pytest.register_assert_rewrite("tests.console.story.story_telling")
