@@ -14,7 +14,7 @@ from canopsis.core.events.event import Event
 from canopsis.core.notifications import receiver
 from canopsis.core.notifications.happenings import RESOLVED, happened
 from canopsis.core.notifications.holds import Alert
-from canopsis.core.notifications.routing import Routing, is_relevant, route_change
+from canopsis.core.notifications.routing import Routing, find_request, is_relevant, route_change
 from canopsis.core.notifications.rule import KIND, Mode, Rules
 from canopsis.engines.safety_check import SafetyCheck
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
@@ -50,10 +50,12 @@ class NotificationEngine(Engine):
         if not alerts:
             return effects
         rules = self._rules.current(ctx)
-        if not rules.rules and not self._has_recipients_without_rules(ctx):
-            return effects
-
         changed = [(event, alerts[event.event_id]) for event in batch.events if event.event_id in alerts]
+        if not rules.rules and not self._has_recipients_without_rules(ctx):
+            if not any(find_request(event, alert) for event, alert in changed):
+                return effects
+            self._has_open_notices, self._notices_checked_at = True, ctx.now
+
         changed = [(event, alert) for event, alert in changed if is_relevant(event, alert, rules)]
         notified_by = _earlier_senders(rules, [alert for _, alert in changed], ctx)
 

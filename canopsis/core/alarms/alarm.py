@@ -211,6 +211,8 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         wake_at: When the next timer is due, such as the end of a snooze.
         mark_states: The state at which ``ack``, ``snooze`` and ``cancel`` were each set. A worse state ends them.
         ack_until_ok: The acknowledgement survives a worse state.
+        ack_expires: When the acknowledgement ends by itself.
+        paged_at: When an operator last paged somebody about it or escalated it, or 0.
         state_lock: Set when an operator chose the state. Only an OK check changes it then.
         alerts: The firing alerts, if the source distinguishes several. The worst one sets the state.
         alert_labels: The combined labels of those alerts, for matching silences.
@@ -254,6 +256,8 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     snooze: SnoozeMark | None = None
     mark_states: dict[str, int] = msgspec.field(default_factory=dict)
     ack_until_ok: bool = False
+    ack_expires: float | None = None
+    paged_at: float = 0.0
     state_lock: Mark | None = None
     last_comment: Mark | None = None
     ticket: Ticket | None = None
@@ -285,6 +289,11 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     steps: list[Step] = msgspec.field(default_factory=list)
     older: str = ""
     written_by: list[str] = msgspec.field(default_factory=list)
+
+    @property
+    def is_paged_since_ack(self) -> bool:
+        """Whether somebody was paged by hand after the acknowledgement. They respond by acknowledging again."""
+        return self.ack is not None and self.paged_at >= self.ack.t and bool(self.paged_at)
 
 
 def status_of(state: int, cancelled: bool, silent: bool = False, unstable: UnstableMark | None = None) -> int:

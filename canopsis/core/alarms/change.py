@@ -141,7 +141,7 @@ class Draft:
             with_cause=[mark for mark in self.now_has("with_cause") if mark != name],
         )
         if name == "ack":
-            self.set(ack_until_ok=False)
+            self.set(ack_until_ok=False, ack_expires=None)
         self.step(_REMOVAL_STEP_TYPES[name], author, self.now_has("state"), message)
 
     def put_right(self) -> None:

@@ -18,6 +18,7 @@ _PARTICIPLES: dict[MutingMark, str] = {"ack": "acknowledged", "snooze": "snoozed
 ENDED_BY_NEW_PROBLEM: tuple[MutingMark, ...] = ("ack", "cancel")
 """A snooze is missing here, because the operator chose a time for it."""
 
+ACK_EXPIRED = "The acknowledgement expired."
 CAME_BACK = "The problem came back after a recovery."
 
 

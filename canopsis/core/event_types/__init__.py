@@ -19,6 +19,7 @@ from canopsis.core.event_types import (
     group,
     log,
     noevents,
+    page,
     perf,
     regroup,
     resolve,
@@ -33,7 +34,7 @@ from canopsis.core.events.event import Event
 
 _MODULES = (
     *(check, log, perf, trap, user, downtime),
-    *(ack, cancel, changestate, comment, snooze, ticket, assign, group),
+    *(ack, cancel, changestate, comment, snooze, ticket, assign, group, page),
     *(resolve, alerts, wake, entity_changes, noevents, regroup),
 )
 

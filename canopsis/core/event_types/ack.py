@@ -14,9 +14,13 @@ from canopsis.core.events.event import Action
 
 
 class Ack(Action, tag="ack"):
-    """Acknowledges the entity's open alarm. A worse state ends the acknowledgement, unless ``until_ok`` is set."""
+    """Acknowledges the entity's open alarm. A worse state ends the acknowledgement, unless ``until_ok`` is set.
+
+    It also ends after ``duration`` seconds, unless that is 0.
+    """
 
     until_ok: bool = False
+    duration: float = 0.0
 
 
 class AckRemove(Action, tag="ackremove"):
@@ -29,7 +33,7 @@ def _ack(event: Ack, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change
     draft = Draft(event, alarm, now)
     mark = Mark(speaker(event), event.output, draft.t)
     draft.mark("ack", mark)
-    draft.set(ack_until_ok=event.until_ok)
+    draft.set(ack_until_ok=event.until_ok, ack_expires=draft.t + event.duration if event.duration else None)
     draft.step("ack", mark.author, alarm.state)
     return draft.change()
 
@@ -42,18 +46,20 @@ def _replaces(event: Ack, alarm: Alarm, present: Mark) -> bool:
         return was_with_cause
 
     is_same = (speaker(event), event.output, event.until_ok) == (present.author, present.message, alarm.ack_until_ok)
-    # An acknowledgement covers only the followers that had joined by its time, so a later one covers more.
-    renews_group = alarm.followers is not None and event.timestamp > present.t
-    return renews_group or not is_same
+    moves_expiry = bool(event.duration) or (is_with_cause and alarm.ack_expires is not None)
+    # An acknowledgement covers only the followers and the pages from before its time, so a later one covers more.
+    may_renew = alarm.followers is not None or alarm.is_paged_since_ack or moves_expiry
+    return (may_renew and event.timestamp > present.t) or not is_same
 
 
 def _adds_to_present_ack(alarm: Alarm, given: Mapping[str, Any]) -> bool:
     """Return whether acknowledging an already acknowledged alarm with these event fields would change anything."""
     was_with_cause = "ack" in alarm.with_cause
     extends_until_ok = bool(given.get("until_ok")) and not alarm.ack_until_ok
+    changes_end = extends_until_ok or bool(given.get("duration"))
     if given.get(WITH_CAUSE):
-        return was_with_cause and extends_until_ok
-    return was_with_cause or extends_until_ok or alarm.followers is not None
+        return was_with_cause and (changes_end or alarm.ack_expires is not None)
+    return was_with_cause or changes_end or alarm.followers is not None or alarm.is_paged_since_ack
 
 
 def _why_not_acknowledge(alarm: Alarm) -> str:
@@ -63,6 +69,18 @@ def _why_not_acknowledge(alarm: Alarm) -> str:
 def _not_acknowledged(alarm: Alarm) -> str:
     return "" if alarm.ack else "it is not acknowledged"
 
+
+def _check_duration(value: object, warnings: fields.Warnings) -> float:
+    return 0.0 if value in (0, "0", "") else fields.duration(value, warnings)
+
+
+_DURATION = Field(
+    _check_duration,
+    {"type": "number", "minimum": 0, "maximum": fields.MAX_DURATION, "default": 0}
+    | {"description": "Seconds until the acknowledgement expires; 0: only a notification rule limits it."},
+    "time after which the acknowledgement expires, such as 4h",
+    is_variant=True,
+)
 
 _UNTIL_OK = Field(
     fields.flag_check("until_ok"),
@@ -78,7 +96,7 @@ DECLARED = (
     EventType(
         Ack,
         "Acknowledge an alarm.",
-        {"until_ok": _UNTIL_OK},
+        {"until_ok": _UNTIL_OK, "duration": _DURATION},
         act=_ack,
         objection=_why_not_acknowledge,
         overrides=_adds_to_present_ack,

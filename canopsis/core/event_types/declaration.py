@@ -34,11 +34,15 @@ def never(_alarm: Alarm) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """A field that is specific to an event type: its validator, its JSON schema and its help text."""
+    """A field that is specific to an event type: its validator, its JSON schema and its help text.
+
+    With ``is_variant``, another event type declares a field of this name, and common lists describe that one.
+    """
 
     check: FieldCheck
     schema: Mapping[str, Any]
     help: str
+    is_variant: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -80,7 +84,7 @@ def fields_of(types: Iterable[EventType]) -> dict[str, Field]:
     found: dict[str, Field] = {}
     for each in types:
         for name, own in each.fields.items():
-            if found.setdefault(name, own) != own:
+            if not own.is_variant and found.setdefault(name, own) != own:
                 raise ValueError(
                     f"the field {name} of {each.name} differs in another event type: give it a name of its own"
                 )

@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
-from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.change import Change, LifecycleRules
+from canopsis.core.alarms.alarm import SYSTEM, Alarm
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules
+from canopsis.core.alarms.marks import ACK_EXPIRED
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events.event import Event
 
 
 class Wake(Event, tag="wake"):
-    """Internal event that re-evaluates an alarm's maintenance, delays and timers. It has no effect of its own."""
+    """Internal event that re-evaluates an alarm's maintenance, delays and timers, and ends an expired ack."""
 
 
-def _wake(_event: Wake, alarm: Alarm, _rules: LifecycleRules, _now: float) -> Change:
+def _wake(event: Wake, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change:
+    if alarm.ack is not None and alarm.ack_expires is not None and alarm.ack_expires <= now:
+        draft = Draft(event, alarm, now)
+        draft.unmark("ack", SYSTEM, ACK_EXPIRED)
+        return draft.change()
     return Change("changed", alarm, (), frozenset())
 
 
 def _next_timer(alarm: Alarm, _rules: LifecycleRules) -> float | None:
     due = alarm.pending_until
+    if alarm.ack is not None and alarm.ack_expires is not None and (due is None or alarm.ack_expires < due):
+        due = alarm.ack_expires
     for mark in (alarm.maintenance, alarm.unstable):
         if mark is not None and mark.until is not None and (due is None or mark.until < due):
             due = mark.until

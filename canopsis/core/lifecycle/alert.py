@@ -14,7 +14,7 @@ from canopsis.core.lifecycle import kind_of
 
 _OMITTED = {"id", "rev", "last_event", "events_count", "initial_output", "steps", "older", "wake_at", "written_by"}
 _OMITTED |= {"entity_tags", "resolve_delay", "swings", "needs", "placed", "with_cause", "unnotified"}
-_OMITTED |= {"mark_states", "ack_until_ok", "alert_labels", "failed_at", "last_ok"}
+_OMITTED |= {"mark_states", "ack_until_ok", "paged_at", "alert_labels", "failed_at", "last_ok"}
 _PUBLISHED_FIELDS = tuple(name for name in Alarm.__struct_fields__ if name not in _OMITTED)
 _FIELD_BY_STEP_TYPE = {kind: name for (name, _), kind in TRANSITION_STEP_TYPES.items()}
 

@@ -5,7 +5,9 @@ Everything is recomputed from current data, so a ``wake`` event updates any alar
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field
+from math import inf
 from typing import NamedTuple
 
 from msgspec import structs
@@ -17,6 +19,7 @@ from canopsis.core.alarms.delay_rule import DelayRule, Delays, delays_of
 from canopsis.core.alarms.flapping import FlapThresholds
 from canopsis.core.alarms.flapping_rule import FlappingRule
 from canopsis.core.alarms.muting import ENTER, LEAVE, UNEXCUSED, mute
+from canopsis.core.event_types.ack import Ack
 from canopsis.core.events.event import Action, Event
 from canopsis.core.facts import UNKNOWN, KnownEntity, fields_of
 from canopsis.core.maintenance.maintenance_window import Windows, find_covering_window
@@ -27,11 +30,15 @@ _STATUS_STEPS = (TRANSITION_STEP_TYPES["status", True], TRANSITION_STEP_TYPES["s
 
 @dataclass(frozen=True, slots=True)
 class TimingRules:
-    """The maintenance windows, flapping rules and delay rules that are evaluated when an alarm changes."""
+    """The maintenance windows, flapping rules and delay rules that are evaluated when an alarm changes.
+
+    ``ack_timeout`` returns the seconds to which the notification rules limit an acknowledgement, if they do.
+    """
 
     windows: Windows = field(default_factory=RuleSet)
     flapping: RuleSet[FlappingRule, FlapThresholds] = field(default_factory=RuleSet)
     delays: RuleSet[DelayRule, Delays] = field(default_factory=RuleSet)
+    ack_timeout: Callable[[Ack, Alarm], float | None] | None = None
 
 
 class AlarmContext(NamedTuple):
@@ -64,7 +71,7 @@ def apply_context(change: Change, before: Alarm | None, event: Event, around: Al
     ``before`` is the alarm before the change, or None for a new alarm.
     """
     alarm = change.alarm
-    if _has_no_context(alarm, around):
+    if _has_no_context(alarm, around) and type(event) is not Ack:
         return change
     draft = Draft.going_on(event, change, now)
     if alarm.open:
@@ -73,6 +80,8 @@ def apply_context(change: Change, before: Alarm | None, event: Event, around: Al
         _apply_timing_rules(draft, subject, 0 if before is None else before.state, around)
         _update_unstable_status(draft, 0 if before is None else before.status)
         _apply_maintenance(draft, find_covering_window(around.rules.windows, subject, now))
+        if type(event) is Ack and change.steps and around.rules.ack_timeout is not None:
+            _limit_ack(draft, around.rules.ack_timeout(event, subject))
     mute(draft, draft.current(), before)
     return draft.change(change.kind)
 
@@ -84,6 +93,11 @@ def _has_no_context(alarm: Alarm, around: AlarmContext) -> bool:
         return False
     has_facts = alarm.infos or alarm.team or alarm.owner or alarm.parents or alarm.entity_tags or alarm.impact
     return not (has_facts or alarm.muted or alarm.unstable or alarm.swings or alarm.resolve_delay is not None)
+
+
+def _limit_ack(draft: Draft, timeout: float | None) -> None:
+    if timeout is not None:
+        draft.set(ack_expires=min(draft.t + timeout, draft.alarm.ack_expires or inf))
 
 
 def _copy_entity_facts(draft: Draft, known: KnownEntity) -> None:

@@ -9,7 +9,10 @@ A change of an alarm passes through these modules, in this order:
 5. ``fallback`` pages the site's fallback recipients, or marks the alarm, when nobody was reached.
 6. ``updates`` reports later changes to the people who were notified.
 7. ``past_problems`` reports a problem that ended before anybody could be reached.
-8. ``rendering`` builds the text of each message when it leaves the outbox.
+8. ``ladders`` sends the messages for a person over the channels that they have chosen.
+9. ``rendering`` builds the text of each message when it leaves the outbox.
+
+``manual_pages`` adds the pages that operators ask for.
 
 A *notice* is the stored state of one rule for one alarm. A *follower* is an alarm grouped under another, its *cause*.
 ``docs/paging-guarantee.md`` states the guarantee, and ``tests/paging_simulator`` checks it.

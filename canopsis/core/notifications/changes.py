@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import msgspec
 
+from canopsis.core.notifications.context import PageRequest
+
 
 class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     """One event's effect on an alarm. It is stored as an array, so new fields go at the end and need a default.
@@ -20,6 +22,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
         from_message: If a person acted from within a notification, the destination that it had been sent to.
         is_muted: Whether a person, a window or a delay rule muted the alarm after this change.
         opened_on: The id of the alarm's entity, if this change opened the alarm.
+        request: Whom an operator asked to notify with this change.
     """
 
     alarm_id: str
@@ -35,6 +38,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     from_message: str = ""
     is_muted: bool = False
     opened_on: str = ""
+    request: PageRequest | None = None
 
     def matches(self, rule_id: str) -> bool:
         """Whether the alarm matched a rule's pattern after this change."""

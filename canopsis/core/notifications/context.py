@@ -46,6 +46,21 @@ class PastProblem(msgspec.Struct, frozen=True):
     seconds: float
 
 
+class PageRequest(msgspec.Struct, frozen=True, kw_only=True):
+    """An operator's request to notify somebody.
+
+    Attributes:
+        kind: The type of the event: ``page``, ``escalate`` or ``assign``.
+        to: Addresses, or the name of the assignee.
+    """
+
+    kind: str
+    to: tuple[str, ...]
+    author: str
+    note: str
+    at: float
+
+
 class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Why a notification is sent, and the state of its escalation. Names are display names.
 
@@ -63,6 +78,7 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
         resumed_because: What ended an acknowledgement, a snooze or a cancellation, as the alarm's history has it.
         past: Set if the message reports a problem that is already over.
         incident: The id of an earlier alarm of the same problem, under which the destination knows it.
+        request: Set if an operator asked for this page.
     """
 
     occasion: Occasion = "update"
@@ -79,6 +95,7 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     resumed_because: str = ""
     past: PastProblem | None = None
     incident: str = ""
+    request: PageRequest | None = None
 
 
 prepare(MessageContext)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property, lru_cache
 from math import inf
 from typing import Any, NamedTuple
@@ -69,6 +69,11 @@ class Audience:
         return self.personal if self.names_people else self.destinations.keys()
 
 
+def is_ladder(name: str) -> bool:
+    """Whether a destination stands for all the channels of a person. See ``ladders.py``."""
+    return name.startswith("contact:")
+
+
 def owners_of(alert: Mapping[str, Any]) -> tuple[str, ...]:
     """Return an alarm's team, owner and assignee as strings such as ``team:dba``, to resolve ``alarm:`` addresses."""
     by_role = {
@@ -95,6 +100,8 @@ class Directory:
         repeating: The receivers that keep alerting until they are sent an acknowledgement.
         inactive: The ids of the contacts whose user is disabled or deleted.
         phone_receivers: The receivers that send to the phone number of a contact.
+        voice_receivers: The receivers that call, and so deliver nothing but pages.
+        uses_ladders: Whether a contact with channels resolves to one destination, instead of to its ``to``.
     """
 
     receivers: Collection[str]
@@ -106,6 +113,8 @@ class Directory:
     teams: Mapping[str, Team] = field(default_factory=dict)
     inactive: Collection[str] = ()
     phone_receivers: Collection[str] = ()
+    voice_receivers: Collection[str] = ()
+    uses_ladders: bool = False
     _shifts: dict[str, Shift] = field(default_factory=dict, init=False, repr=False, compare=False)
 
     @classmethod
@@ -130,7 +139,13 @@ class Directory:
             repeating={name for name, each in receivers.items() if each.notifier in repeating_notifiers},
             inactive=inactive,
             phone_receivers={name for name, each in receivers.items() if each.needs_phone},
+            voice_receivers={name for name, each in receivers.items() if each.notifier == "twilio_voice"},
         )
+
+    @cached_property
+    def with_ladders(self) -> Directory:
+        """This directory as the notification pipeline uses it."""
+        return replace(self, uses_ladders=True)
 
     @cached_property
     def contact_roles(self) -> frozenset[str]:
@@ -179,7 +194,10 @@ class Directory:
                 person = self.contacts[address.name]
                 if _label_of(person) not in audience.people:
                     audience.people.append(_label_of(person))
-                queue.extend((each, person, via_rota) for each in person.to)
+                if person.channels and self.uses_ladders:
+                    _add_destination(audience, text, person, via_rota=via_rota)
+                else:
+                    queue.extend((each, person, via_rota) for each in person.to)
             elif address.kind == "rota" and address.name in self.rotas:
                 shift = self._shift(address.name, now)
                 audience.valid_until = min(audience.valid_until, shift.stop)

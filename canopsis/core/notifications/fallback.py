@@ -54,6 +54,9 @@ def find_unnotified(escalators: Sequence[Escalator], situation: Situation) -> di
         mark = UnnotifiedMark(
             since=run.unreached_since, rule=escalator.notice.rule, reason=reason, via=situation.alarm.id
         )
+        if not situation.alarm.state:
+            # A page by hand goes on for the followers of a cause that has recovered.
+            uncovered.discard(situation.alarm.id)
         for alarm_id in uncovered:
             marks.setdefault(alarm_id, mark)
     return marks

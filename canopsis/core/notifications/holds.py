@@ -5,10 +5,15 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.event_types.page import PAGE_SOURCE
 from canopsis.core.notifications.rule import ActiveRule
 from canopsis.core.notifications.verdicts import Verdict
 
 Alert = Mapping[str, Any]
+
+MANUAL_PAGE_LEAD = 420.0
+"""Seconds until rules page for an alarm that was opened to page somebody. Retries then still fit in ten minutes."""
 
 _OPERATOR_MARKS = {"cancel": "cancelled", "ack": "acknowledged", "snooze": "snoozed"}
 
@@ -36,13 +41,21 @@ def check_handled(alert: Alert, *, ignore: Collection[str] = ()) -> Verdict | No
     for name, reason in _OPERATOR_MARKS.items():
         mark = alert.get(name)
         if mark is not None and name not in ignore:
-            return Verdict(reason, mark["author"], mark.get("until"))
+            return Verdict(reason, mark["author"], alert.get("ack_expires") if name == "ack" else mark.get("until"))
     return None
 
 
 def check_pending(alert: Alert) -> Verdict | None:
     until = alert.get("pending_until")
     return None if until is None else Verdict("pending", until=until)
+
+
+def check_paged_by_hand(alarm: Alarm, now: float) -> Verdict | None:
+    """Delay the rules for an alarm that was opened to page somebody, so that at first only they are woken."""
+    if not alarm.paged_at or (alarm.connector, alarm.connector_name) != PAGE_SOURCE:
+        return None
+    until = alarm.created + MANUAL_PAGE_LEAD
+    return Verdict("by_hand", until=until) if now < until else None
 
 
 def check_duration(alert: Alert, due_at: float | None, now: float) -> Verdict | None:

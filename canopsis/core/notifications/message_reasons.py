@@ -8,7 +8,7 @@ from typing import Any
 
 from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.alarms.muting import ENTER, FLAPS, LEAVE, OPENED
-from canopsis.core.notifications.context import MessageContext
+from canopsis.core.notifications.context import MessageContext, PageRequest
 from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED
 from canopsis.core.notifications.message_status import message_status, worst_state
 from canopsis.core.notifications.wording import counted, join_names, one_line, title_of
@@ -26,6 +26,8 @@ _ACTION_VERBS = {
     "comment": "commented",
     "assign": "assigned the alarm",
     "unassign": "removed the assignment",
+    "page": "paged",
+    "escalate": "escalated",
     "declareticket": "declared a ticket",
     "assocticket": "linked a ticket",
     "changestate": "set the state",
@@ -92,6 +94,8 @@ def explain(alert: Mapping[str, Any], happened: Sequence[str], context: MessageC
     """Return why the message was sent. The first message about a problem needs no explanation."""
     if context.past is not None:
         return "This problem ended before a message about it could reach you."
+    if context.request is not None:
+        return _explain_request(context.request, context)
     sentences = [_explain_occasion(alert, happened, context), *_name_earlier_recipients(context)]
 
     if message_status(alert, happened) == "closed":
@@ -107,6 +111,18 @@ def explain(alert: Mapping[str, Any], happened: Sequence[str], context: MessageC
     for action in find_actions(alert, happened):
         sentences.append(f'{action.summary}: "{action.comment}"' if action.comment else f"{action.summary}.")
     return " ".join(filter(None, sentences))
+
+
+def _explain_request(request: PageRequest, context: MessageContext) -> str:
+    action = "escalated to" if request.kind == "escalate" else "paged"
+    if context.occasion == "fallback":
+        unreachable = join_names(context.unreachable or request.to)
+        sentence = f"You are the fallback recipient. {request.author} could not reach {unreachable}"
+    elif context.occasion == "handover":
+        sentence = f"You are now on call. {request.author} {action} the person before you"
+    else:
+        sentence = f"{request.author} {action} you"
+    return f'{sentence}: "{one_line(request.note, MAX_COMMENT)}"' if request.note else f"{sentence}."
 
 
 def _explain_occasion(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> str:

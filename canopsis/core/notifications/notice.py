@@ -9,7 +9,8 @@ from typing import Any, NamedTuple
 
 import msgspec
 
-from canopsis.core.notifications.context import Occasion, PastProblem
+from canopsis.core.notifications.context import MessageContext, Occasion, PageRequest, PastProblem
+from canopsis.core.notifications.outgoing import notification_id
 from canopsis.core.notifications.verdicts import Verdict
 
 MAX_LOG_ENTRIES = 30
@@ -116,11 +117,48 @@ class Page(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         return joined_at <= self.at + COVERS_JOINERS_FOR
 
 
+class Rung(msgspec.Struct, frozen=True, omit_defaults=True):
+    """One channel of a ladder. ``at`` is when it is due, or when it was paged."""
+
+    channel: str
+    at: float
+    notification_id: str = ""
+    result: DeliveryResult = DeliveryResult.PENDING
+
+
+class Ladder(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """The progress of one page through a person's channels.
+
+    Attributes:
+        page_id: The ``notification_id`` of the page. Only the messages to its channels are in the outbox.
+        started_at: When this escalation first paged the person.
+        sent: The channels that have been paged.
+        waiting: The channels that follow, the earliest first.
+        reserve: The contact's other addresses, which are paged if every channel fails.
+        happened, event_id, people, context, follower_state: The content of the page, as in ``OutgoingMessage``.
+    """
+
+    page_id: str
+    started_at: float
+    sent: tuple[Rung, ...] = ()
+    waiting: tuple[Rung, ...] = ()
+    reserve: tuple[str, ...] = ()
+    happened: tuple[str, ...]
+    event_id: str = ""
+    people: tuple[str, ...] = ()
+    context: MessageContext
+    follower_state: int = 0
+
+    @property
+    def is_delivered(self) -> bool:
+        return any(each.result is DeliveryResult.DELIVERED for each in self.sent)
+
+
 class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
     """A destination that has been sent a message about the alarm.
 
     Attributes:
-        name: The id of a receiver, or a mail address.
+        name: The id of a receiver, a mail address, or ``contact:ID`` for a person with channels.
         contact: The id of the contact that it belongs to, if any.
         via_rota: Whether it was chosen only because its contact was on call.
         page: The last page that it was sent.
@@ -129,6 +167,8 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
         has_received: Whether it has ever received a page about the alarm.
         unconfirmed: Until then, the ids of the last messages to it. They are withdrawn if the problem ends first.
         incident: The id of an earlier alarm of the same problem, if the destination was first paged about that one.
+        ladder: For a person with channels, how far their last page has come.
+        channels: Their channels that have been sent a message about the alarm.
     """
 
     name: str
@@ -141,6 +181,24 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
     has_received: bool = False
     unconfirmed: tuple[str, ...] = ()
     incident: str = ""
+    ladder: Ladder | None = None
+    channels: tuple[str, ...] = ()
+
+    def note_channels(self, channels: Iterable[str]) -> None:
+        self.channels = tuple(dict.fromkeys((*self.channels, *channels)))
+
+    def outbox_ids(self, *message_ids: str) -> list[str]:
+        """Return the ids under which these messages to the recipient may be in the outbox."""
+        return [notification_id(each, channel) for each in message_ids for channel in self.channels] or [*message_ids]
+
+    def undelivered(self) -> dict[str, DeliveryResult]:
+        """Return the last known result of each outbox entry of the last page that is not delivered, by id."""
+        entries = (self.page,) if self.ladder is None else self.ladder.sent
+        return {
+            each.notification_id: each.result
+            for each in entries
+            if each and each.result is not DeliveryResult.DELIVERED
+        }
 
 
 class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
@@ -160,6 +218,7 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
         unreached_since: Since when the escalation has been trying to reach somebody without success.
         unnotified: Whether its alarms are marked "nobody notified".
         flapping: Whether the alarm has flapped, and has not settled in a problem state since.
+        request: For a page by hand, what the operator asked for.
     """
 
     owners: tuple[str, ...] | None
@@ -178,6 +237,7 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
     used_fallback: bool = False
     unnotified: bool = False
     flapping: bool = False
+    request: PageRequest | None = None
 
     @property
     def progress(self) -> Progress | None:

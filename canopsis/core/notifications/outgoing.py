@@ -28,6 +28,8 @@ class OutgoingMessage:
         people: The display names of the contacts who are addressed together with this destination.
         context: Why it is sent, and who is notified next.
         follower_state: The worst state of the grouped alarms that it pages for.
+        is_first: Whether the destination has no page from an escalation that is still going on.
+        copy_of: For a message to one of a person's channels, the id of the message to the person.
     """
 
     id: str
@@ -39,6 +41,8 @@ class OutgoingMessage:
     people: tuple[str, ...] = ()
     context: MessageContext = NO_CONTEXT
     follower_state: int = 0
+    is_first: bool = False
+    copy_of: str = ""
 
     def alert(self, alarm: Alarm, now: float) -> dict[str, Any]:
         """Return the snapshot of the alarm to store in the outbox, with one history entry for each reported change."""

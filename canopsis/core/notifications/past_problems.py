@@ -87,7 +87,7 @@ def withdraw_pages(recipient: Recipient, situation: Situation) -> None:
     """Withdraw a destination's last page unless it was delivered, and the messages that wait with it."""
     page = recipient.page
     if page is not None and page.result is DeliveryResult.PENDING and not page.is_past:
-        situation.withdrawn.update((page.notification_id, *recipient.unconfirmed))
+        situation.withdrawn.update(recipient.outbox_ids(page.notification_id, *recipient.unconfirmed))
     recipient.unconfirmed, recipient.is_current = (), False
 
 
@@ -116,8 +116,8 @@ def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) ->
 def cancel_report(notice: Notice) -> list[str]:
     """Stop reporting a problem as past, because it is back. Return the ids of the reports that still wait."""
     notice.past = None
-    pages = (each.page for each in notice.recipients if each.page is not None)
-    return [page.notification_id for page in pages if page.is_past and page.result is DeliveryResult.PENDING]
+    reports = (each.undelivered() for each in notice.recipients if each.page is not None and each.page.is_past)
+    return [name for results in reports for name, result in results.items() if result is DeliveryResult.PENDING]
 
 
 def send_report(notice: Notice, destination: Destination, past: PastProblem, situation: Situation) -> Page:

@@ -32,12 +32,12 @@ STATE_REASONS = {
 
 ALARM_FIELDS = (
     *("open", "cause", "team", "owner", "assignee", "unnotified"),
-    *("ack", "snooze", "cancel", "with_cause", "maintenance", "pending_until"),
+    *("ack", "ack_expires", "snooze", "cancel", "with_cause", "maintenance", "pending_until"),
 )
 """The optional fields of an alarm that ``derive_problem_state`` reads."""
 
 _OPERATOR_MARKS = {"cancel": "cancelled", "ack": "acknowledged", "snooze": "snoozed"}
-_WAITS = frozenset({"young", "recovering", "pending", "off_hours"})
+_WAITS = frozenset({"young", "recovering", "pending", "off_hours", "by_hand"})
 _PRECEDENCE: tuple[StateName, ...] = ("muted", "paged", "waiting", "not_notified")
 
 
@@ -148,7 +148,9 @@ def _find_operator_mark(alarm: Alarm, *, since: float = 0.0) -> tuple[str, Probl
     for field, reason in _OPERATOR_MARKS.items():
         mark = getattr(alarm, field)
         if mark is not None and mark.t >= since:
-            verdict = Verdict(reason, mark.author, getattr(mark, "until", None))
+            verdict = Verdict(
+                reason, mark.author, alarm.ack_expires if field == "ack" else getattr(mark, "until", None)
+            )
             return field, _build_state("muted", verdict, by=mark.author)
     return None
 

@@ -11,7 +11,7 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications import past_problems
+from canopsis.core.notifications import ladders, manual_pages, past_problems
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.fallback import find_unnotified, page_fallback
@@ -111,7 +111,7 @@ class _Round:
     ) -> None:
         self._records = records
         self._rules = rules
-        self._directory = directory
+        self._directory = directory.with_ladders
         self._now = now
         self._grouped_until = grouped_until
         self._result = RoundResult()
@@ -184,7 +184,7 @@ class _Round:
         if change.state != 0:
             matching = (self._rules.get(rule_id) for rule_id in change.matching or ())
             rule_ids += [rule.rule.id for rule in matching if rule is not None and rule.act.pages_any_match]
-        if change.to:
+        if change.to or change.request:
             rule_ids.append(BY_HAND)
         for rule_id in rule_ids:
             notice = self._ensure_notice(rule_id, change.alarm_id)
@@ -219,17 +219,23 @@ class _Round:
     def _apply_delivery_results(self) -> None:
         # Include failed messages, because an operator can retry them.
         undelivered = [
-            (recipient, recipient.page)
+            (notice, recipient, recipient.page)
             for notices in self._notices.values()
             for notice in notices.values()
             for recipient in notice.recipients
-            if recipient.page is not None and recipient.page.result is not DeliveryResult.DELIVERED
+            if recipient.page is not None
+            and (recipient.page.result is not DeliveryResult.DELIVERED or recipient.ladder)
         ]
-        if not undelivered:
+        outbox_ids = {name for _, recipient, _ in undelivered for name in recipient.undelivered()}
+        if not outbox_ids:
             return
-        results = self._records.delivery_results({page.notification_id for _, page in undelivered})
-        for recipient, page in undelivered:
-            recipient.page = structs.replace(page, result=results.get(page.notification_id, page.result))
+        results = self._records.delivery_results(outbox_ids)
+        for notice, recipient, page in undelivered:
+            if recipient.ladder is None:
+                result = results.get(page.notification_id, page.result)
+            else:
+                result = ladders.apply_results(notice, recipient, ladder=recipient.ladder, results=results)
+            recipient.page = structs.replace(page, result=result)
             if recipient.page.result is DeliveryResult.DELIVERED:
                 recipient.delivered, recipient.has_received, recipient.unconfirmed = recipient.page, True, ()
 
@@ -337,6 +343,8 @@ class _Round:
         for notice in notices:
             followers = self._followers.get(notice.id, {}).values()
             escalators += advance_notice(notice, self._rules.get(notice.rule), followers, situation)
+        # Pages by hand come first, so that a rule shares one of them instead of sending a second message.
+        escalators = [*manual_pages.advance_requests(escalators, situation), *escalators]
         for escalator in escalators:
             escalator.advance()
         page_fallback(escalators, situation)
@@ -346,6 +354,7 @@ class _Round:
 
         for updater in updaters:
             updater.send_updates()
+        manual_pages.notify_assignees(situation)
         for notice, updater in zip(notices, updaters, strict=True):
             self._report_end(notice, updater, situation)
 
@@ -354,7 +363,7 @@ class _Round:
             release_recipients(notice)
             if notice.id in senders or (notice.last_state is None and notice.recipients):
                 notice.last_state = alarm.state
-        self._result.messages += messages[earlier_messages:]
+        self._result.messages += ladders.send_over_channels(messages[earlier_messages:], escalators, situation)
         return marks
 
     def _report_end(self, notice: Notice, updater: Updater, situation: Situation) -> None:

@@ -12,16 +12,20 @@ from dataclasses import dataclass, field
 from canopsis.core.alarms.alarm import SYSTEM, TEST_TAG
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.alarms.muting import OPENED
+from canopsis.core.event_types.assign import Assign
 from canopsis.core.event_types.check import Check
-from canopsis.core.events.event import Action, Event
+from canopsis.core.event_types.page import Escalate, PageSomebody
+from canopsis.core.events.event import Action, Event, event_type
 from canopsis.core.notifications.changes import AlarmChange
-from canopsis.core.notifications.context import FROM_MESSAGE
+from canopsis.core.notifications.context import FROM_MESSAGE, PageRequest
 from canopsis.core.notifications.happenings import PROBLEM_WORDS, RESOLVED, happened
 from canopsis.core.notifications.holds import Alert, explain_silence, is_muted
 from canopsis.core.notifications.outgoing import notification_id
 from canopsis.core.notifications.rule import ActiveRule, Mode, Rules
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.notifications.write_back import needs_write_back
+
+_REQUESTING_EVENTS = (PageSomebody, Escalate, Assign)
 
 _SET_BY_CHECKS = frozenset({"output", "long_output", "alerts"})
 """The alarm fields that a check result can change without adding a step to the alarm's history."""
@@ -99,8 +103,18 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         from_message=str(event.extra.get(FROM_MESSAGE, "")),
         is_muted=is_muted(alert),
         opened_on=alert["entity_id"] if alert["kind"] == OPENED else "",
+        request=find_request(event, alert),
     )
     return Routing(change, send_now, triggered, held)
+
+
+def find_request(event: Event, alert: Alert) -> PageRequest | None:
+    """Return whom an operator asks to notify with an event. For an action on a group, only its cause notifies."""
+    if not isinstance(event, _REQUESTING_EVENTS) or not alert["steps"] or event.extra.get(WITH_CAUSE):
+        return None
+    step = alert["steps"][0]
+    to = (event.assignee,) if isinstance(event, Assign) else tuple(event.recipients.split())
+    return PageRequest(kind=event_type(event), to=to, author=step["author"], note=event.output, at=step["t"])
 
 
 def _senders_of_change(

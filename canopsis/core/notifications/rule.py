@@ -72,6 +72,10 @@ class NotificationRule(Rule, kw_only=True):
     body: Annotated[
         str | None, msgspec.Meta(description="The text, a template such as {{ output }}; empty: the usual text.")
     ] = None
+    ack_timeout: Annotated[
+        Duration | None,
+        duration("An acknowledgement ends after this time, and the escalation starts again."),
+    ] = None
 
     @property
     def writes_back(self) -> bool:
@@ -102,7 +106,7 @@ class NotificationRule(Rule, kw_only=True):
     def _check_direct(self) -> None:
         if not self.notifier:
             raise InputError.missing("to", self.to, f"at least one recipient. {ADDRESSES_DESCRIPTION}")
-        for name, default in (("after", DEFAULT_AFTER), ("repeat", None), ("escalate", [])):
+        for name, default in (("after", DEFAULT_AFTER), ("repeat", None), ("escalate", []), ("ack_timeout", None)):
             if (given := getattr(self, name)) != default:
                 allowed = "only together with to: move notifier and settings to a receiver, and name it in to"
                 problem = "it works only with 'to'"
@@ -141,6 +145,7 @@ class CompiledRule:
         after: How long a problem must last before the first notification.
         repeat: The time between reminders.
         escalate: The delay before each escalation step.
+        ack_timeout: How long an acknowledgement lasts.
     """
 
     rule: NotificationRule
@@ -150,6 +155,7 @@ class CompiledRule:
     after: float = 0.0
     repeat: float | None = None
     escalate: tuple[float, ...] = ()
+    ack_timeout: float | None = None
 
     @cached_property
     def mode(self) -> Mode:
@@ -230,8 +236,18 @@ def _compile(rule: NotificationRule, _tables: Tables) -> CompiledRule:
         after=0.0 if rule.notifier else seconds_of(rule.after, "after"),
         repeat=repeat,
         escalate=delays,
+        ack_timeout=None if rule.ack_timeout is None else _parse_ack_timeout(rule.ack_timeout),
     )
 
+
+def _parse_ack_timeout(value: Duration) -> float:
+    seconds = seconds_of(value, "ack_timeout")
+    if not MIN_ACK_TIMEOUT <= seconds <= MAX_ACK_TIMEOUT:
+        raise InputError("ack_timeout", value, "a duration from 5m to 30d", problem="{value} is out of range")
+    return seconds
+
+
+MIN_ACK_TIMEOUT, MAX_ACK_TIMEOUT = 300.0, 30 * 86_400.0
 
 MIN_REPEAT = 60.0
 """The minimum interval between reminders, in seconds."""

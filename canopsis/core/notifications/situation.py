@@ -11,7 +11,7 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.context import MessageContext
-from canopsis.core.notifications.directory import Destination, Directory
+from canopsis.core.notifications.directory import Destination, Directory, is_ladder
 from canopsis.core.notifications.notice import Notice, Recipient
 from canopsis.core.notifications.outgoing import OutgoingMessage, notification_id
 from canopsis.core.notifications.verdicts import Verdict
@@ -97,15 +97,17 @@ class Situation:
             ),
         )
         self.messages.append(message)
-        self._log_message(notice, message)
+        if not is_ladder(destination.name):
+            self.log_message(notice, message)
 
         recipient = notice.ensure_recipient(destination.name)
+        message.is_first = not recipient.is_current
         recipient.contact, recipient.via_rota = destination.contact, destination.via_rota
         if not recipient.has_received and (is_page or recipient.page is not None):
             recipient.unconfirmed = (*recipient.unconfirmed, message.id)[-MAX_UNCONFIRMED:]
         return message
 
-    def _log_message(self, notice: Notice, message: OutgoingMessage) -> None:
+    def log_message(self, notice: Notice, message: OutgoingMessage) -> None:
         """Add a message to the decision log. Simultaneous messages about the same change share one entry."""
         names = message.destination
         last = notice.log[-1] if notice.log else None

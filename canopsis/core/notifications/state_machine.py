@@ -271,7 +271,7 @@ class _Transition:
         own_hold = self._own_hold()
         group_hold = self._group_hold(own_hold) if self._followers else None
         for hold in (own_hold, group_hold):
-            if hold is not None and hold.reason in ("young", "recovering") and hold.until is not None:
+            if hold is not None and hold.reason in ("young", "recovering", "by_hand") and hold.until is not None:
                 notice.wake_by(hold.until)
         if own_hold is not None and (not self._followers or group_hold is not None):
             self._hold(group_hold or own_hold)
@@ -344,6 +344,7 @@ class _Transition:
             or holds.check_handled(self._alert, ignore=marks_of_group)
             or holds.check_pending(self._alert)
             or holds.check_duration(self._alert, self._due_at, self._now)
+            or holds.check_paged_by_hand(self._alarm, self._now)
             or self._schedule_hold()
         )
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.notifications import holds, past_problems
@@ -59,7 +59,7 @@ class Updater:
             past_problems.withdraw_pages(recipient, situation)
 
         for name, destination in self._find_subscribers().items():
-            wants_resolution = RESOLVED in self._on or name in situation.directory.repeating
+            wants_resolution = RESOLVED in self._on or self._uses_any(name, situation.directory.repeating)
             if self._has_resolution(name):
                 continue
             if name in unaware:
@@ -114,7 +114,7 @@ class Updater:
         subscribers = {}
         for each in notice.recipients:
             is_still_named = not each.via_rota and each.contact not in directory.inactive
-            if each.name != PRIVATE_RECEIVER and (is_still_named or each.name in directory.tracking):
+            if each.name != PRIVATE_RECEIVER and (is_still_named or self._uses_any(each.name, directory.tracking)):
                 subscribers[each.name] = Destination(each.name, each.name, each.contact, each.via_rota)
         if notice.addresses:
             audience = directory.audience(notice.addresses, notice.owners, self._situation.now)
@@ -135,7 +135,7 @@ class Updater:
         matches = notice.rule == BY_HAND or notice.rule in change.triggered or goes_on
         has_new_state = matches and alarm.state == change.state and alarm.state != notice.last_state
         words = [word for word in change.words if word in self._on and word != RESOLVED]
-        if notice.is_recurring:
+        if notice.is_recurring or notice.rule == BY_HAND:
             words = [word for word in words if word != OPENED]
         words = [word for word in words if has_new_state or word not in STATE_WORDS]
         takeover = [word for word in change.words if word in _TAKING_OVER and word not in words]
@@ -153,13 +153,18 @@ class Updater:
 
     def _must_learn_of_takeover(self, destination: Destination, change: AlarmChange) -> bool:
         """Whether a destination must be notified of an acknowledgement or a snooze even if the rule omits those."""
-        if destination.name in self._situation.directory.repeating:
+        if self._uses_any(destination.name, self._situation.directory.repeating):
             return True
         # In an alarm storm, only the message about the cause reports who is handling it.
         if not change.from_message or not change.alone:
             return False
         is_personal = bool(destination.contact) or "@" in destination.name
-        return not (is_personal and destination.name == change.from_message)
+        return not (is_personal and self._uses_any(destination.name, [change.from_message]))
+
+    def _uses_any(self, name: str, receivers: Collection[str]) -> bool:
+        """Whether a destination is one of these receivers, or is a person who was notified through one."""
+        channels = (channel for each in self._situation.recipients_named(name) for channel in each.channels)
+        return name in receivers or any(channel in receivers for channel in channels)
 
     def _forward(self, change: AlarmChange, rule: ActiveRule) -> None:
         """Notify at once of an operator's action, for a rule that reports only actions such as ``ack``."""

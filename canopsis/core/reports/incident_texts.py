@@ -35,6 +35,8 @@ ENGLISH = {
     "step_ackremove": "Acknowledgement removed",
     "step_assign": "Assigned",
     "step_unassign": "Unassigned",
+    "step_page": "Paged by hand",
+    "step_escalate": "Escalated by hand",
     "step_assocticket": "Ticket linked",
     "step_declareticket": "Ticket requested",
     "step_cancel": "Cancelled",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from functools import partial
 from math import inf
 from typing import Annotated
 
@@ -16,6 +17,7 @@ from canopsis.core.alarms.change import Change, LifecycleRules
 from canopsis.core.alarms.late_checks import is_late
 from canopsis.core.decoding.envelope import Envelope, Suppression
 from canopsis.core.entities.entity import partition_of
+from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Action, Event
@@ -23,6 +25,8 @@ from canopsis.core.lifecycle import ACTING, UNPUBLISHED_FIELDS, apply, can_skip_
 from canopsis.core.lifecycle.alert import alert_body, alert_routing_key
 from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, TimingRules
 from canopsis.core.maintenance import maintenance_window
+from canopsis.core.notifications import rule as notification_rule
+from canopsis.core.notifications.ack_timeout import find_ack_timeout
 from canopsis.engines.alarm import ticket_numbers
 from canopsis.engines.alarm.grouping import AlarmGrouper
 from canopsis.engines.alarm.history import ProcessedEvents
@@ -129,6 +133,7 @@ class AlarmEngine(Engine):
         self._rules = LifecycleRules(**structs.asdict(options))
         self._windows, self._flapping = LiveRules(maintenance_window.KIND), LiveRules(flapping_rule.KIND)
         self._delays = LiveRules(delay_rule.KIND)
+        self._notification_rules = LiveRules(notification_rule.KIND)
         self._timers = AlarmTimers(self._rules, self.failed_items)
         self._sweep = WindowSweep(self._windows, self.failed_items)
         self._topics = FeedTopics()
@@ -188,7 +193,9 @@ class AlarmEngine(Engine):
             return EMPTY_CONTEXT.rules
         # The periodic thread may have woken an alarm for a maintenance window that is not in our cache yet.
         windows = self._windows.current(ctx, fresh=Wake in map(type, events))
-        rules = TimingRules(windows, self._flapping.current(ctx), self._delays.current(ctx))
+        has_acks = Ack in map(type, events)
+        ack_timeout = partial(find_ack_timeout, self._notification_rules.current(ctx)) if has_acks else None
+        rules = TimingRules(windows, self._flapping.current(ctx), self._delays.current(ctx), ack_timeout=ack_timeout)
         known = {entity: self._memory[entity] for entity in may_change} if rules.flapping.rules else {}
         unknown = sorted(name for name, each in known.items() if each.alarm is None and each.swings is UNSET)
         if unknown:

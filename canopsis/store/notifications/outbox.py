@@ -54,7 +54,7 @@ UNREPORTED: Document = {"watched": True, "state": {"$in": ["sent", "failed"]}}
 """The notifications with a result that the dispatcher has not seen yet; see ``results.py``."""
 
 WITHDRAWAL: Document = {
-    "$set": {"state": "withdrawn", "reason": "the problem ended first, and was reported as past"},
+    "$set": {"state": "withdrawn", "reason": "the problem ended first, or another channel delivered the page"},
     "$unset": {"wake_at": True, "watched": True, "digest": True},
 }
 

@@ -13,7 +13,7 @@ from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.happenings import REPEATED
 from canopsis.core.notifications.notice import DeliveryResult, Notice, Phase, Problem
 from canopsis.core.notifications.rounds import RoundResult, run_round
-from canopsis.core.notifications.rule import ActiveRule
+from canopsis.core.notifications.rule import BY_HAND, ActiveRule
 from canopsis.core.notifications.why.findings import Finding, finding
 
 MAX_ROUNDS = 100
@@ -64,14 +64,15 @@ class _ForecastRecords:
         return ()
 
     def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
-        pages = (each.page for notice in self.stored.values() for each in notice.recipients if each.page is not None)
-        failed = {page.notification_id for page in pages if page.result is DeliveryResult.FAILED}
+        known = (each.undelivered() for notice in self.stored.values() for each in notice.recipients)
+        failed = {name for results in known for name, result in results.items() if result is DeliveryResult.FAILED}
         return {name: DeliveryResult.DELIVERED for name in notification_ids if name not in failed}
 
 
 def _mute_ends(alarm: Alarm) -> dict[str, float | None]:
-    """Return the end times of an alarm's snooze, maintenance and delay, by field name."""
+    """Return the end times of an alarm's acknowledgement, snooze, maintenance and delay, by field name."""
     return {
+        "ack": alarm.ack_expires,
         "snooze": alarm.snooze.until if alarm.snooze else None,
         "maintenance": alarm.maintenance.until if alarm.maintenance else None,
         "pending_until": alarm.pending_until,
@@ -79,7 +80,7 @@ def _mute_ends(alarm: Alarm) -> dict[str, float | None]:
 
 
 def without_expired_mutes(alarm: Alarm, now: float) -> Alarm:
-    """Return an alarm without the snooze, maintenance and delay that have ended by ``now``."""
+    """Return an alarm without the mutes that have ended by ``now``."""
     return structs.replace(alarm, **{name: None for name, end in _mute_ends(alarm).items() if end and end <= now})
 
 
@@ -145,6 +146,11 @@ def _next_times(notice: Notice, rules: Mapping[str, ActiveRule]) -> Iterator[flo
     if notice.phase is not Phase.NOTIFYING:
         if notice.log and notice.log[-1].verdict.until is not None:
             yield notice.log[-1].verdict.until
+        return
+
+    ladders = (each.ladder for each in notice.recipients if each.is_current and each.ladder is not None)
+    yield from (rung.at for ladder in ladders for rung in ladder.waiting)
+    if notice.rule == BY_HAND:
         return
 
     rule = rules[notice.rule].act

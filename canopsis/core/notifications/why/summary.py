@@ -20,7 +20,7 @@ from canopsis.core.notifications.why.findings import NO_DECISION_REASONS, Findin
 ENGINE = "notification"
 """The engine name under which decisions about notification rules appear in an event's trail."""
 
-_SKIPPED_RECIPIENT_REASONS = (*NAMES_NOBODY, "twice")
+_SKIPPED_RECIPIENT_REASONS = (*NAMES_NOBODY, "twice", "no_channel")
 """The reason codes for a skipped recipient. Other recipients may still have been notified."""
 
 _SHOWN_AS_MESSAGES = ("told", "failed", "delayed")

@@ -1,0 +1,26 @@
+"""Finds how long the notification rules let an acknowledgement last. The alarm's own timer then ends it."""
+
+from __future__ import annotations
+
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.event_types.ack import Ack
+from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.notifications.message_status import worst_state
+from canopsis.core.notifications.rule import Rules
+from canopsis.core.notifications.write_back import FROM_SOURCE
+from canopsis.core.status import STATES
+
+
+def find_ack_timeout(rules: Rules, event: Ack, alarm: Alarm) -> float | None:
+    """Return the shortest ``ack_timeout`` of the rules that match an alarm, in or outside their hours."""
+    limiting = [(rule, rule.act.ack_timeout) for rule in rules.rules if rule.act.ack_timeout is not None]
+    if not limiting or event.until_ok or event.extra.get(FROM_SOURCE):
+        return None
+
+    # A rule for critical alarms also pages for a milder cause of them, and goes on when they turn unknown.
+    alert = snapshot_alert(alarm)
+    states = {alarm.state, worst_state(alert)}
+    if STATES.index("unknown") in states:
+        states.add(STATES.index("critical"))
+    alerts = [alert | {"state": state} for state in states]
+    return min((timeout for rule, timeout in limiting if any(map(rule.matches, alerts))), default=None)
