@@ -13,7 +13,7 @@ from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota as StoredRota
 from canopsis.core.rules import rule_set
 from canopsis.core.rules.rule import parse
-from tests.paging_simulator.scenario import Override, Rota, Rule, Site, Window, clock
+from tests.paging_simulator.scenario import DAY, STATE_NAMES, Channel, Override, Rota, Rule, Site, Window, clock
 
 MIDNIGHT = datetime(2026, 3, 4, tzinfo=UTC).timestamp()
 """The start of every simulated day, in seconds since the epoch."""
@@ -73,6 +73,8 @@ def rule_document(rule: Rule) -> dict:
     document["escalate"] = [{"after": f"{step.after}s", "to": list(step.to)} for step in rule.escalate]
     if rule.terse:
         document["on"] = ["opened", "resolve"]
+    if rule.ack_timeout:
+        document["ack_timeout"] = f"{rule.ack_timeout}s"
     if rule.repeat:
         document["repeat"] = f"{rule.repeat}s"
     if rule.hours:
@@ -106,4 +108,14 @@ def stored_rota(rota: Rota, overrides: tuple[Override, ...]) -> StoredRota:
 
 
 def stored_contacts(site: Site) -> dict[str, Contact]:
-    return {name: Contact(id=name, to=list(addresses)) for name, addresses in site.contacts.items()}
+    contacts = {name: Contact(id=name, to=list(addresses)) for name, addresses in site.contacts.items()}
+    for name, ladder in site.ladders.items():
+        channels = [channel_document(each) for each in ladder]
+        contacts[name] = parse(Contact, {"id": name, "to": contacts[name].to, "timezone": "UTC", "channels": channels})
+    return contacts
+
+
+def channel_document(channel: Channel) -> dict:
+    hours = [] if channel.hours == (0, DAY) else ["-".join(clock(edge)[:5] for edge in channel.hours)]
+    states = [STATE_NAMES[state] for state in channel.states]
+    return {"to": channel.to, "after": channel.after, "states": states, "hours": hours}

@@ -36,6 +36,7 @@ from tests.paging_simulator.observations import (
     Explanation,
     ListedAlarm,
     Observations,
+    Request,
     Row,
 )
 from tests.paging_simulator.outbox import Outbox
@@ -96,6 +97,8 @@ class Simulation:
                 self.alarms.report(operation)
             case scenario.Act():
                 self.alarms.act(operation)
+            case scenario.PageByHand():
+                self.alarms.page_by_hand(operation)
             case scenario.Window():
                 self.alarms.add_window(operation)
             case scenario.Outage():
@@ -181,9 +184,24 @@ class AlarmEngine:
             entity, with_cause = entity_of(target), target is not alarm
             extra = {WITH_CAUSE: True} if with_cause else {}
             event = self._event(event_type.struct, entity, alarm_id=target.id, author=author, extra=extra, **fields)
-            action = Action(self._simulation.time_of_day, entity, act.action, with_cause, act.duration, act.until_ok)
+            in_group = target.followers.state if target.followers and target.followers.burning else scenario.OK
+            states = (target.state, max(target.state, in_group, key=scenario.SEVERITY.get))
+            action = Action(
+                self._simulation.time_of_day, entity, act.action, with_cause, act.duration, act.until_ok, states
+            )
             if self.apply(entity, event):
                 self._simulation.observations.actions.append(action)
+
+    def page_by_hand(self, page: scenario.PageByHand) -> None:
+        simulation, alarm = self._simulation, self.latest.get(page.entity)
+        if alarm is None or not alarm.open:
+            return
+        to = (page.to,) if page.to else simulation.pipeline.next_step(alarm)
+        if to:
+            struct, author = EVENT_TYPES["page" if page.to else "escalate"].struct, f"operator at {page.at:.2f}"
+            self.apply(page.entity, self._event(struct, page.entity, author=author, recipients=" ".join(to)))
+            request = Request(simulation.time_of_day, page.entity, alarm.id, author, to, escalates=not page.to)
+            simulation.observations.requests.append(request)
 
     def add_window(self, window: scenario.Window) -> None:
         self._windows.append(window)

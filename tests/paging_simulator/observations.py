@@ -6,6 +6,9 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import NamedTuple
 
+BY_HAND = "(by hand)"
+"""What users see as the rule of a page by hand."""
+
 
 class Row(NamedTuple):
     """An alarm in the alarm list. `cause` is the id of another alarm, or empty."""
@@ -29,7 +32,10 @@ class ListedAlarm:
 
 @dataclass(frozen=True)
 class Action:
-    """What an operator did to one alarm. `with_cause` is true if the alarm was only included as a follower."""
+    """What an operator did to one alarm. `with_cause` is true if the alarm was only included as a follower.
+
+    `states` are those that its line in the alarm list showed: its own, and the worst in its group.
+    """
 
     at: float
     entity: str
@@ -37,6 +43,19 @@ class Action:
     with_cause: bool
     duration: int
     until_ok: bool
+    states: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True)
+class Request:
+    """An operator paged `to` by hand, or escalated and was shown that `to` is next."""
+
+    at: float
+    entity: str
+    alarm_id: str
+    author: str
+    to: tuple[str, ...]
+    escalates: bool
 
 
 @dataclass
@@ -47,6 +66,9 @@ class Message:
         state: The worst state that it reports, of the alarm or of its group.
         delivered: When the destination accepted it. Infinite if it never did.
         failed: When the outbox gave up on it, or withdrew it. Infinite if it never did.
+        copy_of: The same for the copies of one message on the channels of a person.
+        asks_for_response: Whether such a copy is a page of any kind, also one about a worse state.
+        copies: In the oracle, the copies that a message to a person with a ladder stands for.
     """
 
     id: str
@@ -60,6 +82,9 @@ class Message:
     subject: str
     delivered: float = inf
     failed: float = inf
+    copy_of: str = ""
+    asks_for_response: bool = False
+    copies: tuple[Message, ...] = ()
 
     @property
     def is_past(self) -> bool:
@@ -106,6 +131,7 @@ class Explanation:
 class Observations:
     alarms: dict[str, ListedAlarm] = field(default_factory=dict)
     actions: list[Action] = field(default_factory=list)
+    requests: list[Request] = field(default_factory=list)
     messages: list[Message] = field(default_factory=list)
     explanations: list[Explanation] = field(default_factory=list)
     safety_reports: list[tuple[float, str]] = field(default_factory=list)

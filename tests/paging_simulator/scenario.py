@@ -70,6 +70,17 @@ class Rule:
     hours: tuple[int, int] | None = None
     direct: bool = False
     terse: bool = False
+    ack_timeout: int | None = None
+
+
+@dataclass(frozen=True)
+class Channel:
+    """One entry of a person's ladder."""
+
+    to: str
+    after: int = 0
+    states: tuple[int, ...] = ()
+    hours: tuple[int, int] = (0, DAY)
 
 
 @dataclass(frozen=True)
@@ -87,6 +98,7 @@ class Site:
         database: A grouping rule names this entity as the cause of every `http` alarm.
         groups_bursts: A grouping rule groups the alarms of one service name that begin together.
         business_services: The members of each. Its state is the worst of theirs.
+        ladders: The channels of the people who have chosen some.
     """
 
     hosts: dict[str, Host]
@@ -103,6 +115,7 @@ class Site:
     database: str = ""
     groups_bursts: bool = False
     business_services: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    ladders: dict[str, tuple[Channel, ...]] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -133,6 +146,14 @@ class Act(Operation):
     with_followers: bool = False
     duration: int = 0
     until_ok: bool = False
+
+
+@dataclass(frozen=True)
+class PageByHand(Operation):
+    """An operator pages an address about the open alarm of an entity. Without an address, they escalate it now."""
+
+    entity: str
+    to: str = ""
 
 
 @dataclass(frozen=True)

@@ -11,6 +11,9 @@ from tests.paging_simulator.observations import Observations
 from tests.paging_simulator.oracle import truthfulness
 from tests.paging_simulator.oracle.facts import Facts
 from tests.paging_simulator.oracle.guarantee import check_guarantee
+from tests.paging_simulator.oracle.ladders import check_ladders
+from tests.paging_simulator.oracle.manual_pages import check_manual_pages
+from tests.paging_simulator.oracle.people import merge_channels
 from tests.paging_simulator.oracle.problems import find_problems
 from tests.paging_simulator.oracle.recipients import check_recipients
 from tests.paging_simulator.oracle.upper_bound import check_upper_bound
@@ -21,12 +24,14 @@ __all__ = ["VIOLATION_KINDS", "Violation", "check_day"]
 
 
 def check_day(day: Day, observations: Observations) -> list[Violation]:
-    facts = Facts(day, observations)
+    facts = Facts(day, merge_channels(day.site, observations))
     problems = find_problems(facts)
     return [
         *(violation for problem in problems for violation in check_guarantee(facts, problem, problems)),
         *check_upper_bound(facts, problems),
         *check_recipients(facts, problems),
+        *check_ladders(facts, problems),
+        *check_manual_pages(facts),
         *truthfulness.check_messages(facts),
         *truthfulness.check_explanations(facts),
     ]

@@ -10,14 +10,18 @@ from tests.paging_simulator.observations import Action, Message, Observations
 from tests.paging_simulator.oracle.periods import NEVER, Periods, between, next_after, union
 from tests.paging_simulator.oracle.staff import Staff
 from tests.paging_simulator.scenario import (
+    CRITICAL,
     DAY,
     OK,
     SEVERITY,
+    UNKNOWN,
     WARNING,
     Day,
+    DeleteRule,
     GroupingLag,
     Report,
     Restart,
+    SaveRule,
     Window,
     host_of,
 )
@@ -143,11 +147,26 @@ class Facts:
         observations = self.observations
         ends = [inf if action.until_ok else check.next_worsening(action.at)]
         ends.append(action.at + action.duration if action.action == "snooze" else check.next_new_problem(action.at))
+        if action.action == "ack":
+            ends.append(self.expiry_of(action))
         # An action is replaced by the next of its kind, and ends with its alarm.
         undoing = {action.action, f"{action.action}remove"}
         ends += [each.at for each in observations.actions if each.entity == action.entity and each.action in undoing]
         ends += [each.closed for each in observations.alarms.values() if each.entity == action.entity]
         return next_after(ends, action.at)
+
+    def expiry_of(self, ack: Action) -> float:
+        """Return when an acknowledgement expires: after its duration or a rule's timeout, whichever is shortest."""
+        rules = {rule.id: rule for rule in self.site.rules}
+        for edit in (each for each in self.day.operations if each.at <= ack.at):
+            if isinstance(edit, SaveRule):
+                rules[edit.rule.id] = edit.rule
+            elif isinstance(edit, DeleteRule):
+                rules.pop(edit.rule_id, None)
+        states = {*ack.states, CRITICAL} if UNKNOWN in ack.states else set(ack.states)
+        of_team = (rule for rule in rules.values() if rule.team in ("", self.checks[ack.entity].team))
+        timeouts = [rule.ack_timeout for rule in of_team if not rule.states or states & set(rule.states)]
+        return ack.at + min(filter(None, [ack.duration, *([] if ack.until_ok else timeouts)]), default=inf)
 
     def _windows_on(self, entity: str) -> Periods:
         windows = self.day.operations_of(Window)

@@ -50,13 +50,15 @@ def find_escalation_start(page: Message, group: list[Problem], of_rule: list[Pro
 def is_step_due(facts: Facts, page: Message, problem: Problem, began_at: float) -> bool:
     """Whether a step that names the page's destination was due. It follows at once if the one before reaches nobody."""
     due_at, team = began_at, problem.check.team
+    requests = [each for each in facts.observations.requests if each.escalates and began_at <= each.at <= page.created]
     for previous, step in zip(problem.steps, problem.rule.escalate, strict=False):
         roster = facts.staff.roster(people_in(previous, team) or previous, team)
         had_gap = between(began_at, page.created + 1) - union(roster.values())
         sent = (each for each in facts.observations.messages if each.destination in roster)
         undelivered = Periods((each.created + 1, each.delivered) for each in sent)
         if not had_gap and not undelivered.overlaps(began_at, page.created):
-            due_at += step.after
+            # An operator can ask for a step before its time.
+            due_at = min([due_at + step.after, *(each.at for each in requests if set(step.to) <= set(each.to))])
         if is_named(facts, page, step.to, problem):
             return page.created >= due_at - ON_TIME
     return False

@@ -80,4 +80,5 @@ class Staff:
         return {address: ALWAYS}
 
     def _of_person(self, person: str, periods: Periods) -> Roster:
-        return dict.fromkeys(self._site.contacts[person], periods & between(0, self._disabled_at.get(person, DAY)))
+        destinations = [f"contact:{person}"] if person in self._site.ladders else self._site.contacts[person]
+        return dict.fromkeys(destinations, periods & between(0, self._disabled_at.get(person, DAY)))

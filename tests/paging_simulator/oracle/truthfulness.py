@@ -30,7 +30,7 @@ def check_messages(facts: Facts) -> Iterator[Violation]:
 
 
 def check_explanations(facts: Facts) -> Iterator[Violation]:
-    messages = {message.id: message for message in facts.observations.messages}
+    messages = {copy.id: copy for each in facts.observations.messages for copy in each.copies or [each]}
     for explanation in facts.observations.explanations:
         now, check = explanation.at, facts.checks[facts.observations.alarms[explanation.alarm_id].entity]
         for cited in explanation.messages:
@@ -39,6 +39,7 @@ def check_explanations(facts: Facts) -> Iterator[Violation]:
                 yield Violation("why_untrue", now, check.entity, detail=cited.id)
 
         sent = [each for name in (check.entity, *check.listed_under) for each in facts.checks[name].messages]
+        sent = [copy for each in sent for copy in each.copies or [each]]
         for at, rule, destination in explanation.next:
             came = any(each.destination == destination and abs(each.created - at) <= ON_TIME for each in sent)
             if not came and at + ON_TIME < first_surprise(facts, now):

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from itertools import pairwise
 from math import inf
 
-from tests.paging_simulator.observations import Message
+from tests.paging_simulator.observations import BY_HAND, Message
 from tests.paging_simulator.oracle.facts import Check, Facts
 from tests.paging_simulator.oracle.guarantee import COVERS_JOINERS_FOR, ON_TIME
 from tests.paging_simulator.oracle.periods import NEVER, Periods, between, union
@@ -25,6 +25,8 @@ def check_upper_bound(facts: Facts, problems: list[Problem]) -> Iterator[Violati
         for page in (each for each in subject.messages if each.is_page and each.rule not in edited):
             pages[page.rule, page.destination].append(page)
         for (rule_id, _), sent in pages.items():
+            if rule_id == BY_HAND:
+                continue  # `manual_pages.py` has their upper bound.
             if rule_id in facts.feeds:
                 yield from check_fallback_of_feed(facts, sent)
                 continue
@@ -130,6 +132,10 @@ def check_mark(facts: Facts, check: Check, problems: list[Problem]) -> Iterator[
     for problem in (each for each in problems if each.check is check):
         for step in problem.steps:
             troubled |= union(between(0, DAY) - union(facts.staff.roster((to,), check.team).values()) for to in step)
+    for request in (each for each in facts.observations.requests if each.entity == check.entity):
+        troubled |= union(
+            between(request.at, DAY) - union(facts.staff.roster((to,), check.team).values()) for to in request.to
+        )
     troubled |= Periods((each.created, each.delivered) for each in facts.observations.messages)
     if needless := (check.marked - (failing & troubled) - facts.downtime - facts.grouping_lag).longer_than(ON_TIME):
         yield Violation("needless_mark", needless.starts[0], check.entity)

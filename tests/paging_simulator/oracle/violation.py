@@ -16,6 +16,11 @@ VIOLATION_KINDS = {
     "needless_mark": "An alarm kept the mark `nobody notified` although every delivery worked.",
     "resolved_while_open": "A message called an open alarm resolved.",
     "resolution_missed": "A pager got a page, but not the end of its problem.",
+    "channel_missed": "A channel of a ladder was not paged on time.",
+    "channel_too_early": "A channel of a ladder was paged before its delay, although none had failed.",
+    "channel_after_end": "A ladder went on after its problem was muted or over.",
+    "wrong_channel": "A message used a channel twice, or one that the person had not chosen for it.",
+    "manual_page_missed": "A page by hand went neither to its recipients nor to the fallback.",
     "why_untrue": "`why` was wrong about a delivery, or announced a page that did not come.",
     "safety_check_fired": "The safety check reported an alarm to the fallback.",
 }

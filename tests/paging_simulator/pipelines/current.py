@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
+from dataclasses import replace
+from functools import partial
 
 import msgspec
 
@@ -103,8 +105,17 @@ class Pipeline:
 
     def alarm_context(self, rules, known, closed: Alarm | None, last_ok: float) -> AlarmContext:
         """`closed` is the entity's last alarm, if it has no open one."""
+        from canopsis.core.notifications.ack_timeout import find_ack_timeout  # noqa: PLC0415 - not in earlier releases
+
+        rules = replace(rules, ack_timeout=partial(find_ack_timeout, self._rule_set))
         unrecovered = closed if closed and closed.state else None
         return AlarmContext(rules, known, closed and closed.swings, last_ok, unrecovered)
+
+    def next_step(self, alarm: Alarm) -> tuple[str, ...]:
+        from canopsis.core.notifications.manual_pages import find_next_step  # noqa: PLC0415 - not in earlier releases
+
+        notices = self._database.notices([alarm.id, *([alarm.cause.alarm_id] if alarm.cause else [])])
+        return tuple(find_next_step(alarm.id, notices, self._rules) or self._directory.fallback)
 
     def receive(self, change, event) -> None:
         if self._safety_check is not None:
@@ -201,6 +212,9 @@ class Pipeline:
         notice = result.notices[message.notice_id]
         alert = message.alert(result.alarms[notice.alarm_id], self._simulation.now)
         self._send(message.id, notice.rule, alert, message.destination)
+        if self._simulation.day.site.ladders:
+            observed = self._simulation.outbox.by_id[message.id].message
+            observed.copy_of, observed.asks_for_response = message.copy_of, message.is_page
         if message.is_page:
             self._watched.add(message.id)
 

@@ -37,6 +37,8 @@ LIMIT = 3
 LANES = ("good", "limited", "slow", "busy", "lying", "silent", "direct")
 """Each has a rule and a receiver of this name; the rule ``direct`` has a notifier of its own instead."""
 
+LADDER = {"first-channel": "0s", "second-channel": "2m", "third-channel": "5m"}
+
 NotifiedChange = tuple[str, str]
 """An alarm, and ``opened`` or ``resolve``."""
 
@@ -53,9 +55,9 @@ class FlakyReceiver(Receiver):
 
     def __init__(self, clock: Clock):
         super().__init__()
-        self.taken: dict[str, list[Arrival]] = {lane: [] for lane in LANES}
+        self.taken: dict[str, list[Arrival]] = {lane: [] for lane in (*LANES, *LADDER)}
         self._clock = clock
-        self._requests = {lane: itertools.count() for lane in LANES}
+        self._requests = {lane: itertools.count() for lane in self.taken}
 
     def take(self, request: BaseHTTPRequestHandler):
         size, lane = int(request.headers["Content-Length"] or 0), request.path.rpartition("/")[2]
@@ -88,10 +90,10 @@ class Alarms:
     ``owed`` has the expected messages.
     """
 
-    def __init__(self, db: Store, clock: Clock, bulk: int):
-        self.owed: dict[str, set[NotifiedChange]] = {lane: set() for lane in LANES}
+    def __init__(self, db: Store, clock: Clock, sizes: dict[str, int]):
+        self.owed: dict[str, set[NotifiedChange]] = {lane: set() for lane in sizes}
         self._db, self._clock = db, clock
-        self._sizes = dict.fromkeys(LANES, 1) | {"good": bulk, "limited": LIMIT}
+        self._sizes = sizes
         self._open: dict[str, Alarm] = {}
         self._ids = map(str, itertools.count())
 
@@ -152,7 +154,8 @@ class Trial:
 
         Return the crash points.
         """
-        chance, source, deaths = random.Random(SEED), Alarms(self.db, self.clock, bulk), Counter[str]()
+        sizes = dict.fromkeys(LANES, 1) | {"good": bulk, "limited": LIMIT}
+        chance, source, deaths = random.Random(SEED), Alarms(self.db, self.clock, sizes), Counter[str]()
         while deaths.total() < kills:
             source.end()
             source.begin()
@@ -164,8 +167,8 @@ class Trial:
         for _ in range(2):
             source.end()
             self.live("none", 0)
-        for lane, taken in self.receiver.taken.items():
-            _check(taken, source.owed[lane])
+        for lane in LANES:
+            _check(self.receiver.taken[lane], source.owed[lane])
         self._check_limit()
         assert not self.db[notifications.COLLECTION].find_one({"state": {"$in": ["waiting", "failed"]}})
         return deaths
@@ -211,6 +214,34 @@ def test_a_kill_loses_nothing_and_repeats_at_most_one_request_of_each_receiver(t
     for lane, taken in trial.receiver.taken.items():
         # On a busy machine, the short timeout also hits requests that the silent receiver accepts.
         assert lane == "silent" or len(taken) - len({each.key for each in taken}) <= kills
+
+
+@pytest.mark.long
+@pytest.mark.timeout(900)
+def test_a_kill_at_any_point_loses_no_step_of_a_ladder(trial):
+    for name in LADDER:
+        settings = {"url": f"{trial.receiver.url}/{name}"}
+        rules.put(trial.db, RuleUpdate("receiver", {"id": name, "notifier": "webhook", "settings": settings}))
+    channels = [{"to": name, "after": after} for name, after in LADDER.items()]
+    rules.put(trial.db, RuleUpdate("contact", {"id": "ann", "to": ["first-channel"], "channels": channels}))
+    rule = {"id": "ladder", "pattern": {"connector_name": "ladder"}, "to": ["contact:ann"], "after": 0}
+    rules.put(trial.db, RuleUpdate("notification-rule", rule))
+
+    source, kills = Alarms(trial.db, trial.clock, {"ladder": 1}), Counter[str]()
+    for kind in ("dispatch", "claim", "request", "settle"):
+        # Each alarm meets the next crash point, until a sender gets to the top of the ladder alive.
+        source.begin()
+        while trial.live(kind, kills[kind] + 1):
+            kills[kind] += 1
+            trial.live("none", 0)
+            source.begin()
+        assert kills[kind] >= 2 * len(LADDER)
+
+    for name in LADDER:
+        # A crash can repeat a request, but only with the same id.
+        by_id = {each.key: each.said for each in trial.receiver.taken[name]}
+        assert sorted(change for said in by_id.values() for change in said) == sorted(source.owed["ladder"])
+    sys.stdout.write(f"\nkilled {dict(kills)}\n")
 
 
 @pytest.mark.long

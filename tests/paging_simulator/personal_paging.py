@@ -1,0 +1,72 @@
+"""Adds ladders, expiring acknowledgements and pages by hand to a generated day."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+
+from tests.paging_simulator.scenario import (
+    CRITICAL,
+    DAY,
+    HOUR,
+    MINUTE,
+    UNKNOWN,
+    WARNING,
+    Act,
+    Channel,
+    Day,
+    Operation,
+    Outage,
+    PageByHand,
+    Report,
+)
+
+FIRST_SEED = 500_000
+"""Days with lower seeds stay as they were, because tests replay some of them."""
+
+SHARE_OF_DAYS = 0.5
+PEOPLE = ("alice", "bob", "carol", "dave", "boss")
+ADDRESSES = ("rota:dba", "rota:ops", "rota:ops/2", "contact:carol", "contact:boss", "web-chat")
+
+
+def add_personal_paging(day: Day) -> Day:
+    random = Random(f"personal paging {day.seed}")
+    if day.seed < FIRST_SEED or random.random() >= SHARE_OF_DAYS:
+        return day
+
+    site = day.site
+    ladders = {name: generate_ladder(random, name, site.contacts[name][0]) for name in PEOPLE if random.random() < 0.6}
+    channels = sorted({each.to for ladder in ladders.values() for each in ladder})
+    timeouts = (None, 5 * MINUTE, 20 * MINUTE)
+    rules = tuple(each if each.direct else replace(each, ack_timeout=random.choice(timeouts)) for each in site.rules)
+    site = replace(site, ladders=ladders, rules=rules, receivers=(*site.receivers, *channels))
+
+    operations = [with_duration(random, each) for each in day.operations]
+    failures = [each for each in day.operations_of(Report) if each.state]
+    for channel in (each for each in channels if failures and random.random() < 0.15):
+        start = random.choice(failures).at - 1
+        operations.append(Outage(start, start + random.choice((3 * MINUTE, HOUR)), channel, random.random() < 0.5))
+    for failure in random.choices(failures, k=random.randint(0, 2)) if failures else ():
+        at = round(failure.at + random.uniform(1, 15 * MINUTE), 1) + 0.05
+        operations.append(PageByHand(at, failure.entity, random.choice(("", random.choice(ADDRESSES)))))
+    in_order = sorted((each for each in operations if 0 < each.at < DAY), key=lambda each: each.at)
+    return replace(day, site=site, operations=tuple(in_order))
+
+
+def generate_ladder(random: Random, person: str, usual: str) -> tuple[Channel, ...]:
+    sms, call = f"{person}-sms", f"{person}-call"
+    return random.choice(
+        (
+            (Channel(usual), Channel(sms, 2 * MINUTE), Channel(call, 5 * MINUTE)),
+            (Channel(usual), Channel(sms), Channel(call, 20 * MINUTE)),
+            (Channel(sms, MINUTE), Channel(call, 4 * MINUTE)),
+            (Channel(usual, states=(WARNING,)), Channel(call, states=(CRITICAL, UNKNOWN))),
+            (Channel(sms, hours=(8 * HOUR, 18 * HOUR)), Channel(call, 3 * MINUTE, states=(CRITICAL,))),
+        )
+    )
+
+
+def with_duration(random: Random, operation: Operation) -> Operation:
+    if isinstance(operation, Act) and operation.action == "ack" and random.random() < 0.4:
+        return replace(operation, duration=random.choice((2, 10, 30)) * MINUTE)
+    return operation
