@@ -26,6 +26,7 @@ from canopsis.ops import wait
 EXAMPLES = """
 canopsis act ack K7QX-27AB --message 'looking into it'
 canopsis act ack K7QX-27AB --until-ok              even if the state gets worse
+canopsis act ack K7QX-27AB --duration 4h           page again if it still fails then
 canopsis act snooze --component web1 --duration 4h --message 'until noon'
 canopsis act ack --in-state critical --not-acked --yes
 canopsis act ack --query 'team:network infos.site:paris unhandled:yes'

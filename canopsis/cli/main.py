@@ -29,6 +29,8 @@ COMMANDS_BY_TASK = {
         "hosts": SubCommand("hosts", "list hosts with their state and the states of their services"),
         "maintenance": SubCommand("maintenance.verbs", "plan, preview, list or end maintenance windows"),
         "on-call": SubCommand("on_call", "show who is on call; override; import or export shifts"),
+        "page": SubCommand("page", "page somebody by hand, or escalate an alarm now"),
+        "my-paging": SubCommand("my_paging", "show, change or test how you are paged"),
         "ticket": SubCommand("ticket", "create a ticket for an alarm, or send it to another receiver"),
     },
     "Check this site": {

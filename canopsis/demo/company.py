@@ -124,14 +124,16 @@ def configuration(now: float) -> list[Document]:
 
     items: list[Document] = []
     for name in people:
-        phone = f"{contact_id(name)}-phone"
+        phone, call = f"{contact_id(name)}-phone", f"{contact_id(name)}-call"
         items.append({"kind": "receiver", "id": phone, "notifier": "log", "description": f"{name}'s phone"})
+        items.append({"kind": "receiver", "id": call, "notifier": "log", "description": f"A call to {name}"})
         items.append(
             {
                 "kind": "contact",
                 "id": contact_id(name),
                 "name": name,
                 "to": [phone],
+                "channels": [{"to": phone}, {"to": call, "after": "5m", "states": ["critical"]}],
                 "remind": ["1d", "1h"],
                 "timezone": ZONE,
             }
@@ -170,6 +172,7 @@ _RULES: list[Document] = [
         "pattern": {"state": 2, "tags": TAG},
         "to": ["alarm:team"],
         "escalate": [{"after": "15m", "to": ["alarm:team/2"]}, {"after": "30m", "to": ["alarm:team/manager"]}],
+        "ack_timeout": "24h",
     },
     {
         "kind": "notification-rule",

@@ -62,7 +62,7 @@ def select_alarms(grant: Grant, action: ActionName) -> list[Alarm]:
 def _is_pending(alarm: Alarm, action: ActionName, link: AckLink) -> bool:
     # An alarm that is older than its cause keeps escalating if it was only acknowledged along with that cause.
     only_acked_with_cause = alarm.id == link.alarm_id and "ack" in alarm.with_cause
-    if alarm.ack is not None and not only_acked_with_cause:
+    if alarm.ack is not None and not only_acked_with_cause and not alarm.is_paged_since_ack:
         return False
     return action == "ack" or alarm.snooze is None
 

@@ -8,7 +8,7 @@ import msgspec
 from flask import Response
 
 from canopsis.api.alarms import actions as alarm_actions
-from canopsis.api.alarms import bulk_actions, manual_send
+from canopsis.api.alarms import bulk_actions, manual_pages, manual_send
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import page_of, part_of
@@ -79,4 +79,5 @@ def steps(call: Call) -> Response:
 
 alarm_actions.declare(resource, ALARM)
 bulk_actions.declare(resource)
+manual_pages.declare(resource, ALARM)
 manual_send.declare(resource, ALARM)

@@ -18,6 +18,7 @@ from canopsis.core.decoding.normalise import elements_of, normalise
 from canopsis.core.entities.scope import Scope
 from canopsis.core.event_types import SENT_BY_SOURCES
 from canopsis.core.event_types.downtime import Downtime
+from canopsis.core.event_types.page import Escalate, PageSomebody
 from canopsis.core.events import json_body
 from canopsis.core.events.event import Event, event_type, routing_key
 from canopsis.core.parameters import flag, scale
@@ -61,10 +62,11 @@ class IntakeOptions(msgspec.Struct, frozen=True):
 
 
 class SenderPermissions(NamedTuple):
-    """The entities for which a client may send events and schedule downtimes. None means all entities."""
+    """The entities for which a client may send events, schedule downtimes and page. None means all entities."""
 
     events: Scope | None
     downtimes: Scope | None
+    pages: Scope | None = None
 
     def demand_allowed(self, event: Event) -> None:
         """Raise InvalidEvent if the event is outside this client's permissions."""
@@ -73,13 +75,18 @@ class SenderPermissions(NamedTuple):
         if type(event) is Downtime and self.downtimes is not None and not self.downtimes.holds(event.entity_id):
             allowed = f"other types; a downtime needs the rights {' and '.join(_DOWNTIME_RIGHTS)} for {event.entity_id}"
             raise InvalidEvent("event_type", "downtime", allowed, problem="the sender may not set this downtime")
+        if type(event) in _PAGING_EVENTS and self.pages is not None and not self.pages.holds(event.entity_id):
+            allowed = f"other types; paging somebody needs the right alarms:act for {event.entity_id}"
+            raise InvalidEvent("event_type", event_type(event), allowed, problem="the sender may not page")
 
 
 def sender_of(call: Call) -> SenderPermissions:
-    """Return the current user's permissions for sending events and downtimes. Raises StoreError."""
-    return SenderPermissions(call.scope, call.site.roles.reach(cast(Identity, call.identity), *_DOWNTIME_RIGHTS))
+    """Return the current user's permissions for sending events. Raises StoreError."""
+    roles, identity = call.site.roles, cast(Identity, call.identity)
+    return SenderPermissions(call.scope, roles.reach(identity, *_DOWNTIME_RIGHTS), roles.reach(identity, "alarms:act"))
 
 
+_PAGING_EVENTS = (PageSomebody, Escalate)
 _DOWNTIME_RIGHTS = ("maintenance_windows:create", "maintenance_windows:update")
 _INTERNAL_SENDER = SenderPermissions(None, NOTHING)
 _DEFAULT_OPTIONS = IntakeOptions()

@@ -10,6 +10,7 @@ import { ask } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 import { causeOf, isFolded, leads } from "./causes/folding.js";
 import { askCause, lead } from "./causes/hand.js";
+import { askToPassOn, PASSING_ON } from "./manual_pages.js";
 import { makeTicket } from "./ticket.js";
 
 /** @typedef {import("../base/document.js").Operation} Operation */
@@ -36,6 +37,8 @@ const KNOWN = [
   { name: "snooze", label: "Snooze", key: "s", undo: "unsnooze" },
   { name: "comment", label: "Comment", key: "c" },
   { name: "assign", label: "Assign", key: "w" },
+  { name: "escalate", label: "Escalate now", key: "" },
+  { name: "page", label: "Page somebody else", key: "" },
   { name: "assocticket", label: "Ticket", key: "t" },
   { name: "send", label: "Make a ticket", key: "" },
   { name: "cancel", label: "Cancel alarm", key: "d", undo: "uncancel" },
@@ -80,13 +83,17 @@ export async function act(action, rows, asks = false) {
   const about = count > 1 ? t("{action}: {count} alarms", { action: action.label, count: number(count) }) : action.label;
   if (action.name === "lead") return void (await Promise.all(rows.map(lead)).catch(complain));
   if (action.name === "send") return makeTicket(/** @type {Row} */ (rows[0])).catch(complain);
+  if (PASSING_ON.includes(action.name)) return askToPassOn(action, rows);
   if (action.name === "group") return askCause(about, rows, (others, parameters) => begin(action, others, parameters));
   const { event_id: _, with_followers: __, message, ...own } = action.operation.body?.properties ?? {};
   const { until_ok: untilOk, keep_if_worse: keepIfWorse, ...others } = own;
+  const isAck = action.name === "ack";
+  if (isAck) delete others.duration;
   // The checkbox comes after the message, so that the dialog opens ready for typing.
   const properties = { ...others, message, ...(untilOk && { until_ok: { ...untilOk, title: t("Until it is OK") } }) };
   if (keepIfWorse) properties.keep_if_worse = { ...keepIfWorse, title: t("Even if it gets worse") };
-  if (own.duration) properties.duration = { type: "number", enum: SPANS, default: 3600 };
+  if (isAck && asks) properties.duration = { type: "number", enum: SPANS, title: t("Expires after") };
+  if (others.duration) properties.duration = { type: "number", enum: SPANS, default: 3600 };
   if (own.assignee) properties.assignee = { ...own.assignee, suggested: assignees };
   const send = (/** @type {Record<string, any>} */ parameters) => begin(action, rows, parameters);
   if (!asks && Object.keys(properties).every((name) => OPTIONAL.includes(name)) && !action.operation.body?.required?.length) {

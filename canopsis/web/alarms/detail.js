@@ -15,6 +15,7 @@ import { act, actions, isMissing } from "./actions.js";
 import { InDetails } from "./causes/parts.js";
 import { asItFailed, marks } from "./columns.js";
 import { infosOf, reader, titleOf } from "./fields.js";
+import { PagedInWords, PASSING_ON } from "./manual_pages.js";
 import { Explained, ToWindow } from "./marks.js";
 
 /** @typedef {import("./list.js").Row} Row */
@@ -69,6 +70,7 @@ function Known({ alarm }) {
     <${ProblemState} found=${explanation?.problem_state} />
     <${Explained} alarm=${alarm} />
     ${alarm.open && alarm.ack && alarm.ack_until_ok && html`<p class="explained">${t("Acknowledged until it is OK, even if the state gets worse.")}</p>`}
+    ${alarm.open && alarm.ack && alarm.ack_expires && html`<p class="explained">${t("The acknowledgement expires: {time}.", { time: brief(alarm.ack_expires) })}</p>`}
     <${Affected} subject=${alarm} />
     <${Metrics} query=${{ entity_id, limit: PLOTS }} />
     <${Why} alarm=${alarm} found=${explanation} />
@@ -91,15 +93,17 @@ function Buttons({ alarm }) {
   const again = Boolean(alarm.followers);
   const ackedWithCause = Boolean(alarm.with_cause?.includes("ack"));
   const makesSense = (/** @type {string} */ name) => ({
-    ack: !alarm.ack || again || ackedWithCause, ackremove: !!alarm.ack, snooze: !alarm.snooze || again, unsnooze: !!alarm.snooze, cancel: !alarm.cancel || again, uncancel: !!alarm.cancel,
+    ack: !alarm.ack || again || ackedWithCause || alarm.paged_at >= alarm.ack.t, ackremove: !!alarm.ack, snooze: !alarm.snooze || again, unsnooze: !!alarm.snooze, cancel: !alarm.cancel || again, uncancel: !!alarm.cancel,
     unassign: !!alarm.assignee,
   })[name] ?? true;
   const all = actions().filter((each) => !OF_FOLLOWERS.includes(each.name));
   const others = all.filter((each) => !BUTTONS.includes(each.name) && makesSense(each.name));
   const button = (/** @type {import("./actions.js").Action} */ each) => html`<button key=${each.name} class=${each.name === BUTTONS[0] ? "main" : ""} disabled=${!makesSense(each.name)}
     onClick=${(/** @type {MouseEvent} */ event) => act(each, [alarm], event.shiftKey)}>${each.label}</button>`;
+  const ack = all.find((each) => each.name === "ack");
+  const ackForAWhile = ack && html`<button key="ack-for" onClick=${() => act(ack, [alarm], true)}>${t("Acknowledge for a while")}</button>`;
   return html`<div class="actions" role="group" aria-label=${t("Actions")}>
-    ${all.filter((each) => BUTTONS.includes(each.name)).map(button)}${others.length > 0 && html`<${Menu} label=${t("More")}>${others.map(button)}<//>`}
+    ${all.filter((each) => BUTTONS.includes(each.name)).map(button)}${others.length > 0 && html`<${Menu} label=${t("More")}>${others.map(button)}${ackForAWhile}<//>`}
   </div>`;
 }
 
@@ -152,7 +156,7 @@ function Happened({ steps }) {
     <span class="what">${isState ? html`<${State} state=${moved.value} />` : isMark(moved) ? statusOf(moved.value) : worded("step", moved.type)}</span>
     <time title=${exact(moved.t)}>${brief(moved.t)}</time>
     <b>${moved.author}</b>
-    ${moved.message && html`<p>${PLANNED.includes(moved.type) ? ofWindow(moved.message) : moved.message}</p>`}
+    ${moved.message && html`<p>${PLANNED.includes(moved.type) ? ofWindow(moved.message) : PASSING_ON.includes(moved.type) ? html`<${PagedInWords} message=${moved.message} />` : moved.message}</p>`}
   </li>`;
 }
 

@@ -27,6 +27,8 @@ const STEPS = [
   { name: "newalert", label: "new alert" },
   { name: "assign", label: "assigned" },
   { name: "unassign", label: "assignment removed" },
+  { name: "page", label: "paged by hand" },
+  { name: "escalate", label: "escalated by hand" },
   { name: "assocticket", label: "ticket linked" },
   { name: "changestate", label: "state set manually" },
   { name: "declareticket", label: "ticket declared" },

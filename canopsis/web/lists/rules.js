@@ -15,7 +15,7 @@ const NOTIFIERS = "/api/v1/notifiers";
 const TEXT = { type: "string" };
 const FACTS = { team: TEXT, owner: TEXT, parents: { type: "array" } };
 /** What the engine keeps on an alarm for itself. */
-const INTERNAL = ["rev", "wake_at", "entity_tags", "alert_labels", "resolve_delay", "older", "written_by", "_id", "source_type", "with_cause", "needs", "worst_state", "worst_output"];
+const INTERNAL = ["rev", "wake_at", "entity_tags", "alert_labels", "resolve_delay", "older", "written_by", "_id", "source_type", "with_cause", "paged_at", "needs", "worst_state", "worst_output"];
 
 const ofAlarm = () => operation("GET", "/api/v1/alarms")?.answer?.properties;
 const ofEntity = () => ({ component: TEXT, resource: TEXT, tags: { type: "array" }, connector: TEXT, connector_name: TEXT, entity_id: TEXT });
@@ -86,7 +86,7 @@ function fieldsOf(path, inUse) {
  * Returns the fields of a notification rule: who is told and when; a notifier only as long as nobody is named.
  * @param {Record<string, Schema>} known @param {Record<string, Record<string, Schema>>} instead with the notifier and its settings
  */
-function telling({ on, to, after, repeat, escalate = {} }, instead) {
+function telling({ on, to, after, repeat, ack_timeout, escalate = {} }, instead) {
   const step = resolved(escalate.items);
   const items = { ...step, properties: { ...step.properties, to: { ...step.properties.to, description: "", "x-addresses": true } } };
   const direct = (/** @type {string} */ name) =>
@@ -96,8 +96,9 @@ function telling({ on, to, after, repeat, escalate = {} }, instead) {
     escalate: { ...escalate, title: "Escalation", items, "x-item": { title: "Step {number}", label: "Add a step" } },
     after: { ...after, title: "Wait before the first message" },
     repeat: { ...repeat, title: "Remind every" },
+    ack_timeout: { ...ack_timeout, title: "Acknowledgements expire after" },
   };
-  return { on: { ...who, on: { ...on, "x-common": COMMON_TRIGGERS } }, to: {}, after: {}, repeat: {}, escalate: {}, notifier: direct("notifier"), settings: direct("settings") };
+  return { on: { ...who, on: { ...on, "x-common": COMMON_TRIGGERS } }, to: {}, after: {}, repeat: {}, ack_timeout: {}, escalate: {}, notifier: direct("notifier"), settings: direct("settings") };
 }
 
 /**

@@ -1,4 +1,5 @@
 /** The on-call screen: who is on call in every rota, and the coming weeks of one. */
+import { PageButton } from "../alarms/manual_pages.js";
 import { get } from "../base/api.js";
 import { html, useEffect, useState } from "../base/html.js";
 import { change, follow, link, route } from "../base/route.js";
@@ -59,6 +60,7 @@ export function OnCall({ screen }) {
   return html`<main class="things on-call">
     <div class="tools"><h1>${t("Rotas")}</h1><span class="count">${ownZone()}</span>
       <button class="quiet" onClick=${again}>${t("Refresh")}</button>
+      <${PageButton} />
       ${chosen && html`<${AwayButton} done=${again} />`}
       ${mayForAnyRota("POST", ROTAS) && html`<button class=${chosen ? "" : "main"} onClick=${() => makeRota(made)}>${t("New rota")}</button>`}
     </div>

@@ -54,5 +54,6 @@ export function Ladder({ rule }) {
     <p class="sentence">${alarmsInWords(rule.pattern)}</p>
     <ol class="ladder">${stepsOf(rule).map(rung)}</ol>
     ${rule.repeat && html`<p>${t("Reminds every {duration} until somebody acknowledges.", { duration: durationInWords(rule.repeat) })}</p>`}
+    ${rule.ack_timeout && html`<p>${t("An acknowledgement expires after {duration}.", { duration: durationInWords(rule.ack_timeout) })}</p>`}
   </section>`;
 }

@@ -30,7 +30,7 @@ async function askForRule() {
   const { teams, rotas } = await loadDirectory();
   const first = teams.length ? "alarm:team" : rotas[0] && `rota:${rotas[0].id}`;
   const recipients = first ? { to: [first], escalate: [{ after: "15m", to: [`${first}/2`] }] } : {};
-  await askForNew(RULES, t("Add a rule"), loadProgress, { id: "critical", pattern: { state: 2 }, ...recipients });
+  await askForNew(RULES, t("Add a rule"), loadProgress, { id: "critical", pattern: { state: 2 }, ack_timeout: "24h", ...recipients });
 }
 
 /** @returns {Step[]} */

@@ -1,0 +1,177 @@
+"""Routes that pass an alarm on: page somebody, escalate now, or open an alarm in order to page."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from typing import Annotated, Any
+
+import msgspec
+from flask import Response
+from msgspec import Meta
+
+from canopsis.api.alarms.actions import event_of
+from canopsis.api.events import intake as event_intake
+from canopsis.api.http.body import body_of, text
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import ItemLookup, Resource
+from canopsis.api.http.responses import one
+from canopsis.api.notifications.references import demand_known, directory
+from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.change import alarm_id, display_name
+from canopsis.core.entities.entity import id_of
+from canopsis.core.event_types import EVENT_TYPES
+from canopsis.core.event_types.page import PAGE_SOURCE
+from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.notifications import rule
+from canopsis.core.notifications.address_masking import mask_addresses
+from canopsis.core.notifications.directory import owners_of
+from canopsis.core.notifications.manual_pages import find_next_step
+from canopsis.core.notifications.why.findings import Finding, verdict_at
+from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES
+from canopsis.core.status import STATES
+from canopsis.errors import InputError, RequestError
+from canopsis.store.notifications import notices
+
+DEFAULT_HOST = "pages"
+"""The host of an alarm that is opened to page somebody, unless the caller names one."""
+
+Addresses = Annotated[
+    Annotated[list[str], Meta(min_length=1, max_length=MAX_ADDRESSES)] | str, Meta(description=ADDRESSES_DESCRIPTION)
+]
+
+
+class EscalateBody(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+    """A request to take the next escalation step now."""
+
+    message: Annotated[str, text("A note for whoever is paged.")] = ""
+
+
+class PageBody(EscalateBody, forbid_unknown_fields=True, kw_only=True):
+    """A request to page somebody about an alarm."""
+
+    to: Addresses
+
+
+class NewPageBody(msgspec.Struct, forbid_unknown_fields=True, kw_only=True):
+    """A request to page somebody about a problem that has no alarm."""
+
+    to: Addresses
+    message: Annotated[str, text("What is wrong.")]
+    component: Annotated[str, text("The host that it concerns. Users with a scope see only their hosts.", 255)] = ""
+
+
+class AcceptedPage(msgspec.Struct, kw_only=True):
+    """Who is being paged. ``GET /api/v1/alarms/ID/why`` shows the deliveries.
+
+    Attributes:
+        recipients: The names of the people and receivers.
+        missing: Why an address names nobody, such as a gap in a rota.
+        is_fallback: Whether the site's fallback is paged, because nobody else can be.
+    """
+
+    alarm_id: str
+    display_name: str
+    event_id: str
+    recipients: list[str]
+    missing: list[Finding]
+    is_fallback: bool
+
+
+def declare(resource: Resource, thing: ItemLookup) -> None:
+    responses = {202: "The page is queued.", 409: "There is nobody to page, or the alarm is resolved."}
+    common: dict[str, Any] = {"role": "operator", "verb": "act", "bounded": True, "answer": AcceptedPage}
+    on_alarm = common | {"segments": thing.segments, "answers": responses | {404: thing.none}}
+
+    @resource.post(
+        "/alarms/<alarm_id>/page",
+        "Page somebody about an alarm, even if it is acknowledged.",
+        body=body_of(PageBody),
+        **on_alarm,
+    )
+    def page(call: Call) -> Response:
+        return _pass_on(call, "page", alarm=_find_open_alarm(call, thing), addresses=_requested_addresses(call))
+
+    @resource.post(
+        "/alarms/<alarm_id>/escalate",
+        "Take the next escalation step now. After the last step, page the fallback.",
+        body=body_of(EscalateBody, optional=True),
+        **on_alarm,
+    )
+    def escalate(call: Call) -> Response:
+        alarm = _find_open_alarm(call, thing)
+        stored = call.ask(notices.of_alarms, [alarm.id, *([alarm.cause.alarm_id] if alarm.cause else [])])
+        rules = {each.rule.id: each for each in call.site.rules.current(rule.KIND, call, fresh=True).rules}
+        return _pass_on(call, "escalate", alarm=alarm, addresses=find_next_step(alarm.id, stored, rules))
+
+    summary = "Open a critical alarm, and page somebody about it."
+    resource.post("/pages", summary, body=body_of(NewPageBody), answers=responses, **common)(page_without_alarm)
+
+
+def page_without_alarm(call: Call) -> Response:
+    body: NewPageBody = call.body
+    call.changes["after"] = body
+    if not body.message.strip():
+        raise InputError.missing("message", body.message, "a few words about what is wrong")
+    check_id = call.backend.new_id()
+    host, service = body.component or DEFAULT_HOST, f"page {display_name(check_id)}"
+    if not call.reaches(id_of(host)):
+        raise RequestError(
+            403, f"The host {host} is outside your scope. Name one of your hosts.", {"field": "component"}
+        )
+
+    addresses = _requested_addresses(call)
+    accepted = _predict(call, alarm_id(id_of(host, service), check_id), addresses=addresses, owners=())
+    connector, connector_name = PAGE_SOURCE
+    common = {
+        "connector": connector,
+        "connector_name": connector_name,
+        "component": host,
+        "resource": service,
+        "timestamp": call.now,
+        "author": call.user,
+        "output": body.message,
+    }
+    check = {"event_type": "check", "event_id": check_id, "state": STATES.index("critical")}
+    page = {"event_type": "page", "event_id": accepted.event_id, "recipients": " ".join(addresses)}
+    event_intake.publish([common | check, common | page], call.backend)
+    return one(accepted, status=202)
+
+
+def _find_open_alarm(call: Call, thing: ItemLookup) -> Alarm:
+    alarm = msgspec.convert(thing.find(call), Alarm)
+    if not alarm.open:
+        raise RequestError(409, f"Alarm {alarm.display_name} is resolved. To page without an alarm, use canopsis page.")
+    return alarm
+
+
+def _requested_addresses(call: Call) -> list[str]:
+    addresses: list[str] = [call.body.to] if isinstance(call.body.to, str) else call.body.to
+    demand_known(call, addresses, "to")
+    return addresses
+
+
+def _pass_on(call: Call, action: str, *, alarm: Alarm, addresses: Sequence[str]) -> Response:
+    call.changes["after"] = call.body
+    accepted = _predict(call, alarm.id, addresses=addresses, owners=owners_of(snapshot_alert(alarm)))
+    fields = {"message": call.body.message, "recipients": " ".join(addresses or directory(call).fallback)}
+    event_intake.publish([event_of(EVENT_TYPES[action], alarm, fields, call, accepted.event_id)], call.backend)
+    return one(accepted, status=202)
+
+
+def _predict(call: Call, paged_alarm_id: str, *, addresses: Sequence[str], owners: Collection[str]) -> AcceptedPage:
+    """Return who gets a page to these addresses now. Raises RequestError (409) if nobody would."""
+    site = directory(call).with_ladders
+    audience = site.audience(addresses, owners, call.now)
+    fallback = {} if audience.counting else site.audience(site.fallback, (), call.now).destinations
+    destinations = audience.destinations | fallback
+    if not destinations:
+        reason = "; ".join(each.text for each in audience.missing) or "there is no further escalation step"
+        raise RequestError(409, f"Nobody was paged: {reason}, and no fallback is available. Page somebody else.")
+    return AcceptedPage(
+        alarm_id=paged_alarm_id,
+        display_name=display_name(paged_alarm_id),
+        event_id=call.backend.new_id(),
+        recipients=list(dict.fromkeys(mask_addresses(each.label) for each in destinations.values())),
+        missing=[verdict_at(rule.BY_HAND, call.now, each) for each in audience.missing],
+        is_fallback=bool(fallback),
+    )
