@@ -238,7 +238,8 @@ def _lock(db: Store, wait: float) -> Iterator[None]:
     done = threading.Event()
     while not leases.take(db, _LOCK, holder, _LEASE_SECONDS):
         if time.monotonic() > deadline:
-            raise StoreError(f"another process has been migrating {db.name} for {wait:g} s")
+            reason = f"another process has been migrating {db.name} for {wait:g} s; wait for it, or see its log"
+            raise StoreError(reason)
         time.sleep(0.2)  # noqa: TID251 - polls a lease of another process
     keeper = threading.Thread(target=_renew_lock, args=(db, holder, done), name="migration-lock", daemon=True)
     keeper.start()

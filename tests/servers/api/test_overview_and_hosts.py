@@ -122,7 +122,7 @@ def test_the_health_of_hosts_needs_the_right_to_read_alarms(web, site_db):
 def test_the_contact_of_a_user_follows_their_name_and_address(web):
     path = f"{API}/users/dee@corp"
     web.call("PUT", path, body={"full_name": "Dee"})
-    assert "give the user dee@corp one first" in web.post(f"{path}/contact", None, "admin").json["detail"]
+    assert "the user dee@corp has no valid mail address" in web.post(f"{path}/contact", None, "admin").json["detail"]
     web.call("PATCH", path, body={"mail": "dee@example.org"})
     assert [web.post(f"{path}/contact", None, "admin").status for _ in range(2)] == [201, 200]
     web.call("PATCH", f"{API}/contacts/dee_corp", body={"to": ["dee@example.org", "pager@example.org"]})

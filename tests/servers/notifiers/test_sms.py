@@ -159,4 +159,7 @@ def test_a_200_without_the_expected_text_fails_and_shows_no_secret(gateway):
     gateway.script = [ScriptedResponse(200, f"ERR no credit for password={KEY}%20%26%C3%A9")]
     error = failure("sms", PROBLEM, gateway.settings())
     assert error.again is False
-    assert str(error) == f"not for {ONE}: 200 OK: ERR no credit for password=******** (the answer lacks Accepted)"
+    assert (
+        str(error) == f"not for {ONE}: 200 OK: ERR no credit for password=******** "
+        "(the answer lacks Accepted: check the gateway, or the setting expect)"
+    )

@@ -97,7 +97,7 @@ def failure(server: dict[str, Any]) -> DeliveryError:
 @pytest.mark.parametrize("server", [["LOGIN"], ["PLAIN"]], indirect=True, ids=["PLAIN", "LOGIN"])
 def test_a_password_may_have_accents(server):
     assert send(server | {"password": PASSWORD}) == "250 OK"
-    assert str(failure(server | {"password": "périmé"})).endswith("535")
+    assert str(failure(server | {"password": "périmé"})).endswith("535; check user and password")
 
 
 @pytest.mark.parametrize(("expires_in", "tokens"), [(3599, 1), (60, 2)])
@@ -111,7 +111,7 @@ def test_a_revoked_token_is_replaced_at_the_next_attempt(server, endpoint):
     send(server | oauth(endpoint))
     endpoint.issued.append("newer")
     error = failure(server | oauth(endpoint))
-    assert (str(error)[-3:], error.again) == ("535", True)
+    assert (str(error).rpartition(": ")[2], error.again) == ("535; check user and password", True)
     assert send(server | oauth(endpoint)) == "250 OK"
 
 
