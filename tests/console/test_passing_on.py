@@ -32,7 +32,7 @@ def test_an_operator_acknowledges_for_an_hour_and_pages_somebody_else(admin, nam
     admin.await_live()
     admin.row(name).locator("b").click()
     admin.choose_action("Acknowledge for a while")
-    dialog.get_by_label("Expires after").select_option("3600")
+    dialog.get_by_label("Expires after").get_by_text("1 hour", exact=True).click()
     admin.take_picture("acknowledge-for-a-while")
     dialog.get_by_role("button", name="Acknowledge").click()
     expect(page.locator(".drawer")).to_contain_text("The acknowledgement expires")

@@ -32,7 +32,7 @@ from canopsis.store.live_rules import parse_usable
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications.outbox import State
 
-resource = Resource("own_contact", service="contacts")
+resource = Resource("own_contact", service="own_contact")
 
 _NO_CONTACT = {409: "You have no contact, and an admin must create it."}
 

@@ -11,6 +11,7 @@ from canopsis.core.alarms.change import WITH_CAUSE, Change, Draft, LifecycleRule
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action
+from canopsis.core.events.warnings import Warnings
 
 
 class Ack(Action, tag="ack"):
@@ -70,7 +71,7 @@ def _not_acknowledged(alarm: Alarm) -> str:
     return "" if alarm.ack else "it is not acknowledged"
 
 
-def _check_duration(value: object, warnings: fields.Warnings) -> float:
+def _check_duration(value: object, warnings: Warnings) -> float:
     return 0.0 if value in (0, "0", "") else fields.duration(value, warnings)
 
 

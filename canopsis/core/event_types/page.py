@@ -5,8 +5,8 @@ from __future__ import annotations
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
 from canopsis.core.event_types.declaration import EventType, Field
-from canopsis.core.events import fields
 from canopsis.core.events.event import Action, event_type
+from canopsis.core.events.warnings import Warnings
 from canopsis.core.on_call.addresses import MAX_ADDRESSES, check_addresses
 from canopsis.errors import InputError, InvalidEvent
 
@@ -34,7 +34,7 @@ def _record_page(event: PageSomebody | Escalate, alarm: Alarm, _rules: Lifecycle
     return draft.change()
 
 
-def _check_recipients(value: object, _warnings: fields.Warnings) -> str:
+def _check_recipients(value: object, _warnings: Warnings) -> str:
     if not isinstance(value, str) or len(value.split()) > MAX_ADDRESSES:
         raise InvalidEvent("recipients", value, f"at most {MAX_ADDRESSES} addresses, separated by spaces")
     try:
