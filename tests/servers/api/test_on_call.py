@@ -404,3 +404,11 @@ def test_readiness_finds_gaps_and_people_without_a_working_channel(run, site):
     assert run("readiness") == (1, [each.text() for each in deliveries.check_readiness(site.db, NOW)])
     mark_sent(site.db, claim_message("second"), "HTTP 200")
     assert findings() == gaps
+
+
+def test_readiness_reports_a_disabled_user_and_reminders_that_have_no_address(site):
+    sms = {"kind": "receiver", "id": "sms", "notifier": "sms", "settings": {"url": "http://127.0.0.1/"}}
+    apply(site, [sms, PEOPLE[1] | {"to": ["sms"], "phone": "+15555550100", "remind": ["1d"]}])
+    users.save(site.db, users.User(name="alice", enabled=False))
+    findings = {each["name"]: each["reason"] for each in site.data("GET", "/on-call-readiness")}
+    assert findings == {"Alice": "inactive", "Bob": "no-reminders"}
