@@ -17,6 +17,7 @@ from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.errors import ConfigError, DeliveryError, TransportError
 from canopsis.notifiers.mail import MailSettings
 from canopsis.notifiers.notifier import Notifier
+from canopsis.notifiers.phones.sms import SmsSettings
 from canopsis.notifiers.webhook import WebhookSettings
 from canopsis.ops.wait import until
 from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
@@ -51,7 +52,7 @@ class Sending:
         self.before: Callable[[Any], object] = lambda _settings: None
         self.got: list[tuple[float, Any, Message]] = []
         self._numbers = itertools.count()
-        kinds = {"webhook": WebhookSettings, "pager": WebhookSettings, "mail": MailSettings}
+        kinds = {"webhook": WebhookSettings, "pager": WebhookSettings, "mail": MailSettings, "sms": SmsSettings}
         made = {kind: Notifier(kind, "", each, self._deliver, kind == "pager") for kind, each in kinds.items()}
         monkeypatch.setattr(delivery, "notifier_of", made.__getitem__)
         # Only the test's clock advances, however slow the machine is.
@@ -635,3 +636,13 @@ def test_a_stopping_sender_records_its_current_delivery_and_starts_no_other(out,
     assert out.row(key)["state"] == "sent"
     out.put("db")
     assert out.after() == []
+
+
+def test_a_receiver_without_a_number_sends_to_the_phone_of_each_contact_with_a_limit_for_each(out):
+    out.receiver("sms", notifier="sms", per_minute=1)
+    for name, phone in (("ann", "+15555550100"), ("bob", "+15555550101")):
+        out.save("contact", name, to=["sms"], phone=phone)
+        out.put(name, to=f"sms/{name}")
+    out.after()
+    numbers = {message.subject: settings.to for _, settings, message in out.got}
+    assert numbers == {"CRITICAL ann": ["+15555550100"], "CRITICAL bob": ["+15555550101"]}
