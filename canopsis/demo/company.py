@@ -146,6 +146,8 @@ def configuration(now: float) -> list[Document]:
         items.append({"kind": "rota", "id": team, "description": title} | rota)
         roles = {"members": members, "rota": team, "manager": contact_id(_MANAGER)}
         items.append({"kind": "team", "id": team, "name": title} | roles)
+    rights = ["*:read", "alarms:act", "on_call:*", "rotas:update"]
+    items.append({"kind": "role", "id": "demo-network-lead", "rights": rights, "facts": ["team:demo-network"]})
     return [*items, *_windows(today), *_RULES]
 
 
