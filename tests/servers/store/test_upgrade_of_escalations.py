@@ -25,6 +25,9 @@ import msgspec
 from paging_site import CRITICAL, MINUTE, PagingSite, at
 from canopsis.store.mongo import client, migrations
 from canopsis.store.mongo.settings import StoreSettings
+from canopsis.store import notifications
+
+notifications.mark_failed = notifications.failed  # paging_site uses the current name.
 
 with client.opened(msgspec.json.decode(sys.argv[1], type=StoreSettings)) as db:
     migrations.ensure(db)
