@@ -61,6 +61,12 @@ REGRESSIONS = {
     "a disabled user gets no updates": 386,
     "a finished escalation does not start again outside the hours of its rule": 210708,
     "a follower does not inherit the step of alarms without a team": 213388,
+    "a rule does not rely on a page from before its problem": 501263,
+    "a follower that got worse while the sender was down is reported": 502188,
+    "a shared report of a past problem does not subscribe beyond the shift": 502360,
+    "a late follower keeps its step when the snooze of its recovered cause ends": 405376,
+    "the fallback follows when a crash loop stays down and its page fails": 402079,
+    "the past problem of a follower is reported to its own team": 300234,
 }
 
 

@@ -106,6 +106,9 @@ class Escalator:
         is_alarm_due = any(problem.alarm_id == notice.alarm_id for problem in problems)
         self._began_at = notice.began_at if is_alarm_due else 0.0
         """When the alarm's own problem began. Followers can keep an escalation going from one problem to the next."""
+        has_stayed_down = notice.is_recurring and self._now >= situation.alarm.updated + RECURRING_STAYED_DOWN_AFTER
+        self._valid_from = max(self._began_at, situation.alarm.created if is_alarm_due and has_stayed_down else 0.0)
+        """Pages from before this time no longer count as having reached anybody."""
         self._previous_step = run.step if run.started_at < self._now else -1
         self._responsible: dict[str, Destination] = {}
         self._counting: set[str] = set()
@@ -184,7 +187,7 @@ class Escalator:
         return [problem for problem in self.problems if not any(self._covers(page, problem) for page in delivered)]
 
     def _covers(self, page: Page, problem: Problem) -> bool:
-        if problem.alarm_id == self.notice.alarm_id and page.at < self._began_at:
+        if problem.alarm_id == self.notice.alarm_id and page.at < self._valid_from:
             return False
         return problem.severity <= page.severity and page.covers_joining(problem.joined_at)
 
@@ -393,7 +396,7 @@ class Escalator:
                 continue
             if not self.run.escalates or self._was_paged_in_this_round(page):
                 return page
-            is_recent = self._now < page.at + DUPLICATE_WINDOW
+            is_recent = page.at >= self._valid_from and self._now < page.at + DUPLICATE_WINDOW
             if is_first and is_recent and recipient.is_current and page.severity >= self._severity:
                 return page
         return None
@@ -475,7 +478,7 @@ class Escalator:
     def _is_sufficient(self, delivered: Page, step: int) -> bool:
         if not self.run.escalates:
             return True
-        if delivered.at < self._began_at:
+        if delivered.at < self._valid_from:
             return False
         reports_severity = delivered.severity >= self._severity or not self.reports_worse
         return reports_severity and delivered.step >= step and delivered.covers_joining(self._last_joined_at)

@@ -65,12 +65,16 @@ def _is_reported_with_cause(notice: Notice, situation: Situation) -> bool:
     of_cause = next((each for each in situation.cause_notices if each.rule == notice.rule), None)
     if cause is None or of_cause is None:
         return False
+    # The report must also go to the follower's own team.
+    new_owners = [owner for owner in owners_of(situation.alert) if owner not in of_cause.owners]
+    of_cause.owners += new_owners
     if of_cause.was_due and not of_cause.is_reported:
         return True
 
     joined_at = situation.joined_at(notice)
     pages = (each.page for each in of_cause.recipients if each.page is not None)
-    if of_cause.past is not None or any(page.is_past and page.covers_joining(joined_at) for page in pages):
+    was_reported = not new_owners and any(page.is_past and page.covers_joining(joined_at) for page in pages)
+    if of_cause.past is not None or was_reported:
         return True
     if _is_failing(cause):
         return False
@@ -95,7 +99,8 @@ def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) ->
     """Send the report of a past problem to each step in turn, and then to the fallback, until it reaches somebody."""
     if notice.past is None:
         return
-    owners = [*owners_of(situation.alert), *notice.owners]
+    # A cause that the rule never matched is reported only to the teams of its followers.
+    owners = notice.owners if notice.since is None else [*owners_of(situation.alert), *notice.owners]
     for addresses in (*(step.to for step in rule.steps), situation.directory.fallback):
         audience = situation.directory.audience(addresses, owners, situation.now)
         pages = {
@@ -129,5 +134,6 @@ def send_report(notice: Notice, destination: Destination, past: PastProblem, sit
         context = MessageContext(occasion="problem", past=past)
         message = situation.queue(notice, destination, happened, context=context, is_page=True)
         page = Page(notification_id=message.id, at=situation.now, severity=0, is_past=True)
-    notice.ensure_recipient(destination.name).page = page
+    recipient = notice.ensure_recipient(destination.name)
+    recipient.page, recipient.contact, recipient.via_rota = page, destination.contact, destination.via_rota
     return page

@@ -28,7 +28,13 @@ def update_clock(notice: Notice, rule: ActiveRule, situation: Situation) -> None
     """Update how long an alarm has been a problem for a rule, from its recent changes and its current state."""
     if notice.is_failing and not notice.matched_state:  # Earlier releases did not store it.
         notice.matched_state = notice.worst_state = WEIGHTS.index(notice.severity)
+    severity = notice.severity
     for change in situation.changes:
+        # If the sender was down, the alarm may have got worse and recovered since the last round.
+        if change.state is not None:
+            if WEIGHTS[change.state] > severity > 0:
+                notice.worsened_at = max(notice.worsened_at, change.at)
+            severity = WEIGHTS[change.state]
         _apply_change(notice, rule, change)
 
     alarm = situation.alarm

@@ -177,7 +177,8 @@ def _is_muted_by_cause(notice: Notice, situation: Situation) -> bool:
     if cause is None:
         return False
     muted_at = _last_mute_time(cause)
-    was_in_group_then = muted_at is not None and max(situation.joined_at(notice), notice.worsened_at) <= muted_at
+    changed_at = max(situation.joined_at(notice), notice.worsened_at)
+    was_in_group_then = muted_at is not None and changed_at <= muted_at <= (situation.alarm.resolved or inf)
     return was_in_group_then or cause.maintenance is not None
 
 
@@ -263,7 +264,8 @@ class _Transition:
 
         outdated = [run for run in notice.runs if self._has_mute_changed(run)]
         # Followers that the mute never covered keep their place in the escalation when it ends.
-        self._interrupted = [run for run in outdated if (self._muted_at or 0.0) < (run.muted_at or 0.0)]
+        active = (run for run in outdated if run.escalates and run.paused_at is None)
+        self._interrupted = [run for run in active if (self._muted_at or 0.0) < (run.muted_at or 0.0)]
         _end_runs(notice, outdated)
         for run in notice.runs:
             run.muted_at = self._muted_at
@@ -357,7 +359,7 @@ class _Transition:
                 next_step_at = progress.step_at + steps[progress.step + 1].delay
                 if self._now < next_step_at + RECOVERY_TIME + MAX_CAUSE_WAIT and not notice.runs:
                     return None
-        for run in notice.runs:
+        for run in (*notice.runs, *self._interrupted):
             fallback_may_follow = run.unreached_since is not None and not run.unnotified
             if run.escalates and (run.step < last_step or fallback_may_follow):
                 return None
@@ -409,7 +411,7 @@ class _Transition:
 
     def _group_hold(self, own_hold: Verdict | None) -> Verdict | None:
         """Return why the alarms grouped under this one must not be paged for now, such as maintenance, or None."""
-        is_escalating = own_hold is None or bool(self._notice.runs)
+        is_escalating = own_hold is None or bool(self._notice.runs or self._interrupted)
         return (
             holds.check_maintenance(self._alert)
             or (None if is_escalating else self._wait_for_cause())
@@ -454,7 +456,7 @@ class _Transition:
     def _grouping_hold(self, demands: dict[Owners, _Demand]) -> Verdict | None:
         """Delay an alarm's first page while grouping has a backlog, because the alarm may be about to be grouped."""
         grouped_until = self._situation.grouped_until
-        if grouped_until is None or self._notice.runs or self._rule.act.mode is not Mode.PAGING:
+        if grouped_until is None or self._notice.runs or self._interrupted or self._rule.act.mode is not Mode.PAGING:
             return None
         if not any(demand.active for demand in demands.values()):
             return None
@@ -528,7 +530,7 @@ class _Transition:
                 run.follower_muted_at = demand.follower_muted_at
             problems = demand.active + demand.acknowledged if needs_announcement else demand.active
             escalator = Escalator(run, problems, notice=notice, rule=self._rule.act, situation=self._situation)
-            interrupted = (each.progress for each in self._interrupted if each.owners == owners and not each.paused_at)
+            interrupted = (each.progress for each in self._interrupted if each.owners == owners)
             escalator.catch_up([*self._earlier_progress(demand.active), *filter(None, interrupted)])
             escalators.append(escalator)
         return escalators
