@@ -14,7 +14,7 @@ from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.rule import ActiveRule, Rules
 from canopsis.runtime.contract import Context, Effects
 from canopsis.store import alarms, change_feed, inactive_contacts
-from canopsis.store.mongo.operations import Operation
+from canopsis.store.mongo.operations import Operation, Writes
 from canopsis.store.notifications import applied_config, notices
 from canopsis.store.notifications.applied_config import AppliedConfig
 
@@ -31,6 +31,11 @@ class ConfigWatcher:
 
     def __init__(self) -> None:
         self._up_to_date_with: tuple[Rules, Declared] | None = None
+
+    def recheck_everything(self) -> Writes:
+        """Return the write after which every rule counts as edited, so that all open alarms are evaluated again."""
+        self._up_to_date_with = None
+        return {applied_config.COLLECTION: [applied_config.build_upsert(AppliedConfig("", ()))]}
 
     def apply_edits(self, rules: Rules, declared: Declared, now: float, ctx: Context) -> Effects | None:
         """Return writes that re-evaluate the alarms affected by a configuration edit, or None. Raises StoreError."""

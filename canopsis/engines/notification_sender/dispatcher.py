@@ -24,11 +24,15 @@ from canopsis.runtime.contract import Context, Effects
 from canopsis.runtime.failed_items import RETRY_SECONDS, FailedItems
 from canopsis.store import alarms, change_feed, inactive_contacts, notifications
 from canopsis.store.live_rules import LiveDeclared, LiveRules
+from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document, Insert, Operation, Writes
 from canopsis.store.notifications import notices, results, unnotified
 
 MAX_INPUTS = 2000
 """The maximum number of alarm changes, of timers and of delivery results that one round processes."""
+
+_UNREADABLE = AlarmChange("", event_id="")
+"""Stands for a damaged entry of the change feed, which may have been about any alarm."""
 
 
 class Dispatcher:
@@ -58,7 +62,8 @@ class Dispatcher:
             edits.more = True
             return edits
 
-        changes, deleting_changes = ctx.ask(change_feed.read_oldest, change_feed.NOTICES, AlarmChange, MAX_INPUTS, now)
+        unread, deleting_changes = ctx.ask(self._read_changes, now)
+        changes = [each for each in unread if each is not _UNREADABLE]
         due = ctx.ask(notices.find_due, now, MAX_INPUTS)
         settled = ctx.ask(results.find_unreported, MAX_INPUTS)
         if not deleting_changes and not due and not settled:
@@ -73,6 +78,8 @@ class Dispatcher:
         if postponed:
             entry = change_feed.insert_postponed(postponed, ctx.new_id(), now, delay=RETRY_SECONDS)
             effects.write[change_feed.COLLECTION] = [entry]
+        if len(changes) < len(unread):
+            effects.write |= self._config.recheck_everything()
         effects.afterwards |= _without_empty(
             {
                 change_feed.COLLECTION: deleting_changes,
@@ -85,6 +92,17 @@ class Dispatcher:
         effects.more = has_backlog or notifications.COLLECTION in effects.write
         self._skips_next_beat = effects.more and not has_backlog
         return effects
+
+    def _read_changes(self, db: Store, now: float) -> tuple[list[AlarmChange], list[Operation]]:
+        return change_feed.read_oldest(
+            db,
+            change_feed.NOTICES,
+            AlarmChange,
+            MAX_INPUTS,
+            now,
+            attempt=self._failed.attempt,
+            if_skipped=[_UNREADABLE],
+        )
 
     def _decide_each(
         self, changes: Sequence[AlarmChange], woken: set[str], now: float, ctx: Context

@@ -9,7 +9,7 @@ import pytest
 
 from canopsis.core.notifications import rounds
 from canopsis.runtime import failed_items
-from canopsis.store import alarms, notifications
+from canopsis.store import alarms, change_feed, notifications
 from tests.servers.store.paging_site import CRITICAL, MINUTE, TO_SECOND, PagingSite, at
 
 pytestmark = pytest.mark.quick
@@ -302,6 +302,16 @@ def test_a_stale_host_alarm_does_not_hide_a_service_after_a_restart(site):
     site.restart()
     site.check(2, "web/raid")
     assert site.run(10) == ["first web/raid opened"]
+
+
+def test_a_damaged_change_feed_entry_loses_neither_its_own_page_nor_later_ones(site):
+    site.rule()
+    site.run(2 * MINUTE, step=10)
+    site.check(2, "web")
+    damaged = site.db[change_feed.COLLECTION].update_many({"topic": change_feed.NOTICES}, {"$set": {"items": b"["}})
+    assert damaged.modified_count == 1
+    site.check(2, "db")
+    assert sorted(site.run(20)) == ["first db opened", "first web opened"]
 
 
 def test_a_restart_early_in_an_outage_does_not_split_its_group(site):
