@@ -39,7 +39,7 @@ _current: ContextVar[_Budget | None] = ContextVar("budget", default=None)
 
 
 def spend(steps: int) -> None:
-    """Count steps against the current request's work limit, if there is one."""
+    """Charge ``steps`` units of work to the current API request's CPU budget, if it has one."""
     budget = _current.get()
     if budget is not None:
         budget.steps_left -= steps

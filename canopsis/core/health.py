@@ -144,7 +144,7 @@ class Queue:
 
 @dataclass(frozen=True, slots=True)
 class SkippedItems:
-    """The number of items that fail in an engine's periodic task, and the names of the first few."""
+    """How many objects (alarms, metrics and so on) a periodic task skips after errors, and the first few names."""
 
     count: int
     items: Sequence[str]

@@ -1,7 +1,7 @@
-"""The safety check: finds critical alarms that no delivered message has named, and decides when to report them.
+"""The safety check: finds critical alarms that nobody was notified of, and decides when to report them.
 
-It is a second reader of alarms and of the outbox, and must not share a mistake with the notification pipeline. It
-therefore imports nothing from ``core/notifications`` and evaluates no rules. Times are seconds since the epoch.
+It exists to catch bugs in the notification pipeline, so it reads the alarms and the sent messages independently. It
+imports nothing from ``core/notifications`` and evaluates no rules. Times are seconds since the epoch.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ REASON_TEXTS: dict[Reason, str] = {
 
 
 class DeliveredMessage(NamedTuple):
-    """A message that a receiver accepted, by itself or inside a digest."""
+    """A notification that was delivered, either alone or combined with others in a digest."""
 
     entity_id: str
     delivered_at: float
@@ -80,7 +80,7 @@ class DeliveredMessage(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class MissedAlarm:
-    """A critical alarm that nobody has muted, and that no delivered message has named."""
+    """A critical alarm that is not muted, and about which no notification has been delivered."""
 
     alarm: Alarm
     cause: Alarm | None
@@ -88,7 +88,7 @@ class MissedAlarm:
 
 
 class Diagnosis(msgspec.Struct, frozen=True, omit_defaults=True):
-    """Why no message has named an alarm.
+    """The reason why nobody was notified of a critical alarm.
 
     Attributes:
         rule: The id of the notification rule that the reason refers to.
@@ -112,7 +112,7 @@ class Diagnosis(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Patience(msgspec.Struct, frozen=True, omit_defaults=True):
-    """What the check remembers about a listed alarm from one run to the next.
+    """Tracks how long an alarm's page has been overdue, across runs of the check for missed notifications.
 
     Attributes:
         overdue_checks: How many checks in a row expected a page, not counting those while the sender was down.
@@ -126,14 +126,14 @@ class Patience(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class SummaryDecision(NamedTuple):
-    """The ids of the alarms to report now, and the state to pass to the next check, by alarm id."""
+    """The ids of the unnotified alarms to report now, and each alarm's state for the next run of the safety check."""
 
     alarm_ids: list[str]
     patience: dict[str, Patience]
 
 
 def last_deliveries(messages: Iterable[DeliveredMessage]) -> dict[str, float]:
-    """Return when a message last named each entity. A crash loop is one problem, so alarm ids are not compared."""
+    """Map each entity id to the time of the last delivered notification about any of that entity's alarms."""
     latest: dict[str, float] = {}
     for message in messages:
         if NOT_COUNTED.isdisjoint(message.happened):
@@ -144,7 +144,7 @@ def last_deliveries(messages: Iterable[DeliveredMessage]) -> dict[str, float]:
 def find_missed_alarms(
     alarms: Iterable[Alarm], *, causes: Mapping[str, Alarm], delivered_at: Mapping[str, float], now: float
 ) -> list[MissedAlarm]:
-    """Return the alarms to list. ``causes`` is by alarm id, and ``delivered_at`` comes from ``last_deliveries``."""
+    """Return the unmuted alarms that have been critical for some time without any notification being delivered."""
     missed = []
     for alarm in alarms:
         if not alarm.open or alarm.state != CRITICAL or TEST_TAG in alarm.tags:
@@ -162,12 +162,12 @@ def find_missed_alarms(
 
 
 def was_named(entity_ids: Iterable[str], created: float, delivered_at: Mapping[str, float]) -> bool:
-    """Whether a message about one of these entities counts for an alarm that opened at ``created``."""
+    """Whether a notification about one of these entities was delivered after, or shortly before, ``created``."""
     return any(delivered_at.get(each, -inf) >= created - LOOK_BACK for each in entity_ids)
 
 
 def last_state_step(alarm: Alarm) -> Step | None:
-    """Return the history step that gave an alarm its state, or None if it is no longer among the newest steps."""
+    """Return the history entry of the alarm's last state change, or None if that entry has been archived."""
     return next((step for step in reversed(alarm.steps) if step.type in _STATE_STEPS), None)
 
 
@@ -195,7 +195,7 @@ def decide_summary(
     sender_up_since: float | None,
     now: float,
 ) -> SummaryDecision:
-    """Decide which of the listed alarms go into a summary to the fallback now. Call it once for each check.
+    """Decide which unnotified alarms to report to the fallback recipients now. Call it once per safety check.
 
     Args:
         diagnoses: The reason for each listed alarm, by alarm id.

@@ -40,7 +40,7 @@ class NotificationEngine(Engine):
         self._safety_check = SafetyCheck(self.failed_items)
 
     def beat(self, now: float, ctx: Context) -> Effects:
-        """Run the safety check if it is due. Raises StoreError."""
+        """Look for critical alarms that nobody was notified of, if that check is due. Raises StoreError."""
         return self._safety_check.run(now, ctx)
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
@@ -83,7 +83,7 @@ class NotificationEngine(Engine):
 
 
 def _earlier_senders(rules: Rules, alerts: Sequence[Alert], ctx: Context) -> dict[str, set[str]]:
-    """Return, for each alarm that is resolved in this batch, the rules that have sent a message about it."""
+    """Map each alarm resolved in this batch to the notification rules that sent a message about it earlier."""
     resolved = {alert["alarm_id"] for alert in alerts if not alert["open"] and RESOLVED in happened(alert)}
     senders: dict[str, set[str]] = {}
     if resolved and any(rule.act.mode is Mode.EVERY_CHANGE for rule in rules.rules):

@@ -1,4 +1,4 @@
-"""Runs the safety check (``core/safety_check.py``): stores its list, and queues its summary for the fallback."""
+"""Periodically finds critical alarms that nobody was notified of, and reports them to the fallback recipients."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ _EARLY = 5.0
 
 
 class SafetyCheck:
-    """Runs in the periodic thread. Losing its in-memory state only repeats work."""
+    """The periodic search for critical alarms that nobody was notified of. Its in-memory state is only a cache."""
 
     def __init__(self, failed: FailedItems | None = None) -> None:
         self._failed = failed or FailedItems()
@@ -63,7 +63,7 @@ class SafetyCheck:
         """When each alarm that is still in doubt was last read in full."""
 
     def run(self, now: float, ctx: Context) -> Effects:
-        """Return the writes of one check, or nothing if the last one was less than a minute ago. Raises StoreError."""
+        """Look for unnotified critical alarms, at most once a minute, and return the writes. Raises StoreError."""
         progress = ctx.ask(safety_check.read_progress)
         if 0 <= now - progress.checked_at < INTERVAL - _EARLY:
             return Effects()
@@ -105,7 +105,7 @@ class SafetyCheck:
         return Effects(write={collection: operations for collection, operations in writes.items() if operations})
 
     def _find_alarms_in_doubt(self, now: float, ctx: Context) -> list[Candidate]:
-        """Return the old critical alarms that no message from an earlier check is known to cover."""
+        """Return the critical alarms that may have gone unnotified, because the cache has no delivery for them."""
         candidates = ctx.ask(safety_check.find_candidates, now)
         cause_ids = {each.cause_id for each in candidates if each.cause_id}
         causes = ctx.ask(alarms.open_with_fields, cause_ids, ["entity_id"]) if cause_ids else []
@@ -122,7 +122,7 @@ class SafetyCheck:
     def _choose_examined(
         self, in_doubt: Sequence[Candidate], stored: Mapping[str, StoredAlarm], now: float
     ) -> list[str]:
-        """Return the ids of the alarms to read in full. A storm must not delay the report of one lost page."""
+        """Pick up to ``MAX_EXAMINED`` alarm ids to examine: those about to be reported, then the others in rotation."""
         examined_at = {each.alarm_id: self._examined_at.get(each.alarm_id, 0.0) for each in in_doubt}
         in_turn = sorted(in_doubt, key=lambda each: (examined_at[each.alarm_id], bool(each.cause_id), -each.created))
         alarm_ids = [each.alarm_id for each in in_turn]
@@ -136,7 +136,7 @@ class SafetyCheck:
     def _examine(
         self, alarm_ids: Sequence[str], in_doubt: Sequence[Candidate], now: float, ctx: Context
     ) -> list[StoredAlarm]:
-        """Return a new entry for each missed alarm. An alarm that cannot be examined counts as missed."""
+        """Return a record for each of these alarms that nobody was notified of, including unreadable alarms."""
         unexamined = set(alarm_ids)
 
         def examine(some_ids: Sequence[str]) -> list[StoredAlarm]:
@@ -228,7 +228,7 @@ def _update_entries(
     progress: CheckProgress,
     sender_started_at: float | None,
 ) -> tuple[dict[str, StoredAlarm], list[str]]:
-    """Return the new record of each missed alarm by id, and the ids of those to report now."""
+    """Return the updated records of the unnotified alarms, keyed by alarm id, and the alarm ids to report now."""
     diagnoses = {each.id: each.diagnosis for each in missed}
     known = [stored[each] for each in diagnoses if each in stored]
     reported_at = {each.id: each.reported_at for each in known if each.reported_at is not None}
@@ -248,7 +248,7 @@ def _update_entries(
 
 
 def _remove_entries(gone: Sequence[StoredAlarm], ctx: Context) -> list[Operation]:
-    """Return the writes that take alarms off the list. A reported alarm is remembered for as long as it is open."""
+    """Return the writes that take alarms off the "unnotified" list, remembering open ones that were reported."""
     reported_ids = [each.id for each in gone if each.reported_at is not None]
     still_open = {each["_id"] for each in ctx.ask(alarms.open_with_fields, reported_ids, [])} if reported_ids else set()
     writes: list[Operation] = []
@@ -261,7 +261,7 @@ def _remove_entries(gone: Sequence[StoredAlarm], ctx: Context) -> list[Operation
 
 
 def _describe_summary(overdue: Sequence[StoredAlarm], now: float) -> tuple[str, dict[str, object]]:
-    """Return the summary's subject and alert. It looks like an alarm's, so that every notifier can deliver it."""
+    """Return the subject and data of the message about unnotified alarms, in the alarm format that notifiers expect."""
     oldest_first = sorted(overdue, key=lambda each: (each.critical_since, each.name))
     what = oldest_first[0].name if len(overdue) == 1 else f"{len(overdue)} critical alarms"
     headline = f"Nobody was notified of {what}"

@@ -13,7 +13,7 @@ from canopsis.runtime.failed_items import FailedItems
 def next_periods(
     windows: Windows, now: float, failed: FailedItems
 ) -> Iterator[tuple[LoadedRule[MaintenanceWindow, None], Period]]:
-    """Yield each window with its period, except those that have ended or whose schedule fails."""
+    """Yield each maintenance window with its current or next period. Ended and invalid windows are skipped."""
     for window in windows.rules:
         if period := failed.attempt(f"schedule of maintenance window {window.rule.id}", window.schedule.next, now):
             yield window, period

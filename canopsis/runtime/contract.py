@@ -189,7 +189,7 @@ class Engine:
 
     @cached_property
     def failed_items(self) -> FailedItems:
-        """``beat`` handles each item through this object, so that one bad item does not stop the others."""
+        """Catches errors per object (such as an alarm) in the periodic task, so that one does not stop the rest."""
         return FailedItems()
 
     def process(self, batch: Batch, ctx: Context) -> Effects:  # noqa: ARG002 - overrides use it

@@ -1,4 +1,4 @@
-"""Sets aside an item that makes a periodic task fail, so that the task can go on with the other items."""
+"""Lets a periodic task skip an object, such as an alarm or a metric, that raises an error, and process the rest."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ class _Failure(NamedTuple):
 
 
 class FailedItems:
-    """The items on which an engine's periodic task has failed. Only ``names`` may be called from another thread."""
+    """Tracks the objects, such as alarms, that raised errors in a periodic task. Only ``names`` is thread-safe."""
 
     def __init__(self) -> None:
         self._failures: dict[str, _Failure] = {}
 
     def attempt(self, item: str, work: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R | None:
-        """Return the result of ``work``, or None if it fails or has just failed for this item. Raises StoreError.
+        """Return the result of ``work``, or None if it raises or recently raised for ``item``. Raises StoreError.
 
         ``item`` is the name that the status and the log show, such as ``computed metric error-rate``.
         """
@@ -53,9 +53,9 @@ class FailedItems:
         return result
 
     def attempt_batch(self, noun: str, ids: Sequence[str], work: Callable[[Sequence[str]], R]) -> list[R]:
-        """Call ``work`` for all ids at once or, if that fails, for each half in the same way, and return the results.
+        """Call ``work`` on ``ids`` and return the results. On an error, bisect the list to skip only the bad ids.
 
-        The name of an item is ``noun`` followed by its id. Raises StoreError.
+        ``noun``, such as ``alarm``, labels a skipped id in the log and the status. Raises StoreError.
         """
         if len(ids) == 1:
             result = self.attempt(f"{noun} {ids[0]}", work, ids)
@@ -71,7 +71,7 @@ class FailedItems:
         return [each for half in halves if half for each in self.attempt_batch(noun, half, work)]
 
     def names(self) -> list[str]:
-        """Return the names of the items that have failed recently, and forget the others."""
+        """Return the names of the objects whose processing failed recently, and discard older failures."""
         for item, failure in self._failures.copy().items():
             if monotonic() - failure.at > FORGET_SECONDS:
                 self._failures.pop(item, None)

@@ -135,7 +135,7 @@ class Runner:
         self._health.say(f"waiting for the broker: {error}")
 
     def max_messages(self) -> int:
-        """Return how many messages to read at once."""
+        """Return how many broker messages to read at once."""
         return self.intake.pace.messages() * (OVERLAPPING_BATCHES if self.overlaps_writes else 1)
 
     def handle(
@@ -289,7 +289,6 @@ class Runner:
         return self._stop.is_set()
 
     def rest(self, seconds: float) -> None:
-        """Sleep for the given time, or until ``stop`` is set."""
         if seconds > 0:
             self._stop.wait(seconds)
 
@@ -361,7 +360,7 @@ class _Session:
         self._consumer.close()
 
     def _report_backlog(self) -> None:
-        """Update the backlog, and report at once when it starts or ends, so that the API throttles bulk posts."""
+        """Update the backlog estimate. Announce falling behind or catching up at once, as the API throttles on it."""
         runner = self._runner
         runner.backlog.update(self._bytes_in_progress + size_of(self._consumer.buffered))
         is_behind = runner.waited() > THROTTLE_LAG or runner.backlog.seconds > THROTTLE_BACKLOG

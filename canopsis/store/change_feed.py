@@ -55,13 +55,13 @@ MAX_BATCHES = 1000
 
 
 def insert_entry(topic: str, items: Sequence[object], new_id: str, now: float) -> Insert:
-    """Return the insert that adds one batch's items to the change feed."""
+    """Return the insert that adds the changes from one batch of events to the change feed, as one document."""
     document = {"_id": new_id, "topic": topic, "at": now, "created": datetime.fromtimestamp(now, UTC)}
     return Insert(document | {"items": msgspec.json.encode(items)}, guarded=True)
 
 
 def insert_postponed(changes: Sequence[object], new_id: str, now: float, *, delay: float) -> Insert:
-    """Return the insert that offers changes to the notification dispatcher again after ``delay`` seconds."""
+    """Return the insert that requeues alarm changes, so that notifying of them is retried after ``delay`` seconds."""
     return Insert(insert_entry(NOTICES, changes, new_id, now).document | {"not_before": now + delay})
 
 
@@ -74,7 +74,7 @@ def insert_alarms(topic: str, alarms: Sequence[Alarm], fields: Collection[str], 
 
 
 def without_snapshots(operation: Operation) -> Operation:
-    """Return the insert of an entry without its snapshots, so that its reader loads the alarms from the database."""
+    """Strip the copies of alarms from a change feed insert, so that its reader loads them from the database instead."""
     if not isinstance(operation, Insert):
         return operation
     kept = {name: value for name, value in operation.document.items() if name not in ("alarms", "fields")}
@@ -194,12 +194,12 @@ def is_subscribed(db: Store, now: float) -> bool:
 
 
 def pending_since_update(since: float | None) -> Operation:
-    """Return the write that records since when alarms have been waiting to move to their new group. None clears it."""
+    """Return the write that stores the time of the oldest alarm regrouping that is still pending. None clears it."""
     return Delete(_UNSETTLED) if since is None else Upsert(_UNSETTLED, {"$set": {"topic": _UNSETTLED, "at": since}})
 
 
 def grouped_until(db: Store) -> float | None:
-    """Return the time up to which alarms are grouped by root cause, or None if none is waiting. Raises StoreError."""
+    """Return the time of the oldest alarm change that grouping has yet to apply, or None. Raises StoreError."""
     topics = [GROUPING, _UNSETTLED]
     with store_errors("reading the change feed"):
         found = db[COLLECTION].find_one({"topic": {"$in": topics}}, ["at"], sort=[("at", ASCENDING)])

@@ -69,7 +69,7 @@ def forget(db: Store) -> None:
 
 
 def add_history(db: Store, resolved: Sequence[Alarm], entity_ids: Collection[str], since: float) -> None:
-    """Store resolved alarms, and date the entities back to ``since``. Raises StoreError."""
+    """Store the demo's resolved alarms, and backdate its hosts and services to ``since``. Raises StoreError."""
     with store_errors("storing the demo's history"):
         db[alarms.COLLECTION].insert_many(msgspec.to_builtins(resolved))
         db[entities.COLLECTION].update_many({"_id": {"$in": list(entity_ids)}}, {"$set": {"created": since}})

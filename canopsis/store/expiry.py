@@ -137,7 +137,7 @@ def pending_cuts(db: Store, retention: Retention) -> list[RetentionCut]:
 
 
 def apply_to_sweeps(db: Store, retention: Retention, *, may_shorten: bool) -> list[str]:
-    """Store the retentions that the report engine applies, and describe the changes."""
+    """Store the retention periods of data that a periodic job deletes, and return a description of each change."""
     changes = []
     for setting, collection in _SWEPT_BY_SETTING.items():
         seconds = getattr(retention, setting)

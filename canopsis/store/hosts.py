@@ -146,7 +146,7 @@ def _host(document: Document, active: Sequence[Document], *, ok: int, children: 
 
 
 def _active_alarms(db: Store, names: Sequence[str], scope: Scope | None) -> dict[str, list[Document]]:
-    """Return the alarms that are not OK by host name, the worst first."""
+    """Map each host name to its non-OK alarms, the worst first."""
     wanted = restrict_to_scope(_ALARMS, _ACTIVE | {"component": {"$in": list(names)}}, scope)
     fields = ["entity_id", "component", "resource", "state", "output", "maintenance"]
     with store_errors("reading alarms"):

@@ -22,12 +22,12 @@ _REFERRING_KINDS = (contact.KIND, rota.KIND, team.KIND, notification.KIND, notif
 
 
 def find_ids(db: Store) -> tuple[str, ...]:
-    """Return the sorted ids of the inactive contacts. Raises StoreError."""
+    """Return the sorted ids of the contacts whose user is disabled or deleted. Raises StoreError."""
     return tuple(each.id for each in _find(db))
 
 
 def find_in_use(db: Store, now: float) -> list[InactiveContact]:
-    """Return the inactive contacts that a rota, team, rule or other item still names. Raises StoreError."""
+    """Return the contacts of disabled or deleted users that rotas, teams or rules still use. Raises StoreError."""
     inactive = _find(db)
     stored = rules.read_if_changed(db, [kind.name for kind in _REFERRING_KINDS], {}) if inactive else None
     if stored is None:

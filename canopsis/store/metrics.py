@@ -95,7 +95,7 @@ def names(db: Store, query: MetricQuery) -> Page:
 
 
 def names_after(db: Store, after: Document | None, limit: int) -> list[Document]:
-    """Return the next ids of metric names, each ``{e, m}``. Raises StoreError."""
+    """Return a page of known metrics, each as ``{e: entity id, m: metric name}``, in id order. Raises StoreError."""
     with store_errors("reading metrics"):
         found = db[NAMES].find(
             {"_id": {"$gt": after}} if after else {}, ["_id"], sort=[("_id", ASCENDING)], limit=limit
@@ -104,7 +104,7 @@ def names_after(db: Store, after: Document | None, limit: int) -> list[Document]
 
 
 def without_values(db: Store, name_ids: Sequence[Document], since: float, now: float) -> list[Document]:
-    """Return those ids of metric names that have no stored value since a Unix time. Raises StoreError."""
+    """Return the metrics in ``name_ids`` that have no data point since the Unix time ``since``. Raises StoreError."""
     # Read the progress first, or a value that is copied meanwhile would be found in neither place.
     copied = event_log.progress(db, event_log.HOURLY).segment
     unused = []
@@ -116,7 +116,7 @@ def without_values(db: Store, name_ids: Sequence[Document], since: float, now: f
 
 
 def count_unused(db: Store, since: float) -> int:
-    """Estimate how many metrics have no value since a Unix time. Those that began in the last hour count too."""
+    """Estimate how many metrics have no data point since ``since``. Metrics under an hour old may be miscounted."""
     return sum(not _has_hourly_values(db, each["_id"], since) for each in db[NAMES].find({}, ["_id"]))
 
 

@@ -1,4 +1,4 @@
-"""Stores the retentions that the report engine applies, because a TTL index cannot. Each is off by default."""
+"""Stores the retention periods of data that a periodic job deletes instead of a TTL index. All default to off."""
 
 from __future__ import annotations
 

@@ -87,7 +87,6 @@ class RuleCount:
     at: float = 0.0
 
     def add(self, other: RuleCount) -> None:
-        """Add the newer counters in ``other`` to these."""
         self.matched += other.matched
         self.dropped += other.dropped
         self.failed += other.failed
@@ -459,7 +458,7 @@ def find_unusable(db: Store) -> list[UnusableRule]:
 
 
 def kinds_in_use(db: Store, kinds: Iterable[str]) -> list[str]:
-    """Return those of ``kinds`` that have an enabled item. Raises StoreError."""
+    """Return the rule kinds among ``kinds`` for which at least one enabled rule is stored. Raises StoreError."""
     with store_errors("reading rules"):
         return [
             each for each in kinds if db[COLLECTION].find_one({"kind": each, "rule.enabled": {"$ne": False}}, ["_id"])

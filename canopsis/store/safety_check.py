@@ -1,4 +1,4 @@
-"""Reads the facts for the safety check, and stores its list. Every function that reads raises StoreError."""
+"""Queries and storage for the check that finds critical alarms nobody was notified of. Reads raise StoreError."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ _LIST = Listing(COLLECTION, {"critical_since": "critical_since"}, "-critical_sin
 
 
 class Candidate(NamedTuple):
-    """An old enough critical alarm that may be unmuted. ``cause_id`` is empty if it is not grouped."""
+    """A critical alarm to check for a missed notification. ``cause_id`` is its root-cause alarm's id, or empty."""
 
     alarm_id: str
     entity_id: str
@@ -47,7 +47,7 @@ class Candidate(NamedTuple):
 
 
 class StoredAlarm(msgspec.Struct, frozen=True, kw_only=True):
-    """The check's record of one alarm.
+    """The stored record of a critical alarm that nobody was notified of.
 
     Attributes:
         is_listed: False for an alarm that has left the list. It is kept while it is open, so it is reported only once.
@@ -65,7 +65,7 @@ class StoredAlarm(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class CheckProgress(msgspec.Struct, frozen=True, kw_only=True):
-    """When the check last ran, last queued a summary, and last found the notification sender down."""
+    """When the check for missed notifications last ran, last sent a report, and last found the sender down."""
 
     checked_at: float = 0.0
     last_summary_at: float | None = None
@@ -107,7 +107,7 @@ def find_candidates(db: Store, now: float) -> list[Candidate]:
 
 
 def read_last_deliveries(db: Store, entity_ids: Collection[str]) -> dict[str, float]:
-    """Return when a message last named each entity, like ``last_deliveries`` in ``core/safety_check.py``."""
+    """Map each of these entity ids to the time of the last delivered notification about it, if any."""
     wanted = {"entity_id": {"$in": sorted(entity_ids)}, "state": {"$in": ["sent", "folded"]}}
     stages: list[Document] = [
         {"$match": wanted | {"happened": {"$nin": sorted(NOT_COUNTED)}}},
@@ -156,7 +156,7 @@ def save_progress(progress: CheckProgress) -> Upsert:
 
 
 def listing(db: Store, query: SafetyCheckQuery, now: float) -> Page:
-    """Return a page of the listed alarms, the newest first. Those handled since the last check are left out.
+    """Return a page of the critical alarms that nobody was notified of or has handled since, newest first.
 
     ``counts`` has ``checked_at`` (0 before the first check), ``stale`` (whether that is too long ago) and ``unmarked``
     (how many of the alarms lack the mark "nobody notified"). Raises InputError, StoreError.

@@ -61,7 +61,7 @@ def _pages_by_alarm(db: Store, since: float) -> dict[str, int]:
 
 
 def parents_of(db: Store, hosts: Collection[str]) -> dict[str, list[str]]:
-    """Return the names of the parents of each of these hosts that exists. Raises StoreError."""
+    """Map each host name to the names of its parent hosts. Unknown hosts are left out. Raises StoreError."""
     found = entities.by_ids(db, [id_of(each) for each in hosts])
     return {
         names_in(entity_id)[1]: [names_in(parent)[1] for parent in each.get("parents", ())]

@@ -17,7 +17,7 @@ INDEXES = (IndexModel([("updated", ASCENDING)], name="expiry", expireAfterSecond
 
 
 def get_all(db: Store, keys: Collection[str]) -> dict[str, tuple[float, float]]:
-    """Return the uptime in seconds and the trap's Unix time, for each known key. Raises StoreError."""
+    """Return a device's uptime in seconds and the Unix time of its SNMP trap, per stored key. Raises StoreError."""
     with store_errors("reading uptimes"):
         found = db[COLLECTION].find({"_id": {"$in": list(keys)}})
         return {each["_id"]: (each["uptime"], each["received"]) for each in found}

@@ -21,7 +21,7 @@ MAX_LENGTH = 8192
 
 
 def sent_labels(extra: Mapping[str, object]) -> tuple[str, ...]:
-    """Return the alert labels of a check as ``name=value`` strings, or an empty tuple if they are too long."""
+    """Return a check's alert labels as ``name=value`` strings, or () if their total length exceeds ``MAX_LENGTH``."""
     labels = extra.get(SENT_LABELS)
     if not isinstance(labels, dict):
         return ()

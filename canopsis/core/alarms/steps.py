@@ -105,5 +105,5 @@ def count_steps(stored_steps: Iterable[Mapping[str, Any]]) -> dict[str, int]:
 
 
 def was_touched(step_types: Iterable[str]) -> bool:
-    """Return whether a person acted on an alarm that has steps of these types."""
+    """Return whether these types of alarm history entry include an operator's action, such as an acknowledgement."""
     return not _ACTIONS.isdisjoint(step_types)

@@ -62,7 +62,7 @@ def frame_of(versions: Sequence[Version], name: str, now: float) -> ReportFrame 
 
 
 def deletable_spans(versions: Sequence[Version], corrections: Sequence[Correction], within: Period) -> Iterator[Period]:
-    """Yield the runs of complete days of which the reports of months, quarters and years need only the totals."""
+    """Yield the ranges of days whose detailed history can be deleted without changing any monthly SLA report."""
     # A report can begin or end at each of these times. A year uses its last zone, which may not be January's.
     edges: set[float] = {within.start}
     for earlier, later in pairwise(versions):

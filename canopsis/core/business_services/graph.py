@@ -41,7 +41,7 @@ class Link:
     matches: int = 0
 
     def counted(self, status: Status) -> Status:
-        """Return the status that a member counts as. Its settings can remap states, or treat missing data as OK."""
+        """Return a member's status after applying its settings, which can remap states or treat missing data as OK."""
         if status.no_data:
             is_expected = self.member.when_missing == "ok" and status in (MISSING, _EMPTY)
             return HEALTHY if is_expected else status
@@ -138,7 +138,7 @@ class Graph:
         self._put_member(entity_id, matching, status)
 
     def put_unreadable_entity(self, entity_id: str, service_ids: Collection[str], status: Status) -> None:
-        """Add an entity that patterns cannot be tested on, as if it matched those of the given business services."""
+        """Add an entity whose document is damaged. It is assumed to match the member patterns of ``service_ids``."""
         matching = [each for each in self._pattern_links if each.node.definition.id in service_ids]
         self._put_member(entity_id, matching, status)
 
@@ -167,7 +167,7 @@ class Graph:
             self._count_matches((*new.links, *new.shadowed), 1)
 
     def set_status(self, entity_id: str, status: Status) -> None:
-        """Record the status of an entity. It is ignored if the entity is a member of nothing."""
+        """Record the status of an entity. It is ignored if the entity belongs to no business service."""
         old = self.members.get(entity_id)
         if old is None or old.status == status:
             return
@@ -210,7 +210,7 @@ class Graph:
         return found
 
     def entities_of(self, node: Node) -> Iterator[tuple[str, Link, Status]]:
-        """Yield each entity that is a direct member of ``node``. This reads all members of the graph."""
+        """Yield each entity that is a direct member of the business service ``node``. This scans all entities."""
         for entity_id, membership in self.members.items():
             for link in membership.links:
                 if link.node is node:

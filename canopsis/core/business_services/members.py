@@ -43,7 +43,7 @@ def status_of_alarm(alarm: Mapping[str, Any]) -> Status:
 
 
 def status_of_damaged_alarm(alarm: Mapping[str, Any]) -> Status:
-    """Return the problem that an alarm shows although ``status_of_alarm`` fails on it, or else "no data"."""
+    """Return a fallback status for an invalid alarm document: warning or critical if it says so, or else "no data"."""
     return Status(alarm["state"]) if alarm.get("state") in (WARNING, CRITICAL) else NOT_EVALUATED.status
 
 

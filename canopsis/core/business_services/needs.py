@@ -25,7 +25,7 @@ _NONCRITICAL_BEST_FIRST = (OK, WARNING, UNKNOWN)
 
 @dataclass(frozen=True, slots=True)
 class Amount:
-    """How many members of a business service must be OK, by weight: a fixed number, a percentage, or all but some."""
+    """A business service's threshold of OK members, such as "2", "50%" or "all but 1". A member counts by weight."""
 
     kind: Literal["count", "percent", "all but", "exactly one", "none"]
     value: Fraction = Fraction(0)

@@ -54,7 +54,7 @@ _ALLOWED = f"numbers, inputs, + - * / ^, brackets, and {', '.join([*_AGGREGATES,
 
 
 class NoValueError(CanopsisError):
-    """A formula has no result for the present values."""
+    """A formula cannot be evaluated with its current input values."""
 
 
 def compile_formula(text: str, inputs: Collection[str]) -> Formula:

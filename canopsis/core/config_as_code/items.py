@@ -36,7 +36,6 @@ class Item(NamedTuple):
 
     @property
     def id(self) -> str:
-        """The item's id, which is unique within its kind."""
         found: str = self.fields["id"]
         return found
 

@@ -26,7 +26,7 @@ def find_cycle_link(parents: Mapping[str, Collection[str]], new: Collection[Pare
 
 
 def find_closing_links(parents: Mapping[str, Collection[str]]) -> list[ParentLink]:
-    """Return (child, parent) links without which ``parents`` has no cycle. Each of them closes one."""
+    """Return (child, parent) links whose removal would break every cycle in the host graph ``parents``."""
     found = []
     visited: set[str] = set()
     for start in parents:

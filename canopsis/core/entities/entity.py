@@ -35,7 +35,7 @@ def id_of(component: str, resource: str | None = None) -> str:
 
 
 def business_service_entity(service_id: str) -> str:
-    """Return the id of the entity that has the alarm of a business service."""
+    """Return the id of the entity on which a business service's alarm is raised."""
     return id_of(BUSINESS_SERVICES_HOST, service_id)
 
 

@@ -49,7 +49,7 @@ class Scope:
 
     @property
     def expressions(self) -> tuple[str, ...]:
-        """One regular expression over entity ids for each set of patterns, valid in both MongoDB and Python."""
+        """The scope's name patterns, such as ``web*``, as regular expressions over entity ids for MongoDB or Python."""
         return tuple(map(_expression, self.patterns))
 
     def holds(self, entity_id: str) -> bool:

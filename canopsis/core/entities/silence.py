@@ -62,11 +62,11 @@ class SilenceTimeout(msgspec.Struct, frozen=True):
 
     @property
     def slack(self) -> float:
-        """The seconds by which an entity's stored last-event time may lag, to save writes. Alarms can be this late."""
+        """The seconds by which a "no events" alarm may be late, because last-seen times are written only this often."""
         return min(self.after / 10, _MAX_CRON_SLACK if self.cron else _MAX_SLACK)
 
     def due(self, received_at: float) -> float:
-        """Return when the next event is due, given the recorded time of the last one."""
+        """Return when an entity is expected to send its next event, given the time of its last one."""
         return self.deadline(received_at) - (self.timetable.grace if self.timetable else 0.0)
 
     def deadline(self, received_at: float) -> float:

@@ -35,14 +35,14 @@ def update_firing_alerts(alarm: Alarm | None, received: Alert) -> list[Alert]:
 
 
 def is_new_alert(alarm: Alarm, fingerprint: str) -> bool:
-    """Return whether an alert with this fingerprint is a further problem of an alarm that is already failing."""
+    """Return whether an alarm is already failing and this fingerprint is not among its firing alerts yet."""
     firing = {each.fingerprint for each in alarm.alerts}
     # An older release stored alerts without their fingerprints, so it is unknown which of them fire.
     return bool(alarm.state and fingerprint) and firing.isdisjoint(("", fingerprint))
 
 
 def worst(alerts: list[Alert]) -> Alert | None:
-    """Return the worst alert. Of equally bad ones, the newest is shown, because it is the one that nobody knows yet."""
+    """Return the alert with the worst state. In a tie the newest wins, because operators have not seen it yet."""
     return max(reversed(alerts), key=lambda each: WEIGHTS[each.state], default=None)
 
 

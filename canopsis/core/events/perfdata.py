@@ -153,7 +153,7 @@ class _LenientParser:
         return items
 
     def _item(self, found: re.Match[str]) -> tuple[int, PerfData | None]:
-        """Return the end offset and the metric, if any, of an item that matched the standard syntax."""
+        """Parse one well-formed ``label=value`` entry. Return where it ends in the text, and its metric if valid."""
         if found["value"] is None:
             self._end_words(found.start())
             return found.end(), None
@@ -162,7 +162,7 @@ class _LenientParser:
         return self._malformed_item(found.start())
 
     def _malformed_item(self, at: int) -> tuple[int, PerfData | None]:
-        """Return the end offset of a malformed item, and its metric if one can be recovered."""
+        """Parse one malformed entry. Return where it ends in the text, and its metric if one can be recovered."""
         text = self._text
         label = _ANY_LABEL.match(text, at)
         if label is None:

@@ -89,7 +89,7 @@ def _seconds_left_at_scale(hours: Hours, scale: Scale) -> float | None:
 
 
 def _periods(hours: Hours, length: int) -> list[float | None]:
-    """Return the minimum free capacity of each complete period. A partial day could miss the daily peak."""
+    """Return the minimum free capacity per hour or day. A partial day is left out, as it could miss the daily peak."""
     starts = range(0, len(hours) - length + 1, length)
     return [min((each for each in hours[at : at + length] if each is not None), default=None) for at in starts]
 

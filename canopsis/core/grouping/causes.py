@@ -137,7 +137,7 @@ class CauseGraph:
         return self._update_memberships(self._with_descendants(dirty | moved))
 
     def _may_have_links(self, name: str) -> bool:
-        """Return whether an alarm is in a group or could join one. Other alarms need no recomputation."""
+        """Return whether an alarm is grouped with others or could be. If not, regrouping can skip it."""
         if name in self._edges or name in self.standing or name in self._children or name in self._members:
             return True
         node = self.nodes.get(name)
@@ -208,7 +208,7 @@ class CauseGraph:
         return edges
 
     def _best_cause(self, key: GroupingKey) -> AlarmNode | None:
-        """Return the likeliest cause among the alarms for a grouping key: host alarms first, then the oldest."""
+        """Return the likeliest root cause among the alarms indexed under a key: host alarms first, then the oldest."""
         return min(self._open_nodes(self._offers[key]), key=_rank, default=None)
 
     def _retained_edge(self, node: AlarmNode, old: Edge | None, now: float) -> Edge | None:

@@ -37,7 +37,7 @@ class GroupingKey(NamedTuple):
 
 
 def host_key(name: str) -> GroupingKey:
-    """Return the key that matches the alarms of a host to that host's "down" alarm."""
+    """Return the lookup key by which the alarms on a host find that host's "down" alarm as their root cause."""
     return GroupingKey("", (name,))
 
 
@@ -71,7 +71,7 @@ class AlarmNode(msgspec.Struct, frozen=True, gc=False):
     last_ok: float = 0.0
 
     def was_ok_since(self, other: AlarmNode) -> bool:
-        """Return whether this check reported OK after ``other`` began to fail, so that it cannot be the cause."""
+        """Return whether this alarm's check was OK after ``other`` began to fail, so ``other`` is not its cause."""
         return self.last_ok > other.failed_at
 
     @property
@@ -80,7 +80,7 @@ class AlarmNode(msgspec.Struct, frozen=True, gc=False):
 
 
 def node_of(alarm: Mapping[str, Any], rules: Rules) -> AlarmNode:
-    """Build the graph node of a stored alarm, using the rules that were active when it entered its state."""
+    """Convert a stored alarm to an ``AlarmNode``, using the grouping rules active when it entered its current state."""
     host, resource, state, began = alarm["component"], alarm.get("resource"), alarm["state"], alarm["updated"]
     placed = ManualGrouping(**alarm["placed"]) if alarm.get("placed") else None
     is_active = bool(state) and not alarm.get("cancel")

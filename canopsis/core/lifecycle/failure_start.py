@@ -15,7 +15,7 @@ _FIELDS = frozenset({"failed_at", "last_ok"})
 
 
 def with_failure_start(change: Change, before: Alarm | None, around: AlarmContext) -> Change:
-    """Complete a change in which an alarm has opened or left OK. ``before`` is None for a new alarm."""
+    """Add to an alarm change when the failure began and when the check was last OK. ``before`` is the old alarm."""
     alarm, earlier = change.alarm, around.unrecovered
     failed_at, last_ok = alarm.failed_at, max(around.last_ok, 0.0 if before is None else before.updated)
     if earlier is not None and earlier.resolved is not None:

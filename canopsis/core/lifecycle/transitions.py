@@ -134,7 +134,7 @@ def can_skip_lifecycle(event: Event, alarm: Alarm | None, rules: LifecycleRules,
 
 
 def kind_of(steps: tuple[Step, ...], alarm: Alarm) -> ChangeType:
-    """Classify history steps of an alarm as ``opened``, ``resolved`` or ``changed``."""
+    """Return whether these new history entries mean that the alarm was ``opened``, ``resolved`` or just ``changed``."""
     if any(alarm_id(alarm.entity_id, step.e) == alarm.id for step in steps):
         return "opened"
     return "resolved" if any(step.type == "resolve" for step in steps) else "changed"

@@ -14,7 +14,7 @@ from canopsis.core.entities.scope import Scope
 
 
 def parts_outside_scope(scope: Scope, window: Mapping[str, Any]) -> Iterator[tuple[str, object]]:
-    """Yield the field and value of each part of a window that may reach outside ``scope``."""
+    """Yield (field, value) for each target of a maintenance window that may be outside the user's access ``scope``."""
     if window.get("pattern"):
         yield "pattern", window["pattern"]
     yield from (("business_services", each) for each in window.get("business_services", ()))

@@ -83,7 +83,7 @@ CompiledMapper = Callable[[object], Iterator[RawEvent | InvalidEvent]]
 
 @dataclass(frozen=True, slots=True)
 class MappedItem:
-    """The raw event or the error for one item of a payload, and the id of the mapper (empty if none matched)."""
+    """The result of converting one element of a webhook payload: an event or an error, and the mapper's id."""
 
     mapper: str
     found: RawEvent | InvalidEvent

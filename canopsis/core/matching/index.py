@@ -41,7 +41,7 @@ class Index:
         self._shared, self._always = _group_by_condition(known, unindexed)
 
     def places(self, subject: object) -> list[int]:
-        """Return the sorted positions of the patterns that ``subject`` may match."""
+        """Return the sorted list indexes of the patterns that an event or alarm (``subject``) may match."""
         found: set[int] = set(self._always)
         for read, texts, values in self._field_tables:
             value = read(subject)

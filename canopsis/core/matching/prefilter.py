@@ -28,9 +28,9 @@ class Prefilter:
         self.other_fields: frozenset[str] = frozenset().union(*map(patterns.fields_in, event_patterns))
 
     def concerns_entity(self, subject: object) -> bool:
-        """Return whether some pattern's conditions on the entity's constant fields hold, so its events may match."""
+        """Return whether an entity's events could match a pattern, judging only by fields that are fixed per entity."""
         return any(self._matchers[place](subject) for place in self._entity_index.places(subject))
 
     def concerns_event(self, event: object) -> bool:
-        """Return whether the event may match one of the patterns that test none of the entity's constant fields."""
+        """Return whether an event could match one of the patterns that cannot be ruled out by its entity alone."""
         return bool(self._event_index.places(event))

@@ -83,7 +83,7 @@ class RegexSet:
         self._add(regexes, 0)
 
     def matching(self, text: str) -> list[int]:
-        """Return the positions of the expressions that match anywhere in ``text``, in any order."""
+        """Return the list indexes of the expressions that match anywhere in ``text``, in any order."""
         found = [position for position, regex in self._single if regex.found_in(text)] if self._single else []
         for first, compiled in self._sets:
             if matches := compiled.Match(text):

@@ -155,7 +155,7 @@ class _Line:
 
 
 def _latest_lines(folded: Sequence[DigestItem]) -> list[_Line]:
-    """Return one line for each alarm, from its latest message."""
+    """Return one summary line for each alarm in a batch of notifications, built from the alarm's latest message."""
     latest = {message.alarm_id: _Line(message.subject, (message.alarm,)) for message in folded if message.alarm}
     return list(latest.values())
 

@@ -211,7 +211,7 @@ class Directory:
 
 
 def _names_people(text: str, owners: Collection[str]) -> bool:
-    """Whether an address names people. ``alarm:assignee`` and the like name nobody while that field is empty."""
+    """Whether an address is for people rather than a receiver. ``alarm:team`` is only if the alarm has a team."""
     address = _parse_address(text)
     if address.kind == "alarm":
         return any(owner.startswith(f"{address.name}:") for owner in owners)

@@ -116,7 +116,7 @@ class Escalator:
         self._messages: list[OutgoingMessage] = []
 
     def catch_up(self, earlier: Iterable[Progress]) -> None:
-        """Move on to the furthest step that one of the problems had reached under an earlier alarm or cause."""
+        """Skip ahead to the furthest step of the ``earlier`` escalations, so that escalating does not start over."""
         if progress := Progress.furthest([self.run.progress, *earlier]):
             self.run.step, self.run.step_at = progress
 
@@ -181,7 +181,7 @@ class Escalator:
         return _GOT_WORSE in self.rule.on
 
     def unreported_problems(self) -> list[Problem]:
-        """Return the alarms that are worse than, or joined long after, each page delivered to the recipients."""
+        """Return the alarms that no delivered page covers, for example because they got worse after it was sent."""
         recipients = (self.notice.find_recipient(name) for name in self._counting)
         delivered = [each.delivered for each in recipients if each and each.is_current and each.delivered]
         return [problem for problem in self.problems if not any(self._covers(page, problem) for page in delivered)]
@@ -249,7 +249,7 @@ class Escalator:
         return self._flapping_occasion(page) if self.run.flapping else None
 
     def _reuse_page(self, name: str, step: int) -> Page | None:
-        """Adopt and return an earlier page that counted the followers while they waited for the rule's ``after``."""
+        """Return a page to the destination ``name`` that already mentioned these grouped alarms, to avoid a second."""
         recipient = self.notice.find_recipient(name)
         page = None if recipient is None else recipient.page
         if recipient is None or page is None or page.is_past or page.result is DeliveryResult.FAILED:
@@ -359,7 +359,7 @@ class Escalator:
         recipient.page, recipient.is_current = page, True
 
     def _mark_as_fallback(self, page: Page, occasion: Occasion) -> None:
-        """Make a message of this round say that the rule reached nobody, if it also serves the fallback."""
+        """If a newly queued page also goes to a fallback recipient, make it say that nobody else was reached."""
         for message in self._messages if occasion == "fallback" else ():
             if message.id == page.notification_id:
                 message.context = structs.replace(message.context, occasion=occasion)
@@ -487,7 +487,7 @@ class Escalator:
         return page.result is DeliveryResult.PENDING and self._now < _deadline_of(page)
 
     def _follow_private_receiver(self) -> None:
-        """Track the delivery of an already queued message, for a rule that sends directly, such as to a webhook."""
+        """Track the delivery of a message that a rule sent with its own notifier settings, such as a webhook call."""
         page = self.notice.ensure_recipient(PRIVATE_RECEIVER).page
         if page is None or page.result is DeliveryResult.DELIVERED:
             self.reach = Reach.REACHED

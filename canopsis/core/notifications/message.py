@@ -79,12 +79,12 @@ class Message:
 
     @property
     def incident(self) -> str:
-        """The alarm id under which the destination knows the problem. In a crash loop, that is an earlier alarm's."""
+        """The alarm id that identifies the incident to the receiver. If a check keeps failing, an earlier alarm's."""
         return self.context.incident or self.alert["alarm_id"]
 
     @property
     def is_past(self) -> bool:
-        """Whether the message is the only one about a problem that is already over."""
+        """Whether the message reports a problem that cleared before the recipient could be notified of it."""
         return self.context.past is not None
 
     @property

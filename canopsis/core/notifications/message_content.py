@@ -107,7 +107,7 @@ def describe_alarm(
     people: Sequence[str],
     zone: tzinfo | None,
 ) -> MessageContent:
-    """Return the body of a message about one alarm, or about a cause and its group."""
+    """Return the body of a notification about one alarm, or about a root cause and the alarms grouped under it."""
     facts = [*_identity_facts(alert, subject), *_time_facts(alert, happened, zone), *_owner_facts(alert, happened)]
     if people:
         facts.append(Fact("For", ", ".join(people)))
@@ -138,7 +138,7 @@ def _output(alert: Mapping[str, Any], subject: str) -> str:
 
 
 def _identity_facts(alert: Mapping[str, Any], subject: str) -> Iterator[Fact]:
-    """Yield body lines with the alarm's name and state, unless the subject has both, and with its root cause."""
+    """Yield body lines that give the alarm's name and state (unless already in the subject) and its root cause."""
     title = title_of(alert)
     state = STATES[alert.get("state", 0)].upper()
     subject_has_state = state in subject or subject.startswith("Resolved")

@@ -24,7 +24,7 @@ PRIVATE_RECEIVER = ""
 
 
 class Phase(StrEnum):
-    """The phases of a notification rule's work on one alarm. ``state_machine`` defines the transitions."""
+    """The state of one notification rule for one alarm, such as waiting or notifying. See ``state_machine``."""
 
     WAITING = "waiting"
     HELD = "held"
@@ -280,7 +280,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     @property
     def is_failing(self) -> bool:
-        """Whether the alarm is a problem for the rule at the moment."""
+        """Whether the rule currently treats the alarm as failing, rather than as recovered or not matching."""
         return self.since is not None and self.break_at is None
 
     def find_recipient(self, name: str) -> Recipient | None:
@@ -294,13 +294,13 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         return recipient
 
     def stop_waiting(self, run: EscalationRun, now: float) -> None:
-        """End an escalation's wait for a delivery, and add its length to the waits of the problem."""
+        """Stop timing how long an escalation has been unable to reach anybody, and add that time to ``waited``."""
         if run.unreached_since is not None:
             self.waited += now - run.unreached_since
             run.unreached_since = None
 
     def wake_by(self, time: float) -> None:
-        """Bring the wake-up timer forward to ``time``, unless it is already earlier. Infinity has no effect."""
+        """Schedule the next evaluation of this rule and alarm for ``time``, unless an earlier one is scheduled."""
         if time < (inf if self.wake_at is None else self.wake_at):
             self.wake_at = time
 

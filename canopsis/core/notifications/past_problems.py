@@ -1,4 +1,4 @@
-"""Reports a problem as past, once, if it was due for a page and ended before anybody could be reached.
+"""Sends one after-the-fact message about a problem that should have paged, but cleared before anybody was reached.
 
 The pages that still wait in the outbox are withdrawn. They would wake somebody for a problem that is over.
 """
@@ -20,7 +20,7 @@ from canopsis.core.notifications.situation import Situation
 
 
 def note_if_reported(notice: Notice, situation: Situation) -> None:
-    """Record that a page about a problem, or about its cause, has reached somebody."""
+    """Set ``notice.is_reported`` if a page about the alarm, or about its root cause, has been delivered."""
     if notice.since is None or notice.is_reported:
         return
     joined_at = situation.joined_at(notice) or (0.0 if notice.problem is None else notice.problem.joined_at)
@@ -39,7 +39,7 @@ def past_problem_of(notice: Notice) -> PastProblem:
 
 
 def begin_report(notice: Notice, situation: Situation) -> None:
-    """Start the report of a problem that has ended unreported, or set the timer for its end."""
+    """Schedule an after-the-fact message if an alarm should have paged, but cleared before anybody was reached."""
     if notice.is_failing:
         notice.past = None
     if notice.is_failing or notice.is_reported or not notice.was_due:

@@ -1,6 +1,6 @@
-"""Measures how long an alarm has been a problem, for the delay (``after``) of a notification rule.
+"""Measures how long an alarm has been failing, for the delay (``after``) of a notification rule.
 
-A short recovery pauses the timer and does not reset it. Otherwise a service in a crash loop would never notify. A
+A short recovery only pauses the timer. Otherwise a service that keeps crashing and restarting would never notify. A
 problem ends once the check has been OK, or better than the rule's pattern, for five minutes. Unknown is not better.
 """
 
@@ -25,7 +25,7 @@ _UNKNOWN = STATES.index("unknown")
 
 
 def update_clock(notice: Notice, rule: ActiveRule, situation: Situation) -> None:
-    """Update how long an alarm has been a problem for a rule, from its recent changes and its current state."""
+    """Update the timer that a rule's delay is compared with: how long the alarm has been failing and matching."""
     if notice.is_failing and not notice.matched_state:  # Earlier releases did not store it.
         notice.matched_state = notice.worst_state = WEIGHTS.index(notice.severity)
     severity = notice.severity
@@ -79,14 +79,14 @@ def _apply_change(notice: Notice, rule: ActiveRule, change: AlarmChange) -> None
 
 
 def ends_at(notice: Notice) -> float:
-    """Return when a problem ends unless it comes back. Infinity while its check fails, and 0 if there never was one."""
+    """Return when an alarm's recovery becomes final. Infinity while it is still failing, and 0 if it never failed."""
     if notice.since is None:
         return 0.0
     return inf if notice.break_at is None else notice.break_at + RECOVERY_TIME
 
 
 def _continues(notice: Notice, state: int, at: float) -> bool:
-    """Whether a state that the rule's pattern does not match continues its problem, because it is no improvement."""
+    """Whether an alarm that no longer matches the rule still counts as failing, because it got worse or unknown."""
     is_no_better = state == _UNKNOWN or WEIGHTS[state] > WEIGHTS[notice.matched_state]
     return is_no_better and notice.matched_state not in (0, state) and at < ends_at(notice)
 
@@ -109,7 +109,7 @@ def track_queued_message(notice: Notice, change: AlarmChange, now: float) -> Non
 
 
 def _observe(notice: Notice, rule: ActiveRule, *, failing_state: int, is_muted: bool, at: float) -> None:
-    """Record the alarm's condition from the time ``at`` on. ``failing_state`` is 0 if it is no problem for the rule."""
+    """Start, pause or resume the timer of an alarm's failure at time ``at``. ``failing_state`` 0 means recovered."""
     notice.was_due = not is_muted and (notice.was_due or _was_due_before(notice, rule, at))
     if is_muted:
         notice.unmuted_at, notice.progress = None, None
@@ -138,7 +138,7 @@ def _begin_problem(notice: Notice, at: float) -> None:
 
 
 def _was_due_before(notice: Notice, rule: ActiveRule, at: float) -> bool:
-    """Whether a page was due at some time in the current failure before ``at``, even if no round ran then."""
+    """Whether the rule should have paged before ``at``: its delay had passed, within its hours, while not muted."""
     if notice.since is None or notice.break_at is not None or notice.unmuted_at is None:
         return False
     period = rule.schedule.next(start := max(notice.since + rule.act.after, notice.observed_at, notice.unmuted_at))

@@ -73,7 +73,7 @@ def derive_problem_state(
     contact_names: Mapping[str, str] | None = None,
     matches_paging_rule: bool = False,
 ) -> ProblemState | None:
-    """Return the state of an alarm's problem, or None if the alarm is OK or resolved.
+    """Return whether an alarm is waiting, paged, muted or not notified, and why. None if it is OK or resolved.
 
     Args:
         cause: The alarm that it is grouped under, if any.
@@ -104,7 +104,7 @@ def derive_problem_state(
 
 
 def withhold_cause(state: ProblemState) -> ProblemState:
-    """Remove what a state reveals about the alarm's cause, for a user who may not see the cause."""
+    """Remove the details of an alarm's root cause from its paging status, for a user who may not see that cause."""
     return structs.replace(_build_state(state.state, Verdict("withheld")), through=state.through)
 
 
@@ -118,7 +118,7 @@ def _name_of_cause(alarm: Alarm) -> str:
 
 
 def _combine_rules(states: Sequence[ProblemState]) -> ProblemState:
-    """Choose among the states that several rules give: the one that takes precedence, then the one that ends first."""
+    """Pick one paging status from those of an alarm's rules: by precedence, and then the one that ends first."""
     first = min(states, key=lambda each: (_PRECEDENCE.index(each.state), each.until or 0.0, not each.reached))
     if first.state != "paged":
         return first
@@ -174,7 +174,7 @@ def _find_mute_by_cause(problem: Problem, cause: Alarm) -> ProblemState | None:
 
 
 def _derive_own_state(alarm: Alarm, notice: Notice, contact_names: Mapping[str, str]) -> ProblemState | None:
-    """Return the state that one rule gives to an alarm that it handles by itself, or None if it does not page."""
+    """Return an alarm's paging status under one rule, ignoring any root cause. None if the rule does not page."""
     assignee = None if alarm.assignee is None else {"name": alarm.assignee.name}
     owners = owners_of({"team": alarm.team, "owner": alarm.owner, "assignee": assignee})
     active_runs = [run for run in notice.runs if run.paused_at is None]
@@ -203,7 +203,7 @@ def _derive_follower_state(
 
 
 def _find_run(runs: Iterable[EscalationRun], owners: Sequence[str]) -> EscalationRun | None:
-    """Return the escalation for an alarm with these owners. An escalation lists only the owners that its rule uses."""
+    """Return the escalation that is responsible for an alarm with this team, owner and assignee (``owners``)."""
     candidates = [run for run in runs if set(run.owners or ()) <= set(owners)]
     return max(candidates, key=lambda run: len(run.owners or ()), default=None)
 
@@ -219,7 +219,7 @@ def _derive_run_state(run: EscalationRun, notice: Notice, contact_names: Mapping
 
 
 def _derive_held_state(notice: Notice) -> ProblemState:
-    """Return the state of a problem for which a rule has no active escalation."""
+    """Return "waiting" or "not notified", with the logged reason, for an alarm that a rule is not escalating."""
     # Entries about messages and their recipients can follow the one that explains the phase.
     holds = (entry.verdict for entry in reversed(notice.log) if not _is_about_message(entry.verdict))
     hold = next(holds, Verdict("unseen"))

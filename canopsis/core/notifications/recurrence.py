@@ -1,7 +1,7 @@
-"""Carries a problem over from one alarm to the next, when a check fails again within five minutes of its recovery.
+"""Treats two alarms as one problem when a check fails again within five minutes of its recovery.
 
-The first alarm of such a crash loop is resolved as usual, and its return is paged. From then on the resolution waits
-for the end of the problem, and each new alarm takes over the recipients, so that the loop does not page at each turn.
+The first recovery and the second failure are notified as usual. After that, "resolved" is sent only once the check
+stays OK, and each new alarm inherits who was notified, so that a service that keeps crashing does not keep paging.
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ _CARRIED_OVER_WITH_RECIPIENTS = ("was_due", "runs", "addresses", "owners", "last
 
 
 def resolution_waits(notice: Notice, *, next_alarm_at: float | None, now: float) -> bool:
-    """Whether the resolution of a closed alarm is held back, because its problem has come back before or since."""
+    """Whether to delay the "resolved" message of a closed alarm, because its check keeps failing again."""
     may_come_back = notice.is_recurring or next_alarm_at is not None
     return may_come_back and not notice.has_ended and (next_alarm_at or now) < ends_at(notice)
 
 
 def continue_problem(earlier: Notice, notice: Notice) -> None:
-    """Move the clocks of a problem from the notice of a resolved alarm to that of the entity's new alarm."""
+    """Copy timers and escalation progress from a resolved alarm to the new alarm of a check that failed again."""
     # After a crash, the new notice can already be stored.
     if notice.since is None:
         source = earlier.copy()

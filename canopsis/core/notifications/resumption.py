@@ -14,7 +14,7 @@ _ENDING_STEPS = {"acknowledged": "ackremove", "snoozed": "unsnooze", "cancelled"
 
 
 def explain_resumption(notice: Notice, alarm: Alarm) -> MessageContext:
-    """Return the context of the first page after an interruption: what the interruption was, and what ended it."""
+    """Return why paging had stopped, such as a snooze, and why it resumes, to explain that in the next page."""
     reasons = (entry.verdict.reason for entry in reversed(notice.log))
     reason = next((each for each in reasons if each in _INTERRUPTIONS), "")
     ending = next((step for step in reversed(alarm.steps) if step.type == _ENDING_STEPS.get(reason)), None)

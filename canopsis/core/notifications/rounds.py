@@ -46,7 +46,7 @@ class Records(Protocol):
         """
 
     def recently_resolved(self, entity_ids: Collection[str], since: float) -> Iterable[str]:
-        """Return the ids of the resolved alarms of these entities whose problem lasted until ``since`` or later."""
+        """Return the ids of these entities' resolved alarms that were still failing at ``since`` or later."""
 
     def delivery_results(self, notification_ids: Collection[str]) -> Mapping[str, DeliveryResult]:
         """Return the delivery result of each message, by id. Messages batched into a digest share its result."""
@@ -94,7 +94,7 @@ def run_round(
 
 
 def _is_cause_ruled_out(alarm: Alarm, cause: Alarm) -> bool:
-    """Whether a follower has been OK and failed again since its cause began. Grouping misses a very short failure."""
+    """Whether the alarm's check was OK after ``cause`` began to fail, which shows that the two are unrelated."""
     is_manual = alarm.cause is not None and alarm.cause.by == "hand"
     return not is_manual and alarm.last_ok > (cause.failed_at or cause.updated)
 
@@ -167,7 +167,7 @@ class _Round:
     # Reading
 
     def _earlier_alarm_ids(self) -> Iterable[str]:
-        """Return the resolved alarms whose problems the new alarms of this round may continue."""
+        """Return the ids of recently resolved alarms whose entities have just opened a new alarm."""
         if not self._openings:
             return ()
         first_opening = min(changes[0].at for changes in self._openings.values())
@@ -198,7 +198,7 @@ class _Round:
         return notices[rule_id]
 
     def _load_groups(self, alarm_ids: Collection[str]) -> None:
-        """Load these alarms, and their current and former causes."""
+        """Load these alarms, and the root-cause alarms that they are or were grouped under."""
         loaded: set[str] = set()
         wanted = set(alarm_ids)
         while wanted:
@@ -236,7 +236,7 @@ class _Round:
     # Deciding
 
     def _processing_order(self, alarm_id: str) -> tuple[bool, float, bool, str]:
-        """Sort key that puts resolved alarms before their entities' next ones, and followers before their causes."""
+        """Sort key that puts resolved alarms before open ones, and grouped alarms before their root causes."""
         alarm = self._result.alarms.get(alarm_id)
         was_follower = any(notice.under for notice in self._notices[alarm_id].values())
         has_no_cause = not was_follower and (alarm is None or alarm.cause is None)
@@ -245,7 +245,7 @@ class _Round:
         return False, alarm.resolved or 0.0, has_no_cause, alarm_id
 
     def _continue_problems(self, alarm_id: str) -> None:
-        """If an alarm has just opened, let it continue the problems of its entity's previous alarm."""
+        """If an alarm opened soon after its entity's last one, let it inherit that alarm's timers and escalations."""
         opening = next((change for change in self._changes.get(alarm_id, ()) if change.opened_on), None)
         if opening is None:
             return

@@ -62,12 +62,12 @@ class Situation:
         return self.alarm.unstable is not None and self.alarm.unstable.status == FLAPPING
 
     def joined_at(self, notice: Notice) -> float:
-        """Return when the alarm joined its group, or when its problem began if that was later. 0 without a cause."""
+        """Return when the alarm was grouped under its root cause or, if later, began to fail. 0 if ungrouped."""
         cause = self.alarm.cause
         return 0.0 if cause is None else max(cause.since, notice.regrouped, notice.began_at)
 
     def recipients_named(self, name: str) -> list[Recipient]:
-        """Return what each rule of the alarm has recorded about a destination."""
+        """Return the records of what the destination ``name`` was sent about this alarm, one for each rule."""
         return [each for notice in self.notices for each in notice.recipients if each.name == name]
 
     def queue(

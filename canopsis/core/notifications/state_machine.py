@@ -123,7 +123,7 @@ def advance_notice(
 def keeps_own_escalation(
     alarm: Alarm, cause: Alarm | None, notices: Collection[Notice], rules: Mapping[str, ActiveRule]
 ) -> bool:
-    """Whether a grouped alarm is paged by itself, because it began well before its cause and is being escalated."""
+    """Whether an alarm keeps paging separately from its root cause: it began well before, and is already escalating."""
     if cause is None:
         return False
     for notice in notices:
@@ -142,7 +142,7 @@ def close_notice(notice: Notice) -> None:
 
 
 def _paged_destinations(notices: Iterable[Notice], *, besides: str) -> set[str]:
-    """Return the destinations that any rule but ``besides`` has paged."""
+    """Return the receivers and mail addresses that were paged, ignoring the pages of the rule ``besides``."""
     recipients = (each for notice in notices if notice.rule != besides for each in notice.recipients)
     return {each.name for each in recipients if each.page is not None and not each.page.is_past}
 
@@ -157,7 +157,7 @@ def _filter_owners(owners: Owners, rule: ActiveRule, situation: Situation) -> Ow
 
 
 def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situation) -> None:
-    """Note how far the group's escalation has come, so that a follower which leaves the group continues from there."""
+    """Copy the root cause's escalation step to a grouped alarm, which resumes from that step if it is ungrouped."""
     owners = () if notice.problem is None else _filter_owners(notice.problem.owners, rule, situation)
     for of_cause in (each for each in situation.cause_notices if each.id == notice.under):
         for run in (each for each in of_cause.runs if each.owners in (owners, None)):
@@ -188,7 +188,7 @@ def _has_outlasted_cause(notice: Notice, situation: Situation) -> bool:
 
 
 def release_recipients(notice: Notice) -> None:
-    """Flag the recipients that no escalation of the alarm includes any more, so they are paged again on rejoining."""
+    """Flag the recipients who are no longer responsible for an alarm, so they get a new page if that changes back."""
     if notice.rule == BY_HAND:
         return
     responsible = {name for run in notice.runs for name in run.audience}
@@ -318,7 +318,7 @@ class _Transition:
         return self._notice.armed or bool(self._followers) or bool(self._notice.recipients)
 
     def _resume_returned_problem(self) -> None:
-        """Keep a paused escalation from expiring if its problem has come back since, even between two rounds."""
+        """Resume an escalation that was paused by a recovery, if the alarm has failed again since, even briefly."""
         notice, owners = self._notice, self._relevant_owners(owners_of(self._alert))
         for run in notice.runs:
             is_of_this_problem = run.owners == owners and run.started_at >= notice.began_at
@@ -419,10 +419,10 @@ class _Transition:
         )
 
     def _wait_for_cause(self) -> Verdict | None:
-        """Delay a group's first page while its cause may still explain the followers away.
+        """Return a reason to delay the first page about the alarms grouped under this root cause, or None.
 
-        After the cause has recovered, they will probably clear at their next check. While it is young, it may recover,
-        or be grouped under another alarm itself.
+        If the root cause has recovered, they will probably clear at their next check. If it has only just begun, it may
+        still recover, or be grouped under another alarm itself.
         """
         if self._alarm.state:
             reason, until = "young", max(self._followers_due_at, self._alarm.pending_until or 0.0)
@@ -432,7 +432,7 @@ class _Transition:
         return Verdict(reason, until=until) if self._now < until and not self._is_paged_by_other_rules() else None
 
     def _is_paged_by_other_rules(self) -> bool:
-        """Whether other rules have paged all who come first for some follower, so that waiting would spare nobody."""
+        """Whether, for some alarm in the group, other rules have already paged all of this rule's first recipients."""
         paged = _paged_destinations(self._situation.notices, besides=self._notice.rule)
         for owners, known_to in {(problem.owners, problem.known_to) for problem in self._followers}:
             names = self._situation.directory.audience(self._rule.rule.to, owners, self._now).destinations
@@ -442,7 +442,7 @@ class _Transition:
 
     @property
     def _wait_limit(self) -> float:
-        """When the problem that has been due for longest must be paged. A short recovery only moves its due time."""
+        """The latest time to which a group's first page may be delayed: ``MAX_CAUSE_WAIT`` after it became due."""
         due_times = [each.due_at for each in self._followers if each.muting is Muting.NONE] + [self._due_at]
         return min(filter(None, due_times), default=self._now) + MAX_CAUSE_WAIT
 
@@ -536,7 +536,7 @@ class _Transition:
         return escalators
 
     def _earlier_progress(self, problems: Iterable[Problem]) -> Iterator[Progress]:
-        """Yield how far these problems had escalated, except followers for which this alarm has been paged since."""
+        """Yield the escalation steps that these alarms reached earlier, except where a group page has covered them."""
         notice = self._notice
         paged_at = max((each.page.at for each in notice.recipients if each.page is not None), default=0.0)
         for problem in problems:

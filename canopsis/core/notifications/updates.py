@@ -52,7 +52,7 @@ class Updater:
             self._hand_over_if_acknowledged(self._rule)
 
     def send_resolution(self) -> None:
-        """Report the end of the alarm. Whoever has not received its page gets one message about a past problem."""
+        """Send "resolved" to the recipients. Those who never got the page get a summary of the problem instead."""
         notice, situation = self._notice, self._situation
         unaware = {each.name: each for each in notice.recipients if self._is_unaware(each.name)}
         for recipient in unaware.values():
@@ -69,7 +69,7 @@ class Updater:
                 self._forget_pages_of_other_rules(name)
 
     def _forget_pages_of_other_rules(self, name: str) -> None:
-        """Let the other rules page a destination again if the problem comes back, because it has read "resolved"."""
+        """Clear the record of pages to a destination that was sent "resolved", so that a new failure pages it again."""
         for other in self._situation.notices:
             recipient = other.find_recipient(name)
             if recipient is not None and recipient.has_received and not other.has_ended:
@@ -87,7 +87,7 @@ class Updater:
         return self._pages and not self._situation.alarm.state and was_paged and not has_received
 
     def _hand_over_if_acknowledged(self, rule: ActiveRule) -> None:
-        """Let the person who comes on call know of an acknowledged alarm, for which no escalation will page them."""
+        """Notify whoever comes on call of an acknowledged alarm. It no longer escalates, so they would miss it."""
         notice, situation, alarm = self._notice, self._situation, self._situation.alarm
         is_own_line = alarm.open and alarm.cause is None and alarm.maintenance is None
         if alarm.ack is None or not is_own_line or not notice.is_failing:

@@ -40,7 +40,7 @@ NAMES_NOBODY = ("gap", "unknown", "inactive")
 
 
 class Verdict(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One decision of the pipeline.
+    """A decision to send, delay or suppress a notification, with its reason.
 
     Attributes:
         reason: A key of ``REASONS``.

@@ -34,7 +34,7 @@ _ANY_TEAM = Dependent("alarm", "team")
 
 
 def find_dependents(contact_id: str, by_kind: Mapping[str, Mapping[str, Any]], now: float) -> tuple[Dependent, ...]:
-    """Return the items that can lead to a contact, nearest first. ``by_kind`` has the parsed items by kind and id."""
+    """Return the rotas, teams, rules and other objects that notify a contact, with direct references first."""
     references = dict(_references(by_kind, now))
     found = [Dependent("contact", contact_id)]
     # The list grows during the loop, so this is a breadth-first search.
@@ -45,7 +45,7 @@ def find_dependents(contact_id: str, by_kind: Mapping[str, Mapping[str, Any]], n
 
 
 def _references(by_kind: Mapping[str, Mapping[str, Any]], now: float) -> Iterator[tuple[Dependent, set[Dependent]]]:
-    """Yield each item with the items that it names."""
+    """Yield each rota, team, contact, rule and settings object, paired with the set of those that it refers to."""
     for rota in by_kind["rota"].values():
         yield Dependent("rota", rota.id), {Dependent("contact", name) for name in rota.contacts(now)}
     for team in by_kind["team"].values():

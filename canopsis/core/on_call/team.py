@@ -32,7 +32,7 @@ class Team(ConfigObject, kw_only=True):
             raise InputError.missing("members", self.members, "at least one contact, or else a rota")
 
     def references(self) -> dict[str, tuple[str, str]]:
-        """Return the kind and id of each item that the team names, by the path of its field."""
+        """Map each field that refers to a contact or rota to its target, as in ``{"manager": ("contact", "ann")}``."""
         found = {f"members[{index}]": ("contact", member) for index, member in enumerate(self.members)}
         if self.rota:
             found["rota"] = "rota", self.rota

@@ -68,7 +68,7 @@ class _OffHours:
     spans: tuple[tuple[int, int], ...]
 
     def is_idle(self, turn: int) -> bool:
-        """Return whether the turn with this number lies entirely outside the rota's hours."""
+        """Return whether shift number ``turn`` is entirely outside the rota's hours, like Sunday in a Mon-Fri rota."""
         start = turn * self.length % WEEK
         index = bisect_right(self.spans, start, key=lambda span: span[0]) - 1
         return index >= 0 and start + self.length <= self.spans[index][1]
@@ -130,7 +130,7 @@ def _idle_turns_in_weeks(off_hours: _OffHours, weeks: int) -> int:
 
 @lru_cache(maxsize=1000)
 def _leaves_out_member(off_hours: _OffHours, members: Sequence[str]) -> bool:
-    """Return whether a member would get only shifts outside the rota's hours, if those shifts were not skipped."""
+    """Return whether some member would never be on call, because all their shifts fall outside the rota's hours."""
     turns_per_cycle = WEEK // gcd(off_hours.length, WEEK)
     inspected = min(lcm(turns_per_cycle, len(members)), _MAX_TURNS_INSPECTED)
     spend(inspected)

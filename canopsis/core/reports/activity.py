@@ -89,7 +89,7 @@ def sum_pages(
 
 
 def _owners(contacts: Mapping[str, Contact]) -> dict[str, str]:
-    """Map each address that only one contact lists to that contact."""
+    """Map notification addresses to the contact that owns them. Addresses that contacts share are left out."""
     owners: dict[str, str] = {}
     for contact in contacts.values():
         for address in set(contact.to):

@@ -1,4 +1,4 @@
-"""The words of an incident timeline. Keys that begin with ``step_`` name a type of step."""
+"""The translatable texts of an incident timeline. Keys that begin with ``step_`` label alarm history entries."""
 
 from __future__ import annotations
 

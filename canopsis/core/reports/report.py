@@ -119,7 +119,7 @@ class Workload(msgspec.Struct):
 
 
 class Coverage(msgspec.Struct, frozen=True, kw_only=True):
-    """The Unix times between which report statistics exist: one end, and a start each for alarms, events and pages."""
+    """The time range for which report statistics exist. Alarms, events and pages each have their own start time."""
 
     counted_until: float | None = None
     history_since: float | None = None

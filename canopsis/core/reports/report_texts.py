@@ -1,4 +1,4 @@
-"""The words of a report's PDF, mail and command. ``|`` separates the items of a list."""
+"""The translatable texts of reports, for the PDF, the mail and the command line. ``|`` separates list entries."""
 
 from __future__ import annotations
 

@@ -116,7 +116,7 @@ class Sums(msgspec.Struct, omit_defaults=True):
         return self.people.setdefault(contact, PersonSums())
 
     def drop_quieter_checks(self) -> None:
-        """Drop the per-entity counts of the half of the entities with the fewest alarms. Overall totals are kept."""
+        """Save space by keeping per-entity counts only for the noisier half of the entities. Totals do not change."""
         checks = sorted(self.alarms_by_check | self.pages_by_check, key=lambda x: self.alarms_by_check.get(x, 0))
         for entity_id in checks[: ceil(len(checks) / 2)]:
             for counts in (self.alarms_by_check, self.healed_by_check, self.pages_by_check):

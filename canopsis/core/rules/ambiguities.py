@@ -38,7 +38,7 @@ def first_ambiguity(kind: ConfigKind[Any], rule: ConfigObject) -> InputError | N
 
 
 def describe_ambiguity(error: InputError) -> str:
-    """Return the warning for an ambiguous value that stays in force."""
+    """Format a warning about an ambiguous value in a rule, such as the duration ``1M``, with what to write instead."""
     return f"{error.field}: {error.value}; write {error.allowed}"
 
 

@@ -66,7 +66,7 @@ class CalendarPeriod:
         return Period(midnight(self.first, zone), midnight(self.stop, zone))
 
     def previous(self) -> CalendarPeriod:
-        """Return the period of the same kind that ends where this one begins."""
+        """Return the preceding period of the same kind, such as May for June."""
         last = self.first - DAY
         if "/" in self.name:
             name = f"{self.first - (self.stop - self.first)}/{last}"

@@ -63,7 +63,7 @@ class Replay(msgspec.Struct, kw_only=True):
 
 
 def fields_needed(rule: Rule) -> set[str]:
-    """Return the fields of alarms that the replay of a rule reads."""
+    """Return the alarm fields that must be loaded to simulate a rule on past alarms."""
     if isinstance(rule, GroupingRule):
         return set(fields_read(_rule_set(grouping_rule.KIND, rule)))
     return set(patterns.fields_in(rule.selector()))
@@ -85,7 +85,7 @@ def replay(rule: Rule, alarms: Sequence[PastAlarm]) -> Replay:
 
 
 def replay_parent(parent: str, hosts: Collection[str], alarms: Sequence[PastAlarm]) -> Replay:
-    """Replay the alarms as if ``parent`` had been the parent of ``hosts``."""
+    """Return how past alarms would have been grouped if ``parent`` had been the parent host of ``hosts``."""
     own = [each for each in alarms if not each.was_quiet and (each.host in hosts or each.name == parent)]
     with_parent = {each: {**each.fields, "parents": [parent] if each.host in hosts else []} for each in own}
     return _summarise(_newly_grouped(RuleSet(), with_parent))
@@ -102,7 +102,7 @@ def _replay_delays(rules: RuleSet[DelayRule, delay_rule.Delays], alarms: Sequenc
 
 
 def _begun_by(window: MaintenanceWindow, since: float) -> MaintenanceWindow:
-    """Move a daily or weekly window back by whole weeks, so that it also covers the time from ``since`` on."""
+    """Backdate a recurring maintenance window by whole weeks to ``since``, so that it can be tested on past alarms."""
     if window.start is None or window.stop is None or not _REPEATS_WEEKLY.fullmatch(window.rrule):
         return window
     weeks = max(0, ceil((window.start.timestamp() - since) / _WEEK.total_seconds()))
@@ -136,7 +136,7 @@ def _newly_grouped(rules: Rules, changed: Mapping[PastAlarm, Mapping[str, Any]])
 
 
 def _able_to_group(nodes: Mapping[PastAlarm, AlarmNode]) -> set[PastAlarm]:
-    """Return the alarms that were open at the same time as one they could be grouped with. Others need no replay."""
+    """Return the past alarms that overlapped in time with a related alarm. Only these could have been grouped."""
     offered = {key for node in nodes.values() for key in (*node.offers, *node.shares)}
     by_key: dict[GroupingKey, list[PastAlarm]] = defaultdict(list)
     for alarm in sorted(nodes, key=lambda each: each.opened):

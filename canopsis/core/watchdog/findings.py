@@ -1,4 +1,4 @@
-"""Turns the site's status into the watchdog's findings."""
+"""Detects failures of Canopsis itself, such as a stuck engine, from the status report that the watchdog polls."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ Status = Mapping[str, Any]
 
 @dataclass(slots=True)
 class Findings:
-    """The result of one check.
+    """The failures of Canopsis itself that the watchdog found in one health check.
 
     Attributes:
         failures: What is broken and what to do, by ``SITE``, ``API_KEY`` or the key of a host.
@@ -52,14 +52,14 @@ def host_key(host: str) -> str:
 
 
 def is_hidden(key: str, failures: Collection[str]) -> bool:
-    """Return whether the state of ``key`` is unknown, because one of the ``failures`` keeps it from being checked."""
+    """Return whether the component ``key`` cannot be checked, because the site is down or the API key is rejected."""
     if SITE in failures:
         return key != SITE
     return API_KEY in failures and key not in (SITE, API_KEY)
 
 
 class Inspector:
-    """Compares successive statuses, because a stuck engine still sends heartbeats. Times are monotonic seconds."""
+    """Detects stuck engines, which still send heartbeats, by comparing status reports. Times are monotonic seconds."""
 
     def __init__(self, host: str) -> None:
         self._host = host
@@ -72,7 +72,7 @@ class Inspector:
         self._lost_servers = LostServers()
 
     def inspect(self, status: Status, now: float, web_servers: Sequence[UnreachableServer] = ()) -> Findings:
-        """Return what is broken. ``web_servers`` are the unreachable ones, which the status does not list."""
+        """Return the failures in a status report. Unreachable web servers are passed separately, in ``web_servers``."""
         findings = Findings()
         instances = [each for each in status["engines"] if not each.get("ended")]
         progressing = self._track_progress(instances, now)
@@ -99,7 +99,7 @@ class Inspector:
         return findings
 
     def needs_probe(self, findings: Findings, now: float) -> bool:
-        """Return whether to send an event, to tell an idle site from a stuck one."""
+        """Return whether to send a test event, to find out whether event processing is stuck or only idle."""
         if findings.events_pass:
             return False
         return self._waiting_since is None or now - self._probed_at >= PROBE_INTERVAL
@@ -163,7 +163,7 @@ def _unreachable_members(status: Status) -> list[UnreachableServer]:
 
 
 def _inspect_senders(instances: Sequence[Mapping[str, Any]], findings: Findings) -> None:
-    """Find senders that run, but send nothing."""
+    """Add a failure to ``findings`` for notification senders that are running but whose periodic task fails."""
     senders = [each for each in instances if each["alive"] and _SENDER in each.get("engines", ())]
     # Another host takes over from a stuck sender. One whose beat fails with an error keeps its lease.
     able_to_take_over = [each for each in senders if _SENDER not in each.get("stuck_beats", ())]

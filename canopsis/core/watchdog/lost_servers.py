@@ -22,7 +22,7 @@ class UnreachableServer:
 
 
 class LostServers:
-    """Assigns each lost server to a host, so that the loss of a host with several programs is one outage.
+    """Maps unreachable database, broker and web servers to hosts, so that one dead host is reported only once.
 
     Engines report their host name, while servers are configured by an address that may look nothing like it.
     """
@@ -33,7 +33,7 @@ class LostServers:
     def assign_hosts(
         self, servers: Sequence[UnreachableServer], silent_since: Mapping[str, float], now: float
     ) -> list[tuple[str, UnreachableServer]]:
-        """Return each lost server with its host. ``silent_since`` has the last heartbeat of each silent engine host."""
+        """Return (host name, server) for each server whose host seems down. ``silent_since`` has last heartbeats."""
         lost = [each for each in servers if not any(text in each.error.lower() for text in _HOST_IS_UP)]
         self._lost_at = {each.address: self._lost_at.get(each.address, now) for each in lost}
         return [(self._find_host(each.address, silent_since), each) for each in lost]

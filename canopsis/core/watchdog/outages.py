@@ -1,4 +1,4 @@
-"""Adds up the findings of successive checks to outages, each with one beginning and one end."""
+"""Tracks when outages of Canopsis itself begin and end, from the results of the watchdog's health checks."""
 
 from __future__ import annotations
 
@@ -61,14 +61,14 @@ class Outage(msgspec.Struct, kw_only=True):
 
     @property
     def may_report_without_claim(self) -> bool:
-        """Whether this host reports the outage while the database is down, at the risk of a duplicate message."""
+        """Whether to report the outage even if the database lock that prevents duplicate reports is unavailable."""
         return self.key == SITE or self.failing_seconds - self.claim_denied_after >= MAX_CLAIM_WAIT
 
 
 def update_outages(
     outages: list[Outage], failures: Mapping[str, list[str]], *, elapsed: float, now: float
 ) -> list[Outage]:
-    """Apply one check, made ``elapsed`` seconds after the previous one. Return the outages that still matter."""
+    """Update the outages from a health check's ``failures``. Return those that are ongoing or were reported."""
     elapsed = min(elapsed, MAX_STEP)
     ongoing = {outage.key: outage for outage in outages if not outage.has_ended}
 

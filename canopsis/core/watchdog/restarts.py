@@ -19,7 +19,7 @@ BROKER_SUSPECT_FOR = 900.0
 
 
 class RestartPolicy(msgspec.Struct, kw_only=True):
-    """The evidence against each program, and its recent restarts.
+    """Decides which programs the watchdog restarts, from how long they have failed and their recent restarts.
 
     Attributes:
         unresponsive_since: When each engine was first seen frozen or stuck, if it still is.
@@ -38,7 +38,7 @@ class RestartPolicy(msgspec.Struct, kw_only=True):
             self.disk_full_at = None
 
     def suspects(self, now: float) -> list[str]:
-        """Return the programs that a restart may repair. Call this only during an outage."""
+        """Return the programs to restart: stuck engines, and the broker after a full disk. Call only in an outage."""
         names = sorted(name for name, since in self.unresponsive_since.items() if now - since >= RESTART_AFTER)
         # RabbitMQ often stays broken after a write has failed. Without that evidence it is left alone: it may be
         # recovering its queues, or waiting for the rest of its cluster.

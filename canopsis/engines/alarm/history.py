@@ -52,7 +52,7 @@ class ProcessedEvents:
         return own, is_duplicate
 
     def is_written(self, event: Event, alarm: Alarm | None) -> bool:
-        """Return whether a stored alarm has this event's id, in its history or in its list of processed events."""
+        """Return whether this event was already applied to an alarm, judging by the event ids stored in the alarm."""
         for each in self._alarms(event, alarm):
             if event.event_id in each.written_by or self._steps_of(event, each):
                 return True
@@ -138,7 +138,7 @@ def _ids(event: Event, log: Mapping[str, Content]) -> tuple[str, ...]:
 
 
 def _may_have_resolved(alarm: Alarm | None, event: Resolve) -> bool:
-    """Return whether the resolve event may already have closed an earlier alarm of this entity."""
+    """Return whether this may be a redelivered ``resolve`` event, which closed an alarm on its first delivery."""
     return alarm is None or event.event_id in alarm.written_by
 
 

@@ -128,7 +128,7 @@ class AlarmWrites:
 
 
 def _ids_until_resolved(alarm: Alarm, ids: list[str]) -> list[str]:
-    """Cut the event ids after the event that resolved the alarm. Later events belong to the next alarm."""
+    """Return the event ids up to the one that resolved the alarm. Later events belong to the entity's next alarm."""
     return ids if alarm.open else ids[: ids.index(alarm.steps[-1].e) + 1]
 
 

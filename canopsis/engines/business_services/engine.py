@@ -29,7 +29,7 @@ _SUBSCRIPTION_INTERVAL = 60.0
 
 
 class _Evaluation:
-    """Evaluates a fixed set of business services. Replaced after an edit, an error or another instance's takeover."""
+    """The in-memory state of all business services. It is rebuilt after an edit, an error or a failover."""
 
     def __init__(
         self, definitions: Mapping[str, BusinessService], progress: Progress | None, failed: FailedItems

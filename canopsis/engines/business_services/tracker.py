@@ -76,7 +76,7 @@ class MemberTracker:
 
     @property
     def has_updates(self) -> bool:
-        """Whether the membership of some entities still has to be written to their documents."""
+        """Whether some entities have a changed list of business services that is not saved yet."""
         return bool(self._unrecorded)
 
     def load_more(self, now: float, ctx: Context) -> None:

@@ -26,7 +26,7 @@ class LastSeenRecorder:
         self._entities: dict[str, float] = {}
 
     def sources_due(self, events: Sequence[Event], now: float) -> dict[str, Event]:
-        """Return the monitoring sources whose stored last-seen time is due for an update: their latest event, by id."""
+        """Return the latest event of each source whose last-seen time should be saved now, keyed by source id."""
         last = {(event.connector, event.connector_name): event for event in events}
         spans = ((source, self._sources.get(source, (0.0, 0.0))) for source in last)
         return {connector_id(*source): last[source] for source, (at, until) in spans if not at <= now < until}

@@ -122,7 +122,7 @@ class EntityTimers:
     def _check_entities(
         self, documents: Sequence[Document], progress: SilenceJobProgress, now: float, ctx: Context
     ) -> tuple[list[Operation], set[str]]:
-        """Return the writes that update these entities, and the ids of those that could not be checked."""
+        """Check entities for overdue events. Return the resulting writes, and the ids for which the check raised."""
         existing = [each for each in documents if not each.get("deleted")]
         stored = ctx.ask(entities.with_hosts, existing) if existing and self._monitor.has_rules else {}
         check = partial(self._monitor.check_entity, stored=stored, now=now, awake_since=progress.since, ctx=ctx)

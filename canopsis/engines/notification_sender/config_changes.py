@@ -33,7 +33,7 @@ class ConfigWatcher:
         self._up_to_date_with: tuple[Rules, Declared] | None = None
 
     def recheck_everything(self) -> Writes:
-        """Return the write after which every rule counts as edited, so that all open alarms are evaluated again."""
+        """Return a database write that forces all open alarms to be matched against the notification rules again."""
         self._up_to_date_with = None
         return {applied_config.COLLECTION: [applied_config.build_upsert(AppliedConfig("", ()))]}
 

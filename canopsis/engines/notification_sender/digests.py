@@ -37,7 +37,7 @@ class Digests:
         return {alarm for each in self._waiting() for alarm in each.alarms}
 
     def claim(self, due: float, until: float) -> ClaimedNotification | None:
-        """Reserve, until the time ``until``, the first digest that is to be sent by the time ``due``. None if none is.
+        """Lock and return the first digest (combined message) due by ``due``, or None. The lock lasts to ``until``.
 
         A digest is skipped while an earlier unsent one covers any of its alarms, so that messages stay in order.
         """

@@ -107,7 +107,7 @@ class Dispatcher:
     def _decide_each(
         self, changes: Sequence[AlarmChange], woken: set[str], now: float, ctx: Context
     ) -> tuple[set[str], Effects]:
-        """Run a round for all alarms but those on which it fails, which the status names. Return ids and writes."""
+        """Decide which notifications to send, skipping alarms that raise. Return the handled alarm ids and writes."""
         # The worker may already have used a rule that is newer than the cache.
         rules = {each.rule.id: each for each in self._rules.current(ctx, fresh=True).rules}
         directory = self._current_directory(ctx)

@@ -1,4 +1,4 @@
-"""Renders the safety check's summary for the fallback."""
+"""Renders the message that warns the fallback recipients of critical alarms that nobody was notified of."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ def is_summary(rule: str) -> bool:
 
 
 def message_of(claimed: ClaimedNotification, links: LinkBuilder) -> Message:
-    """Return the summary as a message. Its alarm does not exist, so it links to the overview and has no ack link."""
+    """Build the message that lists unnotified critical alarms. It links to the overview, and cannot be acknowledged."""
     return Message(
         id=claimed.id,
         rule=claimed.rule,

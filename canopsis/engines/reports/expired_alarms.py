@@ -1,7 +1,7 @@
-"""Deletes resolved alarms after their retention, in small steps that are safe to repeat after a crash.
+"""Deletes resolved alarms once their retention period ends, in small steps that are safe to repeat after a crash.
 
-One write adds the figures of some alarms to their day's archive and lists these alarms as pending. They are deleted
-next, before any day is summed again, so that reports count each alarm exactly once.
+The statistics of a batch of alarms are first saved for reports, in one write that also lists the alarms to delete. They
+are deleted before any report total is recomputed, so that reports count each alarm exactly once.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ DOCUMENTS_PER_STEP = 200
 
 
 def finish_deletion(applied: AppliedRetention, ctx: Context) -> Effects | None:
-    """Return the writes that delete the alarms whose figures are archived, or None. Raises StoreError."""
+    """Return the deletes for expired alarms whose report statistics are already saved, or None. Raises StoreError."""
     pending = ctx.ask(periods.pending_deletions) if applied.deleted_until else {}
     if not pending:
         return None
@@ -42,7 +42,7 @@ def finish_deletion(applied: AppliedRetention, ctx: Context) -> Effects | None:
 
 
 class RetentionSweep:
-    """Once an hour, goes through the expired alarms and then through their steps."""
+    """An hourly clean-up that deletes resolved alarms past their retention period, and then their archived history."""
 
     def __init__(self, failed: FailedItems) -> None:
         self._failed = failed
@@ -52,7 +52,7 @@ class RetentionSweep:
         """None until the round has gone through the alarms."""
 
     def step(self, applied: AppliedRetention, settings: ReportSettings, now: float, ctx: Context) -> Effects | None:
-        """Return the next writes of the round, or None if no round is due. Raises StoreError."""
+        """Return the next writes of the hourly clean-up of old alarms, or None if it is not due. Raises StoreError."""
         is_due = applied.seconds and not 0 <= now - self._round_ended < ROUND_SECONDS
         # New events need the same database, and this can wait.
         if not is_due or ctx.ask(leases.is_behind):

@@ -1,4 +1,4 @@
-"""Deletes old report days, SLA history and unused metric names after their retention."""
+"""Deletes daily report totals, SLA history and unused metric names once their retention period ends."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ NAMES_PER_STEP = 200
 
 
 class HistorySweep:
-    """Once a day, goes through each kind of data that has a retention."""
+    """A daily clean-up that deletes expired report totals, SLA history and unused metric names."""
 
     def __init__(self, failed: FailedItems) -> None:
         self._failed = failed
@@ -33,7 +33,7 @@ class HistorySweep:
         self._last_metric: Document | None = None
 
     def step(self, now: float, ctx: Context) -> Effects | None:
-        """Return the next writes of the round, or None if no round is due. Raises StoreError."""
+        """Return the next writes of the daily clean-up of old data, or None if it is not due. Raises StoreError."""
         if not self._kinds_left and not 0 <= now - self._round_began < ROUND_SECONDS:
             self._kinds_left, self._round_began = list(self._steps), now
         while self._kinds_left and not ctx.ask(leases.is_behind):

@@ -43,7 +43,7 @@ class BatchSizer:
     seconds_per_message: float = MIN_BATCH_SECONDS
 
     def messages_in(self, seconds: float) -> int:
-        """Return how many messages the engines process in about this time."""
+        """Estimate how many messages the engines can process in ``seconds``."""
         return max(1, int(seconds / self.seconds_per_message))
 
     def messages(self) -> int:

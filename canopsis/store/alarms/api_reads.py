@@ -85,7 +85,7 @@ def listing(db: Store, query: AlarmQuery) -> Page:
 
 
 def _resolve_problem_states(db: Store, query: AlarmQuery) -> AlarmQuery:
-    """Fill in ``ids_in_problem_state`` wherever a query or its exclusions filter by the state of the problem."""
+    """Look up the ids of the alarms that a ``problem_state`` filter (such as "paged") selects, and add them to it."""
     if all(each.problem_state is None for each in (query, *query.excluded)):
         return query
     other_filters = condition(msgspec.structs.replace(query, problem_state=None, excluded=()))

@@ -40,19 +40,19 @@ _POSITION = re.compile(r"82[0-9A-F]{8,2000}")
 
 @dataclass(frozen=True, slots=True)
 class ChangedAlarms:
-    """The alarms that changed up to a position in the change stream, by id. A deleted alarm maps to None."""
+    """The changed alarms, keyed by id (None if deleted), and the change stream's resume token after those changes."""
 
     position: str
     alarms: Mapping[str, Document | None]
 
 
 def is_position(text: str) -> bool:
-    """Return whether ``text`` has the format of a change stream position."""
+    """Return whether ``text`` has the format of a MongoDB change stream resume token."""
     return _POSITION.fullmatch(text) is not None
 
 
 def position_before(db: Store, seconds: float) -> str:
-    """Return the change stream position ``seconds`` before the database's last write. Raises StoreError."""
+    """Return a change stream resume token for ``seconds`` before the database's last write. Raises StoreError."""
     with store_errors("asking the database for its time"):
         now: Timestamp = db.command("ping")["operationTime"]
     return _TIME_PREFIX.format(now.time - int(seconds))
@@ -83,7 +83,7 @@ def _open_stream(db: Store, position: str, session: ClientSession) -> ChangeStre
 
 
 def _read_batch(stream: ChangeStream[Document], position: str) -> tuple[str, Sequence[str]]:
-    """Read the next batch from the change stream, and return the new position and the ids of the changed alarms.
+    """Read the next batch from the change stream. Return the new resume token and the ids of the changed alarms.
 
     The batch ends after ``BATCH_SECONDS``, when it is full, or as soon as it is not empty and the stream is idle.
     """

@@ -19,7 +19,7 @@ def grouped_under_pattern(causes: Collection[str]) -> Condition:
 
 
 def without_followers(wanted: Condition, causes: Collection[str]) -> Condition:
-    """Extend the alarm filter ``wanted`` to exclude the alarms grouped under ``causes``, the root causes it matches.
+    """Extend the MongoDB filter ``wanted`` to exclude the alarms that are grouped under the root causes ``causes``.
 
     If ``wanted`` just selects all open alarms, grouped alarms that are OK or cancelled are excluded too, whatever their
     cause. Other filters keep them, because the user may be searching for them.

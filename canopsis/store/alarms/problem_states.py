@@ -1,4 +1,4 @@
-"""Finds the alarms in each problem state. The state is not stored, so this reads the alarms and their notices."""
+"""Finds alarms by paging status (waiting, paged, muted or not notified), which is computed and not stored."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _FIELDS = [*(each.encode_name for each in msgspec.structs.fields(Alarm) if each.
 
 
 def find_ids_by_state(db: Store, collection: str, wanted: Condition) -> dict[str, list[str]]:
-    """Return the ids of the failing alarms that match ``wanted``, by the name of their state. Raises StoreError."""
+    """Map each paging status, such as "paged", to the ids of the matching non-OK alarms. Raises StoreError."""
     ids_by_state: dict[str, list[str]] = defaultdict(list)
     failing = {"$and": [{"open": True, "state": {"$gt": 0}}, wanted]}
     with store_errors("reading alarms"), db[collection].find(failing, _FIELDS, batch_size=_BATCH_SIZE) as cursor:

@@ -1,6 +1,6 @@
-"""Finds the resolved alarms and steps that have expired.
+"""Finds the resolved alarms, and their archived history, whose retention period has ended.
 
-A TTL index cannot delete them: reports must keep their figures first, and one document holds many alarms' steps.
+A TTL index cannot delete them: reports must save their statistics first, and alarms share archive documents.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ def _cause_id(alarm: Document) -> str:
 
 
 def orphaned_steps(db: Store, before: float, *, after: str, limit: int) -> tuple[list[Operation], str | None]:
-    """Return the writes that erase the archived steps of deleted alarms, in the next documents written before a time.
+    """Scan one page of archived alarm history, and return the writes that erase the entries of deleted alarms.
 
     Also returns the id from which to continue, or None after the last page. Raises StoreError.
     """
@@ -85,6 +85,6 @@ def _erasure(document_id: str, owners: list[str], stored: Collection[str]) -> Op
 
 
 def unneeded_window_versions(db: Store, before: float, limit: int) -> list[Operation]:
-    """Return the writes that delete former maintenance windows that ended before a time. Raises StoreError."""
+    """Return the deletes for old versions of maintenance windows that ended before a time. Raises StoreError."""
     with store_errors("reading past maintenance windows"):
         return [Delete(each["_id"]) for each in db[rules.PAST].find({"ends": {"$lt": before}}, ["_id"], limit=limit)]

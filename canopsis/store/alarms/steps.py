@@ -30,7 +30,7 @@ prepare(Segment)
 
 
 def segment_id(document: str, place: int) -> str:
-    """Return the id of the segment at index ``place`` of a document."""
+    """Return the id of one chunk of archived alarm history, from its document's id and its index in that document."""
     return f"{document}{_SEPARATOR}{place}"
 
 

@@ -87,7 +87,7 @@ def _decode_transition(document: Document) -> Transition:
 
 
 def _transition(document: Document) -> Transition:
-    """Decode a status change. A damaged one has no data; skipping it would extend the status before it."""
+    """Decode a status change. An invalid one becomes "no data", as skipping it would prolong the previous status."""
     try:
         return _decode_transition(document)
     except msgspec.ValidationError:

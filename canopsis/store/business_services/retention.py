@@ -1,4 +1,4 @@
-"""Replaces old status changes and daily totals of a business service with the running totals at a month's two ends.
+"""Deletes the expired history of business services, keeping only the uptime totals that monthly reports need.
 
 Each step is safe to repeat after a crash, and none lets an earlier status extend over a deleted outage.
 """
@@ -32,7 +32,7 @@ def service_ids(db: Store) -> list[str]:
 
 
 def next_deletions(db: Store, service_id: str, before: float, limit: int) -> tuple[Writes, Writes] | None:
-    """Return the next writes, and those to apply after them. None if nothing has expired. Raises StoreError."""
+    """Return two successive sets of writes that delete some expired SLA history, or None. Raises StoreError."""
     last = sums.last_deleted_span(db, service_id)
     if last is not None:
         if days := _deletions_within(db, sums.COLLECTION, service_id, span=last, limit=limit):
@@ -54,7 +54,7 @@ def next_deletions(db: Store, service_id: str, before: float, limit: int) -> tup
 
 
 def _keep_ends(db: Store, service_id: str, versions: Sequence[Version], span: Period) -> tuple[Writes, Writes]:
-    """Return the writes that keep what the time around ``span`` depends on, and then mark it for deletion."""
+    """Return two sets of writes: one saves the uptime totals at both ends of ``span``, one marks it for deletion."""
     totals = sums.running_totals(db, [(service_id, edge) for edge in span], {service_id: versions}, span.stop)
     state = history.state_at(db, service_id, span.stop)
     ends = {

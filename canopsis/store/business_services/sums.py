@@ -62,7 +62,7 @@ def measure(db: Store, spans: Sequence[tuple[str, Period]], versions: Versions, 
 
 
 def last_deleted_span(db: Store, service_id: str) -> Period | None:
-    """Return the most recent span whose history the retention has deleted. Raises StoreError."""
+    """Return the latest time range in which a business service's history was deleted as expired. Raises StoreError."""
     wanted = {"service": service_id, "deleted_until": {"$exists": True}}
     with store_errors("reading the sums of business services"):
         found = db[COLLECTION].find_one(wanted, sort=[("start", DESCENDING)])

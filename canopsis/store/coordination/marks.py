@@ -13,7 +13,7 @@ BODY = b"[]"
 
 
 def expect(db: Store, host: str, mark: str, queues: Iterable[str]) -> None:
-    """Record that ``host`` awaits the marker message ``mark`` in ``queues``, to see when they have drained."""
+    """Record that ``host`` is waiting for ``queues`` to drain, up to a marker message with the id ``mark``."""
     with store_errors("setting a mark"):
         db[COLLECTION].replace_one({"_id": f"mark:{host}"}, {"mark": mark, "queues": list(queues)}, upsert=True)
 

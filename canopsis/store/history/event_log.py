@@ -85,7 +85,7 @@ def trails(db: Store, entity_id: str, named: Iterable[EventRef]) -> dict[str, li
 
 
 def _keys(timestamps: Mapping[str, float]) -> set[int]:
-    """Return the index keys to search for events, given the timestamp of each event id."""
+    """Return the values to look up in the event log's id index. ``timestamps`` maps event ids to their times."""
     return {key for event_id, timestamp in timestamps.items() for key in segments.id_keys(event_id, timestamp)}
 
 
@@ -287,7 +287,7 @@ def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_
 def _newest_of(
     db: Store, since: Mapping[str, float], now: float, *, depth: int, first_segment: int
 ) -> Iterator[Document]:
-    """Yield the event log documents that are among the ``depth`` newest of any entity, oldest first.
+    """Yield each entity's newest ``depth`` event log documents, oldest first.
 
     ``since`` maps each entity to the time to search from. Documents with an id below ``first_segment`` are skipped.
     """
@@ -317,5 +317,5 @@ def _newest_with(db: Store, keys: Sequence[Document], depth: int) -> set[int]:
 
 
 def entity_keys(entity_id: str, hours: Iterable[int]) -> list[int]:
-    """Return the index keys that find the event log documents with an entity's events in these hours."""
+    """Return the values to look up in the event log's ``entities`` index, for one entity and the given hours."""
     return [key for hour in hours for key in segments.entity_keys(hour, entity_id)]

@@ -103,7 +103,7 @@ def id_key(hour: int, event_id: str) -> int:
 
 
 def _id_bits(event_id: str, time_in_id: float | None) -> int:
-    """Return the part of an event id's index key that follows the hour."""
+    """Return the low bits of an event id's index key: the id's time within the hour, if it has one, and a hash."""
     hashed = _hash(event_id, _HASH_BITS)
     if time_in_id is None:
         return hashed
@@ -124,12 +124,12 @@ def _slot_of(moment: float) -> int:
 
 
 def first_key(hour: int) -> int:
-    """Return the lowest key that an hour (since the epoch) can have in the event id index or the entity index."""
+    """Return the lowest event log index key of an hour since the epoch. Keys have the hour in their high bits."""
     return hour << _HASH_BITS
 
 
 def hour_in(key: int) -> int:
-    """Return the hour that an index key encodes."""
+    """Extract the hour since the epoch from the high bits of an event log index key."""
     return key >> _HASH_BITS
 
 
@@ -163,7 +163,7 @@ def position(received: float, low: int = 0) -> int:
 
 
 def received_at(segment_id: int) -> float:
-    """Return when the last event of a segment was received, in seconds, to the millisecond."""
+    """Return the Unix time at which the last event in an event log document was received."""
     return (segment_id >> RANDOM_BITS) / 1000
 
 
@@ -259,7 +259,7 @@ def needle(name: str, value: str) -> bytes:
 
 
 def heads(segment: Mapping[str, Any]) -> Iterator[Head]:
-    """Yield a few key fields of each event in a segment, oldest first. This is cheaper than decoding the events."""
+    """Yield the type, ids and time of each event in an event log document, oldest first, without fully decoding it."""
     for group in head_groups(segment):
         yield from group.events
 
@@ -269,7 +269,7 @@ def head_groups(segment: Mapping[str, Any]) -> list[HeadGroup]:
 
 
 def values(segment: Mapping[str, Any], entity_id: str, metric: str) -> list[Value]:
-    """Return the points of one entity's metric in a segment, in order of arrival."""
+    """Return the points of one entity's metric in an event log document, in order of arrival."""
     if not segment["v"]:
         return []
     found = _BY_ENTITY.decode(decompress(segment["v"])).get(entity_id)
@@ -277,13 +277,13 @@ def values(segment: Mapping[str, Any], entity_id: str, metric: str) -> list[Valu
 
 
 def packed_values(segment: Mapping[str, Any]) -> dict[str, bytes]:
-    """Return a segment's metric values by entity id, still encoded. ``series_of`` decodes them."""
+    """Return an event log document's encoded metric values, keyed by entity id. ``series_of`` decodes them."""
     found = _BY_ENTITY.decode(decompress(segment["v"])) if segment["v"] else {}
     return {entity: bytes(packed) for entity, packed in found.items()}
 
 
 def series_of(packed: Iterable[bytes]) -> dict[str, list[Value]]:
-    """Decode and concatenate one entity's metric values from several segments, by metric name."""
+    """Decode and concatenate one entity's metric values from several event log documents, keyed by metric name."""
     found: dict[str, list[Value]] = {}
     for part in packed:
         for metric, points in _BY_METRIC.decode(part).items():
@@ -318,7 +318,7 @@ def merge_documents(parts: Sequence[Mapping[str, Any]], *, values: bool = True) 
 
 
 def without_entities(segment: Mapping[str, Any], entity_ids: Collection[str]) -> Document | None:
-    """Return a segment without the events of these entities, or None if no event is left."""
+    """Return an event log document without the events of these entities, or None if no event is left."""
     kept: list[Group] = []
     for group in groups(segment):
         if events := [each for each in group.events if each.entity_id not in entity_ids]:

@@ -96,7 +96,7 @@ def find_covered(
 
 
 def _find_checked_hosts(db: Store, entity_ids: set[str], host_checks: Sequence[Matcher], until: float) -> set[str]:
-    """Return the names of the hosts that count as down when one of these entities fails."""
+    """Return the names of the hosts that are in ``entity_ids`` or have their up/down check, such as a ping, in it."""
     hosts = {name for kind, name, _ in map(names_in, entity_ids) if kind == "component"}
     if not host_checks:
         return hosts
@@ -112,13 +112,13 @@ def _find_checked_hosts(db: Store, entity_ids: set[str], host_checks: Sequence[M
 
 
 def _find_grouped_entities(db: Store, cause_ids: Sequence[str], until: float) -> Iterator[str]:
-    """Yield the entities of the open alarms that are grouped under these alarms now, also by a rule or by hand."""
+    """Yield the entity ids of the open alarms that are currently grouped under these root-cause alarms."""
     for batch in _batches(db, alarms.COLLECTION, grouped_under_pattern(cause_ids), {"entity_id"}, until):
         yield from (each["entity_id"] for each in batch)
 
 
 def _find_dependents(db: Store, hosts: set[str], until: float) -> Iterator[str]:
-    """Yield the ids of these hosts, of their services, and of whatever has one of them as a parent, at any depth."""
+    """Yield the entity ids of these hosts, their services, and everything that depends on them, recursively."""
     visited, level = set(hosts), sorted(hosts)
     while level:
         links = [{"component": {"$in": level}}, {"parents": {"$in": [id_of(name) for name in level]}}]

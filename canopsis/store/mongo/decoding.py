@@ -12,7 +12,7 @@ R = TypeVar("R")
 
 
 class Attempt(Protocol):
-    """Calls ``work`` for a named item, or returns None to skip it. Engines pass ``FailedItems.attempt``."""
+    """A callback that runs ``work``, and may return None instead of raising, so that a bad document is skipped."""
 
     def __call__(self, item: str, work: Callable[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R | None: ...
 
@@ -24,6 +24,6 @@ def skip_nothing(_item: str, work: Callable[P, R], /, *args: P.args, **kwargs: P
 def decode_each(
     noun: str, documents: Iterable[Document], decode: Callable[[Document], R], attempt: Attempt
 ) -> dict[str, R]:
-    """Return the decoded documents by id. The name of a skipped one is ``noun`` followed by its id."""
+    """Decode documents into a dict keyed by id. ``attempt`` may skip invalid ones; ``noun`` labels them in errors."""
     decoded = {each["_id"]: attempt(f"{noun} {each['_id']}", decode, each) for each in documents}
     return {key: value for key, value in decoded.items() if value is not None}

@@ -41,7 +41,7 @@ UNFENCED = Claim("", ())
 
 
 def new_holder(db: Store) -> Claim:
-    """Return a claim with a new, unique fencing token and no fences yet. This does not contact the database."""
+    """Create a unique fencing token that holds no partition locks yet. This does not contact the database."""
     session = db.client.start_session()
     return Claim(session.session_id["id"].hex(), (), session)
 

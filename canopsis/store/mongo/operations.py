@@ -89,5 +89,5 @@ Within one, upserts run first, then inserts, updates and deletes, each unordered
 
 
 def no_writes() -> Writes:
-    """Return an empty dict of writes. It serves as a typed default factory."""
+    """Return an empty dict of database writes, as a typed default factory."""
     return {}

@@ -45,13 +45,13 @@ def get(db: Store, link_id: str) -> AckLink | None:
 
 
 def mark_used(db: Store, link_id: str, use: LinkUse) -> None:
-    """Record the first use of a link."""
+    """Record the first use of an acknowledgement link."""
     with store_errors("saving an acknowledgement link"):
         db[COLLECTION].update_one({"_id": link_id, "used": None}, {"$set": {"used": msgspec.to_builtins(use)}})
 
 
 def ensure_key(db: Store) -> bytes:
-    """Return the signing key, and create it if there is none."""
+    """Return the key that signs acknowledgement links, and create it if there is none."""
     if (key := get_key(db)) is not None:
         return key
     create = {"$setOnInsert": {"key": secrets.token_bytes(_KEY_BYTES)}}
@@ -69,6 +69,6 @@ def get_key(db: Store) -> bytes | None:
 
 
 def revoke_all(db: Store) -> None:
-    """Invalidate all existing links by deleting their key."""
+    """Invalidate all acknowledgement links by deleting the key that signed them."""
     with store_errors("deleting the key of acknowledgement links"):
         db[KEYS].delete_one(_CURRENT_KEY)

@@ -92,7 +92,7 @@ def find_pending(db: Store, lane: Lane) -> list[PendingDigest]:
 
 
 def record_withdrawals(db: Store, digest: ClaimedNotification) -> bool:
-    """Mark the notifications that were taken out of a claimed digest, and the digest if none is left.
+    """Mark the notifications removed from a digest (a combined message) as withdrawn, and the digest too if empty.
 
     Returns whether the digest has shrunk since its last attempt. Raises StoreError.
     """

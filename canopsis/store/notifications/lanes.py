@@ -96,12 +96,12 @@ def keep(db: Store, held: LaneLock, until: float) -> bool:
 
 
 def spend(db: Store, held: LaneLock, until: float) -> bool:
-    """Record the start of a delivery attempt and extend the lock. Return False if another sender has taken it."""
+    """Count a delivery attempt against a receiver's rate limit, and renew its queue's lock. False if that was lost."""
     return _update_if_held(db, held, {"until": until, "trying": True, "ended": sorted(held.ended.items())})
 
 
 def release(db: Store, locks: Sequence[LaneLock]) -> None:
-    """Unlock queues, and save their attempt and failure counts. Raises StoreError."""
+    """Unlock the delivery queues of receivers, and save their attempt and failure counts. Raises StoreError."""
     updates = []
     for held in locks:
         counts = {"ended": sorted(held.ended.items()), "failures": held.failures}

@@ -57,7 +57,7 @@ def of_alarms(db: Store, alarm_ids: Collection[str]) -> list[Notice]:
 
 
 def recently_resolved(db: Store, entity_ids: Collection[str], since: float) -> set[str]:
-    """Return the ids of these entities' resolved alarms that failed until ``since`` or later. Raises StoreError."""
+    """Return the ids of these entities' resolved alarms still failing at ``since`` or later. Raises StoreError."""
     condition = {"entity_id": {"$gt": "", "$in": sorted(entity_ids)}, "break_at": {"$gte": since}}
     with store_errors("reading notices"):
         return {each["alarm_id"] for each in db[COLLECTION].find(condition, ["alarm_id"], batch_size=_BATCH_SIZE)}
@@ -105,17 +105,17 @@ def build_upsert(notice: Notice, now: float, *, is_new: bool) -> Upsert:
 
 
 def waking_notifying(now: float) -> Update:
-    """Return the write that makes the dispatcher re-examine now every escalation and acknowledged alarm."""
+    """Return the write that schedules an immediate re-evaluation of all escalating and acknowledged alarms."""
     return _wake_update({"phase": {"$in": [Phase.NOTIFYING.value, Phase.HANDLED.value]}}, now)
 
 
 def waking_rules(rule_ids: Collection[str], now: float) -> Update:
-    """Return the write that makes the dispatcher re-examine now the alarms that these rules are still handling."""
+    """Return the write that schedules an immediate re-evaluation of the alarms that these notification rules handle."""
     return _wake_update({"phase": {"$in": _OPEN_PHASES}, "rule": {"$in": sorted(rule_ids)}}, now)
 
 
 def waking_legacy(now: float) -> Update:
-    """Return the write that makes the dispatcher re-examine now the open notification states of earlier releases.
+    """Return the write that schedules an immediate re-evaluation of notification state stored by earlier releases.
 
     Those releases set no timer for the next on-call handover.
     """

@@ -155,7 +155,7 @@ class Lane(NamedTuple):
 
     @classmethod
     def of(cls, row: Mapping[str, Any]) -> Lane:
-        """Return the queue of an outbox entry."""
+        """Return the delivery queue that a stored notification belongs to."""
         return cls("receiver", row["receiver"]) if row.get("receiver") else cls("rule", row["rule"])
 
     @property
@@ -192,7 +192,6 @@ class ClaimedNotification:
 
     @classmethod
     def of(cls, row: Document) -> ClaimedNotification:
-        """Build an instance from the stored document of a notification that has just been claimed."""
         return cls(
             id=row["_id"],
             rule=row["rule"],
@@ -246,7 +245,7 @@ def build_insert(
 
 
 def build_withdrawal(notification_ids: Collection[str]) -> list[Operation]:
-    """Return the writes that stop the delivery of these notifications, if they still wait alone or in a digest."""
+    """Return the writes that cancel these notifications if they are still unsent, even as part of a digest."""
     among_ids = {"$in": sorted(notification_ids)}
     in_digest = {"alarm_id": "", "lines.notification_id": among_ids, **_DUE}
     return [
@@ -339,7 +338,7 @@ def only_pending(db: Store, lanes: Collection[Lane]) -> list[Document]:
 
 
 def claim_rows(db: Store, rows: Sequence[Document], until: float) -> list[Document]:
-    """Claim the notifications that have not changed since they were read, and return them. Raises StoreError."""
+    """Reserve notifications for delivery and return them, except any changed since the read. Raises StoreError."""
     updates, outcomes = [], []
     for row in rows:
         unchanged = {name: row[name] for name in ("_id", "wake_at", "attempts", "state")}
@@ -363,7 +362,7 @@ def _claim(db: Store, row: Document, until: float) -> ClaimedNotification | None
 
 
 def mark_sent(db: Store, deliveries: Sequence[Delivery]) -> set[str]:
-    """Record deliveries. Return their ids, without those that another sender has claimed since. Raises StoreError."""
+    """Mark notifications as sent and return their ids, except any that another sender took over. Raises StoreError."""
     common = {"$currentDate": {"sent": True}, "$unset": {"wake_at": True, "reason": True}}
     updates, outcomes = [], []
     for claimed, receipt in deliveries:
@@ -378,7 +377,7 @@ def mark_sent(db: Store, deliveries: Sequence[Delivery]) -> set[str]:
 def schedule_retry(
     db: Store, claimed: ClaimedNotification, reason: str, at: float, reached: Collection[str] = ()
 ) -> bool:
-    """Schedule another delivery attempt, without the recipients in ``reached``. Return False if the claim was lost."""
+    """Schedule a retry for the recipients not yet ``reached``. Return False if another sender has taken over."""
     have = {"$addToSet": {"reached": {"$each": sorted(reached)}}} if reached else {}
     return _record_result(db, claimed, {"$set": {"reason": reason, "wake_at": at}} | have)
 

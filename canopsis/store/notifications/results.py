@@ -17,7 +17,7 @@ _RESULTS = {"sent": DeliveryResult.DELIVERED, "failed": DeliveryResult.FAILED, "
 
 
 def find_unreported(db: Store, limit: int) -> dict[str, list[str]]:
-    """Return the alarm ids of each notification whose result the dispatcher has not seen, by notification id.
+    """Find finished deliveries that escalation has not processed yet. Map each notification id to its alarm ids.
 
     Each alarm of a digest counts towards ``limit``. Raises StoreError.
     """

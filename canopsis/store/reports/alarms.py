@@ -86,7 +86,7 @@ def _revision(revisions: Sequence[int]) -> str:
 
 
 def open_revisions(db: Store, zone: ZoneInfo) -> dict[str, str]:
-    """Return a fingerprint of the open alarms by opening day. It changes when any of them does. Raises StoreError."""
+    """Map each day to a fingerprint of its still-open alarms, to detect outdated report totals. Raises StoreError."""
     by_day = defaultdict(list)
     with store_errors("reading alarms"):
         for each in db[alarms.COLLECTION].find({"open": True}, ["created", "rev"], batch_size=_BATCH_SIZE):

@@ -92,7 +92,7 @@ def counted_until(db: Store) -> float | None:
 
 
 def activity_of(db: Store, day: date) -> SumsBySubject:
-    """Return the totals of a day that cannot be computed from its stored alarms. Raises StoreError."""
+    """Return a day's saved report totals for events, pages, on-call time and deleted alarms. Raises StoreError."""
     with store_errors("reading the periods of reports"):
         found = db[COLLECTION].find_one({"_id": day.isoformat()}) or {}
     return added_up(item for name in ("activity", "demo", "archive") for item in sums.decode(found.get(name)).items())
@@ -115,7 +115,7 @@ def add_activity(db: Store, day: date, span: Period, more: Mapping[str, Sums], m
 
 
 def archive_alarms(db: Store, day: date, alarm_ids: Sequence[str], figures: Mapping[str, Sums]) -> Operation:
-    """Return the write that keeps the totals of some of a day's alarms, and lists these alarms for deletion.
+    """Return the write that saves the report statistics of expired alarms, and marks those alarms for deletion.
 
     It has no effect if another instance has archived alarms of that day meanwhile. Raises StoreError.
     """
@@ -130,7 +130,7 @@ def archive_alarms(db: Store, day: date, alarm_ids: Sequence[str], figures: Mapp
 
 
 def pending_deletions(db: Store) -> dict[str, list[str]]:
-    """Return the ids of the alarms that are archived but may still be stored, by day. Raises StoreError."""
+    """Return the ids of the expired alarms that await deletion, keyed by the day they opened. Raises StoreError."""
     with store_errors("reading the periods of reports"):
         return {each["_id"]: each["pending"] for each in db[COLLECTION].find({"deleting": True}, ["pending"])}
 

@@ -48,7 +48,7 @@ def report(db: Store, request: ReportRequest) -> PeriodReport:
 
 
 def _coverage(db: Store, request: ReportRequest) -> Coverage:
-    """Return since when a report has data. Raises InputError if the retention has deleted some of its days."""
+    """Return the time range for which report data exists. Raises InputError if needed daily totals have expired."""
     done, current_settings, kept_from = progress.read(db), request.settings, retention.first_kept_day(db)
     if sums.needs_days_before(request.period, kept_from):
         text = f"period: the days before {kept_from} were deleted after their retention. Choose complete months."

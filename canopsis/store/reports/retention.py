@@ -11,7 +11,7 @@ from canopsis.store.reports import periods, progress, sums
 
 
 def first_kept_day(db: Store) -> date:
-    """Return the day before which only months and years have totals. Raises StoreError."""
+    """Return the first day whose daily report totals have not been deleted as expired. Raises StoreError."""
     deleted_until = retention.read(db, retention.REPORT_DAYS).deleted_until
     return _first_of_month(deleted_until) if deleted_until else date.min
 
@@ -21,7 +21,7 @@ def count_expired(db: Store, before: float) -> int:
 
 
 def next_deletions(db: Store, before: float, limit: int) -> Writes:
-    """Return the next writes that delete the days of months that ended before a time. Raises StoreError."""
+    """Return the next writes that delete the daily report totals of expired months. Raises StoreError."""
     done = progress.read(db)
     before = min(before, done.counted_until or 0.0)
     old_days = _days_before(_first_of_month(before))

@@ -84,7 +84,7 @@ def read(db: Store, subject: str, period: CalendarPeriod) -> Sums:
 
 
 def needs_days_before(period: CalendarPeriod, day: date) -> bool:
-    """Return whether reading a period takes the totals of single days before ``day``."""
+    """Return whether a report on ``period`` needs daily totals from before ``day``, as opposed to monthly ones."""
     return any(len(part) > MONTH and part < day.isoformat() for part in _largest_parts(period.first, period.stop))
 
 

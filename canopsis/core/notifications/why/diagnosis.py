@@ -1,4 +1,4 @@
-"""Finds out why no message has named an alarm that the safety check lists.
+"""Finds out why nobody was notified of a critical alarm that ``core/safety_check.py`` has detected.
 
 The rules decide whether a page was due. The pipeline's own records only refine the reason and the deadline, because
 they may be missing or wrong.
@@ -35,7 +35,7 @@ def diagnose(
     rules_saved_at: Mapping[str, float] | None = None,
     messages_kept_since: float = -inf,
 ) -> Diagnosis:
-    """Return the reason for a listed alarm, and by when a page should have been delivered.
+    """Return why nobody was notified of a critical alarm, and by when a page should have been delivered.
 
     Args:
         missed: The alarm and its cause.
@@ -111,7 +111,7 @@ def _diagnose_rule(
 
 
 def _reports_last_state_change(missed: MissedAlarm, rule: ActiveRule, saved_at: float) -> bool:
-    """Whether a rule that reacts only to certain changes had to react when the alarm became critical."""
+    """Whether the alarm's last state change should have triggered a rule, given the change types in its ``on``."""
     alarm, step = missed.alarm, last_state_step(missed.alarm)
     if step is None or step.muted or step.t <= saved_at:
         return False

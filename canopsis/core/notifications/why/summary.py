@@ -85,7 +85,7 @@ class NotificationSummary:
         return [*{(each.reason, each.detail, each.through): each for each in found}.values()]
 
     def _explain_from_events(self, rule: str) -> list[Finding]:
-        """Explain from the event log why a rule sent nothing. Some rules log no decisions themselves."""
+        """Return why a notification rule sent nothing, from the decisions that were logged with the alarm's events."""
         sent = max((each.created for each in self.messages if each.rule == rule), default=None)
         t, last = next(((t, each) for t, each in self._decisions()[::-1] if each.rule == rule), (0.0, None))
         present = self._current_hold(rule)
