@@ -110,7 +110,7 @@ ACTIONS = {
 
 
 OWN = {
-    "ack": {"until_ok": False},
+    "ack": {"until_ok": False, "duration": 0.0},
     "snooze": {"duration": 300.0, "keep_if_worse": False},
     "declareticket": {"ticket": "", "ticket_system": "", "ticket_url": ""},
 }
