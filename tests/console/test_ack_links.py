@@ -91,7 +91,7 @@ def test_two_taps_lead_from_a_mail_to_an_acknowledged_alarm_without_a_login(brow
         visitor.take_picture("ack-link-used")
 
 
-def test_a_member_of_a_list_snoozes_in_french_without_javascript(browser, site, inbox):
+def test_a_mailing_list_member_can_snooze_from_the_link_in_french_without_javascript(browser, site, inbox):
     site.send(check("web01", 1))
     with visiting(browser, site, locale="fr-FR", java_script_enabled=False, color_scheme="dark", **PHONE) as visitor:
         page = visitor.page

@@ -259,7 +259,7 @@ def test_search_filters_round_trip_through_the_search_text(admin):
     assert found == filters
 
 
-def test_the_console_reads_a_search_as_the_api_does(admin):
+def test_the_console_and_the_api_parse_search_text_into_the_same_filters(admin):
     admin.open("search=host01")
     expect(admin.row("host01")).to_be_visible()
     texts = [
@@ -348,7 +348,7 @@ def test_a_new_alarm_appears_at_once_unless_the_pointer_is_in_the_list(admin, si
     expect(page.locator(".row")).to_have_count(3)
 
 
-def test_the_view_of_resolved_alarms_has_one_that_opened_days_ago_with_its_worst_state(admin, site, group):
+def test_the_recently_resolved_view_lists_a_days_old_alarm_with_its_worst_state(admin, site, group):
     began = time.time() - 3 * 86_400
     site.send(check(group, 1, timestamp=began), check(group, 2, timestamp=began + 60), check(group, 0))
     eventually(lambda: site.alarms(f"&search={group}&show=resolved") == 1)

@@ -157,7 +157,7 @@ def test_saving_the_form_keeps_every_field_and_a_cycle_is_explained(visitor, sit
     expect(dialog.get_by_role("alert")).to_contain_text("shop > company > shop is a cycle")
 
 
-def test_a_process_of_icinga_is_imported_after_a_dry_run(visitor, site, canopsis, tmp_path):
+def test_an_icinga_business_process_file_can_be_previewed_and_imported(visitor, site, canopsis, tmp_path):
     process = tmp_path / "mail.conf"
     process.write_text("# AllowedGroups : sales\nmail = mx1;smtp | mx2;smtp\ndisplay 1;mail;Mail\n")
     code, printed = canopsis("business-services", "import", str(process), "--dry-run")
@@ -204,7 +204,7 @@ def generate_closed_month(site, count):
         write.apply(site.db, writes)
 
 
-def test_the_screen_the_export_and_the_command_have_the_figures_of_the_api(visitor, site, canopsis):
+def test_sla_figures_in_the_console_the_export_and_the_cli_match_the_api(visitor, site, canopsis):
     generate_closed_month(site, 12)
     figures = site.web.get(f"/api/v1/sla?period={CLOSED_MONTH}").json["data"]
     assert (len(figures), {each["met"] for each in figures}) == (12, {True, False})
@@ -223,7 +223,7 @@ def test_the_screen_the_export_and_the_command_have_the_figures_of_the_api(visit
         assert [int(row[f"{label} (s)"]) for label in CATEGORIES.values()] == [each["seconds"][x] for x in CATEGORIES]
 
 
-def test_correcting_an_outage_of_a_closed_month_makes_a_revision(visitor, site, canopsis):
+def test_correcting_an_outage_of_a_closed_month_revises_its_sla_report(visitor, site, canopsis):
     drawer = visitor.page.get_by_role("complementary", name="Details")
     [first] = site.web.get(f"{PATH}/past0/sla?period={CLOSED_MONTH}").json["data"]
     visitor.open(f"screen=sla&period={CLOSED_MONTH}&item=past0")

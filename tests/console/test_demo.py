@@ -63,7 +63,7 @@ def test_demo_ids_are_prefixed_so_they_cannot_match_real_teams_or_owners(site):
     assert {each.partition("-")[0] for each in ids} == {"demo"}
 
 
-def test_the_demo_completes_no_step_of_the_set_up(site):
+def test_demo_data_does_not_complete_the_rest_of_the_setup_checklist(site):
     [done] = site.web.get("/api/v1/setup").json["data"]
     assert [step for step, is_done in done.items() if is_done] == ["tool", "demo"]
 

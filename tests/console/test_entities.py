@@ -73,7 +73,7 @@ def test_the_host_column_is_chosen_and_bad_rows_are_skipped(admin, site):
     assert site.web.get(PATH + "a").json["data"][0]["infos"] == {"site": "lyon"}
 
 
-def test_parents_come_from_the_definitions_of_nagios(admin, site):
+def test_host_parents_can_be_imported_from_nagios_object_definitions(admin, site):
     page = admin.page
     admin.open("screen=entities&search=facts-")
     page.get_by_role("button", name="Import").click()

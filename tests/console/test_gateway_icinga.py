@@ -15,7 +15,7 @@ pytestmark = pytest.mark.long
 DISK = ("db1", "Disk usage")
 
 
-def test_problem_acknowledgement_downtime_and_parent_reach_the_site(tmp_path, server_pool):
+def test_icinga_problems_acknowledgements_downtimes_and_parents_reach_canopsis(tmp_path, server_pool):
     (tmp_path / "site").mkdir()
     with running(tmp_path / "site", server_pool) as site, real_icinga(tmp_path / "icinga") as icinga:
 

@@ -92,7 +92,7 @@ def test_the_last_day_of_a_month_with_thousands_of_periods_is_shown(admin, site)
     expect(page.locator(".track i")).to_have_count(9 * 24)
 
 
-def test_chosen_alarms_get_a_window_that_is_commented_and_ended(admin, site):
+def test_a_window_created_from_selected_alarms_can_be_commented_ended_and_deleted(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("component=sql1&resource=journal")
     admin.await_live()
@@ -149,7 +149,7 @@ def test_a_calendar_file_is_previewed_imported_and_exported(admin, site):
     expect(dialog.get_by_label("Preview")).to_contain_text("Unchanged: 1")
 
 
-def test_a_host_gets_a_window_from_its_page_and_it_is_undone(admin, site):
+def test_maintenance_started_from_a_host_page_can_be_undone(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=entities&item=component:sql1")
     page.get_by_role("button", name="Maintenance").click()

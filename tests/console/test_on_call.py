@@ -120,7 +120,7 @@ def test_an_existing_user_joins_a_team_without_reentering_contact_details(admin,
         site.web.call("DELETE", f"{API}/{path}")
 
 
-def test_deleting_a_user_warns_that_their_rota_lacks_them(admin, site):
+def test_deleting_a_rota_member_warns_that_they_will_not_be_notified(admin, site):
     assert site.web.post(f"{API}/users", {"id": "duty_ann"}, "admin").status == 201
     assert (
         site.web.post(f"{API}/rotas", ROTA | {"members": ["duty_ann"], "start": "2020-01-06T09:00"}, "admin").status

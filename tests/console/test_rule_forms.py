@@ -137,7 +137,7 @@ def test_a_rule_is_made_tried_changed_and_deleted(admin, site):
     expect(page.get_by_role("button", name="lab")).to_have_count(0)
 
 
-def test_a_delay_rule_applies_at_night_in_another_zone(admin, site):
+def test_the_delay_rule_form_saves_a_night_schedule_in_another_time_zone(admin, site):
     page, dialog = admin.page, admin.page.get_by_role("dialog")
     admin.open("screen=delay-rules")
     page.get_by_role("button", name="New").click()

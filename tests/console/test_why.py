@@ -147,7 +147,7 @@ def deliver_to_ann(site, alarm):
     site.db[notices.COLLECTION].update_one({"alarm_id": alarm["_id"]}, {"$set": change})
 
 
-def test_the_list_and_the_details_follow_the_state_of_a_problem(admin, site, alarm):
+def test_the_alarm_list_and_details_show_whether_a_page_is_waiting_or_delivered(admin, site, alarm):
     page, host = admin.page, alarm["component"]
     store_notifications(site, alarm)
     admin.open(f"component={host}&item={alarm['_id']}")

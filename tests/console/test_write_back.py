@@ -23,7 +23,9 @@ def seconds_until(condition):
     return round(time.monotonic() - began, 2)
 
 
-def test_each_acknowledgement_is_written_to_the_other_side_once(browser, tmp_path, server_pool, record_property):
+def test_acknowledgements_sync_between_canopsis_and_icinga_without_duplicates(
+    browser, tmp_path, server_pool, record_property
+):
     (tmp_path / "site").mkdir()
     with (
         running(tmp_path / "site", server_pool, (*ENGINES, "sender")) as site,

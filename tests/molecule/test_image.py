@@ -90,7 +90,7 @@ def has_first_alarm():
     return "first-look" in inside("canopsis alarms")
 
 
-def test_the_first_start_needs_no_network_and_takes_a_first_alarm():
+def test_a_new_container_starts_and_opens_an_alarm_without_network_access():
     start("--network=none")
     assert "admin, password" in logs()
     inside("send-event --component first-look --state 2 --output down")
@@ -115,7 +115,7 @@ def test_stopping_shuts_the_database_down_cleanly():
     assert Path(volume, "var/lib/mongodb/mongod.lock").read_text() == ""
 
 
-def test_a_new_container_continues_the_site_and_serves_the_published_port():
+def test_a_replacement_container_keeps_the_data_and_serves_the_published_port():
     start("--publish=127.0.0.1::8082")
     assert "role " not in logs()
     assert has_first_alarm()

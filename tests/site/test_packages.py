@@ -142,7 +142,7 @@ def test_the_package_record_lists_every_installed_file(full):
 
 
 @pytest.mark.parametrize("command", ["canopsis", "service", "hypcontrol", "send-event"])
-def test_commands_know_their_prefix_through_links(full, tmp_path, command):
+def test_symlinked_commands_still_find_their_installation_prefix(full, tmp_path, command):
     """A link to a command from anywhere sets CANOPSIS_PREFIX to the prefix the command belongs to."""
     link = tmp_path / command
     link.symlink_to(full.prefix / "bin" / command)
@@ -150,7 +150,7 @@ def test_commands_know_their_prefix_through_links(full, tmp_path, command):
     assert f"CANOPSIS_PREFIX={full.prefix}" in trace, trace
 
 
-def test_the_broker_runs_and_leaves_nothing_behind(full, tmp_path):
+def test_the_packaged_broker_starts_and_frees_all_its_ports_when_stopped(full, tmp_path):
     """The wrapper reads rabbitmq-env.conf, starts broker and port mapper, and ends both."""
     base = free_ports()
     settings, ports = tmp_path / "rabbitmq-env.conf", (base, base + 1, base + 2)
@@ -215,7 +215,7 @@ def test_an_update_can_be_rolled_back_and_applied_again(small):
     assert leftovers(small.prefix) == set()
 
 
-def test_a_recipe_that_builds_the_same_files_keeps_the_release_in_use(small):
+def test_a_rebuild_with_identical_files_does_not_change_the_active_release(small):
     """A server restarts when the name of its release changes."""
     small.do("install", *SMALL)
     first = small.current("collectd")
@@ -254,7 +254,7 @@ def test_build_prepares_a_version_without_activating_it(small):
     assert small.current("collectd") != first
 
 
-def test_a_changed_checkout_is_an_update_of_canopsis(small):
+def test_changed_source_code_installs_a_new_canopsis_version(small):
     """The canopsis package is built from the checkout beside the script, even when a bundle is used.
 
     The site's custom packages are installed into each version.
@@ -304,7 +304,7 @@ def _spoil(source: Path, target: Path, pattern: str) -> tuple[Path, str]:
     return target, file.name
 
 
-def test_a_damaged_file_is_refused_and_named(small, tmp_path):
+def test_a_bundle_file_with_a_wrong_checksum_is_rejected_by_name(small, tmp_path):
     """One wrong byte in a bundle: the error names the file and the bundle, the prefix stays as it was."""
     assert small.source is not None
     damaged, name = _spoil(small.source, tmp_path / "damaged", "collectd-core_*.deb")
@@ -407,7 +407,7 @@ def test_a_killed_update_keeps_the_previous_version_active(small):
     assert small.current("erlang") != first
 
 
-def test_a_killed_virtual_environment_is_made_again(small):
+def test_an_interrupted_virtual_environment_build_is_redone_by_the_next_install(small):
     """Canopsis is built in place. A partial environment is never activated, and the next run removes it."""
     small.do("install", "collectd-libs")
     assert small.killed_while_building("canopsis", "install", "canopsis")
@@ -434,7 +434,7 @@ def test_a_full_disk_changes_nothing(small):
             subprocess.run(["umount", small.prefix], check=True)
 
 
-def test_an_ordinary_user_needs_no_root(small, scratch):
+def test_packages_can_be_installed_without_root(small, scratch):
     """Fetch and install from the real sources, without rights, in a folder of one's own."""
     home = Path(tempfile.mkdtemp(dir=scratch))
     builder = Builder(small.checkout, home / "canopsis", None, _as_user(home), {"HOME": str(home)})
@@ -444,7 +444,7 @@ def test_an_ordinary_user_needs_no_root(small, scratch):
     assert builder.prefix.stat().st_uid == (NOBODY if ROOT else os.geteuid())
 
 
-def test_fetched_files_are_used_again(small):
+def test_a_cached_download_is_fetched_again_only_if_it_is_corrupt(small):
     """A cached file is fetched again only if it is damaged."""
     online = Builder(small.checkout, small.prefix)
     online.do("fetch", "collectd")

@@ -202,7 +202,7 @@ def sending(site):
         sender.result()
 
 
-def test_the_site_has_documents_of_every_kind(old):
+def test_the_site_to_be_upgraded_has_data_in_every_persistent_collection(old):
     with old.database() as db:
         empty = {name for name in db.list_collection_names() if db[name].find_one() is None}
     # These hold only work in progress: a message that crashes its process, an external login, the change feed.
@@ -222,7 +222,7 @@ def test_an_update_that_is_interrupted_or_refused_leaves_the_site_as_it_was(old)
     old.assert_intact("refused")
 
 
-def test_an_update_that_is_killed_after_the_switch_leaves_a_site_that_works(old):
+def test_an_update_killed_after_activating_the_new_version_leaves_a_working_site(old):
     copy = old.prefix.path.with_name("copy")
     assert copy.is_dir(), "the test before this one makes it"
     try:
@@ -248,7 +248,7 @@ def test_an_update_refuses_no_sender_and_keeps_every_document(old):
     old.program.act(old.program.first("alarms?component=before&resource=flips")["_id"], "ack")
 
 
-def test_every_documented_call_and_command_line_answers_with_every_field(old):
+def test_documented_api_calls_and_commands_lose_no_field_in_an_update(old):
     assert old.queries - old.program.queries() == set()
     now = old.program.use("after")
     missing = {call: sorted(gone) for call, had in old.answers.items() if (gone := had - now[call])}

@@ -15,7 +15,7 @@ def windows_within_a_day_of(now):
     return [each.rule.id for each in windows if next(each.schedule.periods(now)).start < now + DAY]
 
 
-def test_only_the_disk_replacement_mutes_alarms_on_the_first_day():
+def test_only_the_demos_disk_replacement_window_is_active_on_its_first_day():
     # Paris changes to summer time in this week.
     monday = int(datetime(2026, 3, 23, tzinfo=UTC).timestamp())
     for now in range(monday, monday + 7 * DAY, HOUR):

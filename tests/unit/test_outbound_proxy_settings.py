@@ -21,7 +21,7 @@ def read(prefix: Prefix, lines: str) -> ProxySettings:
     return settings.proxy(prefix)
 
 
-def test_without_the_file_nothing_is_proxied(prefix):
+def test_no_proxy_is_used_without_proxy_conf(prefix):
     assert not settings.proxy(prefix).applies_to("https://hooks.example.org")
     assert settings.proxy(prefix).environment() == {}
 

@@ -131,11 +131,11 @@ class TestCauses:
         received = pages(Window(-1, HOUR, "db", host_only=True), *self.STALE_HOST)
         assert received[0] == (20, ALICE, "CRITICAL db raid")
 
-    def test_an_unknown_host_check_is_not_called_down(self):
+    def test_a_page_does_not_describe_a_host_in_the_unknown_state_as_down(self):
         first, *_ = pages(Report(0, "db", UNKNOWN), Report(1, "db/raid", CRITICAL))
         assert first.subject == "CRITICAL db"
 
-    def test_followers_that_join_long_after_the_page_share_one_summary(self):
+    def test_grouped_alarms_that_join_long_after_the_page_share_one_summary(self):
         late = (Report(HOUR, "db", CRITICAL), Report(HOUR + MINUTE, "web", CRITICAL))
         assert pages(Report(0, "sw", CRITICAL), *late)[:3] == [
             (0, ALICE, "CRITICAL sw"),
@@ -167,20 +167,20 @@ class TestCauses:
 
 
 class TestClocks:
-    def test_a_crash_loop_is_paged_once_its_failures_add_up(self):
+    def test_repeated_short_failures_are_paged_once_they_add_up_to_the_rule_delay(self):
         received = play(*crash_loop("db/sql", down=110, up=70, times=30), rules=(replace(ON_CALL, after=2 * MINUTE),))
         assert received[0] == (3, ALICE, "CRITICAL db sql")
         assert [each.subject for each in received if each.subject.startswith("Resolved")] == ["Resolved: db sql"]
 
-    def test_a_crash_loop_reaches_a_step_that_is_longer_than_each_failure(self):
+    def test_repeated_failures_escalate_even_if_each_is_shorter_than_the_escalation_delay(self):
         received = pages(*crash_loop("db/sql", down=10 * MINUTE, up=90, times=5), rules=(THEN_BOSS,))
         assert (15, BOSS, "CRITICAL db sql (escalated)") in received
 
-    def test_unknown_does_not_end_an_escalation(self):
+    def test_escalation_continues_when_a_critical_alarm_turns_unknown(self):
         received = pages(Report(0, "db/sql", CRITICAL), Report(MINUTE, "db/sql", UNKNOWN), rules=(THEN_BOSS,))
         assert (15, BOSS, "UNKNOWN db sql (escalated)") in received
 
-    def test_a_state_below_the_pattern_ends_an_escalation(self):
+    def test_escalation_stops_when_the_state_drops_below_the_rules_threshold(self):
         received = pages(Report(0, "db/sql", CRITICAL), Report(MINUTE, "db/sql", WARNING), rules=(THEN_BOSS,))
         assert received == [(0, ALICE, "CRITICAL db sql")]
 
@@ -196,7 +196,7 @@ class TestNewEvidence:
     FAILS = Report(0, "db/sql", CRITICAL, "disk")
 
     @pytest.mark.parametrize("action", ["ack", "cancel"])
-    def test_problem_returning_after_ok_ends_the_mute_and_pages_as_back(self, action):
+    def test_a_problem_that_returns_after_ok_is_paged_despite_an_earlier_ack_or_cancel(self, action):
         recovers, returns = replace(self.FAILS, at=120, state=OK), replace(self.FAILS, at=150)
         assert pages(self.FAILS, Act(MINUTE, "db/sql", action), recovers, returns)[:2] == [
             (0, ALICE, "CRITICAL db sql"),
@@ -204,7 +204,7 @@ class TestNewEvidence:
         ]
 
     @pytest.mark.parametrize(("action", "note"), [("ack", "acknowledgement"), ("cancel", "cancellation")])
-    def test_new_alert_key_ends_the_mute(self, action, note):
+    def test_a_new_alert_on_an_acknowledged_or_cancelled_alarm_pages_again(self, action, note):
         received = pages(self.FAILS, Act(MINUTE, "db/sql", action), replace(self.FAILS, at=10 * MINUTE, key="locks"))
         assert received[1] == (10, ALICE, f"CRITICAL db sql ({note} ended)")
 
@@ -228,7 +228,7 @@ class TestPastProblems:
         assert [each[:2] for each in play(Restart(-1, HOUR), *reports)] == [(60, ALICE)]
 
 
-def test_a_follower_keeps_its_step_when_it_joins_a_running_escalation():
+def test_an_alarm_keeps_its_escalation_time_when_it_joins_another_group():
     received = pages(
         Report(0, "db", CRITICAL),
         Report(1, "db/sql", CRITICAL),

@@ -71,7 +71,7 @@ REGRESSIONS = {
 
 
 @pytest.mark.parametrize("seed", REGRESSIONS.values(), ids=list(REGRESSIONS))
-def test_a_rare_coincidence_keeps_the_guarantee(seed):
+def test_simulated_days_with_rare_coincidences_have_no_paging_violations(seed):
     assert run_days([seed]).violations == {}
 
 
@@ -87,7 +87,7 @@ def test_the_oracle_imports_nothing_from_the_product():
     assert [name for name in modules if name.partition(".")[0] == "canopsis"] == []
 
 
-def test_one_day_is_replayed_as_a_timeline():
+def test_the_simulator_prints_a_timeline_when_run_for_a_single_day():
     result = run_python("-m", "tests.paging_simulator", "--days", "1", "--seed", "3")
     assert result.returncode == 0, result.stderr
     assert result.stdout.startswith("Seed 3: ")
@@ -102,7 +102,7 @@ def test_the_oracle_finds_the_known_faults_of_release_fa69a03d():
 
 
 @pytest.mark.long
-def test_the_safety_check_reports_every_critical_alarm_that_sabotage_loses():
+def test_the_safety_check_reports_every_critical_alarm_lost_to_injected_faults():
     assert set(run_days(range(3000), "sabotaged").lost) == {"reported"}
 
 
@@ -165,7 +165,7 @@ class TestTamperedDay:
         seen.messages.append(replace(page, id="copy", created=page.created + delay, delivered=page.delivered + delay))
         assert self.kinds(day, seen) == {"flood"}
 
-    def test_oracle_detects_a_separate_page_for_a_follower(self, day, seen):
+    def test_oracle_detects_a_separate_page_for_a_grouped_alarm(self, day, seen):
         page = self.first_to(seen, "alice-phone")
         seen.messages.append(replace(page, id="copy", entity="server", alarm_id=self.alarm_of(seen, "server").id))
         assert self.kinds(day, seen) == {"follower_paged_alone"}

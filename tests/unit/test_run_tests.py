@@ -89,7 +89,7 @@ def test_a_checkout_without_a_repository_is_tested(scratch):
 
 
 @pytest.mark.full
-def test_quick_and_rest_runs_partition_the_full_run(scratch):
+def test_the_test_sizes_quick_and_rest_add_up_to_full_without_overlap(scratch):
     quick, rest, full = (passed_tests(run_pytest(scratch, "--size", size)) for size in ("quick", "rest", "full"))
     assert quick == {"unit/test_logic.py::test_quick", "servers/test_path.py::test_quick"}
     assert rest == {f"{name}::test_full" for name in SCRATCH_TESTS}

@@ -11,14 +11,14 @@ from canopsis.translations import LANGUAGES, load_catalogue, translate
 
 @pytest.mark.parametrize("language", [each for each in LANGUAGES if each != "en"])
 @pytest.mark.parametrize("module", [ack_link_texts, status_page_texts, incident_texts, report_texts, twiml])
-def test_every_text_is_translated_with_all_items_of_its_list(module, language):
+def test_every_text_has_a_translation_with_the_same_number_of_list_items(module, language):
     catalogue, translated = load_catalogue(language), translate(module.ENGLISH, language)
     for name, text in module.ENGLISH.items():
         assert text in catalogue or f"{text} [{name}]" in catalogue
         assert translated[name].count("|") == text.count("|")
 
 
-def test_a_word_can_have_another_translation_under_one_name():
+def test_the_same_english_word_can_have_different_translations_by_context():
     french = translate({"acknowledged": "Acknowledged", "step_ack": "Acknowledged"}, "fr")
     assert french == {"acknowledged": "Acquittement", "step_ack": "Acquittée"}
 

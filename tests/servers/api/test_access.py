@@ -106,13 +106,13 @@ def test_lists_hide_every_item_that_get_by_id_denies(client, people):
 
 
 @pytest.mark.parametrize("query", ["alarms?resource=*", "events?resource=*", "entities?name=*", "events?search=h*p"])
-def test_a_literal_star_is_no_wildcard(web, query):
+def test_an_asterisk_is_not_a_wildcard_in_a_literal_search(web, query):
     assert web.get(f"/api/v1/{query}").json["data"]
     assert web.get(f"/api/v1/{query}&literal=true").json["data"] == []
     assert web.get(f"/api/v1/{query.partition('=')[0]}=http*&literal=true").json["total"] == len(COMPONENTS)
 
 
-def test_a_group_is_acted_on_only_within_the_perimeter(client, site_db, tap):
+def test_a_group_action_skips_alarms_outside_the_users_scope(client, site_db, tap):
     role = Role(id="lines", rights=["alarms:read", "alarms:act"], perimeter=["lines-in*"])
     assert RuleStore(KIND.name).put(site_db, role, "the test", 0)
     users.save(site_db, User(name="lines", roles=[role.id], authkeys=[AuthKey("main", digest("the key of lines"))]))

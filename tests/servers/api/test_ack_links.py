@@ -111,7 +111,7 @@ def site(app, database, db):
     return Site(app, database, db)
 
 
-def test_the_setting_overrides_the_option_and_no_address_means_no_links(site):
+def test_links_prefer_the_stored_console_url_and_are_omitted_without_any_url(site):
     settings = NotificationSettings(id="default", console_url="https://ops.example.org/canopsis/console")
     message = site.add_links(message_about(), settings=settings)
     assert message.link == "https://ops.example.org/canopsis/console?screen=alarms&item=a1"
@@ -148,14 +148,14 @@ def test_only_a_message_about_an_unacknowledged_problem_has_a_link(site, message
         ("mail", ["alice@example.org", "bob@example.org"], [("rule:r",)]),
     ],
 )
-def test_a_rule_with_a_notifier_has_a_link_only_in_mail(site, notifier, recipients, authors):
+def test_a_rule_with_its_own_notifier_adds_an_ack_link_only_to_mail(site, notifier, recipients, authors):
     site.save_rule("notification-rule", "r", notifier=notifier, settings={"to": recipients})
     if path := site.issue(contact="", destination=""):
         site.client.post(path)
     assert (bool(path), site.published("author")) == (bool(authors), authors)
 
 
-def test_a_repeated_delivery_carries_the_same_link_and_extends_it(site):
+def test_a_repeated_delivery_reuses_the_ack_link_and_extends_its_expiry(site):
     first = site.add_links(message_about()).ack_link
     site.now += LIFETIME
     assert site.add_links(message_about()).ack_link == first
@@ -197,7 +197,7 @@ def test_a_name_typed_on_the_link_page_cannot_impersonate_a_user(site, contact, 
     assert site.published("author") == [(author,)]
 
 
-def test_a_link_has_the_rights_of_the_user_that_the_contact_names(site):
+def test_an_ack_link_is_denied_if_the_user_account_of_its_contact_is_disabled(site):
     site.save_rule("contact", "night_shift", to=["room"], user="alice")
     site.change_alice(enabled=False)
     response = site.client.post(site.issue("night_shift"))
@@ -347,7 +347,7 @@ def test_in_a_call_only_the_key_1_acknowledges_and_every_result_is_spoken(site):
 
 
 @pytest.mark.parametrize(("began_at", "status", "acknowledged"), [(NOW - 900, 200, [("a2",)]), (NOW - 200, 409, [])])
-def test_the_link_of_a_resolved_alarm_acts_on_the_next_only_within_one_problem(site, began_at, status, acknowledged):
+def test_an_old_ack_link_acts_on_a_newer_alarm_only_if_the_same_problem_recurred(site, began_at, status, acknowledged):
     path = site.issue()
     site.save_alarm(1, open=False, state=0, resolved=NOW - 600)
     site.save_alarm(2, entity_id="resource:web1/disk", component="web1")

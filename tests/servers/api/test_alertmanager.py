@@ -190,7 +190,7 @@ class TestAmtool:
         assert names("alertname=~a|x") == ["a"]
         assert names("team=ops", "alertname!~a.*") == ["b"]
 
-    def test_snoozed_alarms_are_silenced(self, web, tmp_path):
+    def test_amtool_shows_snoozed_alarms_as_silenced(self, web, tmp_path):
         (silenced,) = amtool(web, tmp_path, "alert", "query", "--silenced")
         assert (silenced["labels"]["alertname"], silenced["status"]["state"]) == ("c", "suppressed")
         (silence,) = amtool(web, tmp_path, "silence", "query")

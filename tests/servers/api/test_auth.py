@@ -253,7 +253,7 @@ class TestPasswords:
         assert [login(web, "spread", "wrong", address).status for address in addresses].count(401) < 20
 
     @pytest.mark.long
-    def test_a_stranger_does_not_lock_the_administrator_out(self, web):
+    def test_failed_logins_from_other_addresses_do_not_lock_the_administrator_out(self, web):
         assert login(web, "some-admin", address="203.0.113.1").status == 200
         for number in range(30):
             login(web, "some-admin", "wrong", f"203.0.113.{100 + number % 10}")

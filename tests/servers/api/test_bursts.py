@@ -109,7 +109,7 @@ def test_a_revoked_key_stops_working_even_under_continuous_use(site_db, sock):
     eventually(lambda: ask(sock, post(event(), key="of-cron"))[0] == 401, 20)
 
 
-def test_an_idempotency_key_is_looked_up_each_time(tap, sock):
+def test_posts_that_repeat_an_idempotency_key_on_one_connection_publish_one_event(tap, sock):
     sent = post(event(), more="Idempotency-Key: once\r\n")
     assert len({ask(sock, sent)[2] for _ in range(3)}) == len(tap.events()) == 1
 

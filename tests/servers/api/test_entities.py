@@ -177,7 +177,7 @@ def test_a_parent_cycle_is_rejected_in_an_edit_and_in_an_import(api):
 
 
 @pytest.mark.parametrize("file_format", ["csv", "json"])
-def test_an_export_with_cycles_that_events_made_loads_on_a_blank_site(api, db, file_format):
+def test_an_export_with_parent_cycles_is_imported_without_the_links_that_close_them(api, db, file_format):
     imported(api, "host,team,parents\na,web,\nb,web,a\nc,web,a\nself,web,\n")
     for host, parents in {"a": ["b"], "self": ["c", "self"]}.items():
         learned = {"parents": [f"component:{each}" for each in parents]}

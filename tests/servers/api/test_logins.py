@@ -147,7 +147,7 @@ class TestDirectory:
         users.save(site_db, msgspec.structs.replace(found, enabled=False))
         assert login(hosts[1], "ann").status == 401
 
-    def test_another_person_of_the_same_name_does_not_get_the_account(self, hosts, directory):
+    def test_a_recreated_ldap_user_with_the_same_name_cannot_take_over_the_account(self, hosts, directory):
         directory.add_member("everybody", person("kim"))
         for expected in (200, 403):
             directory.add_person("kim")

@@ -58,7 +58,7 @@ def test_a_window_that_would_be_over_already_or_recurs_without_a_start_is_refuse
 
 
 @pytest.mark.parametrize("several", [False, True])
-def test_a_replace_keeps_the_filled_fields_that_it_leaves_out(site, several):
+def test_replacing_a_window_keeps_its_omitted_start_requester_and_comments(site, several):
     put(site, "w", ONCE)
     site.data("POST", f"{PATH}/w/comments", {"message": "begun"})
     site.now += 600
@@ -200,7 +200,7 @@ def hosts(db):
         ({"pattern": {"state": 3}, "entities": ["resource:web1/link"]}, ["web1", "web2"], 2, ["a2"]),
     ],
 )
-def test_the_preview_finds_what_the_window_covers(site, covers, names, entities, alarms):
+def test_the_window_preview_counts_the_covered_hosts_entities_and_alarms(site, covers, names, entities, alarms):
     [found] = site.data("POST", f"{PATH}/preview", covers | {"stop": ONCE["stop"]}, "reader")
     assert (found["hosts"], found["entities"], found["exact"]) == (
         {"total": len(names), "names": names},
@@ -250,7 +250,7 @@ def test_the_preview_lists_muted_entities_that_depend_on_the_covered_hosts(site,
 
 
 @pytest.mark.usefixtures("network")
-def test_the_preview_follows_a_service_that_a_grouping_rule_makes_the_host_check(site):
+def test_the_preview_includes_dependents_of_a_service_that_acts_as_its_hosts_check(site):
     site.data("PUT", "/grouping-rules/ping", {"by": "host", "pattern": {"resource": "ping", "state": 2}}, "admin")
     behind = preview_behind(site, {"entities": ["resource:sw1/ping"]})
     assert behind == ["sw1", "sw2", "web1", "db1/backup", "web1/disk"]
@@ -269,7 +269,7 @@ def test_the_preview_lists_only_dependent_entities_within_the_users_scope(site):
 
 
 @pytest.mark.usefixtures("hosts")
-def test_the_preview_names_typos_and_periods_and_saves_nothing(site):
+def test_the_preview_lists_unknown_hosts_and_upcoming_periods_without_saving(site):
     window = NIGHTLY | {"hosts": ["web1", "wbe2", "web3"], "entities": ["resource:web1/dsik"]}
     [found] = site.data("POST", f"{PATH}/preview", window)
     assert found["unknown"] == {"total": 3, "names": ["wbe2", "web3", "resource:web1/dsik"]}

@@ -167,7 +167,7 @@ def test_an_older_version_of_an_event_is_ignored(site, newer, starts):
     assert "newer version" in older["reason"]
 
 
-def test_a_deleted_window_is_imported_from_any_version(site):
+def test_a_deleted_window_can_be_reimported_from_an_older_calendar_event_version(site):
     event = "DTSTART:20260326T220000Z DURATION:PT1H"
     site.data("DELETE", f"/maintenance-windows/{import_event(site, f'SEQUENCE:3 {event}')['id']}")
     assert import_event(site, event)["outcome"] == "made"
@@ -217,7 +217,7 @@ def plan_in_advance(db):
 
 
 @pytest.mark.usefixtures("history")
-def test_availability_leaves_out_marked_alarms_and_windows_without_an_alarm(run, site, db):
+def test_availability_excludes_maintenance_time_with_or_without_an_open_alarm(run, site, db):
     for name, covers, day in (("a", {"pattern": {"team": "shop"}}, 25), ("b", {"hosts": ["web1"]}, 22)):
         times = {"start": f"2026-03-{day}T01:00:00Z", "stop": f"2026-03-{day}T03:30:00Z"}
         site.data("PUT", f"/maintenance-windows/{name}", covers | times)
@@ -253,7 +253,7 @@ def test_an_entity_without_history_is_measured_from_now(site, db):
 
 
 @pytest.mark.usefixtures("history")
-def test_a_history_that_takes_too_long_shortens_the_range(site, monkeypatch):
+def test_an_availability_query_that_times_out_returns_a_shorter_range_marked_inexact(site, monkeypatch):
     monkeypatch.setattr(route, "TIME_LIMIT", 0.0)
     [found] = site.data("GET", "/availability?entity_id=resource:web1/disk")
     assert (found["from"], found["exact"]) == (NOW - 20 * HOUR, False)

@@ -131,7 +131,7 @@ def test_a_cycle_between_contacts_and_rotas_is_rejected(site):
     assert "First remove it from contact team" in refusal(site, "DELETE", "/rotas/ops")
 
 
-def test_one_file_makes_and_prunes_a_team_its_rota_and_its_members(site):
+def test_apply_creates_and_prunes_contacts_and_rotas_in_dependency_order(site):
     team = [
         {"kind": "contact", "id": "a-team", "to": ["rota:db"]},
         {"kind": "rota"} | OPS | {"id": "db", "members": ["carol"]},
@@ -156,7 +156,7 @@ def test_an_invalid_on_call_query_is_rejected_with_the_reason(site, path, said):
     assert said in refusal(site, "GET", path)
 
 
-def test_a_new_rota_defaults_to_counting_covered_turns_and_a_stored_rota_keeps_its_mode(site, db):
+def test_only_a_new_rota_defaults_to_skipping_turns_outside_its_hours(site, db):
     desk = {
         "members": ["alice", "bob"],
         "start": "2026-03-23T09:00:00Z",
@@ -227,7 +227,7 @@ def test_the_command_warns_about_contacts_that_refer_to_a_deleted_user(run, site
     assert last_line.startswith(f"warning: contact Alice: {warning}; replace")
 
 
-def test_the_command_moves_shifts_to_a_rota_without_turns(run, site, tmp_path):
+def test_the_command_exports_shifts_and_imports_them_into_an_empty_rota(run, site, tmp_path):
     site.data("POST", "/rotas", {"id": "copy"}, "admin")
     file = tmp_path / "ops.ics"
     file.write_text("\n".join(run("export", "ops")[1]).replace("Bob", "Bobby"))

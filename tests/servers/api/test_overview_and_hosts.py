@@ -119,7 +119,7 @@ def test_the_health_of_hosts_needs_the_right_to_read_alarms(web, site_db):
     assert [get(path).status for path in ("entities", "hosts", "host-timeline?host=sw")] == [200, 403, 403]
 
 
-def test_the_contact_of_a_user_follows_their_name_and_address(web):
+def test_changing_a_users_name_and_mail_address_updates_their_contact(web):
     path = f"{API}/users/dee@corp"
     web.call("PUT", path, body={"full_name": "Dee"})
     assert "the user dee@corp has no valid mail address" in web.post(f"{path}/contact", None, "admin").json["detail"]

@@ -164,7 +164,9 @@ def is_refused(port: int) -> bool:
         return probe.connect_ex((HOST, port)) == errno.ECONNREFUSED
 
 
-def test_a_stopping_server_refuses_new_connections_and_serves_the_waiting_one(tmp_path, rabbitmq, mongodb, site_db):
+def test_a_stopping_server_refuses_new_connections_and_serves_those_already_queued(
+    tmp_path, rabbitmq, mongodb, site_db
+):
     assert site_db.name
     ask = b"GET /api/v1/healthz HTTP/1.1\r\nHost: x\r\n"
     with Web(tmp_path, options=("--workers", "1")).running(rabbitmq, mongodb) as web, ExitStack() as stack:

@@ -120,7 +120,7 @@ def test_one_connection_serves_many_requests(web, tap):
 
 
 @pytest.mark.parametrize("path", ["/api/v1/alarms/%00", "/api/v1/alarms/%FF%FE", "/api/v1/alarms/..%2F..%2Fetc"])
-def test_strange_paths_are_not_found(web, path):
+def test_paths_with_nul_invalid_utf8_or_traversal_return_404(web, path):
     assert web.get(path).status == 404
 
 
@@ -145,7 +145,7 @@ def test_malformed_parameters_return_400_with_the_field_name(web, path, field):
 @pytest.mark.parametrize(
     "text", ["(", "[a-", "*", "zq*qz", "\\", "a{5000}", "(?=", "$", "^^", "a|b", "#", "x y", "%", "ü ß"]
 )
-def test_any_text_may_be_searched(web, text):
+def test_special_characters_in_search_text_cause_no_error(web, text):
     for path in ("alarms", "events", "entities", "metrics", "dead-letters"):
         response = web.get(f"/api/v1/{path}?search=" + "".join(f"%{byte:02X}" for byte in text.encode()))
         assert response.status == 200, response.data

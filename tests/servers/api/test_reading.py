@@ -131,7 +131,7 @@ class TestAlarms:
     def test_alarms_are_ordered_by_the_sort_parameter(self, web, sort, first):
         assert ids(web, f"/api/v1/alarms?sort={sort}")[0] == first
 
-    def test_every_sort_that_is_offered_works(self, web):
+    def test_every_sort_order_in_the_openapi_document_is_accepted(self, web):
         offered = web.get("/api/v1/openapi.json").json["paths"]
         for path in ("alarms", "events", "entities", "dead-letters"):
             parameters = offered[f"/api/v1/{path}"]["get"]["parameters"]

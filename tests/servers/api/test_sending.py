@@ -69,7 +69,7 @@ def test_a_rejected_send_request_explains_why_and_publishes_nothing(web, send_re
     assert why in response.json["detail"]
 
 
-def test_a_scope_limits_the_alarms_to_send_but_not_the_receivers(web, site_db, send_requests):
+def test_a_scoped_user_sees_ticket_receivers_but_can_send_only_alarms_in_their_scope(web, site_db, send_requests):
     role = {"rights": ["alarms:read", "alarms:act"], "perimeter": ["web2"]}
     assert web.call("PUT", "/api/v1/roles/web2", body=role).status == 201
     key = AuthKey("main", hashlib.sha256(key_of("web2").encode()).hexdigest())

@@ -92,7 +92,7 @@ def test_maintenance_windows_appear_as_silences_and_keep_their_targets_on_update
     assert (window["pattern"], window["reason"]) == ({"infos.site": "paris"}, "longer")
 
 
-def test_matchers_are_not_shown_once_the_window_covers_something_else(site):
+def test_silence_matchers_are_updated_when_its_maintenance_window_changes_targets(site):
     made = add(site, SILENCE)
     site.data("PATCH", f"{WINDOWS}/{made}", {"pattern": None, "hosts": ["web1"]})
     assert shown(site, made)["matchers"] == [WEB1]

@@ -239,7 +239,7 @@ def test_one_stream_carries_changes_for_several_views(server, site_db):
 @pytest.mark.parametrize(
     ("query", "field"), [("view=state%3D9", "state"), ("view=&acked=1", "acked"), ("view=&" * 31, "view")]
 )
-def test_a_wrong_view_is_refused(server, query, field):
+def test_invalid_stream_view_parameters_return_400_with_the_field_name(server, query, field):
     with closing(Stream(server, f"?{query}")) as stream:
         assert (stream.status, json.loads(stream.answer.read())["field"]) == (400, field)
 

@@ -177,7 +177,7 @@ def test_oplog_replay_restores_a_later_point_in_time_exactly(db, other):
         changes(db, position, a_moment_of_its_own())
 
 
-def test_a_time_that_the_oplog_cannot_give_is_refused(db):
+def test_a_restore_time_outside_the_usable_oplog_range_is_rejected(db):
     dump.site_id(db)
     moment, position = dump.dump(db, lambda _part: None)
     with pytest.raises(SiteError, match="has not come"):
@@ -196,7 +196,7 @@ class SmallOplog(MongoDB):
 
 
 @pytest.mark.long
-def test_an_oplog_that_was_overwritten_is_refused(tmp_path):
+def test_point_in_time_restore_fails_once_the_oplog_has_rolled_over(tmp_path):
     with SmallOplog(tmp_path).running() as server, server.database("rolling") as db:
         dump.site_id(db)
         moment, position = dump.dump(db, lambda _part: None)

@@ -107,7 +107,7 @@ def test_a_damaged_alarm_or_ticket_does_not_block_timers_and_other_tickets(shop)
     assert shop.skipped("alarm") == [damaged, "ticket bad"]
 
 
-def test_an_alarm_on_which_the_sweep_fails_still_leaves_a_deleted_window(shop, monkeypatch):
+def test_deleting_a_window_ends_an_alarms_maintenance_even_if_the_window_lookup_fails(shop, monkeypatch):
     shop.window("work", HOUR, hosts=["other"])
     shop.report(2, "other")
     assert shop.alarm("other")["maintenance"]
@@ -129,7 +129,7 @@ def test_a_member_with_a_damaged_alarm_is_never_up(shop, damage, category):
     assert (shop.health("web")["state"], shop.skipped("business_services")) == (0, [damaged])
 
 
-def test_a_damaged_entity_stays_a_member_with_its_problem_or_without_data(shop):
+def test_a_corrupt_member_entity_counts_by_its_alarm_or_else_as_no_data(shop):
     shop.save("business-service", "pool", members=[{"pattern": {"infos.pool": "web"}}])
     shop.save("business-service", "database", members=[{"pattern": {"resource": "postgres"}}])
     shop.report(2, "db1/postgres")
@@ -142,7 +142,7 @@ def test_a_damaged_entity_stays_a_member_with_its_problem_or_without_data(shop):
     assert shop.skipped("business_services") == [f"entity {each}" for each in damaged]
 
 
-def test_a_damaged_state_and_interval_are_replaced_and_their_time_has_no_data(shop):
+def test_corrupt_state_records_are_replaced_and_their_time_does_not_count_as_uptime(shop):
     for collection in (states.COLLECTION, history.INTERVALS):
         shop.db[collection].update_many({"_id": {"$regex": "^shop"}}, {"$set": {"health.state": None}})
     shop.restart()
@@ -151,14 +151,14 @@ def test_a_damaged_state_and_interval_are_replaced_and_their_time_has_no_data(sh
     assert shop.skipped("business_services") == ["history of business service shop", "state of business service shop"]
 
 
-def test_a_business_service_that_cannot_be_explained_still_opens_its_alarm(shop, monkeypatch):
+def test_a_business_service_alarm_opens_even_if_describing_its_cause_fails(shop, monkeypatch):
     monkeypatch.setattr(recorder, "health_of", fail)
     shop.report(2, "db1/postgres")
     shop.wait(10)
     assert (shop.open_alarm()["output"], shop.seconds()["down"]) == ("Shop is critical.", 10)
 
 
-def test_the_changes_in_damaged_feed_entries_are_read_from_the_database(shop):
+def test_changes_are_reread_from_the_database_when_the_change_feed_is_corrupt(shop):
     shop.wait(30)
     shop.check(2, "db1/postgres")
     shop.check(0, "web4/http", infos={"pool": "web"})

@@ -109,7 +109,7 @@ def test_an_acknowledged_member_is_handled_and_counts_as_down(shop):
     assert (shop.health()["state"], shop.health()["handled"], shop.seconds()["down"]) == (2, True, 30)
 
 
-def test_a_silent_source_gives_no_data_to_business_services_and_hosts_alike(shop):
+def test_time_with_a_silent_source_counts_as_no_data_for_business_services_and_hosts(shop):
     shop.save("silence-rule", "poller", pattern={"connector": "icinga"}, watch="source", after="1m")
     while not shop.health()["no_data"]:
         shop.wait(30)
@@ -240,7 +240,7 @@ def test_deleting_a_definition_whose_first_check_is_still_queued_leaves_no_open_
     assert [each["open"] for each in shop.alarms(f"{kind}s/brief")] == [False]
 
 
-def test_a_site_without_business_services_writes_no_feed_for_them(store):
+def test_no_business_service_changes_are_recorded_while_none_is_defined(store):
     site = Clockwork(store)
     site.beats = {"context": site.beats["context"]}
     site.check(2)

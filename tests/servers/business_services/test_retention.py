@@ -58,7 +58,7 @@ def delete_until_august(web, **options):
 
 
 @pytest.mark.parametrize(("crash_rate", "later_zone"), [(0, "Europe/Paris"), (0.5, "Europe/Paris"), (0, "Asia/Tokyo")])
-def test_months_quarters_and_years_keep_their_figures(outages, crash_rate, later_zone):
+def test_deleting_old_history_keeps_monthly_quarterly_and_yearly_sla_figures(outages, crash_rate, later_zone):
     edit = Version(since=at("08-20"), sla=Sla(timezone=later_zone, **OFFICE))
     write.apply(outages.db, {history.VERSIONS: [history.version_write("shop", edit)]})
     periods = ("2026-05", "2026-06", "2026-07", "2026-08", "2026-Q2", "2026-Q3", "2026")

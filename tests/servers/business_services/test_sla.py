@@ -191,7 +191,7 @@ def test_a_correction_of_a_closed_period_makes_a_revision(web):
     assert (report(web)["availability"], report(web)["revision"]) == (99.583, 3)
 
 
-def test_a_correction_within_a_running_period_is_part_of_its_first_revision(web):
+def test_a_correction_before_the_period_ends_adds_no_report_revision(web):
     measured(web, ("06-10 10:00", "06-10 13:00", DOWN))
     web.now = at("06-11")
     correct(web, "06-10 10:00", "06-10 12:00")
@@ -218,7 +218,7 @@ def test_time_without_data_is_shown_and_never_counted(web):
     assert [report(web, "2026-07")[name] for name in ("availability", "met", "coverage")] == [None, None, 0]
 
 
-def test_a_business_service_is_measured_while_it_exists(web):
+def test_sla_reports_cover_only_the_time_between_creation_and_deletion(web):
     define(web, "06-16")
     define(web, "07-10", deleted=True)
     record(web, timeline(("06-20 10:00", "06-20 11:00", DOWN), since="06-16"))
@@ -253,7 +253,7 @@ def test_availability_is_never_rounded_across_the_sla_target(web, stop, met, lef
     assert [found[name] for name in ("budget", "met", "budget_left", "availability")] == [2592, met, left, percent]
 
 
-def test_a_running_period_has_the_budget_of_the_whole_period(web):
+def test_an_unfinished_period_has_the_error_budget_of_the_entire_period(web):
     measured(web, ("06-02 00:00", "06-02 00:10", DOWN), target=99.9)
     web.now = at("06-03")
     assert [report(web)[name] for name in ("closed", "budget", "budget_left", "met")] == [False, 2592, 1992, True]

@@ -11,7 +11,7 @@ from tests.support.chain_processes import one_process_each
 from tests.support.servers import eventually
 
 
-def test_a_backlog_marker_visits_stages_in_order_and_twice_where_events_are_repartitioned():
+def test_the_backlog_wait_checks_engine_queues_in_order_and_the_event_filter_twice():
     stages = backlog.stages(one_process_each(default_chain(partitions=1)), registry())
     names = [queue.removeprefix("Engine_") for (queue,) in stages]
     assert names.index("cleaner_events") < names.index("event_filter.00") < names.index("eventstore.00")

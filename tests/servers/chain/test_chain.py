@@ -167,7 +167,7 @@ def test_a_message_that_the_broker_dead_letters_is_stored_with_its_reason(site, 
     assert "x-death" in found["headers"]
 
 
-def test_a_large_array_is_cut_into_several_messages(site, feed):
+def test_every_event_of_a_multi_megabyte_array_is_stored(site, feed):
     site.start()
     text = "x" * 4000
     feed.events(

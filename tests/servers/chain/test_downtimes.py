@@ -30,7 +30,7 @@ def windows(site):
     return list(site.db[rules.COLLECTION].find({"kind": KIND.name}))
 
 
-def test_alarms_follow_downtimes_that_two_workers_take_from_the_broker(site, feed):
+def test_downtime_events_start_and_end_alarm_maintenance_with_two_workers(site, feed):
     def covered():
         return site.db[alarms.COLLECTION].count_documents({"open": True, "maintenance.reason": "new disk"})
 
@@ -55,7 +55,7 @@ def test_redelivery_repairs_a_crash_before_the_rule_version_is_incremented(site)
     assert [each["rev"] for each in windows(site)] == [1]
 
 
-def test_a_later_downtime_keeps_a_comment_that_came_while_it_was_processed(site):
+def test_updating_a_downtime_keeps_a_concurrently_added_comment(site):
     sent = downtime("web1", end=4e9)
     write.apply(site.db, processed(site, sent | {"end": 3e9}, sent).write)
     assert [each["ends"] for each in windows(site)] == [4e9]

@@ -206,7 +206,7 @@ def trial(store, mongodb, tmp_path: Path) -> Iterator[Trial]:
         yield Trial(store, clock, receiver, stack.enter_context(subprocess.Popen(command, text=True, **pipes)))
 
 
-def test_a_kill_loses_nothing_and_repeats_at_most_one_request_of_each_receiver(trial):
+def test_killing_the_sender_loses_no_message_and_repeats_at_most_one_per_receiver(trial):
     kills = trial.play(kills=len(KINDS), bulk=1).total()
     for lane, taken in trial.receiver.taken.items():
         # On a busy machine, the short timeout also hits requests that the silent receiver accepts.

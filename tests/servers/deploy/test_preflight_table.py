@@ -24,7 +24,7 @@ canopsis:
 """
 
 
-def test_hosts_that_cannot_be_reached_are_in_the_table(tmp_path):
+def test_the_preflight_report_lists_unreachable_hosts_with_the_reason(tmp_path):
     inventory = tmp_path / "hosts.yml"
     inventory.write_text(HOSTS.format(prefix=tmp_path / "site", port=free_port()))
     command = [str(Path(sys.executable).parent / "ansible-playbook"), "-i", str(inventory), "playbooks/preflight.yml"]

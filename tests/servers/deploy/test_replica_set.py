@@ -290,7 +290,7 @@ def test_the_module_waits_out_an_election_during_a_change(site, monkeypatch):
     assert site.run(on=staying) == []
 
 
-def test_a_lost_majority_is_recovered_and_a_lone_member_not_expelled(site):
+def test_a_set_recovers_from_a_lost_majority_and_its_last_voter_cannot_be_removed(site):
     one, two, three = (host.address for host in site.grow(3))
     site.run()
     assert "voters are healthy" not in "".join(site.run(recover=True))
@@ -310,7 +310,7 @@ def test_a_lost_majority_is_recovered_and_a_lone_member_not_expelled(site):
     assert "an even number" in site.notes[-1]
 
 
-def test_a_primary_that_has_just_lost_its_majority_is_waited_for(site):
+def test_forced_recovery_works_right_after_the_primary_loses_its_majority(site):
     site.grow(3)
     site.run()
     leader = site.primary().address
@@ -357,7 +357,7 @@ def test_hosts_that_belong_to_another_replica_set_are_rejected(site):
     assert f"the set knows {renamed} as {one}" in site.refused(on=[renamed])
 
 
-def test_a_refused_login_is_not_an_unreachable_member(site):
+def test_a_member_that_rejects_the_password_is_still_reported_as_reachable(site):
     (host,) = site.grow(1)
     site.run()
     client = site.set_client()
@@ -369,7 +369,7 @@ def test_a_refused_login_is_not_an_unreachable_member(site):
     assert wait.until(lambda: login_refused(ValueError("x: Authentication failed., code 18")), 1.0)
 
 
-def test_a_rotation_changes_the_administrator_and_deletes_the_second_account(site):
+def test_secret_rotation_changes_the_admin_password_and_deletes_obsolete_users(site):
     site.grow(1)
     site.run()
     site.admin = CHANGED

@@ -189,6 +189,6 @@ def test_the_broker_has_no_plaintext_amqp_listener(broker):
 
 
 @pytest.mark.parametrize("server", ["mongod", "broker"])
-def test_old_protocols_are_refused(request, server):
+def test_outdated_tls_versions_are_rejected(request, server):
     with pytest.raises(OSError, match=r"alert|reset|EOF|version|cipher"):
         old_protocol(request.getfixturevalue(server).port)

@@ -124,7 +124,7 @@ def test_outage_of_a_minute_opens_an_alarm_until_icinga_returns(icinga, tmp_path
         eventually(lambda: gateway.events("gateway")[-1]["state"] == 0)
 
 
-def test_full_spool_disconnects_the_stream(icinga, tmp_path):
+def test_the_gateway_disconnects_from_icinga_when_its_disk_spool_is_full(icinga, tmp_path):
     with gateway_of(icinga, tmp_path, {"gateway": {"spool_mb": 1}}) as gateway:
         wait_until_connected(gateway)
 

@@ -53,7 +53,7 @@ def v3(auth="SHA", privacy="AES", password=PASSWORD, privacy_password=OTHER_PASS
     return "-v", "3", "-u", f"{auth}{privacy}", "-a", auth, "-A", password, *level
 
 
-def test_link_down_is_the_same_trap_in_every_version(gateway):
+def test_link_down_is_decoded_alike_from_v1_traps_v2c_traps_and_informs(gateway):
     gateway.snmp("snmptrap", ("-v", "1", "-c", "public"), "1.3.6.1.4.1.9", "192.0.2.7", "2", "0", "1", *interface(7))
     gateway.snmp("snmptrap", V2C, "2", LINK_DOWN, *interface(7))
     assert gateway.snmp("snmpinform", V2C, "3", LINK_DOWN, *interface(7)) == 0
@@ -73,7 +73,7 @@ def test_an_enterprise_specific_v1_trap_is_decoded_with_every_value_type(gateway
     assert values == [-5, 4294967295, "10.1.2.3", "1.3.6.1.4.1.99999", "00:1b:21:ff", "température"]
 
 
-def test_padded_texts_and_wrapped_numbers_are_readable(gateway):
+def test_snmp_padded_strings_and_opaque_numbers_are_decoded(gateway):
     given = {
         ("x", b"PSU 1\0\0\0\0".hex()): "PSU 1",
         ("x", "Porte “A” ouverte".encode("cp1252").hex()): "Porte “A” ouverte",
@@ -126,7 +126,7 @@ def test_a_rejected_trap_is_counted_by_its_reason_and_sender(gateway, options, r
 
 @pytest.mark.parametrize("form", ["--rfc3164", "--rfc5424"])
 @pytest.mark.parametrize("transport", [("--udp",), ("--tcp",), ("--tcp", "--octet-count")])
-def test_logger_in_both_formats_and_framings(gateway, form, transport):
+def test_syslog_is_received_in_rfc3164_and_rfc5424_format_over_udp_and_tcp(gateway, form, transport):
     text = f"disk is full {form} {len(transport)} {transport[0]}"
     gateway.logger(form, *transport, "-p", "local3.err", "-t", "backup", "--id=42", "--", text)
     found = arrival(gateway, message=text, app="backup", pid="42", facility="local3", severity="error")
@@ -183,7 +183,7 @@ def test_esmtp_parameters_from_a_relay_are_accepted(gateway, greeting):
 
 
 @pytest.mark.parametrize("mechanism", ["PLAIN", "LOGIN"])
-def test_sender_that_insists_on_a_login_can_send(gateway, mechanism):
+def test_the_smtp_listener_accepts_senders_that_authenticate_with_any_password(gateway, mechanism):
     swaks(gateway, "--auth", mechanism, "--auth-user", "ups", "--auth-password", "made-up", "--h-Subject", mechanism)
     arrival(gateway, subject=mechanism)
 

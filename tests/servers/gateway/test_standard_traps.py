@@ -34,7 +34,7 @@ def test_an_administratively_disabled_port_has_no_alarm(site, reason):  # noqa: 
     ],
     ids=["vendor's index", "slot and port", "scalar", "name only"],
 )
-def test_link_up_without_if_index_ends_only_its_own_problem(site, first, second):  # noqa: F811
+def test_link_up_without_an_interface_index_clears_only_the_matching_link_down(site, first, second):  # noqa: F811
     for oid, port in ((LINK_DOWN, first), (LINK_DOWN, second), (LINK_UP, second)):
         send(site, oid, port)
     assert [*site.states().values()].count(2) == 1

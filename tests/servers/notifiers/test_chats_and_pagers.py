@@ -264,7 +264,7 @@ def test_an_alert_that_jsm_discards_fails_but_an_unknown_outcome_does_not(kind, 
 
 
 @of("teams")
-def test_a_teams_connector_must_report_a_posted_message(kind, service):
+def test_a_teams_200_response_without_the_success_body_fails_the_delivery(kind, service):
     settings = {"url": f"{service.url}/webhookb2/a@b/IncomingWebhook/c/d"}
     service.script = [ScriptedResponse(200, "1"), ScriptedResponse(200, "Connector configuration not found")]
     assert send(kind, PROBLEM, settings) == "200 OK: 1"

@@ -113,7 +113,7 @@ def get_all(server, *requests):
     return [client.request("GET", server.url + path).content.decode() for client, path in requests]
 
 
-def test_only_clients_with_keep_alive_and_the_same_trust_share_a_connection(server):
+def test_only_keep_alive_clients_with_the_same_tls_settings_share_a_connection(server):
     plain, unverified = Client(timeout=30), replace(KEEP_ALIVE, verify=False)
     requests = (KEEP_ALIVE, "/a"), (plain, "/b"), (plain, "/c"), (unverified, "/d"), (KEEP_ALIVE, "/e")
     assert get_all(server, *requests) == ["/a", "/b", "/c", "/d", "/e"]

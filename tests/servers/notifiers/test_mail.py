@@ -136,7 +136,7 @@ def test_the_text_and_html_parts_list_the_acknowledge_link_first():
     ]
 
 
-def test_the_text_of_an_alarm_is_not_markup():
+def test_alarm_text_is_escaped_in_html_mail():
     page = part(compose(MARKED), "html")
     assert "<b>" not in page
     assert "<b>1 < 2</b>" in html.unescape(page)
@@ -201,7 +201,7 @@ def test_only_temporarily_rejected_recipients_are_retried(start, box):
     assert len(box.mails) == 2
 
 
-def test_the_sender_may_have_a_name(start, box):
+def test_the_from_address_may_include_a_display_name(start, box):
     send(start(), sender="Canopsis <canopsis@example.org>")
     assert box.mails[0]["From"] == "Canopsis <canopsis@example.org>"
 

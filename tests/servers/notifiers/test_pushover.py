@@ -136,7 +136,7 @@ def test_the_receiver_sets_the_device_sound_and_repeat_interval(pushover):
     assert "no answer to ping" in pushed["title"] + pushed["message"]
 
 
-def test_long_and_empty_messages_fit(pushover):
+def test_oversized_and_empty_messages_are_still_delivered(pushover):
     push(pushover, *LONG.values(), EMPTY)
     assert len(pushover.pushed) == len(LONG) + 1
 

@@ -148,7 +148,7 @@ def test_a_rejected_number_does_not_block_the_other_numbers(gateway):
     ],
     ids=["Vonage", "OVHcloud", "Textbelt", "Clickatell"],
 )
-def test_a_known_error_with_status_200_fails_without_the_setting_expect(gateway, sent, not_sent):
+def test_a_known_gateway_error_in_a_200_response_fails_the_delivery_by_default(gateway, sent, not_sent):
     gateway.script = [ScriptedResponse(200, sent), ScriptedResponse(200, not_sent)]
     settings = gateway.settings() | {"expect": ""}
     assert send("sms", PROBLEM, settings).startswith(f"{ONE}: 200 OK")

@@ -90,7 +90,7 @@ def test_a_resolution_alone_creates_no_ticket(system):
     assert (send(system, END).ticket, system.tickets) == (None, [])
 
 
-def test_two_receivers_of_one_system_have_a_ticket_each(system):
+def test_two_receivers_on_the_same_ticket_system_create_separate_tickets(system):
     assert len({send(system, replace(PROBLEM, destination=name)).ticket for name in ("ops", "network")}) == 2
 
 
@@ -109,7 +109,7 @@ def test_markup_in_alarm_output_is_escaped_in_the_ticket(system):
 
 
 @only(*SEARCHED)
-def test_long_and_empty_messages_fit(system):
+def test_oversized_and_empty_messages_still_create_tickets(system):
     for name, sent in (LONG | {"empty": EMPTY}).items():
         send(system, replace(sent, destination=name))
     assert len(system.tickets) == len(LONG) + 1
@@ -227,7 +227,7 @@ class TestJira:
         send(system, END, ticket)
         assert system.tickets[0].end == "Done"
 
-    def test_the_empty_search_of_an_expired_token_is_a_failure(self, system):
+    def test_an_empty_jira_search_caused_by_an_expired_token_fails_the_delivery(self, system):
         system.script.append(ScriptedResponse(200, {"issues": []}, {"X-Seraph-LoginReason": "AUTHENTICATED_FAILED"}))
         assert "the token may have expired" in str(failure(system, END))
 
@@ -292,7 +292,7 @@ class TestServiceNow:
         send(system, WORSE)
         assert system.tickets[1].fields["impact"] == "1"
 
-    def test_a_denied_password_names_the_restriction_of_basic_authentication(self, system):
+    def test_a_denied_servicenow_login_names_the_role_needed_for_basic_authentication(self, system):
         assert "snc_basic_auth_api_access" in str(failure(system, PROBLEM, user="interactive"))
 
     def test_closing_fails_if_servicenow_silently_ignores_the_new_state(self, system):

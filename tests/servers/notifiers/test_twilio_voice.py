@@ -121,7 +121,7 @@ def test_a_call_that_still_rings_at_the_time_limit_fails(twilio, monkeypatch):
     assert "nobody answered" in str(failure(KIND, PROBLEM, twilio.settings()))
 
 
-def test_without_detection_the_receipt_admits_that_voicemail_may_have_answered(twilio):
+def test_without_voicemail_detection_the_result_says_that_voicemail_may_have_answered(twilio):
     assert "or by voicemail" in send(KIND, PROBLEM, twilio.settings() | {"detect_voicemail": False})
 
 

@@ -121,7 +121,7 @@ def test_a_restore_and_later_migrations_keep_the_longer_retention_of_the_backup(
     assert data.event_log.count_documents({}) == 50
 
 
-def test_a_longer_retention_of_the_site_applies_before_the_migration(data, run, monkeypatch):
+def test_restore_applies_the_sites_longer_retention_before_migrating_the_backup(data, run, monkeypatch):
     keep_events(data, days=7)
     archive = backup(run)
     monkeypatch.setattr(migrations, "ensure", Mock(side_effect=KeyboardInterrupt))

@@ -67,7 +67,7 @@ def test_config_check_passes_on_a_working_site(full_site):
     assert full_site.json("main", "config", "check") == {"good": True, "problems": []}
 
 
-def test_migrating_and_making_users_again_changes_nothing(full_site):
+def test_rerunning_migrate_and_user_ensure_changes_nothing(full_site):
     assert full_site.json("main", "migrate")["changed"] is False
     key = str(full_site.host.prefix.path / "key")
     again = full_site.json("main", "user", "ensure", "admin", "--role", "admin", "--authkey-file", key)
@@ -186,7 +186,7 @@ def have_user(site: Site, **wanted: str) -> dict[str, object]:
     return found
 
 
-def test_the_key_of_a_broker_host_has_operator_rights(full_site):
+def test_commands_work_with_an_api_key_that_has_only_the_operator_role(full_site):
     key = 64 * "f"
     wanted = {"name": "commands", "role": "operator", "authkey": key}
     assert [have_user(full_site, **wanted)["changed"] for _ in range(2)] == [True, False]

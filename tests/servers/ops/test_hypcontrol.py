@@ -69,7 +69,7 @@ def notes(log: Path, what: str) -> list[str]:
     return [line.split()[1] for line in log.read_text().splitlines() if line.startswith(what)]
 
 
-def test_start_runs_everything(site):
+def test_start_launches_every_service_of_the_host(site):
     assert site_start(site)
     assert site.pids().keys() == SERVICES
     assert [line for line in site.said if line.startswith("Starting ")] == [
@@ -83,7 +83,7 @@ def site_start(host: Host) -> bool:
     return hypcontrol.start(host.prefix, host.say)
 
 
-def test_start_twice_leaves_everything_alone(site):
+def test_a_second_start_restarts_no_process(site):
     assert site_start(site)
     before = site.pids(), site.supervisord()
     site.said.clear()
@@ -92,7 +92,7 @@ def test_start_twice_leaves_everything_alone(site):
     assert sum("already running" in line for line in site.said) == len(SERVICES)
 
 
-def test_stop_ends_everything_and_supervisord(site):
+def test_stop_shuts_down_every_service_and_supervisord(site):
     site_start(site)
     assert stop(site)
     assert site.pids() == {}
@@ -121,7 +121,7 @@ def test_sections_start_in_order_and_stop_in_reverse(site):
 
 
 @pytest.mark.long
-def test_a_failed_section_ends_the_start(site):
+def test_a_failed_service_prevents_later_sections_from_starting(site):
     site.program("rabbitmq-server", "raise SystemExit('port taken')", startsecs=10, startretries=0, autostart=False)
     for name in ("webserver", "engine-cleaner", "engine-worker"):
         site.program(name, autostart=False)
@@ -223,7 +223,7 @@ class TestKilledSupervisord:
         assert until(lambda: len(host.pids().get("rabbitmq-server", [])) == 2, 60)
 
     @pytest.mark.long
-    def test_other_sites_are_left_alone(self, host, site):
+    def test_recovering_one_installation_does_not_restart_another_on_the_same_host(self, host, site):
         assert host is site
         other = Host(type(host.prefix)(Path(f"{host.prefix.path}-other")))
         shutil.copytree(host.prefix.path, other.prefix.path)
@@ -272,7 +272,7 @@ class TestCommand:
         assert "left behind by an earlier supervisord: engine-cleaner, engine-worker, mongodb" in done.stdout
         assert all(len(pids) == 1 for pids in site.pids().values())
 
-    def test_a_failure_has_exit_code_1(self, host):
+    def test_hypcontrol_exits_with_1_when_a_service_fails_to_start(self, host):
         host.write("etc/hypcontrol.conf", "[frontend]\nservices = webserver\n")
         host.program("webserver", "raise SystemExit('broken')", startsecs=10, startretries=0)
         done = host.command("hypcontrol", "start")

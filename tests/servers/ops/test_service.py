@@ -313,7 +313,7 @@ class TestCommand:
         ]
         assert not any(state["ok"] for state in states)
 
-    def test_a_failure_has_exit_code_1_and_the_log(self, host):
+    def test_a_failed_start_exits_with_1_and_prints_the_programs_log(self, host):
         host.program("webserver", "raise SystemExit('broken')", startsecs=10, startretries=0)
         done = host.command("service", "webserver", "start")
         assert done.returncode == 1

@@ -137,7 +137,7 @@ def test_a_brief_database_failure_does_not_repeat_the_host_warning(site, tmp_pat
     assert site.subjects() == ["WARNING Canopsis has failed on h3"]
 
 
-def test_another_host_reports_if_the_first_reaches_nobody(site, tmp_path, hook):
+def test_a_second_watchdog_reports_the_outage_if_the_first_cannot_deliver(site, tmp_path, hook):
     site.save("receiver", "hook", notifier="webhook", settings={"url": hook.url})
     site.save("notification-settings", "default", fallback=["hook"])
     for name in ("h1", "h2"):
@@ -247,7 +247,7 @@ def test_a_rejected_key_shows_in_the_status_at_once_and_is_reported_once(site, t
     assert "rejects" not in capsys.readouterr().out
 
 
-def test_the_heartbeat_url_is_called_only_while_events_pass(site, tmp_path, monkeypatch):
+def test_the_heartbeat_url_is_called_only_while_events_are_being_processed(site, tmp_path, monkeypatch):
     calls = []
     monkeypatch.setattr("canopsis.ops.watchdog.program.call_heartbeat", calls.append)
     site.save("notification-settings", "default", heartbeat_url="https://example.org/ping")
@@ -271,7 +271,7 @@ def test_the_test_command_uses_the_cached_recipients_and_reports_failures(site, 
     assert site.subjects() == ["Test of the Canopsis watchdog"]
 
 
-def test_a_frozen_engine_is_restarted_after_the_message_and_at_most_three_times(site, host):
+def test_a_frozen_engine_is_reported_and_restarted_at_most_three_times_an_hour(site, host):
     host.program("engine-worker", stopwaitsecs=1, autorestart="true")
     site.start(host.prefix.path)
     pids = []

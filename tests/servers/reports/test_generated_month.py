@@ -86,7 +86,7 @@ def midnight(day):
     return datetime.fromisoformat(f"2037-{day}").replace(tzinfo=PARIS).timestamp()
 
 
-def test_every_figure_equals_a_recount_although_the_engine_keeps_dying(site, monkeypatch):
+def test_report_figures_match_a_recount_despite_repeated_engine_crashes(site, monkeypatch):
     monkeypatch.setattr(activity, "MAX_EVENTS", 5)
     month = Month(site)
     month.set_up()

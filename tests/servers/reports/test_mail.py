@@ -29,7 +29,7 @@ def scheduled(site):
     return site
 
 
-def test_a_week_is_mailed_once_on_monday_morning(scheduled):
+def test_the_weekly_report_is_mailed_once_on_monday_morning(scheduled):
     site = scheduled
     site.now += UNTIL_MONDAY + 5 * HOUR
     site.catch_up()

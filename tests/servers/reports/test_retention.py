@@ -84,7 +84,7 @@ def test_expired_alarms_and_their_steps_are_deleted_without_changing_reports(his
     assert before[1]["current"]["incidents"] == 1
 
 
-def test_an_open_alarm_stays_and_is_counted_with_the_deleted_ones_of_its_day(history):
+def test_retention_keeps_an_open_alarm_and_report_totals_stay_correct_when_it_recovers(history):
     before = figures(history)[0]["current"]
     migrations.ensure(history.db, TEN_DAYS)
     run_rounds(history)
@@ -120,7 +120,7 @@ def test_a_retention_that_deletes_alarms_needs_consent_and_can_be_turned_off(sto
     assert retention.read(store, retention.ALARMS).seconds == 0
 
 
-def test_old_days_are_deleted_and_their_month_keeps_its_figures(history):
+def test_deleting_old_daily_summaries_keeps_the_monthly_figures(history):
     def monthly_figures():
         found = [history.report(f"period={period}") for period in ("2037-10", "2037-10&team=web", "2037-11")]
         return [(each["current"], each["previous"], each["noisiest_checks"], each["history_since"]) for each in found]

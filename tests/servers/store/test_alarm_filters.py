@@ -153,7 +153,7 @@ def test_grouping_by_an_unsupported_field_is_rejected(by):
         read_object(groups.GroupQuery, {"by": by}, 0.0)
 
 
-def test_an_alarm_has_its_older_steps_when_it_is_read_by_its_short_name(store):
+def test_reading_an_alarm_by_display_name_includes_its_archived_steps(store):
     site = Clockwork(store)
     site.check(2)
     for number in range(MAX_INLINE_STEPS + 1):

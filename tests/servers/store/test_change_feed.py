@@ -37,7 +37,7 @@ def cause_of(site, name):
     return (site.alarm(name)["cause"] or {}).get("name")
 
 
-def test_alarms_are_grouped_without_being_read_again(site, reads):
+def test_grouping_uses_the_change_feed_without_rereading_alarms_from_the_database(site, reads):
     site.check(2, "web")
     site.check(2, "web/disk")
     site.wait(1)
@@ -75,7 +75,7 @@ def test_an_out_of_order_feed_entry_does_not_revive_a_recovered_root_cause(site,
     assert cause_of(site, "web/disk") is None
 
 
-def test_a_backlog_does_not_group_under_a_cause_that_has_recovered_since(site, monkeypatch):
+def test_a_backlog_of_changes_groups_no_alarm_under_an_already_recovered_cause(site, monkeypatch):
     monkeypatch.setattr(alarm_feed, "MAX_CHANGES", 2)
     for state, name in ((2, "web"), (2, "web/disk"), (0, "web")):
         site.now += 0.1
@@ -96,7 +96,7 @@ def test_alarms_are_ungrouped_if_the_database_rejected_their_root_cause(site, st
     assert cause_of(site, "web/disk") is None
 
 
-def test_a_recovery_that_the_database_rejected_does_not_end_a_cause(site, store, monkeypatch):
+def test_a_root_cause_stays_active_if_the_database_rejected_its_recovery(site, store, monkeypatch):
     site.check(2, "web")
     site.wait(1)
     monkeypatch.setattr(clockwork, "write", SimpleNamespace(apply=apply_each))

@@ -4,7 +4,7 @@ from canopsis.demo.installation import _purge
 from canopsis.store import demo
 
 
-def test_a_notice_written_after_its_alarm_was_deleted_is_removed(db, monkeypatch):
+def test_removing_the_demo_also_deletes_notification_state_written_during_the_removal(db, monkeypatch):
     record = demo.DemoRecord(since=0.0, items=[], entity_ids=["component:sample"])
     db.alarms.insert_one({"_id": "sample", "entity_id": "component:sample", "open": False})
     db.notices.insert_one({"_id": "real/rule", "alarm_id": "real"})

@@ -122,7 +122,7 @@ def test_an_event_before_cleanup_recreates_a_deleted_entity_without_its_old_fiel
     assert site.entity(DISK).keys().isdisjoint({"deleted", "team", "wake_at"})
 
 
-def test_the_migration_gives_open_alarms_the_infos_of_an_earlier_release(site):
+def test_migration_copies_existing_entity_infos_to_open_alarms(site):
     site.check(2)
     site.wait(0)
     site.db[entities.COLLECTION].update_one({"_id": DISK}, {"$set": {"infos": {"site": "lyon"}}, "$unset": {"rev": ""}})

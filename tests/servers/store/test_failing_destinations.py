@@ -36,7 +36,7 @@ def failing(db):
     return {each.label: (each.error, each.is_retried) for each in failures.find_failing(db, time.time())}
 
 
-def test_each_destination_has_its_latest_error(store):
+def test_each_failing_destination_is_listed_with_its_latest_error(store):
     notifications.schedule_retry(store, attempt(store, "a", receiver="chat", age=LONG_AGO), "503", time.time() + 60)
     notifications.mark_failed(store, attempt(store, "b", receiver="chat"), "404")
     notifications.mark_failed(store, attempt(store, "c"), "410")
@@ -59,7 +59,7 @@ def test_a_new_retry_an_old_failure_and_a_first_attempt_are_not_reported(store):
     assert failing(store) == {}
 
 
-def test_a_later_delivery_ends_the_warning_of_its_destination_only(store):
+def test_a_successful_delivery_clears_the_warning_for_that_destination_only(store):
     for receiver in ("chat", ""):
         claimed = attempt(store, "a", receiver=receiver, age=LONG_AGO)
         notifications.schedule_retry(store, claimed, "timed out", time.time() + 60)

@@ -17,7 +17,7 @@ from tests.servers.store.test_outbox import NOW, claim, put
 pytestmark = pytest.mark.filterwarnings("ignore::DeprecationWarning")
 
 
-def test_the_legacy_lane_functions_still_lock_and_send_one_notification(store):
+def test_the_legacy_outbox_functions_still_lock_a_queue_and_send_one_notification(store):
     lanes, lane = import_module("canopsis.store.outbox.lanes"), notifications.Lane("rule", "r")
     key = put(store, "e1")
     held = lanes.take(store, lane, "me", NOW, 60.0)
@@ -50,7 +50,7 @@ def test_candidate_windows_for_an_entity_either_list_it_or_have_a_pattern(store)
     assert {each["id"]: each.get("listed") for each in found} == {"named": True, "matching": None}
 
 
-def test_the_archived_steps_of_an_event_are_a_list(store):
+def test_the_legacy_step_lookup_still_returns_an_events_archived_steps_as_a_list(store):
     made = [Step("ack", NOW, "ann", "", 0, event_id) for event_id in ("e1", "e2")]
     store[steps.COLLECTION].insert_one(
         steps.insert("d", [Segment(id="d.0", alarm_id="a", older="", steps=made)]).document

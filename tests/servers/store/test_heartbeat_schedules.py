@@ -66,7 +66,7 @@ class TestClosedHours:
         site.delete("maintenance-window", "closed")
         assert_alarm_opens_between(site, 3, 3.5)
 
-    def test_a_job_whose_deadlines_all_fall_in_closed_hours_is_excused_only_once(self, site):
+    def test_recurring_closed_hours_postpone_a_heartbeat_deadline_only_once(self, site):
         close(site, 0.75, 1.25, rrule="FREQ=HOURLY;INTERVAL=1")
         assert_alarm_opens_between(site, 2.25, 2.5)
 

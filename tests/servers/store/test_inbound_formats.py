@@ -72,7 +72,7 @@ def site(database, store):
     return Site(database, store)
 
 
-def test_pagerduty_acknowledges_and_resolves_by_the_key_that_it_was_given(site):
+def test_pagerduty_events_acknowledge_and_resolve_an_alarm_by_dedup_key(site):
     response = site.pagerduty("trigger", None, "Disk is 95 % full")
     assert (response.status_code, response.json["status"]) == (202, "success")
     key = response.json["dedup_key"]
@@ -107,7 +107,7 @@ def test_pagerduty_rejects_an_incomplete_event_and_names_the_field(site, action,
     assert (response.status_code, field in response.json["detail"], site.states()) == (400, True, {})
 
 
-def test_pagerduty_gets_its_own_error_members_unless_it_asks_for_a_problem_document(site):
+def test_errors_use_the_pagerduty_format_unless_the_client_asks_for_problem_json(site):
     error = site.pagerduty("resolve", "").json
     assert (error["status"], error["message"]) == ("invalid event", "Event object is invalid")
     assert (error["errors"], error["field"]) == ([error["detail"]], "dedup_key")
@@ -122,7 +122,7 @@ def test_pagerduty_change_is_logged_and_opens_no_alarm(site):
     assert (event.level, event.component, event.output, site.states()) == ("change", "shop", "Deployed 1.2", {})
 
 
-def test_a_key_in_the_body_is_checked_like_any_other(site):
+def test_an_api_key_in_the_request_body_is_subject_to_rights_and_scope(site):
     site.web.add_role("web", ["sources:create"], ["web*"])
     keys = {"wrong": 401, key_of("reader"): 403, key_of("web"): 400}
     assert {key: site.pagerduty("trigger", "a", key=key).status_code for key in keys} == keys
@@ -211,7 +211,7 @@ def test_a_zabbix_alert_that_was_opened_without_its_host_can_be_closed(site):
     assert site.states() == {"Zabbix/Problem: No ping": 0}
 
 
-def test_each_key_has_its_own_fingerprint_in_every_format(site):
+def test_alerts_are_deduplicated_by_key_in_pagerduty_opsgenie_and_zabbix_formats(site):
     for key in (1, 2, 2):
         site.pagerduty("trigger", str(key))
         site.request("/v2/alerts", json={"message": "Slow", "alias": str(key), "entity": "db1"})
@@ -250,7 +250,7 @@ def test_a_zabbix_alarm_ends_with_its_last_problem_even_if_a_recovery_comes_firs
     assert site.states() == {"db1/Log error": 0}
 
 
-def test_zabbix_gets_503_while_the_broker_is_down_and_its_retry_counts(site):
+def test_zabbix_gets_503_while_the_broker_is_down_and_its_retry_is_applied(site):
     for event, state in ((problem(1), 2), (recovery(1), 0)):
         site.is_broker_down = True
         assert site.zabbix(event).status_code == 503
@@ -258,7 +258,7 @@ def test_zabbix_gets_503_while_the_broker_is_down_and_its_retry_counts(site):
         assert (site.zabbix(event).status_code, site.states()) == (200, {"db1/Log error": state})
 
 
-def test_zabbix_gets_an_error_to_log_for_a_stream_of_item_values(site):
+def test_a_zabbix_item_value_stream_is_rejected_with_a_hint_to_send_events(site):
     response = site.zabbix({"itemid": 5})
     assert (response.status_code, "data type to Events" in response.json["error"]) == (400, True)
 
@@ -275,7 +275,7 @@ def polled(site, *changes, key=KEY):
     return site.request("/api/v1/sources/gateway/gw1", key=key, json=[envelope | each for each in changes])
 
 
-def test_polled_zabbix_problems_share_the_alarm_of_the_connector(site):
+def test_polled_and_pushed_zabbix_problems_update_the_same_alarm(site):
     site.zabbix(problem(1), problem(2), recovery(3))
     polled(site, {"event": problem(1) | {"hosts": [{"host": "db2"}, {"host": "db1"}]}}, {"event": problem(3)})
     assert (site.states(), len(site.alarm("db1/Log error")["alerts"])) == ({"db1/Log error": 2}, 2)
@@ -284,7 +284,7 @@ def test_polled_zabbix_problems_share_the_alarm_of_the_connector(site):
 
 
 @pytest.mark.parametrize("is_polled", [False, True])
-def test_a_zabbix_problem_is_a_member_of_the_imported_service_with_its_tags(site, is_polled):
+def test_an_imported_zabbix_service_selects_its_member_problems_by_their_tags(site, is_polled):
     tags = [{"tag": "service", "value": "shop"}, {"tag": "paging", "value": ""}]
     exported = [{"serviceid": "1", "name": "Shop", "algorithm": "2", "children": [], "problem_tags": tags}]
     files = [{"name": "zabbix", "content": json.dumps(exported)}]
@@ -375,7 +375,7 @@ def unmatched(site):
     return {x["message"]: (x["count"], x["reason"]) for x in site.web.data("GET", "/unmatched-messages")}
 
 
-def test_lines_apply_in_their_order_of_arrival_whatever_their_own_time(site):
+def test_syslog_lines_are_applied_in_arrival_order_regardless_of_their_timestamps(site):
     site.save("mapper", "states", pattern={"app": "app"}, fields={"component": "$.host", "state": "$.message"})
     for number, (state, written) in enumerate((("2", "2037-10-23T12:00:00Z"), ("1", "1970-01-02T00:00:00Z"))):
         line = syslog.parse(f"<11>1 {written} web1 app - - - {state}".encode(), site.now, UTC)
@@ -415,7 +415,7 @@ def test_a_message_whose_event_is_rejected_is_kept_with_the_reason_and_blocks_no
     assert (count, reason.startswith("mapper states: state: 'broken'")) == (1, True)
 
 
-def test_the_number_of_unmatched_patterns_is_bounded(site, monkeypatch):
+def test_unmatched_messages_beyond_the_pattern_limit_are_counted_together(site, monkeypatch):
     monkeypatch.setattr(gateway, "MAX_PATTERNS", 2)
     lines(site, "port 1 down", "port 22 down", "fan", "door", "heat")
     lines(site, "fan", "smoke")

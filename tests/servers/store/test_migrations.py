@@ -257,7 +257,7 @@ def test_migration_drops_obsolete_alarm_indexes(db, version, name):
     assert migrations.ensure(db) == []
 
 
-def test_a_replaced_index_is_dropped_without_a_new_version(db):
+def test_an_obsolete_index_is_dropped_even_if_the_schema_version_is_current(db):
     migrations.ensure(db)
     facts = dict.fromkeys(("infos", "team", "owner", "parents"), 1)
     db.alarms.create_index([("$**", 1)], name="by_fact", wildcardProjection=facts)
@@ -265,14 +265,14 @@ def test_a_replaced_index_is_dropped_without_a_new_version(db):
     assert migrations.ensure(db) == []
 
 
-def test_a_new_database_needs_no_steps(db, monkeypatch):
+def test_a_new_database_gets_the_latest_version_without_running_migration_steps(db, monkeypatch):
     never = (NEXT, "no", lambda _db: pytest.fail("a new database has the new shape"))
     monkeypatch.setattr(migrations, "STEPS", (never,))
     monkeypatch.setattr(migrations, "VERSION", NEXT)
     assert f"version {NEXT}" in migrations.ensure(db)
 
 
-def test_a_step_that_fails_is_done_again(db, monkeypatch):
+def test_a_failed_migration_step_is_retried_on_the_next_run(db, monkeypatch):
     migrations.ensure(db)
     tries: list[int] = []
 

@@ -84,7 +84,7 @@ def test_a_recurring_window_covers_the_alarm_in_each_period(site):
     assert covered == [True, False, False, True, False]
 
 
-def test_an_alarm_written_with_outdated_windows_is_corrected(site):
+def test_an_alarm_that_missed_its_maintenance_window_is_corrected_within_seconds(site):
     site.check(2)
     site.save("maintenance-window", "w", hosts=["web"], type="pause")
     site.db["alarms"].update_many({}, {"$set": {"maintenance": None, "muted": None}})

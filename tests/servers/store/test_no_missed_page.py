@@ -151,7 +151,7 @@ def crash_loop(site: PagingSite, turns: int, name: str = "web/disk") -> list[str
     return delivered
 
 
-def test_a_crash_loop_is_paged_once_its_failures_add_up_to_the_rule_delay(site):
+def test_repeated_short_failures_are_paged_once_they_add_up_to_the_rule_delay(site):
     site.rule(after="2m")
     assert crash_loop(site, 7) == ["first web/disk opened"]
 
@@ -185,7 +185,7 @@ def test_an_alarm_that_outlives_its_acknowledged_cause_is_paged_and_escalates_fr
 
 
 @pytest.mark.parametrize("fields", [{}, {"to": [], "notifier": "webhook"}], ids=["to", "notifier"])
-def test_an_alarm_is_marked_while_its_only_receiver_rejects_the_page(site, fields):
+def test_an_alarm_is_marked_unnotified_while_its_only_receiver_rejects_the_page(site, fields):
     site.rejecting = {"first", "page"}
     site.rule(**fields)
     site.check(2)
@@ -207,7 +207,7 @@ def test_the_fallback_is_paged_when_a_rule_reaches_nobody(site):
     assert (site.run(1), site.alarm()["unnotified"]) == (["third web/disk opened"], None)
 
 
-def test_a_chain_of_causes_is_one_page(site):
+def test_cascading_failures_send_one_page_for_the_topmost_root_cause(site):
     site.rule()
     site.checks(0, "access", parents=["core"])
     site.checks(2, "web1", "web2", parents=["access"])
@@ -255,7 +255,7 @@ def test_a_dead_switch_with_sixty_hosts_is_one_page_for_each_responsible_person(
     assert site.db[alarms.COLLECTION].count_documents({"open": True, "state": 2, "cause": None}) == 1
 
 
-def test_an_alarm_with_a_damaged_notice_does_not_stop_the_pages_of_others(site):
+def test_corrupt_notification_state_of_one_alarm_does_not_block_other_pages(site):
     site.rule()
     site.check(2, "damaged")
     site.run(1)
@@ -323,7 +323,7 @@ def test_a_restart_early_in_an_outage_does_not_split_its_group(site):
     assert site.run(10) == []
 
 
-def test_an_alarm_whose_round_failed_is_paged_at_the_next_attempt(site, monkeypatch):
+def test_an_alarm_whose_notification_processing_raised_is_paged_on_retry(site, monkeypatch):
     monkeypatch.setattr(failed_items, "monotonic", lambda: site.now)
     site.rule()
     with monkeypatch.context() as broken:

@@ -67,7 +67,7 @@ def test_notifications_for_one_alarm_are_delivered_in_order(db):
     assert claim(db, NOW + 32).id == second
 
 
-def test_due_lanes_lists_only_destinations_with_a_due_notification(db):
+def test_only_destinations_with_a_due_notification_are_listed_for_delivery(db):
     put(db, "e1", rule="late", at=NOW + 5)
     put(db, "e2", "b", at=NOW + 1)
     put(db, "e3", "c")

@@ -123,7 +123,7 @@ def test_announced_instances_are_listed_with_their_details(store):
     assert 0 <= worker["age"] < 60
 
 
-def test_an_announcement_replaces_the_earlier_one(store):
+def test_an_instances_new_status_report_replaces_its_previous_one(store):
     leases.announce(store, "worker", "h1", 1, {"old": 1})
     leases.announce(store, "worker", "h1", 1, {"new": 2})
     (found,) = leases.instances(store, 60)

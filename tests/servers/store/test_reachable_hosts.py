@@ -40,7 +40,7 @@ def test_a_service_is_not_grouped_under_a_switch_that_failed_before_its_host_rep
     assert site.steps("db/sql") == ["stateinc 2", "statusinc 1"]
 
 
-def test_a_service_leaves_the_group_when_its_host_reports_ok_and_returns_at_a_soft_failure(site):
+def test_a_service_is_ungrouped_when_its_host_reports_ok_and_regrouped_on_a_soft_failure(site):
     site.check(2, "db/sql")
     site.wait(1)
     assert cause_of(site, "db/sql") == "sw"
@@ -52,7 +52,7 @@ def test_a_service_leaves_the_group_when_its_host_reports_ok_and_returns_at_a_so
     assert cause_of(site, "db/sql") == "sw"
 
 
-def test_an_ok_check_from_before_the_failure_does_not_count_when_it_arrives_late(site):
+def test_a_late_ok_check_from_before_the_switch_failed_does_not_ungroup_a_service(site):
     site.check(2, "db/sql")
     site.check(0, "db", timestamp=site.now - 30)
     site.wait(LOOKUP)
@@ -83,7 +83,7 @@ def test_a_dead_switch_with_sixty_hosts_is_one_list_row_in_any_event_order(store
     assert [(line["component"], line["followers"]["alarms"]) for line in lines] == [("sw", 90)]
 
 
-def test_no_check_is_looked_up_unless_a_parent_is_down(store, monkeypatch):
+def test_grouping_reads_the_event_log_only_when_a_parent_host_is_down(store, monkeypatch):
     monkeypatch.setattr(event_log, "recent_check_results", lambda *_: pytest.fail("the event log was read"))
     site = Clockwork(store)
     site.check(0, "db", parents=["sw"])

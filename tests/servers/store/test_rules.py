@@ -59,7 +59,7 @@ def test_several_rules_are_stored_at_once_and_seen_as_one_change(store):
     assert rules.put_all(store, FILTER, []) == []
 
 
-def test_rules_are_listed_in_their_order(store):
+def test_rules_are_listed_by_priority_and_then_by_id(store):
     for name, priority in (("b", 2), ("a", 2), ("first", 1)):
         put(store, name, priority=priority)
     rules.put(store, RuleUpdate(table.KIND.name, {"id": "t", "rows": {}}))

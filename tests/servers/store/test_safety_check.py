@@ -55,7 +55,7 @@ def site(store):
     return site
 
 
-def test_an_alarm_without_a_rule_is_only_listed_until_it_is_handled(site):
+def test_an_alarm_that_no_rule_matches_is_listed_until_acknowledged_but_pages_nobody(site):
     site.set_fallback()
     site.checks(2, "lab", "web")
     assert (site.minutes(14), site.listed()) == (["first web opened"], {})
@@ -91,7 +91,7 @@ def test_the_sender_delivers_the_summary_with_a_link_to_the_overview(site, monke
     assert (sender.last.link, sender.last.ack_link) == ("https://canopsis.example/console?screen=overview", "")
 
 
-def test_a_scope_hides_other_alarms_and_the_summary(site, mongodb):
+def test_a_scoped_user_sees_only_missed_pages_in_their_scope_and_no_summary(site, mongodb):
     site.set_fallback()
     site.lose_changes("web", "db")
     assert site.minutes(16) == [SUMMARY]
@@ -113,7 +113,7 @@ def test_a_crash_after_queuing_the_summary_does_not_repeat_it(site):
     assert site.minutes(7) == []
 
 
-def test_the_summary_waits_for_the_sender_and_for_a_fallback(site):
+def test_the_missed_page_summary_waits_for_a_running_sender_and_a_fallback_recipient(site):
     site.has_sender = False
     site.set_fallback()
     site.lose_changes("web")
@@ -178,7 +178,7 @@ def test_alarms_grouped_under_a_paged_cause_count_as_notified_and_are_not_reread
 
 
 @pytest.mark.parametrize("is_snoozed", [False, True])
-def test_a_damaged_alarm_is_reported_with_the_others(site, is_snoozed):
+def test_a_corrupt_alarm_is_included_in_the_missed_page_summary(site, is_snoozed):
     site.set_fallback()
     site.checks(2, "db")
     if is_snoozed:

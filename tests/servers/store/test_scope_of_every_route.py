@@ -162,7 +162,7 @@ def site(mongodb, rabbitmq, store):
     database.close()
 
 
-def test_no_response_has_foreign_data_or_addresses_for_a_user_with_a_scope(site):
+def test_no_response_shows_a_scoped_user_contact_addresses_or_out_of_scope_data(site):
     secrets = (*FOREIGN, *ADDRESSES)
     assert {secret for _, secret in site.leaks("admin", secrets)} == set(secrets), "the site must have each secret"
     assert site.leaks("scoped", secrets) == set()
@@ -172,7 +172,7 @@ def test_no_response_has_addresses_without_the_right_to_read_contacts(site):
     assert site.leaks("no-contacts", ADDRESSES) == set()
 
 
-def test_no_write_reaches_a_foreign_object(site):
+def test_no_write_endpoint_accepts_an_object_outside_the_users_scope(site):
     foreign_ids = {
         "alarm_id": [site.alarm(FOREIGN_HOST)["_id"]],
         "entity_id": [f"component:{FOREIGN_HOST}"],
@@ -212,7 +212,7 @@ def test_a_scoped_user_still_sees_their_own_grouped_alarms_and_the_delivery_outc
     assert site.web.data("GET", "/notifications?receiver=sms", role="scoped")
 
 
-def test_a_list_that_overlooks_the_scope_still_shows_nothing_foreign(site, monkeypatch):
+def test_out_of_scope_items_are_hidden_even_if_the_database_query_returns_them(site, monkeypatch):
     everything = list(site.db[alarms.COLLECTION].find())
     monkeypatch.setattr("canopsis.store.alarms.api_reads.fetch", lambda *_: Page(len(everything), everything))
     listed = site.web.call("GET", "/alarms", role="scoped").json

@@ -145,7 +145,7 @@ def test_a_backlog_of_queued_events_raises_no_false_silence_alarm(site):
     assert site.alarms(OF_SOURCE) == []
 
 
-def test_a_heartbeat_is_expected_from_the_start_and_no_longer_once_it_is_deleted(site):
+def test_a_heartbeat_is_monitored_from_its_creation_until_its_deletion(site):
     site.save("heartbeat", "backup", every="1d", grace="1h")
     site.wait(25 * 3600 + 61)
     assert site.alarm("heartbeats/backup")["status"] == 5

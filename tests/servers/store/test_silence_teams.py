@@ -64,7 +64,7 @@ def test_a_team_that_a_person_set_is_neither_replaced_nor_removed(site):
     assert site.alarm(BACKUP)["team"] == "storage"
 
 
-def test_a_silent_source_has_the_team_of_its_rule_before_that_of_its_host(site):
+def test_a_silent_source_alarm_prefers_the_rules_team_over_the_hosts_team(site):
     watch_source(site, team="monitoring")
     site.wait(200)
     assert opening_team(site, SOURCE_ALARM) == "monitoring"
@@ -76,7 +76,7 @@ def test_a_silent_source_has_the_team_of_its_rule_before_that_of_its_host(site):
     assert site.alarm(SOURCE_ALARM)["team"] == "monitoring"
 
 
-def test_a_silent_source_has_the_team_of_its_own_entity(site):
+def test_a_silent_source_alarm_prefers_the_sources_own_team_over_the_hosts_team(site):
     watch_source(site)
     site.change(SOURCE, team="monitoring")
     site.wait(200)
@@ -97,7 +97,7 @@ def test_a_rule_gives_its_team_only_to_hosts_without_one(site):
     assert (site.alarm("web")["team"], site.alarm("db")["team"]) == (None, "dba")
 
 
-def test_a_service_has_the_team_of_the_rule_only_while_its_host_has_none(site):
+def test_a_silence_rule_assigns_its_team_to_a_service_only_while_the_host_has_none(site):
     site.check(2)
     site.save("silence-rule", "services", watch="service", pattern={"component": "web"}, after="1h", team="noc")
     assert site.alarm()["team"] == "noc"
@@ -117,6 +117,6 @@ def test_a_rule_for_hosts_without_a_team_still_matches_after_giving_them_one(sit
 @pytest.mark.parametrize(
     ("kind", "fields"), [("heartbeat", {"every": "1h"}), ("silence-rule", {"after": "5m", "pattern": {"team": "a"}})]
 )
-def test_a_team_must_be_a_name(kind, fields):
+def test_a_team_name_with_a_control_character_is_rejected(kind, fields):
     with pytest.raises(InputError, match="rule wrong: team: "):
         parse(kinds()[kind].struct, {"id": "wrong", "team": "dba\n"} | fields)

@@ -47,7 +47,7 @@ def test_imported_names_apply_to_the_next_trap(site):
     assert (found["example"]["vars"], found["example"]["index"]) == ({"fanName": "rear"}, "7")
 
 
-def test_mibs_with_too_many_names_give_a_warning_and_a_table_that_can_be_applied(site):
+def test_an_oversized_mib_import_warns_and_still_yields_a_usable_oid_name_table(site):
     variables = (f"{'v' * 120}{number} OBJECT-TYPE ::= {{ products 7 {number} }}\n" for number in range(55_000))
     big = f"BIG-MIB DEFINITIONS ::= BEGIN\n{''.join(variables)}END"
     [found] = converted(site, "mib", big, SMI, MIB).json["data"]
@@ -57,7 +57,7 @@ def test_mibs_with_too_many_names_give_a_warning_and_a_table_that_can_be_applied
     assert [each["message"] for each in site.web.data("GET", "/unmatched-messages")] == ["fanFailed"]
 
 
-def test_imported_names_do_not_change_the_standard_alarms(site):
+def test_imported_oid_names_do_not_change_the_alarms_of_standard_traps(site):
     names = {"1.3.6.1.6.3.1.1.5.3": "other", "1.3.6.1.2.1.1.5": "sysName", f"{ACME}.0.1": "coldStart"}
     save(site, [{"kind": "table", "id": "snmp-names", "rows": {oid: {"name": x} for oid, x in names.items()}}])
     send(site, "1.3.6.1.6.3.1.1.5.3", {"1.3.6.1.2.1.1.5.0": "sw1", "1.3.6.1.2.1.2.2.1.2.7": "eth7"})
@@ -75,7 +75,7 @@ def test_imported_mappers_open_and_clear_alarms(site):
 
 
 @pytest.mark.parametrize("line", ["EVENT a .1.3 x Normal\n", " event\r"])
-def test_too_many_definitions_are_left_to_the_command(site, line):
+def test_an_oversized_snmptt_upload_is_rejected_with_a_hint_to_use_the_cli(site, line):
     response = converted(site, "snmptt", line * MAX_SNMPTT_EVENTS, line)
     assert (response.status, "canopsis gateway import-snmptt" in response.json["detail"]) == (400, True)
 

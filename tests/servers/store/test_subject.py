@@ -87,7 +87,7 @@ def test_a_view_saved_by_an_earlier_release_returns_the_same_results(find, view,
     assert find(view) == (of_alarms, of_events)
 
 
-def test_the_text_before_a_wildcard_narrows_the_index(store):
+def test_a_wildcard_search_uses_its_literal_prefix_to_limit_the_index_scan(store):
     store.alarms.insert_many({"open": True, "entity_id": str(at), "component": f"site{at}-db"} for at in range(100))
     plan = store.alarms.find(alarms.condition(alarms.AlarmQuery(component="site7-*"))).explain()
     assert plan["executionStats"]["nReturned"] == 1

@@ -45,7 +45,7 @@ def site(mongodb, store):
     database.close()
 
 
-def test_an_accepted_parent_groups_the_next_failure_and_is_not_suggested_again(site):
+def test_an_accepted_parent_suggestion_groups_the_next_failure_and_is_not_repeated(site):
     for _ in range(7):
         site.fail("sw1", "web1", seconds=HOUR)
     [found] = site.found()["suggestions"]

@@ -54,7 +54,7 @@ def test_the_ticket_number_event_is_republished_until_the_broker_confirms_it(sto
     assert beat(store) == []
 
 
-def test_each_receiver_has_a_ticket_and_an_event_of_its_own(store, hook):
+def test_tickets_of_two_receivers_are_recorded_and_closed_independently(store, hook):
     for name in ("desk", "network"):
         send(store, hook, PROBLEM, name)
     assert len({each["event_id"] for each in beat(store)}) == 2

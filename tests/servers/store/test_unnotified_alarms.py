@@ -42,7 +42,7 @@ def marked(site):
         ({"q": "-unnotified:yes", "show": "all"}, {"plain", "cleared", "resolved"}),
     ],
 )
-def test_lists_streams_and_bulk_actions_select_the_same_alarms(store, parameters, expected):
+def test_the_unnotified_filter_selects_the_same_alarms_in_lists_streams_and_bulk_actions(store, parameters, expected):
     query = read_object(alarms.AlarmQuery, parameters, 0.0)
     names = {each["_id"]: each["component"] for each in store.alarms.find()}
     assert {each["component"] for each in alarms.listing(store, query).data} == expected
@@ -58,7 +58,7 @@ def test_the_count_for_the_banner_respects_the_scope(store):
 
 
 @pytest.mark.usefixtures("marked")
-def test_marked_alarms_are_counted_by_rule_and_reason(store):
+def test_unnotified_alarms_are_counted_by_rule_and_reason(store):
     assert alarms.count_unnotified(store) == [
         UnnotifiedAlarms("night", "gap", 2),
         UnnotifiedAlarms("night", "failed", 1),
@@ -66,7 +66,7 @@ def test_marked_alarms_are_counted_by_rule_and_reason(store):
 
 
 @pytest.mark.usefixtures("marked")
-def test_the_filter_reads_only_marked_alarms(store):
+def test_the_unnotified_filter_examines_only_matching_documents(store):
     plan = store.alarms.find(alarms.condition(alarms.AlarmQuery(unnotified=True))).explain()
     assert plan["executionStats"]["totalDocsExamined"] == 3
     assert store.command("validate", "alarms")["keysPerIndex"]["unnotified"] == 3

@@ -120,7 +120,7 @@ def run(site, monkeypatch, capsys):
     return lambda *argv: (main(argv), "".join(capsys.readouterr()))
 
 
-def test_why_shows_who_was_notified_who_is_next_and_which_rules_matched(site, run):
+def test_the_explanation_shows_who_was_notified_who_is_next_and_which_rules_matched(site, run):
     site.save("event-filter", "owners", type="enrich", pattern=PROBLEMS, actions=[{"type": "tags", "add": ["x"]}])
     site.save("notification-rule", "ops", **OPS)
     site.save("notification-rule", "hook", **NOTIFY_ALL_RULE | {"pattern": PROBLEMS})
@@ -148,7 +148,7 @@ def test_why_shows_who_was_notified_who_is_next_and_which_rules_matched(site, ru
     assert "Next" not in text
 
 
-def test_why_reports_that_no_rule_matches_and_why_a_resolved_alarm_notified_nobody(site, run):
+def test_the_explanation_reports_unmatched_rules_and_why_a_resolved_alarm_notified_nobody(site, run):
     site.check(2, "web/disk /var")
     assert "No notification rule matches this alarm.\nNobody was told.\n" in run("why", "web/disk /var")[1]
     site.save("notification-rule", "ops", **OPS)
@@ -167,7 +167,7 @@ def test_why_reports_that_no_rule_matches_and_why_a_resolved_alarm_notified_nobo
     assert (code, "no alarm 'nothing/here'" in text, "HOST/SERVICE" in text) == (1, True, True)
 
 
-def test_why_shows_who_was_notified_through_the_root_cause_within_the_users_scope(site, run):
+def test_the_explanation_shows_who_was_notified_through_the_root_cause_within_the_users_scope(site, run):
     site.save("notification-rule", "ops", **OPS | {"pattern": {"component": "web", "state": 2}, "to": ["chat"]})
     site.save("notification-rule", "network", pattern={"component": "sw"}, to=["net@example.org"])
     site.check(2, "web", parents=["sw"])
@@ -218,7 +218,7 @@ def problems(site):
 
 
 @pytest.mark.usefixtures("problems")
-def test_the_filter_selects_the_alarms_for_which_why_shows_that_state(site):
+def test_the_problem_state_filter_agrees_with_each_alarms_notification_explanation(site):
     def list_hosts(query, role="reader"):
         return sorted(each["component"] for each in site.web.data("GET", f"/alarms?{query}", role=role))
 
@@ -247,7 +247,7 @@ def test_the_problem_state_shows_only_the_recipients_and_cause_that_the_caller_m
     assert (hidden["state"], hidden["reason"], "reached" in hidden) == ("paged", "withheld", False)
 
 
-def test_a_live_stream_rejects_the_filter_on_the_state():
+def test_a_live_stream_rejects_the_problem_state_filter():
     with pytest.raises(InputError, match="poll the list of alarms"):
         View(AlarmQuery(problem_state=["paged"]), None)
 

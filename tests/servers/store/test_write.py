@@ -97,7 +97,7 @@ def test_a_fence_taken_during_a_transaction_blocks_only_later_writes(store, clai
         apply_guarded(store, {"alarms": [Guarded("a1", {"$set": {"state": 1}})]}, claim)
 
 
-def test_a_holder_that_was_killed_in_the_middle_of_a_transaction_is_not_waited_for(store):
+def test_a_partition_takeover_aborts_the_open_transaction_of_a_dead_owner(store):
     dead, another = (replace(fences.new_holder(store), names=MINE.names) for _ in range(2))
     fences.take(store, dead)
     apply(store, inserts(alarm(1)))
@@ -194,14 +194,14 @@ def test_a_batch_sends_one_command_per_kind_of_operation(watched):
         ({"_id": 1, "x": "y" * (17 << 20)}, (DocumentTooLarge, BulkWriteError, OperationFailure)),
     ],
 )
-def test_a_bad_document_is_not_a_store_error(store, bad, error):
+def test_an_unstorable_document_raises_a_non_retryable_error(store, bad, error):
     """The caller must isolate the document. A StoreError would be retried forever."""
     with pytest.raises(error) as caught:
         apply(store, {"events": [Insert({"_id": 0}), Insert(bad)]})
     assert not isinstance(caught.value, StoreError)
 
 
-def test_a_bad_update_is_not_a_store_error(store, claim):
+def test_an_invalid_update_raises_a_non_retryable_error_and_rolls_back_its_batch(store, claim):
     apply(store, inserts(alarm(1, state="text"), alarm(2)))
     writes: dict[str, list[Operation]] = {
         "alarms": [Guarded("a2", {"$set": {"x": 1}}), Guarded("a1", {"$inc": {"state": 1}})]

@@ -54,7 +54,7 @@ def test_gather_returns_the_messages_that_have_arrived(link, queue):
     assert consumer.gather(10, 0.05) == []
 
 
-def test_a_batch_is_bounded(link, queue):
+def test_a_batch_never_exceeds_the_requested_size(link, queue):
     fill(link(), queue, numbered(30))
     consumer = Consumer(link())
     consumer.add(queue)
@@ -117,7 +117,7 @@ def test_prefetch_limits_unacknowledged_deliveries(link, queue):
     assert len(take(consumer, 10)) == 10
 
 
-def test_each_queue_is_acknowledged_by_itself(link, engine):
+def test_acknowledging_one_queue_leaves_other_queues_unacknowledged(link, engine):
     for number in (0, 1):
         fill(link(), queue_name(engine, number), numbered(10))
     consumer = Consumer(link())

@@ -141,7 +141,7 @@ def test_the_frame_cache_stays_bounded_with_many_routing_keys(link, engine):  # 
     assert _method_frame.cache_info().currsize <= 4096
 
 
-def test_the_window_limits_unconfirmed_messages(link, engine):
+def test_unconfirmed_messages_never_exceed_the_configured_limit(link, engine):
     publisher = ConfirmingPublisher(link(), window=100)
     for _ in range(1000):
         publisher.send("", queue_name(engine, 1), b"x")

@@ -105,7 +105,7 @@ def test_an_intake_queue_has_a_single_active_consumer(link, number):
     second.ack(came)
 
 
-def test_two_readers_share_the_dead_letters(link):
+def test_two_consumers_can_read_the_dead_letter_queue_at_once(link):
     connection = link()
     declare(connection, SITE)
     empty(connection, "Engine_dead_letters")

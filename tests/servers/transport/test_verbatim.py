@@ -50,7 +50,7 @@ def test_messages_that_cannot_be_spooled_stay_in_their_queue(rabbitmq, engine):
     assert [each.body for each in taken(settings, queue)] == [b"one"]
 
 
-def test_a_batch_stays_on_the_disk_until_a_broker_has_it(rabbitmq, tmp_path):
+def test_a_spooled_batch_stays_on_disk_if_publishing_fails(rabbitmq, tmp_path):
     Spool(tmp_path).add(Batch("canopsis", "no-such-queue", [RawMessage("key", ODD, b"one")]))
     batch = next(Spool(tmp_path).drain())
     with pytest.raises(TransportError, match="cannot fill no-such-queue"):

@@ -27,7 +27,7 @@ def downtimes(site):
     return [each.alert[WINDOW] for each in site.take()]
 
 
-def test_an_acknowledgement_and_each_way_in_which_it_ends_are_queued_once(site):
+def test_an_acknowledgement_and_its_removal_are_each_queued_once_for_write_back(site):
     site.check(1)
     site.act("comment", output="looking")
     assert queued(site) == []
@@ -64,7 +64,7 @@ def test_actions_on_alarms_from_other_tools_are_not_written_back(site):
     assert queued(site) == []
 
 
-def test_a_window_is_sent_before_each_period_and_withdrawn_after_it(site):
+def test_a_recurring_window_schedules_a_downtime_before_each_period_and_removes_it_afterwards(site):
     site.check(0)
     site.check(0, "mail/disk", connector="nagios")
     start = at(site, 3600)
@@ -99,7 +99,7 @@ def test_a_downtime_that_came_from_a_tool_is_not_sent_back(site):
     assert (site.db.rules.count_documents({"kind": WINDOW}), queued(site)) == (1, [])
 
 
-def test_a_host_with_an_uncovered_service_is_not_muted_entirely(site):
+def test_no_host_wide_downtime_is_sent_if_the_window_excludes_one_of_its_services(site):
     site.check(0)
     site.check(0, "web/http")
     pattern = {"component": "web", "resource": {"$ne": "http"}}
@@ -108,7 +108,7 @@ def test_a_host_with_an_uncovered_service_is_not_muted_entirely(site):
     assert (downtime["entities"], downtime["hosts"]) == (["component:web", "resource:web/disk"], [])
 
 
-def test_a_window_that_depends_on_the_state_is_not_sent(site):
+def test_a_window_that_matches_on_alarm_state_is_not_sent_as_a_downtime(site):
     site.check(1)
     pattern = {"component": "web", "state": {"$ne": 2}}
     site.save(WINDOW, "work", pattern=pattern, start=at(site, -60), stop=at(site, 3600))

@@ -120,7 +120,7 @@ def test_a_delayed_acknowledgement_does_not_land_on_a_later_problem(site, tool):
     assert not tool.acknowledgement()
 
 
-def test_a_window_becomes_a_downtime_that_follows_its_changes_and_spares_others(site, tool):
+def test_a_window_is_synced_to_a_downtime_without_touching_other_downtimes(site, tool):
     start = int(site.now) // 60 * 60
     foreign_stop = start + 1800
     tool.add_downtime(start, foreign_stop)
@@ -144,7 +144,7 @@ def test_a_wrong_login_fails_at_once(site, tool):
     assert not caught.value.again
 
 
-def test_icinga_gets_no_filter_expression_and_unknown_names_are_left_out(site, tmp_path, monkeypatch):
+def test_icinga_downtime_requests_use_no_filter_expression_and_skip_unknown_hosts(site, tmp_path, monkeypatch):
     bodies, send = [], icinga_notifier.request
 
     def record(settings, method, url, body, *more, **options):

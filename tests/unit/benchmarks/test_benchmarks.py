@@ -67,7 +67,7 @@ def test_load_has_20000_distinct_entities(all_bodies):
     assert len({body.routing_key for body in all_bodies}) == load.ENTITIES
 
 
-def test_an_event_is_a_check_with_two_metrics(all_bodies):
+def test_each_generated_event_carries_two_metrics(all_bodies):
     (event,) = events(load.endless(mix("normal", all_bodies)), 1)
     assert event.connector == NAME
     assert len(event.perf_data_array) == 2
@@ -102,7 +102,7 @@ def test_change_events_differ_from_the_previous_state(all_bodies):
     assert all_bodies[0].by_state[0] != all_bodies[0].by_state[1]
 
 
-def test_flips_alternate_for_each_entity():
+def test_generated_state_changes_alternate_between_ok_and_warning_for_each_entity():
     last: dict[int, int] = {}
     for number, state in islice(load.flips(random.Random(1)), 60_000):
         assert state == 1 - last.get(number, 0)
@@ -111,7 +111,7 @@ def test_flips_alternate_for_each_entity():
 
 
 @pytest.mark.parametrize(("size", "count", "messages"), [(1, 7, 7), (50, 100, 2), (50, 120, 3)])
-def test_the_sender_counts_events_and_names_messages(size, count, messages, all_bodies):
+def test_the_load_sender_counts_events_and_gives_each_message_a_unique_id(size, count, messages, all_bodies):
     publisher = Publisher()
     sender = load.Sender(publisher, "run", size)
     sender.send(load.endless(mix("normal", all_bodies)), count)

@@ -21,7 +21,7 @@ def test_columns_option_selects_the_table_columns(api, capsys):
     ]
 
 
-def test_the_documented_columns_for_older_scripts_leave_out_the_name(api, capsys):
+def test_the_columns_option_can_reproduce_the_table_of_earlier_releases(api, capsys):
     api.answer([ALARM])
     assert alarms.main(["--columns", "state,status,age,ack,what,output", "--component", "*", "--literal"]) == 0
     assert words(capsys)[0] == ["STATE", "STATUS", "AGE", "ACK", "WHAT", "OUTPUT"]

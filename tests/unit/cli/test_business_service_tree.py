@@ -33,7 +33,7 @@ def test_the_text_expands_a_shared_business_service_once(api, capsys):
     assert len(api.asked) == len(SHOP)
 
 
-def test_json_has_the_tree_of_a_shared_member_at_each_place(api, capsys):
+def test_json_output_expands_a_shared_business_service_under_every_parent(api, capsys):
     serve(api, SHOP)
     assert main(["business-services", "tree", "shop", "--json"]) == 0
     database = CRITICAL | {"name": "db", "business_service": "db", "tree": CRITICAL | {"members": [], "total": 0}}
@@ -49,7 +49,7 @@ def test_json_follows_a_deep_chain_and_stops_at_a_cycle(api, capsys):
 
 
 @pytest.mark.full
-def test_json_stops_repeating_members_that_double_at_each_level(api, capsys):
+def test_json_output_does_not_expand_shared_members_exponentially(api, capsys):
     children = {f"{side}{level}": [f"a{level + 1}", f"b{level + 1}"] for side in "ab" for level in range(40)}
     serve(api, children | {"a40": [], "b40": []})
     assert main(["business-services", "tree", "a0", "--json"]) == 0

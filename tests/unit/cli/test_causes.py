@@ -38,13 +38,13 @@ def test_list_with_grouped_alarms_suggests_the_fold_option(api, capsys):
     ]
 
 
-def test_the_followers_of_a_cause_are_found_by_its_name(api):
+def test_the_grouped_alarms_of_a_cause_are_found_by_its_name(api):
     api.answer([CAUSE])
     assert alarms.main(["--cause", "k7qx-27ab"]) == 0
     assert (api.asked[0].path, api.asked[1].query["cause"]) == ("/api/v1/alarms/K7QX-27AB", "c")
 
 
-def test_action_can_include_the_followers(api, capsys):
+def test_action_can_include_the_grouped_alarms(api, capsys):
     api.answer([{"task_id": "t", "total": 1, "pending": 0, "applied": 1, "failed": 0, "failures": []}])
     assert act.main(["ack", "c", "--with-followers"]) == 0
     assert api.asked[0].json["with_followers"] is True
@@ -57,7 +57,7 @@ def test_until_ok_is_a_flag_without_a_value(api):
     assert api.asked[0].json["parameters"]["until_ok"] is True
 
 
-def test_lead_command_promotes_a_follower_to_cause(api, monkeypatch):
+def test_lead_command_promotes_a_grouped_alarm_to_cause(api, monkeypatch):
     monkeypatch.delenv("SUDO_USER", raising=False)
     api.answer([{"alarm_id": "f"}])
     assert act.main(["lead", "f", "--message", "a loop"]) == 0

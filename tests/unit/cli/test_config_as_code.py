@@ -20,7 +20,7 @@ SERVER = "kind: mail-server\nid: default\npassword: "
         (SERVER + "x", ["--prune-windows"], "--prune-windows needs --prune"),
     ],
 )
-def test_bad_input_is_not_sent(api, capsys, tmp_path, case):
+def test_invalid_config_files_exit_with_2_before_any_api_request(api, capsys, tmp_path, case):
     text, options, why = case
     (tmp_path / "site.yml").write_text(text)
     (tmp_path / "empty").write_text("\n")

@@ -43,7 +43,7 @@ def test_an_export_is_escaped_only_on_a_terminal(is_terminal, expected, capsys, 
     assert capsys.readouterr().out == expected
 
 
-def test_commands_print_only_through_the_shared_functions():
+def test_commands_never_write_directly_to_stdout_or_stderr():
     direct_output = ("print", "sys.stdout.write", "sys.stdout.buffer.write", "sys.stderr.write")
     shared = Path(common.__file__)
     found = [

@@ -84,7 +84,7 @@ def test_forecast_alarm_opens_and_clears_once(prefix, api, disk):
     assert [event["state"] for event in events(api)] == [0]
 
 
-def test_a_host_measures_while_the_api_is_down_and_ends_its_alarm_later(prefix, api, disk):
+def test_measuring_continues_during_an_api_outage_and_the_alarm_is_cleared_afterwards(prefix, api, disk):
     fill(prefix, disk, NOW)
     disk.free, working = disk.free * 2, api.respond
     api.refuse(503, "away")
@@ -110,7 +110,7 @@ def test_status_shows_a_forecast_without_reporting_a_problem(prefix, disk, monke
 
 
 @pytest.mark.usefixtures("disk")
-def test_reported_forecasts_are_used_only_for_other_hosts(prefix):
+def test_a_host_takes_forecasts_from_the_api_for_other_hosts_but_not_for_itself(prefix):
     reported = [
         {"host": host, "kind": "memory", "name": "", "left": 5, "state": "critical"}
         for host in ("elsewhere", socket.gethostname())

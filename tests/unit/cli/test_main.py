@@ -78,7 +78,7 @@ def test_unknown_command_exits_with_2_and_suggests_a_close_match(capsys, argv, t
     assert capsys.readouterr().err.startswith(f"error: {text}")
 
 
-def test_arguments_come_from_the_command_line(capsys, monkeypatch):
+def test_main_reads_sys_argv_by_default(capsys, monkeypatch):
     monkeypatch.setattr(sys, "argv", ["canopsis", "version"])
     assert main.main() == 0
     assert f"canopsis    {__version__}" in capsys.readouterr().out

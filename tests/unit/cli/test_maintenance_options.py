@@ -61,7 +61,7 @@ def test_missing_or_ambiguous_options_are_rejected(argv, field):
     assert refused.value.field == field
 
 
-def test_names_are_hosts_services_or_wildcards():
+def test_target_arguments_are_parsed_into_hosts_services_and_wildcard_patterns():
     assert read_coverage(["web1,web2", "db1//var", "par-*", "db*/backup"], None) == {
         "hosts": ["web1", "web2"],
         "entities": ["resource:db1/%2Fvar"],
@@ -69,7 +69,7 @@ def test_names_are_hosts_services_or_wildcards():
     }
 
 
-def test_a_search_becomes_a_pattern():
+def test_a_search_query_is_converted_to_the_windows_match_pattern():
     assert read_coverage([], "infos.site:paris team:network tag:a tag:b -host:core*")["pattern"] == {
         "infos.site": "paris",
         "team": "network",

@@ -235,7 +235,7 @@ def test_shift_based_schedule_is_copied_and_stays_in_its_policy(run):
     assert "because it is shift-based" in result.notes
 
 
-def test_layers_with_separate_hours_become_separate_rotas(run):
+def test_pagerduty_layers_with_different_hours_are_imported_as_separate_rotas(run):
     layers = [
         layer(("ann", "bob"), restrictions=weekly_restriction(1, 4)),
         layer(("cy",), restrictions=weekly_restriction(5, 3)),
@@ -260,7 +260,7 @@ def test_layers_with_separate_hours_become_separate_rotas(run):
         ([layer((*USERS, "deleted"))], "not contacts (deleted)"),
     ],
 )
-def test_schedule_that_a_rota_would_get_wrong_is_copied_and_listed(run, layers, reason):
+def test_a_schedule_that_no_rota_can_express_is_imported_as_fixed_shifts_with_a_warning(run, layers, reason):
     result = run("pagerduty", pagerduty(layers, weekly_shifts()))
     assert reason in result.notes
     assert "NOBODY IS ON CALL AFTER 2027-06-01" in result.notes
@@ -328,7 +328,7 @@ def test_opsgenie_account_is_imported_with_delays_between_steps(service, run):
 
 
 @pytest.mark.parametrize(("weekend_counts", "on_second_monday"), [(True, "bob"), (False, "cy")])
-def test_rotation_outside_restricted_hours_matches_the_source_service(run, weekend_counts, on_second_monday):
+def test_an_imported_weekday_rotation_keeps_the_on_call_order_of_opsgenie(run, weekend_counts, on_second_monday):
     weekdays = [number for number in range(100) if number % 7 < 5]
     shifts = [
         (USERS[(each if weekend_counts else turn) % 3], day(each), day(each + 1)) for turn, each in enumerate(weekdays)

@@ -218,7 +218,7 @@ def test_mappers_are_listed_and_tried_on_payloads(api, capsys, tmp_path):
 
 
 @pytest.mark.parametrize("words", [[], ["--event", "a", "--payload", "b"], ["--stored", "a", "--payload", "b"]])
-def test_try_requires_one_kind_of_input(api, capsys, words):
+def test_the_try_command_requires_exactly_one_input_option(api, capsys, words):
     with pytest.raises(SystemExit):
         rules.main(["try", *words])
     assert "--event FILE, --payload FILE, --stored EVENT_ID or --alarm ALARM" in capsys.readouterr().err

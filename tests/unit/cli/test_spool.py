@@ -75,7 +75,7 @@ def test_retry_after_is_a_number_or_a_date(given, seconds):
     assert seconds_to_wait(given, 10.0) == seconds
 
 
-def test_results_keep_their_order_time_and_id(api, folder, capsys, monkeypatch):
+def test_spooled_events_keep_their_order_timestamp_and_id(api, folder, capsys, monkeypatch):
     api.respond, began = raise_unavailable, time.time()
     assert check.main(["--spool", str(folder), "--component", "a", "--json", "--", "false"]) == 0
     printed, ended = json.loads(capsys.readouterr().out), time.time()

@@ -27,7 +27,7 @@ class Listing:
 
 
 @pytest.mark.parametrize(("sizes", "calls"), [((), 3), ((1, 1, 1), 5), ((3, 2, 1), 4)])
-def test_a_page_of_large_documents_ends_early_and_the_next_one_follows(sizes, calls):
+def test_pagination_continues_after_a_page_shorter_than_the_limit(sizes, calls):
     listing = Listing(*sizes)
     assert list(pages(listing, "/x", {"sort": "t"}, 3)) == list(range(7))
     assert listing.calls == calls

@@ -97,7 +97,7 @@ def test_an_invalid_utf_8_byte_is_sent_as_a_surrogate_escape():
 
 
 @given(st.lists(st.integers(0, 9), max_size=30))
-def test_each_event_has_its_own_result(states):
+def test_a_batch_returns_an_accepted_or_rejected_result_for_each_event(states):
     send, api = sender(refusing(lambda event: event["state"] > 3))
     results = send.send([{"state": state} for state in states])
     assert [bool(result.error) for result in results] == [state > 3 for state in states]

@@ -60,7 +60,7 @@ def test_the_token_moves_to_the_body_if_the_web_server_drops_the_header(zabbix, 
         ("7.0.0", [b"<html>Log in</html>"], "not a confirmation from Zabbix"),
     ],
 )
-def test_a_failure_names_its_cause(zabbix, version, responses, message):
+def test_a_denied_or_non_json_zabbix_response_raises_an_error_with_the_cause(zabbix, version, responses, message):
     zabbix.responses = [result(version), *responses]
     with pytest.raises(SiteError, match=message):
         fetch_services(zabbix.url, "secret")

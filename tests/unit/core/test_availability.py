@@ -15,5 +15,5 @@ def test_a_percentage_is_never_rounded_across_the_target_or_up_to_100(exact, tar
     assert as_percent(Fraction(exact) / 100, target) == shown
 
 
-def test_totals_are_subtracted_by_category():
+def test_subtracting_availability_totals_subtracts_each_time_category():
     assert Totals(10, 20, 30, 40, 50) - Totals(1, 2, 3, 4, 5) == Totals(9, 18, 27, 36, 45)

@@ -30,7 +30,7 @@ def texts(next_of: Mapping[str, Sequence[str]], known: Sequence[str] | None = No
         {"a": ("c",), "b": ("c",), "c": ()},
     ],
 )
-def test_valid_chain_has_no_faults(good):
+def test_linear_branching_and_merging_engine_chains_pass_validation(good):
     assert texts(good) == []
 
 

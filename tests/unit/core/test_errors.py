@@ -38,13 +38,13 @@ def test_the_message_states_the_problem_and_the_remedy(error, message):
     assert str(error) == message
 
 
-def test_an_error_keeps_its_wording_and_value_under_another_path():
+def test_changing_the_field_path_of_an_error_keeps_its_wording_and_value():
     error = InputError("to", "x", "a time", problem="{value} is too late", advice="Choose another").at("rule.to")
     assert (error.field, error.value, error.allowed) == ("rule.to", "'x'", "a time")
     assert str(error) == "rule.to: 'x' is too late. Choose another."
 
 
-def test_a_masked_value_stays_masked_when_the_error_moves_again():
+def test_changing_the_field_path_of_an_error_keeps_its_value_masked():
     error = InputError("key", "s3cret", "32 characters").at("key", mask="***").at("settings.key")
     assert (error.value, str(error)) == ("'***'", "settings.key: the value is not valid. Use 32 characters.")
 
@@ -87,7 +87,7 @@ def test_truncated_value_ends_with_an_ellipsis():
 
 
 @given(anything)
-def test_any_value_can_be_shown(value):
+def test_any_value_is_shortened_to_at_most_80_encodable_characters(value):
     assert len(shorten(value)) <= 80
     shorten(value).encode()
 

@@ -77,7 +77,7 @@ def test_silence_timeout_is_learned_only_after_enough_samples():
     assert [after(pauses).watch() for pauses in ([600] * 9, [20] * 29, [20] * 30)] == [None, None, SilenceTimeout(180)]
 
 
-def test_third_long_gap_raises_the_silence_timeout_for_a_week():
+def test_three_long_gaps_between_events_raise_the_silence_timeout_for_a_week():
     habit = after([300] * 300 + [7200, 300, 7200, 300])
     assert habit.watch() == SilenceTimeout(900)
     habit = after([7200, 300], habit)

@@ -218,7 +218,7 @@ def test_ten_recent_dead_letters_are_reported_as_degraded():
     assert problems_with(letters=DeadLetterSummary(9, "not JSON")) == []
 
 
-def test_processes_are_read_from_the_stored_chain():
+def test_expected_processes_are_read_from_the_stored_engine_configuration():
     kept = {"cleaner": {"queues": ["in"], "partitions": 0}, "idle": {}}
     assert health.processes(kept) == (Process("cleaner", ("in",)), Process("idle"))
 
@@ -277,7 +277,7 @@ def test_items_that_a_periodic_task_skips_are_counted_and_named():
     assert only_problem(instances=(cleaner(skipped=skipped), WORKER)) == ("warning", "cleaner:h1:1", what)
 
 
-def test_items_whose_engine_is_not_in_the_chain_are_a_warning():
+def test_configuration_that_needs_an_engine_which_does_not_run_gives_a_warning():
     kinds, own_chain = ["business-service", "heartbeat"], (cleaner(engines=["cleaner"]), worker(engines=["context"]))
     what = "does not run, so the items of the kind business-service have no effect"
     assert only_problem(instances=own_chain, kinds=kinds) == ("warning", "engine business_services", what)

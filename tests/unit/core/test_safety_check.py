@@ -29,7 +29,7 @@ def is_listed(alarm, *messages, cause=None, now=NOW):
     return bool(find_missed_alarms([alarm], causes=causes, delivered_at=last_deliveries(messages), now=now))
 
 
-def test_an_alarm_is_listed_after_15_critical_minutes():
+def test_an_unnotified_alarm_is_listed_after_being_critical_for_15_minutes():
     assert is_listed(critical_alarm())
     assert is_listed(critical_alarm(steps=[]))
     assert not is_listed(critical_alarm(), now=NOW - 1)
@@ -50,7 +50,7 @@ def test_muted_milder_closed_and_test_alarms_are_not_listed(fields):
 
 
 @pytest.mark.parametrize("mark", MARKS)
-def test_a_mark_on_the_cause_mutes_only_alarms_that_were_in_its_group(mark):
+def test_muting_a_root_cause_exempts_only_alarms_already_in_its_group(mark):
     cause = critical_alarm("sw", **mark)
     assert not is_listed(critical_alarm(cause=grouped_under("sw")), cause=cause)
     assert is_listed(critical_alarm(cause=grouped_under("sw", MARK.t + 1)), cause=cause)
@@ -95,21 +95,21 @@ def summaries(diagnoses_at, sender_up_since=lambda _: 0.0):
     return found
 
 
-def test_lost_pages_share_one_summary_at_the_second_check():
+def test_lost_pages_are_reported_in_one_summary_after_two_consecutive_checks():
     assert summaries(lambda _: {"a": LOST, "b": LOST, "c": Diagnosis("no_rule")}) == {1: ["a", "b"]}
     assert LOST.text == "The rule page has paged, but no message was delivered."
 
 
-def test_summaries_are_five_minutes_apart():
+def test_missed_page_summaries_are_five_minutes_apart():
     found = summaries(lambda minute: dict.fromkeys("abc"[: minute + 1], LOST))
     assert found == {1: ["a"], 6: ["b", "c"]}
 
 
-def test_a_summary_waits_for_the_deadline():
+def test_a_missed_page_is_not_reported_before_its_delivery_deadline():
     assert summaries(lambda _: {"a": Diagnosis("stuck", deadline=NOW + 300)}) == {5: ["a"]}
 
 
-def test_summary_allows_time_for_retries_once_an_unnotified_alarm_becomes_lost():
+def test_the_missed_page_summary_allows_time_for_delivery_retries():
     assert summaries(lambda minute: {"a": Diagnosis("unnotified") if minute < 10 else LOST}) == {14: ["a"]}
 
 

@@ -10,7 +10,7 @@ def test_labels_that_are_malformed_or_too_long_are_not_kept():
     assert sent_labels({"alert_labels": {"job": "x" * MAX_LENGTH}}) == ()
 
 
-def test_a_label_in_which_alerts_differ_is_marked():
+def test_combined_alert_labels_keep_every_value_and_flag_labels_that_differ():
     alerts = [Alert("a", 2, labels=("job=node", "team=db")), Alert("b", 1, labels=("job=node",))]
     assert combined_labels(alerts, None) == ["job=node", "team=", "team=db", "team"]
 

@@ -45,7 +45,7 @@ class Described(msgspec.Struct):
     size: Annotated[Literal["small", "large"] | None, msgspec.Meta(description="How large.")] = None
 
 
-def test_choices_are_found_for_an_annotated_field():
+def test_allowed_literal_values_are_found_inside_an_annotated_type():
     assert choices(Described, "$.size") == ["large", "small"]
 
 

@@ -25,7 +25,7 @@ def collected_in(folder: Path) -> list[str]:
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda path: path.name)
-def test_a_scenario_verifies_and_has_tests_to_verify_with(scenario):
+def test_every_molecule_scenario_has_a_verify_step_with_tests(scenario):
     sequence = yaml.safe_load((scenario / "molecule.yml").read_text())["scenario"]["test_sequence"]
     assert sequence[0] == sequence[-1] == "destroy"
     assert "verify" in sequence
@@ -33,7 +33,7 @@ def test_a_scenario_verifies_and_has_tests_to_verify_with(scenario):
 
 
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda path: path.name)
-def test_a_scenario_has_hosts(scenario):
+def test_every_molecule_scenario_defines_hosts(scenario):
     inventory = yaml.safe_load((scenario / "inventory/hosts.yml").read_text())
     assert load_hosts_module().hosts_of(inventory)
 
@@ -47,7 +47,7 @@ def test_every_role_has_a_scenario_of_its_own():
 @pytest.mark.parametrize(
     "scenario", [path for path in SCENARIOS if path.name.startswith("role-")], ids=lambda p: p.name
 )
-def test_a_scenario_of_a_role_deploys_it_and_has_tests_about_it(scenario):
+def test_each_roles_molecule_scenario_applies_the_role_and_has_its_own_tests(scenario):
     role = scenario.name.removeprefix("role-")
     playbooks = "".join(path.read_text() for path in sorted(scenario.glob("*.yml")))
     assert f"- {role}\n" in playbooks or f"name: {role}\n" in playbooks

@@ -118,7 +118,7 @@ def test_a_locale_that_is_not_utf_8_is_replaced():
 
 
 @pytest.mark.full
-def test_the_shown_command_is_the_one_that_runs(folder, run, tmp_path):
+def test_running_the_printed_ansible_command_gives_the_same_output(folder, run, tmp_path):
     done = run("site", "--list-hosts", cwd=folder)
     assert done.returncode == 0, done.stderr
     assert "canopsis3" in done.stdout

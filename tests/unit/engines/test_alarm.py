@@ -132,7 +132,7 @@ def test_unchanged_check_writes_and_publishes_nothing():
     assert (effects.write, effects.publish) == ({}, [])
 
 
-def test_several_changes_of_a_batch_are_one_guarded_write():
+def test_several_changes_to_an_alarm_in_one_batch_need_one_database_write():
     database, alarms = Database(), engine()
     database.apply(alarms.process(Batch([check(2, 0)]), database.context()))
     effects = alarms.process(Batch([check(1, 1), check(3, 2), check(0, 3)]), FakeContext())
@@ -147,7 +147,7 @@ def test_several_changes_of_a_batch_are_one_guarded_write():
     assert isinstance(second, Guarded)
 
 
-def test_opened_and_changed_in_one_batch_is_one_insert():
+def test_an_alarm_opened_and_changed_in_one_batch_needs_one_insert():
     effects = engine().process(Batch([check(2, 0), check(1, 1)]), FakeContext())
     (insert,) = writes(effects)
     assert isinstance(insert, Insert)
@@ -173,7 +173,7 @@ def test_last_event_time_of_unchanged_checks_is_saved_with_the_next_write():
     assert update.change["$set"]["ack"]["author"] == "me"
 
 
-def test_resolved_and_opened_again_in_one_batch_are_two_alarms():
+def test_resolving_and_failing_again_in_one_batch_gives_two_alarms():
     database, alarms = Database(), engine(resolve_delay=10)
     database.apply(alarms.process(Batch([check(2, 0), check(0, 1)]), database.context()))
     resolve = event("web", event_type="resolve", timestamp=NOW - 1000 + 20, event_id="r")
@@ -206,7 +206,7 @@ def test_perf_and_log_events_are_forwarded_without_database_reads():
     assert ctx.reads == []
 
 
-def test_one_read_for_all_unknown_entities_of_a_batch():
+def test_uncached_entities_of_a_batch_are_read_in_one_query():
     ctx = FakeContext()
     engine().process(Batch([check(0, 0, component=name) for name in "cab"]), ctx)
     assert ctx.reads == [("open_alarms", "component:a", "component:b", "component:c")]
@@ -220,7 +220,7 @@ def test_failed_database_read_leaves_the_cache_unchanged():
     assert len(writes(alarms.process(Batch([check(2, 0)]), ctx))) == 1
 
 
-def test_forget_clears_only_the_given_partition():
+def test_clearing_the_cache_of_one_partition_keeps_the_others():
     alarms, ctx = engine(), FakeContext()
     components = [f"c{number}" for number in range(30)]
     events = [check(0, 0, component=name) for name in components]
@@ -244,7 +244,7 @@ def test_entity_cache_size_is_bounded(monkeypatch):
     assert ctx.reads[-1] == ("open_alarms", "component:a", "component:c")
 
 
-def test_beat_publishes_a_resolve_event_for_each_alarm_that_is_due():
+def test_the_periodic_task_publishes_a_resolve_event_for_each_alarm_that_is_due():
     database = Database()
     disk = check(2, 0, resource="disk", source_type="resource")
     cured = check(0, 1, resource="disk", source_type="resource")
@@ -265,7 +265,7 @@ def test_beat_publishes_a_resolve_event_for_each_alarm_that_is_due():
     )
 
 
-def test_beat_recomputes_wake_times_once_after_startup():
+def test_the_periodic_task_recomputes_alarm_timers_once_after_startup():
     """The delays may have changed, or an engine of the previous release may have left a wake time unset."""
     database = Database()
     events = [check(state, state == 0, component=name) for name in ("web", "db", "disk") for state in (2, 0)]
@@ -514,7 +514,7 @@ def test_large_batch_of_changes_is_archived_into_step_segments():
     assert steps + len(insert.document["steps"]) - 1 == 1001
 
 
-def test_alarm_with_archived_steps_is_stored_as_cached():
+def test_stored_and_cached_alarm_steps_stay_equal_after_archiving():
     database, alarms = Database(), engine()
     database.apply(alarms.process(Batch([check(2, 0)]), database.context()))
     for begin in range(1, 201, 50):
@@ -547,7 +547,7 @@ def test_soft_states_open_alarms_only_when_enabled():
     assert len(writes(engine(soft_states=True).process(Batch([soft]), FakeContext()))) == 1
 
 
-def test_duplicate_lookup_covers_only_entities_that_change():
+def test_duplicates_are_looked_up_only_for_events_that_change_an_alarm():
     ctx = FakeContext()
     engine().process(Batch([check(0, 0, component="quiet"), check(2, 0, component="loud")]), ctx)
     assert [read for read in ctx.reads[1:] if read[0] != "rules"] == [

@@ -27,25 +27,25 @@ def body(*events: dict[str, Any]) -> bytes:
     return json.dumps(events[0] if len(events) == 1 else events).encode()
 
 
-def test_object_becomes_an_event():
+def test_a_json_object_is_forwarded_as_one_event():
     effects = clean(message(body(GOOD)))
     assert [event.entity_id for event in effects.forward] == ["component:web"]
     assert effects.forward[0].timestamp == NOW - 5
     assert effects.incoming == 1
 
 
-def test_array_becomes_its_events_in_order():
+def test_a_json_array_is_forwarded_as_events_in_order():
     effects = clean(message(body(*(GOOD | {"component": name} for name in "abc"))))
     assert [event.component for event in effects.forward] == ["a", "b", "c"]
     assert effects.incoming == 3
 
 
-def test_given_id_is_kept():
+def test_an_event_id_supplied_by_the_sender_is_kept():
     assert clean(message(body(GOOD | {"event_id": "mine"}))).forward[0].event_id == "mine"
 
 
 @pytest.mark.parametrize("fields", [{"message_id": "m1"}, {"stamp": 1}, {}])
-def test_same_message_gives_the_same_ids(fields):
+def test_a_redelivered_message_gives_the_same_event_ids(fields):
     ids = [[event.event_id for event in clean(message(body(GOOD, GOOD), **fields)).forward] for _ in range(2)]
     assert ids[0] == ids[1]
     assert len(set(ids[0])) == 2
@@ -53,12 +53,12 @@ def test_same_message_gives_the_same_ids(fields):
 
 
 @pytest.mark.parametrize("other", [{"message_id": "m2"}, {"stamp": 2}, {"message_id": "m1", "stamp": 1}])
-def test_other_message_gives_other_ids(other):
+def test_a_different_message_id_or_timestamp_gives_different_event_ids(other):
     first = clean(message(body(GOOD), stamp=1)).forward[0].event_id
     assert clean(message(body(GOOD), **other)).forward[0].event_id != first
 
 
-def test_ids_differ_by_body():
+def test_different_bodies_with_the_same_message_id_give_different_event_ids():
     ids = {clean(message(body(GOOD | {"output": text}), message_id="m")).forward[0].event_id for text in "ab"}
     assert len(ids) == 2
 
@@ -74,7 +74,7 @@ def test_time_of_receipt_stands_in_for_a_missing_timestamp():
     assert clean(message(body(STATELESS))).forward[0].timestamp == NOW
 
 
-def test_future_is_clamped_to_the_time_of_receipt():
+def test_a_future_timestamp_is_clamped_to_the_time_of_receipt():
     ahead = body(GOOD | {"timestamp": NOW + 100})
     assert clean(message(ahead, received=NOW - 7)).forward[0].timestamp == NOW - 7
 
@@ -126,7 +126,7 @@ def test_arbitrary_field_values_never_raise(fields):
     assert effects.incoming == 1
 
 
-def test_beat_and_forget_do_nothing():
+def test_the_cleaner_has_no_periodic_work_or_cache_to_clear():
     engine = CleanerEvents()
     engine.forget(None)
     assert engine.beat(NOW, FakeContext()) == Effects()

@@ -65,7 +65,7 @@ def test_stored_entities_are_not_written():
     assert upserts(ContextEngine(PARTITIONS).process(Batch([disk()]), FakeContext(entities=stored))) == {}
 
 
-def test_another_connector_is_added_to_its_entities_only():
+def test_an_event_from_a_new_connector_writes_only_its_service_host_and_connector():
     stored = {
         name: {"_id": name, "connectors": ["connector:nagios/central"], "parents": ["component:web"]}
         for name in ("resource:web/disk", "component:web")
@@ -93,7 +93,7 @@ def test_only_unknown_entities_are_inserted():
     }
 
 
-def test_missing_parent_is_added():
+def test_a_stored_service_that_lacks_its_parent_host_is_updated():
     stored = {
         "resource:web/disk": {"_id": "resource:web/disk", "connectors": ["connector:nagios/central"]},
         "component:web": {"_id": "component:web", "connectors": ["connector:nagios/central"], "parents": []},
@@ -119,7 +119,7 @@ def test_failed_database_read_leaves_the_cache_unchanged():
     assert len(upserts(engine.process(Batch([disk()]), ctx))) == 3
 
 
-def test_forgets_the_entities_of_a_partition_only():
+def test_clearing_the_entity_cache_of_one_partition_keeps_the_others():
     engine, ctx = ContextEngine(PARTITIONS), FakeContext()
     events = [event(f"c{number}") for number in range(40)]
     engine.process(Batch(events), ctx)

@@ -24,7 +24,7 @@ def rule(name: str = "r", kind: str = "drop", component: str = "noise", **fields
     return {"id": name, "type": kind, "pattern": {"component": component}} | fields
 
 
-def test_without_rules_everything_passes():
+def test_all_events_are_forwarded_when_there_are_no_rules():
     events = [event("a"), event("b")]
     assert EventFilter(4).process(Batch(events), FakeContext()) == Effects(forward=events)
 
@@ -83,7 +83,7 @@ def test_rules_are_polled_again_when_the_clock_goes_back():
     assert len(ctx.reads) == 2
 
 
-def test_while_the_rules_cannot_be_read_nothing_passes():
+def test_no_event_is_forwarded_until_the_rules_can_be_loaded():
     engine, ctx = EventFilter(4), FakeContext(away=True, rules_of={"event-filter": [rule(component="web")]})
     with pytest.raises(StoreError):
         engine.process(Batch([event()]), ctx)
@@ -97,7 +97,7 @@ def test_a_rule_that_cannot_be_used_is_left_out_and_logged(caplog):
     assert "rule bad: type: 'nope' is not valid" in caplog.text
 
 
-def test_rules_survive_a_lost_partition():
+def test_cached_rules_are_kept_when_a_partition_is_reassigned():
     engine, ctx = EventFilter(4), FakeContext()
     engine.process(Batch([event()]), ctx)
     engine.forget(frozenset({1}))
@@ -117,7 +117,7 @@ def test_rules_survive_a_lost_partition():
         ({"output": "loud"}, ["tagged"]),
     ],
 )
-def test_rules_see_the_facts_of_the_entity_or_those_of_the_event(pattern, dropped):
+def test_rules_match_on_fields_from_the_stored_entity_or_from_the_event(pattern, dropped):
     facts = {"lab": {"infos": {"site": "lab"}, "tags": ["old"]}, "prod": {"infos": {"site": "paris"}}}
     stored = {f"component:{name}": {"_id": f"component:{name}"} | each for name, each in facts.items()}
     patterns = {"ours": pattern, "other": {"owner": "nobody"}}

@@ -50,7 +50,7 @@ def test_first_value_of_a_counter_is_dropped_and_the_second_is_a_rate():
     assert [item.value for item in event.perf_data_array] == [50.0]
 
 
-def test_counters_survive_a_lost_partition_and_a_repeat():
+def test_counter_rates_survive_partition_reassignment_and_redelivery():
     engine = CollectdGateway()
     process_messages(engine, counter(NOW - 10, 1000))
     engine.forget(None)
@@ -75,7 +75,7 @@ def test_invalid_line_is_dead_lettered_and_other_lines_are_forwarded():
     assert effects.dead[0].field
 
 
-def test_broken_message_keeps_its_bytes():
+def test_an_undecodable_message_is_dead_lettered_with_its_original_bytes():
     assert process_messages(CollectdGateway(), b"\xff\xfe").dead[0].body == b"\xff\xfe"
 
 
@@ -91,7 +91,7 @@ def test_arbitrary_bytes_never_raise_and_are_all_counted(bodies):
     assert process_messages(CollectdGateway(), *bodies).incoming >= len(bodies) - len(empty_lists)
 
 
-def test_collectd_beat_does_nothing():
+def test_the_collectd_gateway_has_no_periodic_work():
     assert CollectdGateway().beat(NOW, FakeContext()) == Effects()
 
 
@@ -99,7 +99,7 @@ def death(**fields: Any) -> dict[str, Any]:
     return {"x-death": [{"queue": "Engine_alarm.03", "reason": "delivery_limit", "count": 1} | fields]}
 
 
-def test_every_message_is_a_dead_letter_with_the_brokers_reason():
+def test_a_message_dead_lettered_by_the_broker_is_recorded_with_the_brokers_reason():
     raw: list[InternalMessage] = [message(b"\x00 anything", headers=death(), message_id="m")]
     effects = DeadLetters().process(Batch(raw=raw), FakeContext())
     (dead,) = effects.dead

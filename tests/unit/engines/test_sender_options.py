@@ -4,7 +4,7 @@ from canopsis.engines.notification_sender.delivery import FIRST_PAUSE, MAX_PAUSE
 from canopsis.engines.notification_sender.options import SenderOptions
 
 
-def test_the_default_attempts_last_until_a_notification_is_given_up():
+def test_the_default_retry_count_spans_the_entire_delivery_time_limit():
     options = SenderOptions()
     pauses = [min(FIRST_PAUSE * 2**retry, MAX_PAUSE) for retry in range(options.attempts - 1)]
     assert sum(pauses) >= options.give_up

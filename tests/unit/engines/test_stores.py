@@ -55,7 +55,7 @@ def test_metric_names_are_registered_once():
     assert {document["_id"]["e"] for document in documents(again, "metric_names")} == {"component:db"}
 
 
-def test_metric_names_are_registered_again_after_forget():
+def test_metric_names_are_registered_again_after_the_cache_is_cleared():
     engine = Perfdata(PARTITIONS)
     events = [measured(f"c{number}") for number in range(20)]
     engine.process(Batch(events), FakeContext())
@@ -117,7 +117,7 @@ class TestCompaction:
         assert Perfdata(PARTITIONS).beat(ctx.now, ctx) == Effects()
 
     @pytest.mark.parametrize("bound", ["VALUES_AT_ONCE", "DOCUMENTS_AT_ONCE"])
-    def test_unwritten_part_of_a_rollup_is_read_again(self, monkeypatch, bound):
+    def test_an_unfinished_metric_rollup_resumes_without_losing_values(self, monkeypatch, bound):
         monkeypatch.setattr(perfdata, bound, 2)
         old = [measured(f"c{at}", timestamp=NOW - 7200, event_id=f"{at}") for at in range(3)]
         ctx = FakeContext(log_segments=logged(*old, received=NOW - 7200))
@@ -134,7 +134,7 @@ class TestCompaction:
         assert {entity for entity, _ in written} == {"component:c0", "component:c1", "component:c2"}
         assert ctx.progress["hourly"] == Progress(ctx.log_segments[0]["_id"])
 
-    def test_rollup_reads_a_bounded_amount_per_beat(self, monkeypatch):
+    def test_a_metric_rollup_reads_a_bounded_amount_per_run(self, monkeypatch):
         monkeypatch.setattr(perfdata, "BYTES_AT_ONCE", 1)
         old = [logged(measured(event_id=f"{at}"), received=NOW - 8000 + at)[0] for at in range(3)]
         ctx, engine = FakeContext(log_segments=old), Perfdata(PARTITIONS)

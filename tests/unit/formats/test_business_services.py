@@ -121,7 +121,7 @@ def test_an_invalid_line_is_counted_and_named_and_the_others_are_imported(line, 
     assert note in "\n".join(f"{each.where}: {each.text}" for each in found.notes)
 
 
-def test_a_business_service_says_which_invalid_member_it_has_lost():
+def test_import_notes_name_the_invalid_member_dropped_from_a_business_service():
     items, notes = converted("f.conf", "a = 3 of: x;1 + y;1 + b\nb = ;http")
     assert (items["f.a"]["needs"], len(items["f.a"]["members"])) == (2, 2)
     assert "f.a: It no longer depends on what is left out: f.b." in notes
@@ -145,7 +145,7 @@ def test_not_operator_inverts_the_worst_state_as_icinga_does(states, expected):
 
 
 @pytest.mark.parametrize("written", ["R&D share", r"R\&D share"])
-def test_an_override_finds_a_member_with_an_operator_in_its_name(written):
+def test_an_icinga_state_override_matches_a_member_with_an_ampersand_in_its_name(written):
     text = f"R&D = nas1;R\\&D share & nas1;ping\nstate_overrides R&D!nas1;{written}|2-1\nall = R\\&D"
     items, notes = converted("f.conf", text)
     first, second = items.values()
@@ -198,7 +198,7 @@ def rule(kind, limit, new_status):
         ({"status_rules": [rule(0, 2, 5)]}, {}, "are left out"),
     ],
 )
-def test_the_algorithm_and_the_rules_of_zabbix_become_needs(parent, expected, note):
+def test_zabbix_status_rules_are_converted_to_a_required_member_count(parent, expected, note):
     items, notes = from_zabbix(parent)
     assert {name: items["Shop"][name] for name in items["Shop"].keys() - {"id", "name", "members"}} == expected
     assert note in "\n".join(notes)
@@ -224,7 +224,7 @@ def test_problem_tags_match_what_the_zabbix_mapper_stores():
     assert [matches({"infos": {"zabbix_tags": each}}) for each in stored] == [True, True, False, False, False]
 
 
-def test_an_sla_of_zabbix_goes_to_the_services_with_its_tags():
+def test_a_zabbix_sla_is_applied_to_the_services_that_match_its_tags():
     sla = {
         "name": "Gold",
         "slo": "99.9000",

@@ -31,7 +31,7 @@ def read(text, host_column=None):
         pytest.param("Paris, Lyon, Nice;\nhost;site\nweb1;Lyon\n", id="commas in a title"),
     ],
 )
-def test_an_inventory_export_is_read_as_it_is(text):
+def test_csv_exports_of_inventory_tools_are_read_without_editing(text):
     assert read(text) == ({"web1": {"infos.site": "Lyon"}}, "")
 
 
@@ -48,18 +48,18 @@ def test_an_inventory_export_is_read_as_it_is(text):
         ("Host,Site,VM", "left", "VM"),
     ],
 )
-def test_a_list_of_virtual_machines_names_the_machines_and_warns_of_the_other_column(header, host, other_column):
+def test_a_vm_list_with_two_possible_host_columns_picks_one_and_warns_about_the_other(header, host, other_column):
     hosts, warnings = read(f"{header}\nleft,x,right\n")
     assert list(hosts) == [host]
     assert warnings.endswith(f"choose the host column to use {other_column!r}")
 
 
-def test_virtual_machines_on_one_hypervisor_keep_it_as_an_info():
+def test_the_hypervisor_column_of_a_vm_list_is_imported_as_an_info_field():
     hosts, _ = read("VM,Host\nshop1,esx1\nmail1,esx1\n")
     assert hosts == {"shop1": {"infos.host": "esx1"}, "mail1": {"infos.host": "esx1"}}
 
 
-def test_a_row_with_the_value_host_is_data():
+def test_a_data_row_containing_the_word_host_is_not_taken_for_the_header():
     hosts, _ = read("Name,Role,Site\nesx1,Host,Lyon\nshop1,Web server,Paris\n")
     assert {name: facts["infos.role"] for name, facts in hosts.items()} == {"esx1": "Host", "shop1": "Web server"}
 
@@ -85,7 +85,7 @@ def test_generic_csv_reader_does_not_mistake_a_data_row_for_the_header():
         list(spreadsheets.rows(["name,kind\n", "web1,component\n"], lambda names: "component" in names, ""))
 
 
-def test_the_chosen_column_names_the_hosts_and_the_usual_ones_become_infos():
+def test_choosing_a_host_column_turns_the_default_host_columns_into_info_fields():
     choice = HostColumn("dns name")
     hosts, _ = read("Name,Host,DNS Name\nShop,esx1,shop1\n", choice)
     assert hosts == {"shop1": {"infos.name": "Shop", "infos.host": "esx1"}}
@@ -105,7 +105,7 @@ def test_the_chosen_column_names_the_hosts_and_the_usual_ones_become_infos():
         ("Nom;Type;Type\npc1;a;b\n", ["pc1"], "column 3, which becomes infos.type_2"),
     ],
 )
-def test_each_guess_and_omission_is_reported(text, hosts, message):
+def test_guessed_host_names_and_skipped_rows_are_reported(text, hosts, message):
     found, messages = read(text)
     assert list(found) == hosts
     assert message in messages

@@ -162,7 +162,7 @@ def test_json_may_follow_a_comment(comment):
     assert [each.id for each in read(comment + '[{"host": "a"}]')] == ["component:a"]
 
 
-def test_the_items_of_canopsis_4_become_edits():
+def test_a_canopsis_4_import_file_is_converted_to_entity_edits():
     infos = {"site": {"name": "site", "description": "Where", "value": "paris"}, "rack": 7}
     cis = [
         {"action": "set", "name": "web1", "type": "component", "infos": infos, "category": "shop", "enabled": True},

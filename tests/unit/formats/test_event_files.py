@@ -89,7 +89,7 @@ PLAIN = st.dictionaries(st.text(), st.none() | st.booleans() | st.integers() | s
 
 
 @given(st.lists(PLAIN, max_size=5), st.sampled_from([None, 2]), st.booleans())
-def test_every_layout_gives_the_same_events(events, indent, in_array):
+def test_json_arrays_json_lines_and_indented_json_give_the_same_events(events, indent, in_array):
     text = (
         json.dumps(events, indent=indent)
         if in_array

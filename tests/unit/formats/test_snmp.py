@@ -87,7 +87,7 @@ def events_of(text, oid, *values, host="10.0.7.1"):
     return map_message(trap, build_rule_set(KIND, documents, {}), "gw", 1.0)
 
 
-def test_traps_and_columns_are_named_in_any_order_of_files():
+def test_oid_names_resolve_regardless_of_the_order_of_mib_files():
     assert names_of(MIB, SMI) == names_of(SMI, MIB) == names_of(MIB + SMI) == (MIB_NAMES, [])
 
 
@@ -133,7 +133,7 @@ def test_a_generic_v1_trap_gets_its_v2_oid():
     assert names_of("egpLoss TRAP-TYPE ENTERPRISE snmp ::= 5")[0] == {"1.3.6.1.6.3.1.1.5.6": "egpLoss"}
 
 
-def test_the_state_and_the_service_come_from_the_nagios_command():
+def test_snmptt_import_takes_state_and_service_from_the_nagios_exec_command():
     [failed], [ok] = (events_of(SNMPTT, f"{ACME}.0.{number}", "A", 0).results for number in (1, 2))
     assert [(x["component"], x["resource"], x["state"], x["output"]) for x in (failed, ok)] == [
         ("10.0.7.1", "fan A", 2, "Fan A is arrêté at 0 rpm"),
@@ -142,7 +142,7 @@ def test_the_state_and_the_service_come_from_the_nagios_command():
     assert [each for each in convert(SNMPTT).problems if ": hot: " not in each] == []
 
 
-def test_ignore_drops_and_logonly_logs():
+def test_snmptt_ignore_drops_the_trap_and_logonly_creates_a_log_event():
     assert events_of(SNMPTT, f"{ACME}.0.3", 1) == ("snmptt-noise", [])
     assert [x["event_type"] for x in events_of(SNMPTT, f"{ACME}.0.4").results] == ["log"]
 
@@ -167,7 +167,7 @@ def test_an_exact_oid_beats_a_wildcard_in_any_order(order):
     assert [events_of(text, oid).mapper for oid in ("1.2.3", "1.2.4")] == ["snmptt-exact", "snmptt-any"]
 
 
-def test_format_inserts_the_name_the_host_and_all_values():
+def test_snmptt_format_expands_the_trap_name_host_and_value_variables():
     [event] = events_of('EVENT fan .1.2 "c" Minor\nFORMAT $N on $A ($aA): $*', "1.2", "A", 7).results
     assert event["output"] == "fan on 10.0.7.1 (10.0.7.1): A 7"
 
@@ -197,13 +197,13 @@ def test_definitions_that_may_match_the_same_trap_are_reported(second, is_report
 
 
 @pytest.mark.parametrize("test", ["(critical)", "!(^ok$)i", "([Cc]rit.*)", "(has failed|down)"])
-def test_a_condition_that_may_test_the_label_of_an_integer_is_reported(test):
+def test_an_snmptt_match_on_a_possible_enum_label_warns_to_use_the_number(test):
     [problem] = convert(f'EVENT a .1.2 "c" Critical\nMATCH $1: {test}').problems
     assert "write the number" in problem
 
 
 @pytest.mark.parametrize("test", ["3", "(^[34]$)", r"(\d+)", "(has failed)", "10.0.0.0/8"])
-def test_a_condition_that_no_label_can_meet_is_not_reported(test):
+def test_an_snmptt_match_that_cannot_be_an_enum_label_gives_no_warning(test):
     assert convert(f'EVENT a .1.2 "c" Critical\nMATCH $1: {test}').problems == []
 
 
@@ -214,7 +214,7 @@ def test_zbxtrap_prefix_sets_the_host_and_is_removed_from_the_output(address, ho
     assert (event["component"], event["output"]) == (host, "Supply 2 has failed")
 
 
-def test_a_logged_trap_whose_severity_was_in_a_trigger_of_zabbix_is_reported():
+def test_a_zbxtrap_definition_with_normal_severity_warns_that_it_is_only_logged():
     [problem] = convert('EVENT a .1.2 "c" Normal\nFORMAT ZBXTRAP $aA $*').problems
     assert "only logged" in problem
 

@@ -37,7 +37,7 @@ def test_a_stopped_program_is_reported_with_its_start_command(name):
     ]
 
 
-def test_after_a_reboot_one_command_is_advised():
+def test_a_fully_stopped_host_gives_one_problem_that_advises_hypcontrol_start():
     names = ["mongodb", "rabbitmq-server", "engine-cleaner", "engine-worker", "webserver"]
     programs = [ProgramState(name, "STOPPED", "supervisord is not running", False) for name in names]
     assert of_programs(programs, ["mongodb", "rabbitmq-server", "amqp2engines", "webserver"]) == [
@@ -138,10 +138,10 @@ class TestBrokerctl:
         path.write_text(f"#!/bin/sh\n{text}\n")
         path.chmod(0o755)
 
-    def test_list_queues_is_empty_without_a_local_broker(self, prefix):
+    def test_no_queues_are_listed_without_a_local_broker(self, prefix):
         assert rabbitmqctl.list_queues(prefix) == []
 
-    def test_list_queues_parses_the_output_and_skips_malformed_entries(self, prefix, tmp_path):
+    def test_listing_queues_skips_malformed_entries_in_the_broker_output(self, prefix, tmp_path):
         answer = [{"name": "q", "messages": 1}, "odd"]
         (tmp_path / "answer").write_text(json.dumps(answer))
         self.control(prefix, f'[ "$2 $3 $4" = "list_queues -p canopsis" ] && cat {tmp_path / "answer"}')
@@ -149,7 +149,7 @@ class TestBrokerctl:
         (tmp_path / "answer").write_text('{"error": 1}')
         assert rabbitmqctl.list_queues(prefix) == []
 
-    def test_list_queues_raises_if_the_broker_fails_or_times_out(self, prefix, monkeypatch):
+    def test_listing_queues_raises_if_the_broker_fails_or_times_out(self, prefix, monkeypatch):
         self.control(prefix, "echo nodedown >&2; exit 69")
         with pytest.raises(SiteError, match="cannot list the queues"):
             rabbitmqctl.list_queues(prefix)

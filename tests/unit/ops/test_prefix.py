@@ -103,27 +103,27 @@ def test_an_owner_without_an_account_raises_an_error_with_a_hint():
 
 
 class TestUntil:
-    def test_until_returns_an_immediate_result(self):
+    def test_polling_returns_a_result_that_is_available_immediately(self):
         assert until(lambda: "yes", 0) == "yes"
 
-    def test_until_polls_until_the_result_is_truthy(self):
+    def test_polling_continues_until_the_result_is_truthy(self):
         answers = iter([0, 0, 0, 7])
         assert until(lambda: next(answers), 10) == 7
 
-    def test_until_returns_the_last_result_on_timeout(self):
+    def test_polling_returns_the_last_result_on_timeout(self):
         assert until(lambda: 0, 0.05) == 0
 
-    def test_until_polls_once_even_with_a_zero_timeout(self):
+    def test_polling_checks_once_even_with_a_zero_timeout(self):
         looked: list[int] = []
         until(lambda: looked.append(1), 0)
         assert looked == [1]
 
-    def test_until_returns_when_the_stop_event_is_set(self):
+    def test_polling_ends_when_the_stop_event_is_set(self):
         stop = threading.Event()
         stop.set()
         assert until(lambda: False, 60, stop=stop) is False
 
-    def test_until_reports_progress_through_the_tick_callback(self):
+    def test_polling_reports_progress_through_the_tick_callback(self):
         ticks: list[float] = []
         until(lambda: len(ticks) > 3, 10, tick=ticks.append)
         assert len(ticks) == 4

@@ -106,7 +106,7 @@ def test_node_and_host_names_are_read_from_an_existing_site(capacity, tmp_path):
     assert (capacity.nodes(tmp_path), capacity.known(tmp_path)) == (["rabbit@n1"], ["n1", "n2", "n3"])
 
 
-def test_the_addresses_of_the_interfaces_are_those_that_can_be_bound(capacity):
+def test_interface_addresses_include_loopback_but_not_broadcast_addresses(capacity):
     addresses = capacity.interface_addresses()
     assert "127.0.0.1" in addresses
     assert "127.255.255.255" not in addresses

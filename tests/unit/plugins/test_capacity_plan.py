@@ -33,7 +33,7 @@ GOOD = HostResources(
 WANTED = HostRequirements(roles=ALL, disk_gb=20, read_share=0.1, data_path="/data", ports={8082: "canopsis_web_port"})
 
 
-def test_a_good_host_has_no_finding():
+def test_a_host_that_meets_all_capacity_requirements_has_no_finding():
     assert check(GOOD, WANTED) == []
 
 

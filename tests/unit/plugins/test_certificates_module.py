@@ -155,7 +155,7 @@ def test_the_renew_option_reissues_the_certificates(make):
     assert make(renew=True)["certificates"] != first["certificates"]
 
 
-def test_a_rotation_that_is_asked_twice_renews_once(make):
+def test_repeating_a_rotation_request_renews_the_certificates_only_once(make):
     first, hour = make(), timedelta(hours=1)
     since = int((datetime.now(UTC) + hour).timestamp())
     renewed = make(later=hour, renew_before=since)

@@ -131,7 +131,7 @@ def test_a_valid_supplied_certificate_has_no_problems():
         ("retire", (True, False, False), ""),
     ],
 )
-def test_the_rotation_action_depends_on_the_step_and_the_existing_cas(step, authorities, action):
+def test_each_ca_rotation_step_acts_only_if_it_is_not_already_done(step, authorities, action):
     assert rotation(step, *authorities) == action
 
 

@@ -78,7 +78,7 @@ def test_a_file_needs_exactly_one_of_content_and_secret_content(content, secret)
         parse_files([{"path": "etc/a", "mode": "0600", "content": content, "secret_content": secret}])
 
 
-def test_texts_end_with_one_newline():
+def test_file_content_is_normalised_to_one_trailing_newline():
     (wanted,) = parse_files([{"path": "etc/a", "mode": "0600", "content": "x\n\n", "secret_content": None}])
     assert wanted == DesiredFile("etc/a", "x\n", 0o600)
 
@@ -115,7 +115,7 @@ FILES = [
 ]
 
 
-def test_run_writes_once_and_then_changes_nothing(module_of, tmp_path):
+def test_the_module_writes_files_once_and_a_rerun_changes_nothing(module_of, tmp_path):
     run = module_of("canopsis_files").run
     wanted: dict[str, Any] = {"files": FILES, "directories": [{"path": "var/run", "mode": "0750"}]}
     first = run(Module(tmp_path, **wanted))
@@ -134,7 +134,7 @@ def test_check_mode_reports_changes_and_writes_nothing(module_of, tmp_path):
     assert list(tmp_path.iterdir()) == []
 
 
-def test_run_replaces_a_read_only_file_and_prunes(module_of, tmp_path):
+def test_the_module_replaces_a_read_only_file_and_prunes_undeclared_ones(module_of, tmp_path):
     run = module_of("canopsis_files").run
     run(Module(tmp_path, files=FILES))
     (tmp_path / "etc/old.conf").write_text("x")

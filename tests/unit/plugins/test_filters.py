@@ -23,7 +23,7 @@ CHAIN: list[dict[str, Any]] = [
 ]
 
 
-def test_engine_programs_follow_the_chain(filters):
+def test_a_supervisor_program_is_generated_for_each_configured_engine_process(filters):
     programs = filters["canopsis_engine_programs"](CHAIN)
     assert [(p["program"], p["process"], p["instance"]) for p in programs] == [
         ("engine-cleaner", "cleaner", 1),
@@ -185,7 +185,7 @@ def test_findings_of_all_hosts_are_merged(filters):
          {"mongodb": "6"}),
     ],
 )  # fmt: skip
-def test_releases_are_read_from_the_build_system(filters, text, expected):
+def test_package_versions_are_parsed_from_the_build_script_output(filters, text, expected):
     assert filters["canopsis_releases"](text) == expected
 
 

@@ -20,17 +20,17 @@ def found(report: HostReport, wanted: ExpectedMembers = WANTED) -> list[tuple[st
     return [(each.host, each.check, each.found) for each in check({"a": report}, wanted)]
 
 
-def test_a_good_site_has_no_finding():
+def test_a_site_with_healthy_services_and_clusters_has_no_finding():
     assert check(dict.fromkeys("abc", GOOD), WANTED) == []
 
 
-def test_the_problems_of_a_healthy_host_are_warnings():
+def test_problems_are_warnings_on_a_healthy_host_and_errors_on_an_unhealthy_one():
     warned = replace(GOOD, status={"healthy": True, "problems": ["source x is silent"]})
     broken = replace(GOOD, status={"healthy": False, "problems": ["webserver is STOPPED"]})
     assert [each.level for each in check({"a": warned, "b": broken}, WANTED)] == ["warning", "error"]
 
 
-def test_a_host_with_engines_alone_is_asked_for_its_services_only():
+def test_an_engine_only_host_needs_no_database_or_broker_status():
     assert check({"a": HostReport({"problems": []})}, ExpectedMembers()) == []
 
 
@@ -97,7 +97,7 @@ def test_a_problem_reported_by_several_hosts_is_listed_once():
     assert finding.variable == "var/log/rabbitmq/ there"
 
 
-def test_one_broker_needs_one_replica():
+def test_one_queue_replica_is_enough_on_a_single_broker():
     wanted = ExpectedMembers((), ("rabbit@a",))
     cluster = {"running_nodes": ["rabbit@a"], "disk_nodes": ["rabbit@a"]}
     assert found(HostReport({"problems": []}, None, cluster, [{**QUEUE, "online": ["rabbit@a"]}]), wanted) == []

@@ -23,7 +23,7 @@ def found(seen: dict[str, HostFacts], limits: SiteRequirements = LIMITS) -> list
     return [(each.host, each.check, each.variable) for each in check(seen, limits)]
 
 
-def test_good_hosts_have_no_finding():
+def test_consistently_configured_hosts_have_no_finding():
     assert found(site("3.10", "3.10", "3.10")) == []
 
 
@@ -44,7 +44,7 @@ def test_host_names_must_resolve_consistently_on_all_hosts(names, expected):
     ("before", "clock", "after", "seconds"),
     [(100, 100.5, 101, 0), (100, 99, 101, 1), (100, 111, 101, 10), (100, 100, 100, 0)],
 )
-def test_clock_offset_is_the_distance_outside_the_request_interval(before, clock, after, seconds):
+def test_the_measured_clock_offset_excludes_the_request_round_trip_time(before, clock, after, seconds):
     assert offset(before, clock, after) == seconds
 
 

@@ -97,7 +97,7 @@ def without(*tiers: str, **variables: Any) -> Inventory:
         inventory({key: ["a", "b"] for key in TIERS}, even=True),
     ],
 )
-def test_sound_inventories_pass(good):
+def test_single_host_and_clustered_inventories_pass_validation(good):
     assert check(good) == []
 
 
@@ -196,7 +196,7 @@ def test_each_broken_inventory_gets_its_expected_message(broken, found, needed):
     assert any(found in said and needed in wanted for said, wanted in messages), messages
 
 
-def test_no_two_variants_have_the_same_message():
+def test_different_inventory_mistakes_give_different_messages():
     messages = [frozenset((each.found, each.needed) for each in check(case[1])) for case in BROKEN]
     # Two cases share a message, because the differing value may be a secret and is not shown.
     assert len(set(messages)) == len(BROKEN) - 1
@@ -208,7 +208,7 @@ def test_secrets_are_not_shown():
     assert not [each for each in findings if "hidden" in each.found]
 
 
-def test_four_members_only_warn():
+def test_a_four_host_cluster_gives_a_warning_rather_than_an_error():
     levels = {each.level for each in check(all_on(["a", "b", "c", "d"]))}
     assert levels == {"warning"}
 
@@ -226,7 +226,7 @@ def test_an_unknown_variable_with_no_close_match_only_warns():
         *((text, False) for text in ("10.0.0.256", "10.1", "n1:27017", "http://n1", "fd00::1", "", "-n1", "a b")),
     ],
 )
-def test_is_address_accepts_only_host_names_and_ip_addresses(text, does):
+def test_the_address_check_accepts_only_host_names_and_ip_addresses(text, does):
     assert is_address(text) is does
 
 

@@ -103,14 +103,14 @@ def test_a_second_run_changes_nothing(module_of, host):
     assert not module.run(params(), check_mode=False, root=host)["changed"]
 
 
-def test_check_mode_shows_and_writes_nothing(module_of, host):
+def test_check_mode_shows_the_diff_without_changing_kernel_settings(module_of, host):
     result = module_of("canopsis_kernel").run(params(), check_mode=True, root=host)
     assert "/proc/sys/vm/swappiness: 1" in result["diff"]["after"]
     assert (host / "proc/sys/vm/swappiness").read_text() == "60\n"
     assert not (host / SYSCTL_FILE[1:]).exists()
 
 
-def test_state_absent_removes_the_boot_files(module_of, host):
+def test_uninstalling_kernel_tuning_removes_its_sysctl_file(module_of, host):
     module = module_of("canopsis_kernel")
     module.run(params(), check_mode=False, root=host)
     assert module.run(params(state="absent"), check_mode=False, root=host)["changed"]

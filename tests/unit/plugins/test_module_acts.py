@@ -155,7 +155,7 @@ class Members:
             self.said[step.address].update(setName="canopsis", hosts=[step.address], isWritablePrimary=True)
 
 
-def test_a_new_set_is_initiated_then_gets_its_administrator_then_grows(module_of):
+def test_a_new_replica_set_creates_its_admin_before_adding_members(module_of):
     module = module_of("canopsis_replica_set")
     played = Members(module, {"a:1": {"ok": 1}, "b:1": {"ok": 1}}, admin=False)
     lines = module._keep(played.site, check_mode=False)["steps"]
@@ -170,14 +170,14 @@ def test_replica_set_check_mode_lists_steps_without_applying_them(module_of):
     assert played.done == []
 
 
-def test_check_mode_shows_the_users_of_a_set_without_administrator(module_of):
+def test_check_mode_lists_the_users_that_a_new_replica_set_would_get(module_of):
     module = module_of("canopsis_replica_set")
     played = Members(module, {"a:1": dict(LEADS)}, admin=False)
     assert module._keep(played.site, check_mode=True)["steps"] == ["create user admin", "create user engines"]
     assert played.done == []
 
 
-def test_a_host_that_is_not_the_acting_host_changes_nothing(module_of):
+def test_only_the_designated_host_changes_the_replica_set(module_of):
     module = module_of("canopsis_replica_set")
     played = Members(module, {"a:1": {"ok": 1}, "b:1": {"ok": 1}})
     played.site.params.update(address="b:1", actors=["a:1", "b:1"])
@@ -387,7 +387,7 @@ class Supervisor:
         ({"programs": ["a"], "hold": True, "drifted": True}, {"a": "RUNNING"}, [], []),
     ],
 )  # fmt: skip
-def test_supervisord_calls_are_made_in_the_right_order(module_of, params, states, changed, done):
+def test_a_changed_program_is_stopped_removed_added_and_started_in_that_order(module_of, params, states, changed, done):
     module = module_of("canopsis_supervisor")
     site = module.Site(Path("/opt/canopsis"), lambda _text: None)
     site.supervisor = Supervisor(states, frozenset(changed))
@@ -397,7 +397,7 @@ def test_supervisord_calls_are_made_in_the_right_order(module_of, params, states
 
 
 @pytest.mark.parametrize("check_mode", [True, False])
-def test_a_dry_run_shows_a_program_whose_file_is_not_written(module_of, monkeypatch, check_mode):
+def test_only_check_mode_tolerates_a_missing_supervisor_program_file(module_of, monkeypatch, check_mode):
     module = module_of("canopsis_supervisor")
     player = Supervisor({"engine-worker": "RUNNING"})
     monkeypatch.setattr(module.Site, "up", lambda _site: True)

@@ -34,7 +34,7 @@ def hostvars(here, elsewhere, *, configured="", bundled="", **variables):
         pytest.param(hostvars(["127.0.1.1"], [], configured="10.0.0.1,db1,127.0.0.1"), "10.0.0.1,db1", id="--limit"),
     ],
 )
-def test_mongod_listens_where_the_cluster_reaches_it(hosts, expected):
+def test_mongod_binds_to_the_addresses_that_other_hosts_use_to_reach_it(hosts, expected):
     assert FILTERS["canopsis_mongodb_listen"]("db1", GROUPS, hosts) == expected
 
 
@@ -66,7 +66,7 @@ def test_preflight_names_a_vulnerable_version(variables, expected):
     assert expected in warning
 
 
-def test_preflight_and_the_doctor_agree():
+def test_preflight_and_doctor_report_the_same_mongodb_versions_as_vulnerable():
     versions = [f"{major}.{minor}.{patch}" for major in range(5, 11) for minor in range(4) for patch in range(60)]
     for version in versions:
         assert advisories.describe_vulnerability(version) == canopsis_mongodb_exposure.describe_vulnerability(version)

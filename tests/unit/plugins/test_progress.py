@@ -64,7 +64,7 @@ def test_a_long_task_shows_its_elapsed_time_and_pending_hosts(run):
     assert run.plugin.line() == "  environment : Install the packages: 30 s, still running on n1, n2"
 
 
-def test_hosts_that_are_done_are_left_out(run):
+def test_the_progress_line_omits_hosts_that_have_finished(run):
     run.begin("n1", "n2", "n3", "n4", "n5")
     run.now += 60
     run.plugin.v2_runner_on_ok(Result(NamedObject("n1")))

@@ -65,7 +65,7 @@ def lines(*observed: Node, reset: tuple[str, ...] = ()) -> list[str]:
         ([down("a"), member("b", up="bc"), member("c", up="bc")], []),
     ],
 )
-def test_the_plan_has_the_expected_steps_for_each_cluster_state(observed, steps):
+def test_the_plan_joins_only_nodes_that_are_not_yet_in_the_cluster(observed, steps):
     assert lines(*observed) == steps
 
 
@@ -176,7 +176,7 @@ def test_an_unsafe_cluster_state_gives_a_reason_and_no_steps(observed, words):
     assert [word for word in words if word not in found.refusal] == []
 
 
-def test_nodes_of_the_same_series_join():
+def test_nodes_with_different_minor_versions_can_form_a_cluster():
     assert lines(blank("a", version="3.12.1"), blank("b", version="3.13.0")) == ["join rabbit@b (through rabbit@a)"]
 
 
@@ -278,7 +278,7 @@ def test_permanently_lost_nodes_are_removed_or_the_plan_explains_why_not(lost, q
     assert bool(found.refusal) is bool(word)
 
 
-def test_queues_that_can_be_kept_are_not_dropped():
+def test_removing_lost_nodes_is_refused_if_it_would_drop_recoverable_queues():
     newer = [replace(node, version="3.12.0" if node.running else "") for node in LOSS]
     assert "force_all_queues_shrink" in plan_loss(newer, ["rabbit@a", "rabbit@c"], quorum(one="abc")).refusal
     assert plan_loss(newer, ["rabbit@a", "rabbit@c"], quorum(one="b")).refusal == ""

@@ -72,7 +72,7 @@ def test_users_are_changed_only_when_they_differ_from_the_configuration(present,
     assert [r.says for r in plan_users(present, [WANTED], ["guest"])] == says
 
 
-def test_a_user_that_is_wanted_is_not_deleted():
+def test_a_configured_user_is_kept_even_if_also_listed_for_deletion():
     assert plan_users([user("engines", "right")], [WANTED], ["engines"]) == []
 
 
@@ -195,7 +195,7 @@ def test_the_delivery_limit_policy_keeps_quorum_queues_from_dropping_messages(ow
     assert site_policies("classic", 1, [POLICY]) == [POLICY]
 
 
-def test_one_node_and_quorum_queues_need_no_policy():
+def test_a_single_node_or_quorum_queues_need_no_mirroring_policy():
     assert ha_policies("classic", 1) == ha_policies("quorum", 3) == []
 
 

@@ -170,7 +170,7 @@ def test_a_permanently_busy_set_fails_with_the_servers_message():
         site.apply(Step("remove", "b:1"))
 
 
-def test_a_configuration_must_reach_a_majority():
+def test_reconfiguration_fails_unless_a_majority_commits_it():
     site, _server = played(LEADS, replSetGetConfig=[config("a:1") | {"commitmentStatus": False}])
     with pytest.raises(RefusedError, match="a majority of the set has not taken"):
         site.apply(Step("remove", "b:1"))
@@ -263,7 +263,7 @@ def test_members_are_inspected_again_if_the_primary_steps_down_meanwhile(monkeyp
 
 
 @pytest.mark.parametrize("settled", [True, False])
-def test_a_set_that_stays_without_a_primary_is_returned_as_observed(monkeypatch, settled):
+def test_member_states_are_returned_even_if_no_primary_is_elected(monkeypatch, settled):
     site, _server = played(LEADS)
     found = [Member("a:1", set_name="canopsis", state="SECONDARY")]
     monkeypatch.setattr(site, "_settled", lambda: settled)

@@ -106,7 +106,7 @@ STEPS = [
 
 
 @pytest.mark.parametrize(("observed", "expected"), [row[1:] for row in STEPS], ids=[row[0] for row in STEPS])
-def test_the_plan_has_the_expected_steps_for_each_replica_set_state(observed, expected):
+def test_the_plan_has_only_the_steps_needed_to_complete_the_replica_set(observed, expected):
     found = plan("canopsis", observed)
     assert (list(found.steps), found.refusal) == (expected, "")
 

@@ -47,13 +47,13 @@ def test_a_step_that_is_repeated_changes_no_record():
     assert rotation.advance(SIGN, PARTS, "sign", 9999.0) == SIGN
 
 
-def test_consecutive_rotation_steps_share_a_mongodb_key():
+def test_consecutive_keyfile_rotation_steps_always_have_a_key_in_common():
     uses = [rotation.use(KEY, "new", "old", state) for state in states()]
     keys = [{use.value, use.too} - {""} for use in uses]
     assert keys == [{"old"}, {"old", "new"}, {"old", "new"}, {"new"}, {"new"}]
 
 
-def test_services_can_log_in_when_accounts_are_one_rotation_step_ahead():
+def test_credentials_of_the_previous_rotation_step_still_work_in_the_next():
     accounts: dict[str, str] = {}
     logins = [("", "old")]
     for state in states():
@@ -82,7 +82,7 @@ def test_only_the_steps_that_change_something_are_taken(which, steps):
     assert rotation.plan(State(), rotation.parse_parts(which, {})).steps == steps
 
 
-def test_all_selects_only_the_secret_groups_that_the_site_uses():
+def test_rotating_all_secrets_selects_only_the_groups_that_the_site_uses():
     absent = rotation.absent_parts(["rabbitmq", "webserver"], tls=False, own_certificates=False)
     assert rotation.parse_parts(["all"], absent) == ["broker", "cookie", "api"]
 
@@ -129,7 +129,7 @@ def test_a_leftover_previous_secret_is_not_used_again():
         (DONE, ["authority"], "left over from the last rotation"),
     ],
 )
-def test_another_rotation_than_the_prepared_one_is_refused(state, asked, says):
+def test_a_rotation_request_that_is_empty_or_conflicts_with_an_earlier_one_is_rejected(state, asked, says):
     with pytest.raises(ValueError, match=says):
         rotation.plan(state, asked)
 

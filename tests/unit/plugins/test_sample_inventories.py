@@ -80,6 +80,6 @@ def test_a_secret_that_references_an_undefined_variable_counts_as_missing(filter
 
 
 @pytest.mark.parametrize(("hosts", "levels"), [(1, []), (2, ["error", "error"]), (3, []), (4, ["warning", "warning"])])
-def test_two_hosts_are_an_error_and_four_a_warning(filters, tmp_path, hosts, levels):
+def test_a_cluster_of_two_hosts_is_an_error_and_one_of_four_a_warning(filters, tmp_path, hosts, levels):
     groups, hostvars = read(written(tmp_path, hosts, mongodb_source="system"))
     assert [row["level"] for row in filters["canopsis_inventory_findings"](groups, hostvars, False)] == levels

@@ -26,11 +26,11 @@ def test_only_missing_secrets_are_generated():
 
 
 @pytest.mark.parametrize(("value", "expected"), [("", ["a"]), ("x", [])])
-def test_an_empty_value_is_missing(value, expected):
+def test_an_empty_secret_counts_as_missing(value, expected):
     assert missing({"a": value}, {"a": "password"}) == expected
 
 
-def test_an_unknown_kind_is_refused():
+def test_an_unknown_secret_type_is_rejected_with_the_valid_types():
     with pytest.raises(ValueError, match=r"'token' is not valid\. Use password, keyfile, cookie"):
         complete({}, {"a": "token"}, zeros)
 
@@ -59,7 +59,7 @@ def test_the_keyfile_is_base64():
 
 
 @pytest.mark.parametrize("value", ["plain", 'with "quotes"', "back\\slash", "unicode é", "colon: and # hash"])
-def test_the_file_is_yaml_and_reads_back(value):
+def test_secrets_with_special_characters_round_trip_through_the_yaml_file(value):
     text = render({"name": value})
     assert parse(text) == {"name": value}
     assert yaml.safe_load(text) == {"name": value}
@@ -71,7 +71,7 @@ def test_a_malformed_line_is_rejected_without_showing_its_value(line):
         parse(line)
 
 
-def test_hosts_have_the_secrets_of_their_groups():
+def test_a_host_needs_only_the_secrets_of_its_inventory_groups():
     assert names_for(["collectd"]) == {"rabbitmq_collectd_password": "password"}
     assert names_for(["canopsis", "elsewhere"]) == {}
     assert names_for(SECRETS)["mongodb_keyfile"] == "keyfile"
@@ -86,7 +86,7 @@ class Module:
         self.params: dict[str, Any] = {"path": str(path), "names": NAMES}
 
 
-def test_run_makes_a_private_file_once(module_of, tmp_path):
+def test_the_module_creates_a_private_secrets_file_and_a_rerun_changes_nothing(module_of, tmp_path):
     run, path = module_of("canopsis_secrets").run, tmp_path / "etc" / "secrets.yml"
     assert run(Module(path)) == {"changed": True, "added": sorted(NAMES)}
     assert path.stat().st_mode & 0o777 == 0o600
@@ -103,7 +103,7 @@ def test_the_module_resets_the_file_mode_to_0600(module_of, tmp_path):
     assert path.stat().st_mode & 0o777 == 0o600
 
 
-def test_check_mode_makes_nothing(module_of, tmp_path):
+def test_check_mode_creates_no_secrets_file(module_of, tmp_path):
     path = tmp_path / "secrets.yml"
     assert module_of("canopsis_secrets").run(Module(path, check_mode=True))["changed"]
     assert not path.exists()
@@ -117,7 +117,7 @@ def test_values_differ_from_each_other_and_between_sites(module_of, tmp_path):
     assert len(set(values)) == 2 * len(NAMES)
 
 
-def test_previous_values_are_a_block_that_ansible_reads_as_one_variable():
+def test_pre_rotation_secrets_are_nested_under_one_yaml_key():
     secrets = {"a": "new", "rotate_previous.a": "old", "z": "other"}
     assert yaml.safe_load(render(secrets)) == {"a": "new", "z": "other", "rotate_previous": {"a": "old"}}
     assert parse(render(secrets)) == secrets

@@ -65,7 +65,7 @@ def test_changing_a_files_content_name_or_mode_changes_the_digest(tmp_path, chan
     assert digest(pack(source)) != digest(before)
 
 
-def test_unpacking_replaces_what_was_there(tmp_path):
+def test_unpacking_the_source_archive_removes_stale_files(tmp_path):
     source, folder = checkout(tmp_path / "from"), tmp_path / "to"
     folder.mkdir()
     (folder / "stale.py").write_text("old\n")

@@ -58,7 +58,7 @@ CASES = [
 @pytest.mark.parametrize(
     ("wanted", "found", "states", "drifted", "expected"), [case[1:] for case in CASES], ids=[case[0] for case in CASES]
 )
-def test_the_plan_has_the_expected_steps_for_each_program_state(wanted, found, states, drifted, expected):
+def test_the_plan_acts_only_on_programs_that_differ_from_the_desired_state(wanted, found, states, drifted, expected):
     assert plan(wanted, "engine-*", found, states, drifted) == expected
 
 
@@ -72,7 +72,7 @@ def test_no_program_is_removed_without_a_name_pattern():
 
 
 @pytest.mark.parametrize("case", CASES, ids=[case[0] for case in CASES])
-def test_each_program_has_one_step(case):
+def test_no_program_appears_twice_in_a_plan(case):
     steps = plan(case[1], "engine-*", case[2], case[3], case[4])
     names = [line.split()[1] for line in steps.lines]
     assert len(names) == len(set(names))

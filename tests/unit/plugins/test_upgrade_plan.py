@@ -89,7 +89,7 @@ def test_the_preliminary_plan_needs_no_build_and_no_server():
 @pytest.mark.parametrize(
     ("begun", "wanted", "backup"), [(False, True, True), (True, True, False), (False, False, False)]
 )
-def test_a_backup_comes_first_but_only_once(begun, wanted, backup):
+def test_an_upgrade_takes_a_backup_unless_it_is_resumed_or_backups_are_disabled(begun, wanted, backup):
     hosts = [host("a", offered={"canopsis": "2-b"}), host("b", begun=begun)]
     assert plan(hosts, backup=wanted).backup is backup
 

@@ -223,7 +223,7 @@ def test_the_model_accepts_a_resolution_at_any_valid_point(script, before):
     assert not differences(events, seen, Delays())
 
 
-def test_resolving_too_early_or_while_active_is_a_difference():
+def test_an_alarm_resolved_too_early_or_while_active_is_reported_as_a_mismatch():
     events = SCRIPTS["opens anew"]
     assert differences(events, seen_of(events, 2), Delays(ok=60.0))
     assert differences(events, seen_of(events, 1), Delays())
@@ -253,7 +253,7 @@ def test_a_snooze_that_ends_too_early_or_twice_is_wrong():
     assert differences(SNOOZED, [twice], Delays()).wrong == 1
 
 
-def test_a_snooze_and_the_alarm_may_end_one_after_the_other():
+def test_the_model_accepts_a_snooze_expiry_directly_followed_by_a_resolution():
     events = [*SNOOZED[:2], check(3, 0)]
     entity = explain.apply_unsnooze(after(*events), Step("unsnooze", 0, "canopsis", "", 6.0, "u"))
     seen = explain.apply_resolve(entity, resolve(7.0)).alarms

@@ -164,7 +164,7 @@ def test_a_stop_request_interrupts_retries():
         sending.send([(0, turn(1))])
 
 
-def test_the_closing_event_is_sent_once_and_only_for_started_scripts():
+def test_the_final_cleanup_event_is_sent_once_and_only_after_other_events():
     site = FakeSite()
     sending = sender(site, turn(1))
     sending.close(threading.Event())
@@ -418,7 +418,7 @@ def swapped(entity: Entity) -> Entity:
 
 
 @pytest.mark.parametrize(("spoil", "count"), [(lost, "lost"), (doubled, "doubled"), (swapped, "disordered")])
-def test_a_faulty_site_produces_differences(spoil, count):
+def test_lost_duplicated_and_reordered_events_are_detected(spoil, count):
     found = proof(FakeSite(spoil=spoil), Recorded("cut"))
     first = next(found.rounds())
     assert getattr(first.differences, count) == 5

@@ -82,7 +82,7 @@ def test_a_notifier_learns_of_an_unreadable_ca_file_as_a_failed_delivery(tmp_pat
     assert raised.value.again
 
 
-def test_an_extension_can_still_build_a_compiled_rule():
+def test_extensions_can_still_construct_a_compiled_notification_rule_by_its_old_name():
     rule = NotificationRule(id="r", pattern={}, to=["a"], escalate=[Escalation(after="5m", to=["b"])])
     compiled = Telling(rule, frozenset(rule.on), USUAL.subject, None, 0.0, None, (300.0,))
     assert [(step.to, step.delay) for step in compiled.steps] == [(["a"], 0.0), (["b"], 300.0)]

@@ -99,7 +99,7 @@ def test_special_characters_in_the_collectd_password_are_escaped(password):
 
 
 @pytest.mark.parametrize(("limit", "expected"), [(1000, "700"), (500, "500")])
-def test_the_open_files_of_the_broker_are_bounded(tmp_path, limit, expected):
+def test_the_broker_config_lowers_but_never_raises_the_open_file_limit(tmp_path, limit, expected):
     given = {**OWN, "rabbitmq_open_files": limit if limit == 500 else 1000}
     path = tmp_path / "rabbitmq-env.conf"
     path.write_text(written("rabbitmq", "rabbitmq-env.conf.j2", given))
@@ -184,7 +184,7 @@ def test_the_unit_runs_as_the_user_of_the_site():
         (["webserver", "collectd"], {"backend": "", "middleware": "collectd", "frontend": "webserver"}),
     ],
 )
-def test_hypcontrol_names_what_runs_on_the_host(own, expected):
+def test_hypcontrol_conf_lists_the_services_of_the_hosts_inventory_groups(own, expected):
     found = sections("environment", "hypcontrol.conf.j2", {**OWN, "group_names": own})
     assert {name: section["services"] for name, section in found.items()} == expected
 
@@ -253,7 +253,7 @@ def test_custom_collectd_types_restart_only_the_collectd_gateway():
     assert fingerprint("collectdgw", []) != fingerprint("collectdgw", OWN_TYPES)
 
 
-def test_the_proxy_file_carries_the_variables(tmp_path):
+def test_proxy_role_variables_are_written_to_proxy_conf(tmp_path):
     given = {
         "environment_proxy_url": "http://proxy:3128",
         "environment_proxy_login": {"user": "canopsis", "password": "p%s=#é"},

@@ -30,5 +30,5 @@ def test_links_lead_to_the_public_url_or_the_first_web_server(web_host, expected
 
 
 @pytest.mark.parametrize("option", ["https://ops.example.org/console", ""])
-def test_the_option_of_the_inventory_overrides_the_default(option):
+def test_a_console_url_in_the_inventory_overrides_the_default(option):
     assert console_url({}, console_url=option) == option

@@ -38,7 +38,7 @@ def default_of(name, **variables):
 
 
 @pytest.mark.parametrize("name", SETTINGS)
-def test_a_role_variable_agrees_with_its_setting(name):
+def test_role_variables_match_the_type_default_and_description_of_their_config_keys(name):
     (entry,) = explain.find(SETTINGS[name])
     key, option = entry.key, tables.options(name.partition("_")[0])[name]
     assert option["description"].startswith(key.doc)

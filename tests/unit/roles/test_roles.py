@@ -106,7 +106,7 @@ def test_variables_have_the_prefix_of_their_role(role):
 
 
 @roles
-def test_the_readme_has_the_table_of_the_specs(role):
+def test_the_variable_table_in_each_readme_matches_the_argument_specs(role):
     text = (tables.ROLES / role / "README.md").read_text()
     assert text == tables.with_table(role, text), tables.HOW_TO_WRITE
 

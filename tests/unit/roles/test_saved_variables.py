@@ -97,7 +97,7 @@ def test_a_local_site_keeps_its_settings_but_not_the_options_of_one_run(tmp_path
     assert json.loads(stored.read_text())["base"] == "2"
 
 
-def test_root_uses_only_the_variables_that_it_saved_or_the_operator_approved(tmp_path, monkeypatch):
+def test_root_loads_stored_variables_only_if_their_digest_is_approved(tmp_path, monkeypatch):
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     stored = tmp_path / "etc/variables.json"
@@ -119,7 +119,7 @@ def test_root_uses_only_the_variables_that_it_saved_or_the_operator_approved(tmp
 
 
 @pytest.mark.long
-def test_an_inventory_gets_the_settings_but_no_secrets(tmp_path):
+def test_extra_vars_are_saved_to_the_inventory_except_for_secrets(tmp_path):
     site = Controller(tmp_path, "small")
     before = (tmp_path / VARIABLES).read_text()
     (tmp_path / "given.yml").write_text('environment_retention: {events: 60d}\nwebserver_url: !unsafe "{{ x }}"')

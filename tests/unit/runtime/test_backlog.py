@@ -13,13 +13,13 @@ def seconds_for_a_megabyte(*batches):
     return estimate.seconds
 
 
-def test_the_estimate_follows_the_speed_of_large_batches():
+def test_the_backlog_time_estimate_converges_on_the_throughput_of_large_batches():
     assert seconds_for_a_megabyte(*[(2_000_000, 0.2)] * 10) == pytest.approx(0.1, rel=0.02)
 
 
-def test_small_batches_do_not_change_the_estimate():
+def test_small_batches_do_not_change_the_backlog_time_estimate():
     assert seconds_for_a_megabyte(*[(200, 0.01)] * 10) == seconds_for_a_megabyte()
 
 
-def test_one_stalled_batch_barely_raises_the_estimate():
+def test_one_stalled_batch_barely_raises_the_backlog_time_estimate():
     assert seconds_for_a_megabyte((200, 30.0)) <= 1.5 * seconds_for_a_megabyte()

@@ -11,7 +11,7 @@ def set_clock(monkeypatch, seconds):
     monkeypatch.setattr(failed_items, "monotonic", lambda: seconds)
 
 
-def test_an_item_is_skipped_until_a_later_try_succeeds(monkeypatch):
+def test_a_failed_item_is_skipped_until_its_retry_delay_has_passed(monkeypatch):
     failed = FailedItems()
     set_clock(monkeypatch, 0)
     assert (failed.attempt("a", int, "x"), failed.attempt("a", int, "1"), failed.names()) == (None, None, ["a"])
@@ -19,7 +19,7 @@ def test_an_item_is_skipped_until_a_later_try_succeeds(monkeypatch):
     assert (failed.attempt("a", int, "1"), failed.names()) == (1, [])
 
 
-def test_an_item_that_is_never_tried_again_is_forgotten(monkeypatch):
+def test_the_record_of_a_failed_item_expires_if_it_is_never_retried(monkeypatch):
     failed = FailedItems()
     set_clock(monkeypatch, 0)
     failed.attempt("a", int, "x")
@@ -27,7 +27,7 @@ def test_an_item_that_is_never_tried_again_is_forgotten(monkeypatch):
     assert failed.names() == []
 
 
-def test_an_unavailable_database_is_not_the_fault_of_an_item():
+def test_a_database_outage_propagates_without_marking_the_item_as_failed():
     def read(*_ids):
         raise StoreError("no primary")
 

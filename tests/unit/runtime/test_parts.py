@@ -234,7 +234,7 @@ class TestIntake:
             pace.learn(1, 100_000)
         assert pace.messages() == 1
 
-    def test_intake_lists_the_queues_of_its_process(self):
+    def test_a_process_consumes_only_the_queues_of_its_engines_and_partitions(self):
         cleaner, worker = Intake(CHAIN, "cleaner", REGISTRY), Intake(CHAIN, "worker", REGISTRY)
         assert (cleaner.shared_partitions, worker.shared_partitions) == (0, 4)
         assert cleaner.queues("cleaner_events", ()) == ["Engine_cleaner_events"]
@@ -297,7 +297,7 @@ class TestOutbox:
         assert len(seen) == 20
         assert publisher.flushes == 1
 
-    def test_a_raw_engine_of_another_process_has_one_queue(self):
+    def test_events_for_the_cleaner_go_to_one_unpartitioned_queue(self):
         publisher = FakePublisher()
         Outbox(publisher, REGISTRY, 4).publish(BatchResult(hops={"cleaner_events": [check("a")]}))
         ((exchange, key, body, _),) = publisher.sent
@@ -328,7 +328,7 @@ class TestOutbox:
 
 
 class TestHealth:
-    def test_a_state_is_logged_once_when_it_changes(self, caplog):
+    def test_the_health_state_is_logged_only_when_it_changes(self, caplog):
         caplog.set_level(logging.INFO)
         health = Health()
         for state in ("running", "running", "waiting for the broker: a", "waiting for the broker: b", "running"):
@@ -353,7 +353,7 @@ class TestSelfMetrics:
         assert (values["cps_in"], values["cps_forwarded"], values["cps_dropped"], values["cps_dead"]) == (50, 30, 15, 5)
         assert values["cps_latency"] == 0.3
 
-    def test_rates_are_those_since_the_last_beat(self):
+    def test_rates_cover_the_time_since_the_previous_report(self):
         values = compute_metrics(
             TallySnapshot(0.0, Tally(100, seconds=1.0)), TallySnapshot(2.0, Tally(110, seconds=1.5)), 0
         )

@@ -62,7 +62,7 @@ def test_fan_out_copies_events_to_each_branch_and_merges_them():
 
 
 @pytest.mark.parametrize(("moves", "here"), [(True, []), (False, ["x"])])
-def test_moved_events_go_to_the_engines_partition_queues_if_it_has_any(moves, here):
+def test_events_whose_entity_changed_are_requeued_only_by_a_partitioned_engine(moves, here):
     def act(batch: Batch, _ctx: Context) -> Effects:
         return Effects(move=list(batch.events), rules={("filter", "r"): RuleCount(1)})
 
@@ -84,7 +84,7 @@ def test_events_for_other_processes_are_collected_by_engine():
     }
 
 
-def test_raw_engine_receives_encoded_events_from_the_previous_engine():
+def test_an_engine_that_takes_raw_messages_receives_forwarded_events_encoded():
     gateway, cleaner = FakeEngine("gateway"), FakeEngine("cleaner", lambda _batch, _ctx: Effects())
     run(Stage(gateway, "events", ("cleaner",)), Stage(cleaner, "raw"), events=["x", "y"])
     (raw,) = cleaner.batches[0].raw
@@ -184,7 +184,7 @@ def test_failure_caused_by_a_pair_of_events_is_isolated():
     assert len(outcome.dead) == 1
 
 
-def test_poison_message_of_a_raw_engine_keeps_bytes_and_origin():
+def test_a_raw_message_that_crashes_an_engine_is_dead_lettered_with_its_bytes_and_origin():
     def act(batch: Batch, ctx: Context) -> Effects:
         if any(raw.body == b"bad" for raw in batch.raw):
             raise UnicodeError("a bug")
@@ -215,13 +215,13 @@ def test_database_error_clears_all_caches_and_propagates():
     assert first.forgotten == second.forgotten == [None]
 
 
-def test_forget_reaches_every_engine():
+def test_clearing_a_partitions_cache_applies_to_every_engine():
     engines = [FakeEngine("a"), FakeEngine("b")]
     Pipeline([Stage(engine, "events") for engine in engines]).forget(frozenset({3}))
     assert [engine.forgotten for engine in engines] == [[frozenset({3})]] * 2
 
 
-def test_stages_distinguish_local_from_remote_successors():
+def test_next_engines_are_split_into_those_in_this_process_and_those_in_others():
     chain = ChainSettings(
         (
             EngineSettings("b", "here", ("far",)),

@@ -36,7 +36,7 @@ def test_default_chain_has_cleaner_sender_and_worker_processes():
     assert default.entries("worker", REGISTRY) == ("event_filter",)
 
 
-def test_engine_that_moves_events_gets_queues_only_in_a_partitioned_process():
+def test_an_engine_that_repartitions_events_gets_queues_only_in_a_partitioned_process():
     kinds = registry_of(cleaner_events="raw", first="events", mover="events")
     registry = {**kinds, "mover": replace(kinds["mover"], moves=True)}
     cleaner = engine("cleaner_events", "first", process="cleaner")
@@ -46,7 +46,7 @@ def test_engine_that_moves_events_gets_queues_only_in_a_partitioned_process():
     assert together.entries("cleaner", registry) == ("cleaner_events",)
 
 
-def test_default_chain_has_a_queue_for_each_entry_point():
+def test_by_default_only_the_first_engines_of_each_process_have_broker_queues():
     queues = {queue.name: queue for queue in default_chain(partitions=3).topology(REGISTRY).queues}
     assert set(queues) == {
         "Engine_cleaner_events",
@@ -58,7 +58,7 @@ def test_default_chain_has_a_queue_for_each_entry_point():
     assert queues["Engine_event_filter.00"].partition
 
 
-def test_an_engine_in_a_process_of_its_own_gets_queues():
+def test_moving_an_engine_to_its_own_process_gives_it_partition_queues():
     default = default_chain(partitions=2)
     alone = replace(
         default, engines=tuple(replace(one, process="alarm") if one.name == "alarm" else one for one in default.engines)
@@ -110,7 +110,7 @@ def test_instance_count_is_per_process():
         made.engine("perfdata")
 
 
-def test_fan_out_reaches_every_follower():
+def test_an_engine_can_forward_to_several_engines_across_processes():
     made = chain(engine("context", "alarm", "perfdata"), engine("alarm"), engine("perfdata", process="p"))
     made.check(REGISTRY)
     assert made.entries("p", REGISTRY) == ("perfdata",)

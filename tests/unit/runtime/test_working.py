@@ -125,7 +125,7 @@ class TestSafeStore:
             safe_store().write({"alarms": [ALARM]}, nothing)
         assert servers.pings == 0
 
-    def test_guarded_writes_run_first_in_order_and_the_rest_in_parallel(self, servers):
+    def test_alarm_writes_run_first_in_order_and_other_writes_run_in_parallel(self, servers):
         together = threading.Barrier(3, timeout=60)
         first: list[Any] = []
 
@@ -157,7 +157,7 @@ class TestSafeStore:
         assert {name for applied in servers.write.applied for name in applied} == set(writes)
         assert servers.write.tries == 6
 
-    def test_guarded_writes_that_are_done_are_not_done_again(self, servers):
+    def test_completed_alarm_writes_are_not_repeated_when_another_write_is_retried(self, servers):
         failures = [StoreError("away"), ValueError("code 121"), ValueError("code 121")]
         servers.write.refuse = lambda op: failures.pop(0) if op.id == "event" and failures else None
         writes: Writes = {"events": [Delete("event")], "alarms": [ALARM]}
@@ -333,7 +333,7 @@ class TestBacklog:
         assert at("write host0") < at("write host1") < at("send host1")
 
     @pytest.mark.parametrize(("partitions", "partitioned"), [((0, 0), True), ((0, 1), False)])
-    def test_dependent_batch_is_not_processed_during_the_previous_write(self, servers, partitions, partitioned):
+    def test_a_batch_of_the_same_partition_waits_for_the_previous_write(self, servers, partitions, partitioned):
         backlog = Backlog(servers, partitioned=partitioned)
         backlog.during_write = lambda: backlog.has_processed["host1"].wait(0.1)
         backlog.work.handle_backlog(*partitions)
@@ -348,13 +348,13 @@ class TestBacklog:
         assert backlog.log[-1] == "confirm"
 
     @pytest.mark.parametrize(("seconds", "batches"), [(0.0001, 1), (1.0, 2)])
-    def test_only_messages_that_take_long_are_split(self, seconds, batches):
+    def test_a_batch_is_split_only_when_processing_is_slow(self, seconds, batches):
         intake = Work(FakeEngine("context")).runner.intake
         for _ in range(20):
             intake.pace.learn(1, 1, seconds)
         assert len(intake.split([delivery(f"Engine_context.0{at % 2}", b"[]") for at in range(10)])) == batches
 
-    def test_nothing_is_written_or_sent_after_a_fenced_batch(self, servers):
+    def test_nothing_is_written_or_published_after_partition_ownership_is_lost(self, servers):
         backlog = Backlog(servers)
         backlog.during_write = lambda: Fenced("missed")
         with pytest.raises(Fenced):
@@ -386,7 +386,7 @@ class TestRunner:
         assert order == ["write", "write", "send"]
         assert outcome.tallies["context"].incoming == 1
 
-    def test_nothing_is_published_when_the_write_is_fenced(self, servers):
+    def test_nothing_is_published_if_the_write_finds_that_the_partition_was_lost(self, servers):
         servers.fail(FakeWrite(Fenced("missed")))
         work = Work(
             FakeEngine("context", lambda batch, _ctx: Effects(forward=list(batch.events), write={"alarms": [ALARM]}))
@@ -417,7 +417,7 @@ class TestRunner:
         assert work.engine.forgotten == [None, None]
         assert servers.pings == 2
 
-    def test_dead_letters_are_written_with_the_rest(self, servers):
+    def test_dead_letters_are_stored_in_the_write_of_their_batch(self, servers):
         def act(batch: Batch, _ctx: Context) -> Effects:
             return Effects(dead=[RejectedMessage(b"x", "bad") for _ in batch.events])
 
@@ -464,7 +464,7 @@ class TestRunner:
             work.handle("a")
         assert servers.write.tries == 0, "nothing to write, nothing is asked of the database"
 
-    def test_the_fence_of_a_partition_is_taken_once_and_again_after_it_was_lost(self, servers):
+    def test_a_partition_is_claimed_once_and_again_only_after_ownership_was_lost(self, servers):
         work = Work(FakeEngine("context"))
         for _ in range(2):
             work.handle("a")
@@ -474,7 +474,7 @@ class TestRunner:
         assert len({claim.holder for claim in servers.taken}) == 1
 
     @pytest.mark.usefixtures("servers")
-    def test_batch_time_is_read_after_the_fence_is_acquired(self, monkeypatch):
+    def test_the_batch_timestamp_is_taken_after_the_partition_is_claimed(self, monkeypatch):
         times: list[float] = []
 
         def act(batch: Batch, ctx: Context) -> Effects:
@@ -496,7 +496,7 @@ class TestRunner:
         work.runner.reset_lag()
         assert work.runner.waited() == 0.0
 
-    def test_fencing_clears_the_cache_and_backs_off(self):
+    def test_losing_partition_ownership_clears_the_cache_and_backs_off(self):
         work = Work(FakeEngine("context"))
         began = time.monotonic()
         for _ in range(2):

@@ -57,7 +57,7 @@ def json_list(**changes: Any) -> bytes:
     return msgspec.json.encode([{key: value for key, value in (raw | changes).items() if value != "absent"}])
 
 
-def test_a_gauge_becomes_an_event_of_the_plugin_on_the_host():
+def test_a_gauge_becomes_an_event_with_the_host_as_component_and_the_plugin_as_resource():
     event = event_of(only(f"PUTVAL srv1/memory/memory-used interval=10.000 {AT}.250:1024"))
     assert (event.connector, event.connector_name) == ("collectd", "collectd")
     assert (event.component, event.resource, event.source_type) == ("srv1", "memory", "resource")
@@ -183,11 +183,11 @@ def test_quotes_and_backslashes_may_be_escaped():
     assert parse_putval(r'PUTVAL "h/p/users-\"a\\b\"" N:1', NOW)[0].type_instance == '"a\\b"'
 
 
-def test_the_time_n_is_the_time_of_receipt():
+def test_the_putval_timestamp_n_means_the_time_of_receipt():
     assert event_of(only("PUTVAL h/users/users N:5")).timestamp == NOW
 
 
-def test_one_line_may_have_several_times():
+def test_a_putval_line_with_several_samples_gives_one_event_each():
     results = mapped(f"PUTVAL h/users/users interval=10 {AT}:5 {AT + 10}:6")
     assert [(event_of(result).timestamp, values(result)["users"]) for result in results] == [(AT, 5), (AT + 10, 6)]
 
@@ -292,7 +292,7 @@ def test_invalid_input_is_rejected_naming_the_field(body, field):
     assert counters.samples == {}
 
 
-def test_a_refused_list_leaves_no_trace_in_the_counters():
+def test_a_rejected_sample_is_not_stored_for_rate_calculation():
     counters = Counters()
     result = only("PUTVAL h/cpu-0/cpu-user 5:100", counters)
     assert result.error is not None
@@ -377,7 +377,7 @@ lines = st.lists(st.sampled_from(WORDS + SIGNS), max_size=12).map("".join)
 
 
 @given(lines.map(str.encode) | st.binary(max_size=60))
-def test_any_bytes_are_mapped_or_refused(body):
+def test_arbitrary_bytes_give_an_event_a_warning_or_an_error_without_raising(body):
     for result in mapped(body):
         assert (result.error is None) or (result.event is None and result.warnings == ())
         assert result.error is not None or result.event is not None or result.warnings
@@ -396,6 +396,6 @@ json_parts = st.dictionaries(
 
 
 @given(st.lists(json_parts.map(lambda part: msgspec.json.decode(json_list())[0] | part), max_size=3))
-def test_any_json_is_mapped_or_refused(elements):
+def test_arbitrary_json_gives_one_result_per_element_without_raising(elements):
     results = mapped(msgspec.json.encode(elements))
     assert len(results) == len(elements)

@@ -11,6 +11,6 @@ from canopsis.sources.webhooks.nsca import SOURCE
         ("ACKNOWLEDGEMENT\tDisk\t2\tfull", [("check", "ACKNOWLEDGEMENT", "full")]),
     ],
 )
-def test_line_is_an_acknowledgement_unless_it_is_an_echo_or_a_check(line, expected):
+def test_nagios_acknowledgement_lines_become_ack_events_unless_canopsis_made_them(line, expected):
     events = SOURCE.map([line], None)
     assert [(each["event_type"], each["component"], each["output"]) for each in events] == expected

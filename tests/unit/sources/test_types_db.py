@@ -46,7 +46,7 @@ def test_invalid_line_is_reported_with_its_number(text, line):
 
 
 @given(st.text(alphabet="ab:,U01# \t\nGAUGE", max_size=40))
-def test_any_text_is_parsed_or_refused(text):
+def test_parsing_arbitrary_text_raises_only_config_errors(text):
     try:
         types = parse_types(text)
     except ConfigError:

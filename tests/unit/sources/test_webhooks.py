@@ -52,7 +52,7 @@ def mapped(kind: str, payload: Any, labels: str = "") -> list[dict[str, Any]]:
 
 
 @pytest.mark.parametrize("path", GOLDEN, ids=lambda path: f"{path.parent.name}-{path.stem}")
-def test_sample_payload_maps_to_the_expected_events(path):
+def test_each_sample_webhook_payload_maps_to_its_recorded_events(path):
     golden = json.loads(path.read_text())
     assert mapped(path.parent.name, golden["payload"], golden["labels"]) == golden["events"]
 
@@ -129,7 +129,7 @@ def mutations(payload: Any, odd: Any) -> Iterator[Any]:
 
 @pytest.mark.parametrize("odd", [["odd"], {"odd": 1}, None, 5, "odd"], ids=str)
 @pytest.mark.parametrize("kind", sources().things)
-def test_one_value_of_an_odd_type_makes_an_event_or_is_refused(kind, odd):
+def test_a_payload_value_of_the_wrong_type_raises_only_validation_errors(kind, odd):
     payload = json.loads((PAYLOADS / kind / "firing.json").read_text())["payload"]
     for each in mutations(payload, odd):
         with suppress(InputError, InvalidEvent):

@@ -23,5 +23,5 @@ def stored(name):
         ({"team": {"$like": "a*"}} | HOST, {"$and": [{"team": {"$regex": "^a(?s:.*)$"}}, HOST]}),
     ],
 )
-def test_query_contains_only_conditions_that_every_match_satisfies(pattern, condition):
+def test_the_database_prefilter_never_excludes_a_document_that_the_pattern_matches(pattern, condition):
     assert build_prefilter(pattern, stored) == condition

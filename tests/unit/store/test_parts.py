@@ -83,7 +83,7 @@ def test_out_of_range_paging_is_rejected(paging, field):
 
 
 @pytest.mark.parametrize("paging", [Paging(), Paging(limit=0), Paging(skip=MAX_SKIP, limit=MAX_LIMIT)])
-def test_paging_within_range_is_accepted(paging):
+def test_paging_accepts_a_zero_limit_and_the_maximum_skip_and_limit(paging):
     check_paging(paging)
 
 
@@ -251,7 +251,7 @@ def test_circular_document_is_rejected():
         write.check_encodable(document)
 
 
-def test_encodable_document_is_accepted():
+def test_documents_with_dotted_keys_dates_and_bytes_pass_the_bson_check():
     write.check_encodable(
         {"_id": {"e": "x"}, "v": {"a.b": 1.0, "c d": 2}, "at": datetime.now(UTC), "b": b"\xff", "n": None}
     )
@@ -285,7 +285,7 @@ def test_event_retention_defaults_to_thirty_days():
     assert Retention().events == 30 * 24 * 3600
 
 
-def test_empty_write_sets_are_independent():
+def test_modifying_one_empty_write_set_does_not_affect_the_next():
     first = no_writes()
     first["alarms"] = [Insert({"_id": 1})]
     assert no_writes() == {}

@@ -28,7 +28,7 @@ def test_ids_in_the_same_millisecond_have_distinct_keys():
 
 
 @pytest.mark.parametrize("event_id", ["", "e1", "é" * 64, "f" * 12 + "7" + "f" * 3 + "8" + "f" * 15])
-def test_key_encodes_its_hour_for_any_id(event_id):
+def test_the_hour_can_be_read_back_from_the_index_key_of_any_event_id(event_id):
     assert segments.hour_in(segments.id_key(HOUR, event_id)) == HOUR
 
 
@@ -59,5 +59,5 @@ def test_entity_keys_increase_with_each_five_minute_slot():
     ("event_id", "second", "hours"),
     [("e1", 599, [HOUR, HOUR - 1]), ("e1", 600, [HOUR]), (made_at((HOUR - 5) * 3_600_000), 1, [HOUR - 5])],
 )
-def test_an_id_is_searched_in_the_hours_in_which_it_may_have_been_stored(event_id, second, hours):
+def test_an_event_id_lookup_searches_only_the_hours_that_can_contain_it(event_id, second, hours):
     assert segments.id_keys(event_id, HOUR * 3600.0 + second) == tuple(segments.id_key(at, event_id) for at in hours)

@@ -99,7 +99,7 @@ def test_serve_returns_false_when_no_frames_are_pending(pair):
     assert pair.connection.serve() is False
 
 
-def test_serving_waits_for_the_first_frame_only(pair):
+def test_reading_frames_blocks_only_until_the_first_one_arrives(pair):
     begin = time.monotonic()
     assert pair.connection.serve(0.2) is False
     assert 0.15 < time.monotonic() - begin < 2.0
@@ -229,7 +229,7 @@ def test_unread_heartbeats_prevent_a_false_timeout(heartbeat_pair):
     assert heartbeat_pair.connection.is_open
 
 
-def test_without_heartbeats_silence_is_allowed(pair):
+def test_an_idle_connection_stays_open_when_heartbeats_are_disabled(pair):
     pair.wire.transport.received_at -= 10**6
     assert pair.connection.serve() is False
 

@@ -153,5 +153,5 @@ def test_delivery_count_is_trusted_only_on_redelivered_messages(redelivered, hea
     assert got.deliveries == expected
 
 
-def test_the_last_value_may_end_with_the_table():
+def test_a_value_ending_at_the_last_byte_of_the_header_table_is_decoded():
     assert header_table.read_table(packed(named(b"a", b"t\x01")), 0) == ({"a": True}, 8)

@@ -38,23 +38,23 @@ numbers = st.lists(st.integers(-(10**9), 10**9))
 
 
 @given(numbers, st.integers(1, 200))
-def test_pack_keeps_everything_in_order(values, limit):
+def test_packing_events_into_messages_keeps_them_all_in_order(values, limit):
     messages = list(pack([json.dumps(value).encode() for value in values], limit))
     assert [value for message in messages for value in json.loads(message)] == values
 
 
 @given(numbers, st.integers(20, 200))
-def test_pack_keeps_to_the_limit(values, limit):
+def test_packed_messages_respect_the_size_limit(values, limit):
     for message in pack([json.dumps(value).encode() for value in values], limit):
         assert len(message) <= limit + 2
 
 
-def test_pack_sends_a_big_part_alone():
+def test_an_oversized_event_is_packed_into_its_own_message():
     big = b'"' + b"x" * 100 + b'"'
     assert list(pack([b"1", big, b"2"], 50)) == [b"[1]", b"[" + big + b"]", b"[2]"]
 
 
-def test_pack_of_an_empty_list_yields_no_messages():
+def test_packing_no_events_yields_no_messages():
     assert list(pack([])) == []
 
 
@@ -105,7 +105,7 @@ def test_site_topology_has_the_expected_queues_and_bindings():
     ]
 
 
-def test_raw_queue_of_a_later_engine_has_no_binding():
+def test_the_queue_of_an_engine_without_a_source_exchange_has_no_binding():
     assert site_topology({"something": None}, [], 8).queues == (Queue("Engine_something"),)
 
 
@@ -139,7 +139,7 @@ def test_too_many_deliveries_end_in_the_dead_letters(version):
     assert arguments["x-dead-letter-exchange"] == DEAD
 
 
-def test_dead_letters_are_confirmed_since_3_10():
+def test_dead_lettering_is_at_least_once_from_rabbitmq_3_10():
     assert "x-dead-letter-strategy" not in queue_arguments(PLAIN, (3, 9, 0))
     arguments = queue_arguments(PLAIN, (3, 10, 0))
     assert (arguments["x-dead-letter-strategy"], arguments["x-overflow"]) == ("at-least-once", "reject-publish")

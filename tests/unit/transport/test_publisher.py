@@ -161,7 +161,7 @@ def test_method_frame_cache_distinguishes_the_mandatory_flag(broker):
     assert module._method_frame.cache_info().misses == 2
 
 
-def test_full_confirm_window_blocks_until_half_is_confirmed(broker):
+def test_sending_blocks_at_the_unconfirmed_message_limit_until_half_are_confirmed(broker):
     publisher = publisher_of(broker, window=10)
     broker.answers += [lambda: broker.ack(2, True), lambda: broker.ack(5, True)]
     for _ in range(10):
@@ -170,7 +170,7 @@ def test_full_confirm_window_blocks_until_half_is_confirmed(broker):
     assert broker.answers == []
 
 
-def test_full_confirm_window_times_out_without_confirms(broker):
+def test_sending_times_out_if_the_broker_never_confirms_pending_messages(broker):
     publisher = publisher_of(broker, window=10)
     with pytest.raises(TransportError, match=r"10 messages are not confirmed after 0\.2 s"):
         for _ in range(10):
@@ -299,7 +299,7 @@ def test_invalid_message_is_rejected_before_sending(broker, message, field):
 
 
 @pytest.mark.parametrize("key", ["x" * 255, "é" * 127])
-def test_names_of_255_bytes_pass(broker, key):
+def test_routing_keys_and_message_ids_of_up_to_255_bytes_are_accepted(broker, key):
     publisher = publisher_of(broker)
     publisher.send("e", key, b"", message_id=key)
     assert publisher.pending == 1

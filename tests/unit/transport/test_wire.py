@@ -203,7 +203,7 @@ def test_confirms_are_dispatched_to_their_channel():
     assert connection.bytes_recv == 2
 
 
-def test_a_return_on_a_consuming_channel_is_left_to_py_amqp():
+def test_a_basic_return_frame_is_passed_to_py_amqp_and_not_treated_as_a_delivery():
     connection, others = Wire(), []
     connection.deliver_sinks[4] = lambda _: pytest.fail("a return is no delivery")
     handle = frame_handler(connection, lambda _channel, method, _args, message: others.append((method, message.body)))
@@ -262,7 +262,7 @@ def test_frames_are_independent_of_chunk_boundaries(data):
     assert got == payloads
 
 
-def test_fill_returns_false_on_timeout(pair):
+def test_reading_from_the_socket_returns_false_on_timeout(pair):
     assert not pair.transport.fill(0.0)
     assert not pair.transport.fill(0.01)
 

@@ -45,15 +45,15 @@ def test_list_defaults_to_the_first_page_of_open_alarms(api):
         ("from=-1h", {"since": NOW - 3600}),
     ],
 )
-def test_each_filter_reaches_the_query(api, query, facts):
+def test_alarm_filters_are_passed_to_the_database_query(api, query, facts):
     assert database_query(api, query) == AlarmQuery(**{"paging": Paging(0, 50)} | facts)
 
 
-def test_sort_and_page_reach_the_query(api):
+def test_sort_and_paging_parameters_are_passed_to_the_database_query(api):
     assert database_query(api, "sort=state&limit=5&after=x").paging == Paging(0, 5, "state", after="x")
 
 
-def test_the_total_counts_more_than_the_page(api):
+def test_the_total_includes_alarms_beyond_the_current_page(api):
     api.database.page = Page(70, [alarm()])
     answer = api.get("/api/v1/alarms?limit=1").json
     assert (answer["total"], answer["success"], len(answer["data"])) == (70, True, 1)
@@ -143,7 +143,7 @@ def test_an_action_publishes_its_event(api, name):
     ]
 
 
-def test_an_action_on_a_component_has_no_resource(api):
+def test_an_action_on_a_host_alarm_publishes_an_event_without_a_resource(api):
     api.database.documents["a1"] = alarm(source_type="component", resource=None)
     api.post("/api/v1/alarms/a1/ack", role="operator")
     assert api.broker.published[0].routing_key == "canopsis.api.ack.component.web1"

@@ -60,12 +60,12 @@ class TestLogin:
         assert (found["name"], found["roles"], found["via"]) == ("ann", ["operator"], "session")
         assert api.get("/api/v1/me", None).json["data"] == answer.json["data"]
 
-    def test_a_link_cannot_submit_a_check_through_a_session(self, api):
+    def test_a_get_request_with_only_a_session_cookie_cannot_submit_a_check(self, api):
         login(api)
         response = api.get("/nrdp?cmd=submitcheck&XMLDATA=<checkresults/>", None)
         assert (response.status_code, "token=KEY" in response.json["detail"]) == (403, True)
 
-    def test_a_link_cannot_call_a_heartbeat_through_a_session(self, api):
+    def test_a_get_request_with_only_a_session_cookie_cannot_ping_a_heartbeat(self, api):
         login(api)
         response = api.get("/api/v1/heartbeats/backup/ping", None)
         assert (response.status_code, api.broker.events) == (403, [])

@@ -11,7 +11,7 @@ EVENT = {"connector": "nagios", "connector_name": "n1", "component": "web1", "st
 
 
 @pytest.mark.parametrize(("restoring", "statuses"), [(False, [401, 403, 404]), (True, [503, 503, 503])])
-def test_a_missing_key_role_or_document_is_temporary_during_a_restore(api, restoring, statuses):
+def test_a_missing_key_role_or_document_returns_503_during_a_restore(api, restoring, statuses):
     api.database.restoring = restoring
     api.database.users["some-operator"].roles[:] = ["not-restored-yet"]
     responses = [
@@ -33,14 +33,14 @@ def test_a_request_without_credentials_is_still_denied_while_the_database_is_una
     assert api.post("/api/v1/events", EVENT, None).status_code == 401
 
 
-def test_denied_requests_share_one_query():
+def test_repeated_checks_for_a_running_restore_make_one_database_query():
     database = FakeDatabase()
     watch = RestoreWatch(database, clock=lambda: 0.0)
     assert not any(watch.is_unfinished() for _ in range(10))
     assert len(database.calls_of(migrations.has_unfinished_restore)) == 1
 
 
-def test_a_restore_counts_until_keys_that_were_missing_have_left_the_cache():
+def test_a_finished_restore_counts_as_running_until_cached_key_lookups_expire():
     database = FakeDatabase(restoring=True)
     watch = RestoreWatch(database, clock=lambda: database.clock)
 

@@ -67,21 +67,21 @@ def test_key_is_limited_by_both_its_own_role_and_its_users_roles(api):
     assert status(api, ["databases"], "GET", "/api/v1/alarms/a1", limit="web-team") == 404
 
 
-def test_alarm_outside_the_perimeter_is_hidden(api):
+def test_an_alarm_outside_the_users_scope_is_hidden(api):
     assert status(api, ["web-team"], "GET", "/api/v1/alarms/a1") == 200
     assert status(api, ["databases"], "GET", "/api/v1/alarms/a1") == 404
     assert status(api, ["databases", "web-team"], "GET", "/api/v1/alarms/a1") == 200
     assert status(api, ["databases", "reader"], "GET", "/api/v1/alarms/a1") == 200
 
 
-def test_events_outside_the_senders_perimeter_are_rejected(api):
+def test_events_outside_the_senders_scope_are_rejected(api):
     assert status(api, ["web-team"], "POST", "/api/v1/events", json=event()) == 202
     assert status(api, ["web-team"], "POST", "/api/v1/events", json=event(component="db1")) == 400
     answer = api.call("POST", "/api/v1/events", person(api, ["web-team"]), json=[event(), event(component="db1")])
     assert [each["status"] for each in answer.json["data"]] == ["accepted", "refused"]
 
 
-def test_fact_based_scope_applies_to_reads_actions_and_events(api):
+def test_a_scope_by_team_applies_to_reads_actions_and_events(api):
     api.database.answers[members.find] = lambda found: Members(frozenset({found.text.removeprefix("team:")}))
     for host, statuses in (("web1", [200, 202, 202]), ("db1", [404, 404, 400])):
         api.database.roles[host] = Role(id=host, rights=["*:*"], facts=[f"team:{host}"])
@@ -93,7 +93,7 @@ def test_fact_based_scope_applies_to_reads_actions_and_events(api):
     assert status(api, ["web1"], "GET", "/api/v1/dead-letters") == 403
 
 
-def test_scope_with_too_many_members_denies_access(api):
+def test_a_scope_that_matches_too_many_entities_denies_access(api):
     def refuse(_selection: object):
         raise InputError("team", "all", "a rarer one")
 
@@ -103,7 +103,7 @@ def test_scope_with_too_many_members_denies_access(api):
     assert (answer.status_code, answer.json["field"]) == (403, "facts")
 
 
-def test_site_wide_endpoints_are_denied_to_a_user_with_a_perimeter(api):
+def test_site_wide_endpoints_are_denied_to_a_scoped_user(api):
     api.database.roles["web-team"] = Role(id="web-team", rights=["*:*"], perimeter=["web*"])
     assert status(api, ["web-team"], "GET", "/api/v1/dead-letters") == 403
     assert status(api, ["looking"], "GET", "/api/v1/dead-letters") == 200
@@ -111,7 +111,7 @@ def test_site_wide_endpoints_are_denied_to_a_user_with_a_perimeter(api):
     assert "dead_letters:read" in me["bounded"]
 
 
-def test_own_keys_and_sessions_need_no_right_and_views_ignore_the_perimeter(api):
+def test_a_scoped_user_can_list_views_and_their_own_keys_and_sessions(api):
     for path in ("keys", "sessions"):
         assert status(api, ["databases"], "GET", f"/api/v1/me/{path}") == 200
         assert status(api, ["databases"], "GET", f"/api/v1/{path}") == 403

@@ -64,7 +64,7 @@ def test_rejected_autologin_key_is_masked_in_the_audit_trail(api):
     assert (entry.user, entry.path) == ("ann", "/autologin/***")
 
 
-def test_events_are_records_with_their_routing_key(api):
+def test_the_legacy_event_list_includes_routing_keys_and_rejects_query_operators(api):
     stored = {"_id": "e1", "entity_id": id_of("web1", "disk"), **event()}
     api.database.page = Page(2, [stored | {"_id": "e0"}, stored])
     answer = api.get('/rest/events/event?start=1&filter={"component": "web1"}')
@@ -101,7 +101,7 @@ def test_legacy_metric_id_round_trips(entity, name):
     assert legacy_formats.series(shown["_id"]) == (entity, name)
 
 
-def test_legacy_endpoints_enforce_rights_and_the_perimeter(api):
+def test_legacy_endpoints_enforce_rights_and_scope(api):
     api.database.roles = {"web": Role(id="web", rights=["metrics:read"], perimeter=["web*"])}
     key = AuthKey("main", sha256("key of ann"))
     api.database.users["ann"] = User(name="ann", roles=["web"], authkeys=[key])

@@ -67,11 +67,11 @@ def test_a_silence_covers_an_alert_by_its_sent_labels(matchers):
         'severity!~"page|ticket"',
     ],
 )
-def test_a_silence_does_not_cover_what_alertmanager_would_not(matcher):
+def test_a_silence_does_not_cover_an_alert_that_fails_any_of_its_matchers(matcher):
     assert not covers(receive(None, DISK), 'job="node"', matcher)
 
 
-def test_the_names_of_the_host_and_the_service_still_match():
+def test_silence_matchers_also_match_the_canopsis_host_and_service_names():
     alarm = receive(None, DISK)
     assert covers(alarm, 'instance="web1"')
     assert covers(alarm, 'instance="web1"', 'alertname="DiskFull//var"')
@@ -87,7 +87,7 @@ def test_a_silence_does_not_mute_another_alert_that_shares_the_alarm():
     assert covers(warning_only, 'severity="warning"')
 
 
-def test_the_labels_of_a_resolved_alert_do_not_cover_the_next_one():
+def test_a_new_alert_does_not_inherit_the_labels_of_the_resolved_one():
     recovered = receive(receive(None, DISK | {"team": "db"}), DISK | {"team": "db"}, "resolved")
     assert covers(recovered, 'severity="page"', 'team="db"')
     next_alert = receive(recovered, DISK)

@@ -29,7 +29,7 @@ def call_heartbeat(api: Api, query: str = "", **options: Any) -> dict[str, Any]:
     return api.broker.events[-1]
 
 
-def test_a_bare_call_is_an_ok_check_and_is_not_audited(api):
+def test_a_heartbeat_call_without_a_body_publishes_an_ok_check_and_is_not_audited(api):
     found = call_heartbeat(api)
     names = [found[name] for name in ("connector", "connector_name", "component", "resource", "state", "output")]
     assert names == ["canopsis", "heartbeat", "db1", "backup", 0, "The job ran"]
@@ -51,7 +51,7 @@ def test_job_result_sets_the_state_and_output_of_the_event(api, query, state, ou
 
 
 @pytest.mark.parametrize("kind", ["", "application/x-www-form-urlencoded", "text/plain; charset=latin-1", "image/png"])
-def test_any_body_becomes_the_output(api, kind):
+def test_a_heartbeat_body_of_any_content_type_becomes_the_event_output(api, kind):
     found = call_heartbeat(api, data=b"a=1 \xe9\r\n" + b"," * 700_000, content_type=kind)
     assert (found["output"], found["long_output"][:3]) == ("a=1 \ufffd", ",,,")
 
@@ -85,10 +85,10 @@ def test_heartbeat_call_requires_the_right_to_send_events_for_its_entity(api, ri
 
 
 @pytest.mark.parametrize("method", ["GET", "POST"])
-def test_the_ping_address_counts_a_call_with_get_or_post(api, method):
+def test_the_ping_url_accepts_get_and_post(api, method):
     assert api.call(method, f"{PATH}/ping?exit=3", "operator").status_code == 202
     assert api.broker.events[-1]["output"] == "The job failed (exit code 3)"
 
 
-def test_a_reader_cannot_call_with_get(api):
+def test_a_read_only_user_cannot_ping_a_heartbeat(api):
     assert (api.call("GET", f"{PATH}/ping", "reader").status_code, api.broker.events) == (403, [])

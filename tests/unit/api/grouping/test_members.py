@@ -52,7 +52,7 @@ def test_grouped_list_reports_both_row_and_alarm_counts(api):
     assert (answer["total"], answer["alarms"], api.database.query.fold) == (1, 481, True)
 
 
-def test_action_applies_to_followers_only_on_request(api):
+def test_action_applies_to_grouped_alarms_only_on_request(api):
     api.post("/api/v1/alarms/sw/ack")
     assert published_fields(api) == ["sw"]
     api.broker.published.clear()
@@ -64,7 +64,7 @@ def test_action_applies_to_followers_only_on_request(api):
 
 
 @pytest.mark.parametrize("path", ["sw/ack", "actions"])
-def test_only_actions_inherited_from_the_cause_are_marked_with_cause(api, path):
+def test_a_group_action_is_flagged_as_inherited_only_on_the_grouped_alarms(api, path):
     bulk = {"action": "ack", "alarm_ids": ["sw"]} if path == "actions" else {}
     api.post(f"/api/v1/alarms/{path}", ALL | bulk)
     api.post("/api/v1/alarms/a/ack", ALL)
@@ -83,14 +83,14 @@ def acknowledge(api: Api, how: str, alarm_id: str, parameters: dict[str, Any], *
 
 
 @pytest.mark.parametrize("how", ["single", "bulk"])
-def test_an_ack_that_came_with_the_cause_can_be_replaced_by_an_explicit_one(api, how):
+def test_an_ack_inherited_from_the_root_cause_can_be_replaced_by_an_explicit_one(api, how):
     assert acknowledge(api, how, "c", {}) == []
     api.database.documents["c"]["with_cause"] = ["ack"]
     assert acknowledge(api, how, "c", {}) == ["c"]
 
 
 @pytest.mark.parametrize("how", ["single", "bulk"])
-def test_acknowledging_a_group_again_renews_the_cause_and_skips_acknowledged_followers(api, how):
+def test_acknowledging_a_group_again_renews_the_cause_and_skips_acknowledged_grouped_alarms(api, how):
     followers = {"alarms": 3, "hosts": 3, "burning": 3, "state": 2, "by": "parent", "detail": "sw"}
     api.database.documents["sw"] |= {"ack": MARK, "followers": followers}
     api.database.documents["b"] |= {"ack": MARK, "with_cause": ["ack"]}
@@ -99,14 +99,14 @@ def test_acknowledging_a_group_again_renews_the_cause_and_skips_acknowledged_fol
 
 
 @pytest.mark.parametrize("how", ["single", "bulk"])
-def test_an_ack_can_be_extended_until_ok_once(api, how):
+def test_an_existing_ack_can_be_changed_to_last_until_recovery_only_once(api, how):
     acknowledge(api, how, "c", {"until_ok": True})
     assert published_fields(api, "alarm_id", "until_ok") == [("c", True)]
     api.database.documents["c"]["ack_until_ok"] = True
     assert acknowledge(api, how, "c", {"until_ok": True}) == []
 
 
-def test_new_followers_can_be_acknowledged_through_an_acknowledged_cause(api):
+def test_new_grouped_alarms_can_be_acknowledged_through_an_acknowledged_cause(api):
     api.database.documents["sw"]["ack"] = MARK
     assert api.post("/api/v1/alarms/sw/ack", ALL).status_code == 202
     assert published_fields(api) == ["a", "b"]
@@ -118,7 +118,7 @@ def test_an_action_that_applies_to_no_member_is_refused(api):
     assert "it is not snoozed" in answer.json["detail"]
 
 
-def test_a_retry_sends_each_follower_the_same_event(api):
+def test_a_retried_group_action_reuses_the_event_id_of_each_alarm(api):
     api.broker.away = "gone"
     failed = api.post("/api/v1/alarms/sw/comment", ALL | {"message": "once"}).json
     api.broker.away = ""
@@ -140,13 +140,13 @@ def test_bulk_task_deduplicates_members_and_fails_only_for_explicitly_listed_ala
     assert published_fields(api, "alarm_id", "event_id")[:3] == first
 
 
-def test_too_many_followers_are_refused_rather_than_some_left_out(api, monkeypatch):
+def test_too_many_grouped_alarms_are_refused_rather_than_some_left_out(api, monkeypatch):
     monkeypatch.setattr(members, "MAX_ALARMS_PER_ACTION", 3)
     answer = api.post("/api/v1/alarms/sw/ack", ALL)
     assert (answer.status_code, answer.json["field"], published_fields(api)) == (400, "with_followers", [])
 
 
-def test_a_cause_is_named_by_its_id_or_its_short_name(api):
+def test_a_root_cause_can_be_given_by_its_display_name_in_any_case(api):
     api.post("/api/v1/alarms/a/group", {"cause": "k7qx-27ab"})
     api.post(BULK, {"action": "group", "filter": {"team": "db"}, "parameters": {"cause": "K7QX-27AB"}})
     assert published_fields(api, "alarm_id", "cause") == [("a", "other"), ("sw", "other")]
@@ -169,7 +169,7 @@ def test_grouping_under_an_invalid_cause_is_rejected(api, cause, status, text):
     assert published_fields(api) == []
 
 
-def test_lead_action_swaps_a_follower_with_its_cause(api):
+def test_promoting_a_grouped_alarm_swaps_it_with_its_root_cause(api):
     assert api.post("/api/v1/alarms/a/lead", {"message": "a loop"}, "operator").status_code == 202
     assert published_fields(api, "event_type", "alarm_id", "cause", "output") == [
         ("ungroup", "a", None, "a loop"),
@@ -177,7 +177,7 @@ def test_lead_action_swaps_a_follower_with_its_cause(api):
     ]
 
 
-def test_lead_action_requires_a_follower_of_an_open_cause(api):
+def test_only_an_alarm_grouped_under_an_open_cause_can_be_promoted(api):
     api.database.documents["sw"]["open"] = False
     for name, text in {"other": "follows no other", "past": "it is resolved", "a": "its cause is resolved"}.items():
         answer = api.post(f"/api/v1/alarms/{name}/lead")

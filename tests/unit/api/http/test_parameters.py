@@ -74,7 +74,7 @@ def test_omitted_parameters_use_their_defaults():
         ("start", "100000", 100_000),
     ],
 )
-def test_valid_value_is_parsed(name, text, value):
+def test_query_values_are_converted_to_their_declared_types(name, text, value):
     assert read((name, text))[name] == value
 
 

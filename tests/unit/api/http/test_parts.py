@@ -176,7 +176,7 @@ class TestAccessLog:
         assert (client, rest.partition("] ")[2]) == ("192.0.2.7", f"{asked} 200 5 100ms\n")
 
 
-def test_gunicorn_knows_every_setting():
+def test_the_gunicorn_config_contains_only_settings_that_gunicorn_recognises():
     known = Config().settings
     names = [name for name in vars(gunicorn_conf) if not name.startswith("_")]
     assert "threads" in names

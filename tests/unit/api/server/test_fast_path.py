@@ -12,7 +12,7 @@ def post():
     return Post(SimpleNamespace(address="127.0.0.1"), request, b"{}")
 
 
-def test_one_post_renews_an_authorisation_while_the_others_use_it_until_it_expires(monkeypatch):
+def test_one_request_refreshes_a_cached_authorisation_while_others_use_it_until_it_expires(monkeypatch):
     now = 0.0
     monkeypatch.setattr(fast_path, "time", SimpleNamespace(monotonic=lambda: now))
     site = SimpleNamespace(backend=SimpleNamespace(broker=None), settings=SimpleNamespace(trusted_proxies=()))

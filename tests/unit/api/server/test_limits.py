@@ -32,7 +32,7 @@ def pool(patience: float = 0.01, waiting: int = 4) -> Pool:
 class TestPool:
     """A pool, and leases of it."""
 
-    def test_pool_limits_each_holder_to_its_share(self):
+    def test_a_client_that_exceeds_its_share_of_the_pool_gets_503(self):
         found = pool()
         found.take("a", 2)
         with pytest.raises(RequestError) as refused:
@@ -58,7 +58,7 @@ class TestPool:
             waiting.result()
         assert found.taken == 2
 
-    def test_one_holder_may_fill_only_half_of_the_wait_queue(self):
+    def test_one_client_may_fill_only_half_of_the_wait_queue(self):
         found = pool(patience=30.0, waiting=2)
         found.take("a", 2)
         begun = threading.Event()

@@ -50,7 +50,7 @@ def test_batch_waits_briefly_for_the_clients_of_the_previous_batch(before, now, 
     assert len(queue.batch(wait)) == len(now)
 
 
-def test_the_first_post_of_a_burst_opens_the_fast_path_for_the_others():
+def test_queued_posts_are_batched_once_the_first_from_their_client_is_authorised():
     known = {}
     queue = PostQueue(lambda post: known.get(post.connection.address), 1)
     queued(queue, "aaa")
@@ -88,7 +88,7 @@ BEHIND, KEEPING_UP = {"state": "running", "waited": 9.0}, {"state": "running", "
         "not without a database",
     ],
 )
-def test_a_bulk_load_waits_for_the_engines(monkeypatch, size, reports, asked):
+def test_a_large_post_is_delayed_while_the_engines_are_lagging(monkeypatch, size, reports, asked):
     left = list(reports)
 
     def instances(*_):

@@ -23,20 +23,20 @@ def new_reader():
     return PostReader([SimpleNamespace(path="/event", takes_events=True)])
 
 
-def test_posts_with_the_same_head_keep_their_own_body_and_client():
+def test_posts_with_identical_headers_keep_their_own_body_and_client_address():
     reader = new_reader()
     posts = [read(reader, HEAD + b"one", 1), read(reader, HEAD + b"two", 2)]
     requests = [post.own_request() for post in posts]
     assert [(each.body.read(), each.peer_addr[1]) for each in requests] == [(b"one", 1), (b"two", 2)]
 
 
-def test_an_incomplete_or_pipelined_post_is_left_to_a_thread_even_if_its_head_is_known():
+def test_an_incomplete_or_pipelined_post_bypasses_the_header_cache():
     reader = new_reader()
     assert read(reader, HEAD + b"one") is not None
     assert [read(reader, data) for data in (HEAD[:-2], HEAD + b"on", HEAD + b"one" + HEAD)] == [None] * 3
 
 
-def test_gunicorn_still_has_the_undocumented_request_fields_that_posts_replace():
+def test_gunicorn_requests_still_have_the_undocumented_fields_that_we_overwrite():
     # Assigning a field that gunicorn has renamed would raise no error.
     request = read(new_reader(), HEAD + b"one").request
     assert {"_expected_100_continue", "peer_addr", "remote_addr", "body"} <= vars(request).keys()

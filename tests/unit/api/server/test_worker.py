@@ -9,7 +9,7 @@ from gunicorn.config import Config
 from canopsis.api.server.worker import Worker
 
 
-def test_the_heartbeat_is_written_at_most_four_times_a_second(monkeypatch):
+def test_the_gunicorn_worker_heartbeat_is_written_at_most_four_times_a_second(monkeypatch):
     worker = Worker(age=0, ppid=1, sockets=[], app=None, timeout=30, cfg=Config(), log=logging.getLogger())
 
     def heartbeat_after_notify(now):

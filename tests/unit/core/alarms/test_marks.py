@@ -39,7 +39,7 @@ def test_worse_state_clears_ack_snooze_and_cancel(mark, before, after):
     assert (getattr(alarm, mark), alarm.status) == (None, ONGOING)
 
 
-def test_each_cleared_mark_adds_a_step_with_the_reason():
+def test_clearing_an_ack_snooze_or_cancel_adds_a_step_with_the_reason():
     alarm = alarm_after(act(Snooze, 2, "s"), act(Cancel, 3, "c"), alarm=marked("ack", WARNING))
     change = apply(check(CRITICAL, 4, "worse"), alarm)
     assert [(step.type, step.author, step.message) for step in change.steps[2:]] == [
@@ -51,30 +51,30 @@ def test_each_cleared_mark_adds_a_step_with_the_reason():
 
 
 @each_mark
-def test_a_return_to_the_marked_state_keeps_the_mark(mark):
+def test_ack_snooze_and_cancel_survive_a_return_to_the_state_they_were_set_in(mark):
     assert getattr(after_states(marked(mark, CRITICAL), WARNING, UNKNOWN, CRITICAL), mark) is not None
 
 
-def test_each_mark_has_its_own_severity():
+def test_a_worse_state_clears_only_operator_actions_taken_at_a_lower_severity():
     alarm = alarm_after(check(WARNING, 2, "dip"), act(Snooze, 3, "s"), alarm=marked("ack", CRITICAL))
     alarm = after_states(alarm, CRITICAL)
     assert (alarm.ack.author, alarm.snooze) == ("ann", None)
 
 
 @each_mark
-def test_a_state_that_an_operator_sets_keeps_the_mark(mark):
+def test_manually_raising_the_state_keeps_ack_snooze_and_cancel(mark):
     alarm = alarm_after(act(ChangeState, 2, "raise", state=CRITICAL), alarm=marked(mark, WARNING))
     assert getattr(after_states(alarm, WARNING), mark) is not None
 
 
 @each_mark
-def test_mark_without_a_stored_severity_is_compared_with_the_previous_state(mark):
+def test_an_action_without_a_recorded_severity_is_cleared_when_the_state_worsens(mark):
     alarm = structs.replace(marked(mark, UNKNOWN), mark_states={})
     assert getattr(after_states(alarm, WARNING), mark) is not None
     assert getattr(after_states(alarm, CRITICAL), mark) is None
 
 
-def test_an_ok_check_with_the_same_output_ends_a_state_that_was_set_to_ok():
+def test_an_ok_check_unlocks_a_manually_set_ok_state_even_if_the_output_is_unchanged():
     events = check(CRITICAL, 0, "e1", "same"), act(ChangeState, 1, "set", state=OK), check(OK, 2, "e2", "same")
     assert after_states(alarm_after(*events), CRITICAL).state == CRITICAL
 
@@ -86,7 +86,7 @@ def test_an_ack_until_ok_survives_a_worse_state_but_not_a_new_problem():
     assert (returned.ack, returned.ack_until_ok) == (None, False)
 
 
-def test_until_ok_does_not_pass_to_the_next_ack():
+def test_a_new_ack_does_not_inherit_the_until_ok_flag_of_a_removed_one():
     alarm = alarm_after(act(AckRemove, 2, "r"), act(Ack, 3, "a"), alarm=marked("ack", WARNING, until_ok=True))
     assert after_states(alarm, CRITICAL).ack is None
 
@@ -99,7 +99,7 @@ def test_until_ok_accepts_loosely_typed_values(sent, kept, warns):
 
 
 @pytest.mark.parametrize(("state", "is_snoozed"), [(WARNING, True), (CRITICAL, False)])
-def test_no_events_timeout_ends_a_snooze_only_if_it_worsens_the_state(state, is_snoozed):
+def test_a_missing_events_timeout_ends_a_snooze_only_if_it_worsens_the_state(state, is_snoozed):
     silence = NoEvents(connector="c", connector_name="n", component="web", timestamp=NOW + 5, state=state)
     assert (apply(silence, marked("snooze", WARNING)).alarm.snooze is not None) == is_snoozed
 
@@ -110,24 +110,24 @@ def test_alerts_do_not_show_the_recorded_severity():
     assert facts["ack"].keys() == {"author", "message", "t"}
 
 
-def test_an_explicit_ack_replaces_the_same_one_that_came_with_the_cause():
+def test_an_explicit_ack_replaces_one_inherited_from_the_root_cause():
     alarm = alarm_after(act(Ack, 2, "own"), alarm=marked("ack", CRITICAL, extra=ALONG))
     assert (alarm.ack.t, alarm.with_cause) == (NOW + 2, [])
     assert apply(act(Ack, 3, "group", "bob", extra=ALONG), alarm) is None
 
 
-def test_a_second_ack_of_the_group_applies_to_a_follower_only_to_add_until_ok():
+def test_a_second_group_ack_replaces_an_inherited_ack_only_to_add_the_until_ok_flag():
     follower, overrides = marked("ack", CRITICAL, extra=ALONG), ACTIONS["ack"].overrides
     assert not overrides(follower, ALONG)
     assert overrides(follower, ALONG | {"until_ok": True})
     assert overrides(follower, {})
 
 
-def test_the_same_ack_counts_again_if_it_is_now_until_ok():
+def test_repeating_an_ack_can_add_the_until_ok_flag():
     assert alarm_after(act(Ack, 2, "again", until_ok=True), alarm=marked("ack", WARNING)).ack_until_ok
 
 
-def test_acknowledging_a_cause_again_renews_the_time_once():
+def test_acknowledging_a_root_cause_again_updates_the_ack_time_but_a_resend_does_not():
     alone = marked("ack", CRITICAL)
     assert apply(act(Ack, 5, "again"), alone) is None
     cause = structs.replace(alone, followers=Followers(1, 0, 1, CRITICAL, "host", "web"))

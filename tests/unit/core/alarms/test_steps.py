@@ -81,7 +81,7 @@ def test_repeated_archiving_accumulates_counts_and_links_segments():
     assert alarm.steps[0].counts == dict(counts) | {"state1": 250, "state2": 249}
 
 
-def test_the_steps_of_one_event_stay_together():
+def test_archiving_never_splits_the_steps_of_one_event():
     alarm = alarm_after(act(Cancel, 60, "c1"), alarm=flapping(50))
     assert [step.e for step in alarm.steps[-2:]] == ["c1", "c1"]
     after, _ = archive_old_steps(alarm, 2, names())

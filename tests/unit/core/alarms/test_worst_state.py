@@ -18,10 +18,10 @@ def step(kind, value, message="", **counts):
         ([], (0, "first")),
     ],
 )
-def test_the_worst_state_comes_with_its_first_output(steps, worst):
+def test_the_worst_state_is_returned_with_the_output_of_its_first_occurrence(steps, worst):
     assert worst_of({"state": 0, "initial_output": "first", "steps": steps}) == worst
 
 
-def test_archived_steps_are_needed_only_if_they_have_several_problem_states():
+def test_finding_the_worst_state_reads_archived_steps_only_if_they_mix_problem_states():
     assert needs_older_steps({"steps": [step("statecounter", 9, state1=1, state2=1)]})
     assert not needs_older_steps({"steps": [step("statecounter", 9, state0=4, state2=5)]})

@@ -36,7 +36,7 @@ def june_figures(down, *, sla=OFFICE, now=JULY):
     ("unknown", "status", "category"),
     [("no_data", UNKNOWN, "no_data"), ("down", UNKNOWN, "down"), ("up", UNKNOWN, "up"), ("down", SILENT, "no_data")],
 )
-def test_sla_setting_classifies_unknown_state_but_not_silent_sources(unknown, status, category):
+def test_unknown_state_counts_as_configured_but_a_silent_source_is_always_no_data(unknown, status, category):
     assert Sla(unknown=unknown).category(status) == category
 
 
@@ -63,12 +63,12 @@ def test_totals_use_the_sla_version_in_effect_at_each_time():
     assert (totals, totals.coverage * 100) == (Totals(no_data=10, up=20, down=70), 90)
 
 
-def test_a_correction_splits_an_outage_except_where_it_was_withdrawn():
+def test_a_correction_removes_time_from_an_outage_unless_it_was_withdrawn():
     history = History([Version(since=0)], [Transition(0, CRITICAL)], [correction(2, 6), correction(4, 6, "measured")])
     assert [(each[0].start, each[-1].stop) for each in outages(history.pieces(Period(0, 9)))] == [(0, 2), (4, 9)]
 
 
-def test_only_a_correction_of_a_period_that_has_ended_makes_a_revision():
+def test_only_a_correction_made_after_the_period_ended_adds_a_report_revision():
     early, late = (correction(JUNE, JUNE + 1, created=created) for created in (JULY - 1, JULY))
     of_may = correction(JUNE - 1, JUNE, created=JULY)
     assert frame_of([Version(since=0)], "2026-06", JULY).revisions([early, late, of_may]) == [[early], [early, late]]

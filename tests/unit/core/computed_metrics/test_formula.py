@@ -36,7 +36,7 @@ def metric(formula, **fields):
         pytest.param("1^-" * 166 + "1", 1, id="the deepest that fits"),
     ],
 )
-def test_a_formula_is_evaluated(formula, value):
+def test_formulas_support_arithmetic_precedence_and_aggregate_functions(formula, value):
     assert metric(formula).evaluate(VALUES, 0).value == value
 
 
@@ -51,7 +51,7 @@ def test_a_formula_is_evaluated(formula, value):
         ("log(0)", "the result is not a finite number"),
     ],
 )
-def test_missing_value_is_unknown_only_for_a_metric_with_thresholds(formula, reason):
+def test_a_missing_value_gives_the_unknown_state_only_if_the_metric_has_thresholds(formula, reason):
     result = metric(formula, critical=5).evaluate(VALUES, 0)
     assert (result.value, result.state) == (None, 3)
     assert reason in result.output
@@ -91,5 +91,5 @@ def test_a_wrong_definition_names_the_field(formula, fields, message):
         metric(formula, **fields)
 
 
-def test_the_result_belongs_to_a_service_of_the_host_computed_metrics():
+def test_computed_metrics_are_stored_under_a_host_named_computed_metrics():
     assert metric("total").entity_id == "resource:computed-metrics/m"

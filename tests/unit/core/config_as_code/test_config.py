@@ -47,7 +47,7 @@ def test_item_omits_server_generated_and_null_fields():
         ({"id": "a", "kind": ["table"]}, "a.yml: item a: kind.*view"),
     ],
 )
-def test_invalid_item_is_rejected(document, words):
+def test_a_config_item_with_a_wrong_shape_id_or_kind_is_rejected(document, words):
     with pytest.raises(InputError, match=words):
         item_of(document, "a.yml")
 

@@ -60,7 +60,7 @@ def test_entity_without_metadata_gets_the_defaults():
     assert Envelope().entity(event.entity_id) == KnownEntity()
 
 
-def test_merging_envelopes_replaces_entities_and_appends_to_trails():
+def test_merging_envelopes_replaces_entity_data_and_appends_rule_decisions():
     event, added, later = check("web"), Envelope(), Decision("alarm", "opened")
     known = full(event)
     added.note(event, later)

@@ -69,7 +69,7 @@ def test_error_includes_its_line_and_column():
 
 
 @pytest.mark.parametrize("name", ["web1", "component:odd", "resource:a/b"])
-def test_any_host_can_be_written_as_a_parent(name):
+def test_host_names_that_look_like_entity_ids_round_trip_as_parents(name):
     assert host_named(as_parent(name)) == name
 
 
@@ -84,7 +84,7 @@ def test_diff_distinguishes_true_from_1_and_defaults_enabled_to_true():
     assert found == [Difference("enabled", before=True, after=False), Difference("infos.a", before=1, after=True)]
 
 
-def test_changed_facts_are_pinned_and_removed_facts_are_unpinned():
+def test_edited_fields_are_pinned_against_events_and_removed_fields_are_unpinned():
     record = after(Record({"team": "web", "owner": "ann"}), team="web", owner="bob", infos={"site": "paris"})
     assert record.pinned == {"owner", "infos.site"}
     assert after(record, owner=None) == Record({"team": "web", "infos.site": "paris"}, frozenset({"infos.site"}))
@@ -95,16 +95,16 @@ def test_removal_actions_do_not_create_an_entity(action):
     assert after(None, action=action) is None
 
 
-def test_ensure_creates_an_empty_host_owned_by_no_import():
+def test_the_ensure_action_creates_a_missing_host_without_fields_or_an_import_origin():
     assert after(None, CMDB, "ensure") == Record()
 
 
-def test_an_update_needs_an_entity():
+def test_updating_a_missing_entity_is_rejected():
     with pytest.raises(InputError, match="use the action set"):
         after(None, action="update")
 
 
-def test_unlinking_the_last_parent_unpins():
+def test_removing_the_last_parent_lets_events_set_parents_again():
     record = after(None, CMDB, parents=["a", "b"])
     record = after(record, action="unlink", parents=["a"])
     assert (record.facts, record.pinned) == ({"parents": ["b"]}, {"parents"})
@@ -129,12 +129,12 @@ def test_full_import_removes_only_the_facts_that_it_still_owns():
     assert (released.facts, [*released.imported]) == (left, ["other"])
 
 
-def test_one_closing_link_is_found_per_parent_cycle():
+def test_cycle_detection_returns_one_parent_link_to_remove_per_cycle():
     parents = {"a": ["b", "c"], "b": ["d"], "c": ["d", "outside"], "d": ["a"], "e": ["e", "a"]}
     assert find_closing_links(parents) == [("d", "a"), ("e", "e")]
 
 
-def test_only_a_new_link_is_blamed_for_a_cycle():
+def test_a_parent_cycle_is_reported_only_if_a_new_link_is_part_of_it():
     parents = {"a": ["b"], "b": ["a"], "c": ["d"], "d": ["e"], "e": ["c"], "f": ["a"]}
     assert find_cycle_link(parents, {("d", "e"), ("f", "a")}) == ("d", "e")
     assert find_cycle_link(parents, {("f", "a")}) is None

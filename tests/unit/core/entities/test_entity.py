@@ -82,7 +82,7 @@ def test_component_event_yields_component_and_connector_entities():
     assert all(fact.parents == () for fact in facts)
 
 
-def test_the_first_entity_is_the_one_the_event_is_about():
+def test_an_events_own_entity_is_listed_before_its_related_entities():
     for event in (good(), good(resource=None, source_type=None)):
         assert entities_of(event)[0].id == event.entity_id
 

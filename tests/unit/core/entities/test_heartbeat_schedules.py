@@ -40,7 +40,7 @@ def test_the_deadline_is_the_next_run_plus_the_grace_time(cron, last_call, deadl
     assert watch.due(at(last_call)) == at(deadline) - 600
 
 
-def test_a_run_at_the_end_of_closed_hours_is_expected():
+def test_a_cron_run_scheduled_exactly_when_closed_hours_end_is_still_expected():
     watch = heartbeat(cron="0 * * * *").watch()
     assert watch.deadline_from(at("2027-01-08T08:00+01:00")) == at("2027-01-08T08:10+01:00")
 

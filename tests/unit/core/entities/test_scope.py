@@ -67,7 +67,7 @@ def test_broader_pattern_covers_a_narrower_one(one, other, does):
     assert covers(Scope((frozenset({one, "x"}),)), Scope((frozenset({other}),))) == does
 
 
-def test_valid_scope_patterns_are_accepted():
+def test_scope_patterns_accept_wildcards_and_host_service_paths():
     scope.check(["web*", "db1/disk", "*"], "perimeter")
 
 
@@ -94,7 +94,7 @@ def of_facts(*facts: str, perimeter: tuple[str, ...] = ()) -> Scope | None:
     return Role(id="own", rights=["*:*"], facts=list(facts), perimeter=list(perimeter)).scope()
 
 
-def test_fact_based_scope_is_empty_until_its_members_are_resolved():
+def test_a_scope_by_team_matches_no_entity_until_its_members_are_looked_up():
     found = of_facts("team:network", perimeter=("db1",))
     assert found is not None
     ids = [id_of("db1"), id_of("a/b"), id_of("a/b", "new"), id_of("a/b", "db"), id_of("c", "own"), id_of("c")]
@@ -120,11 +120,11 @@ def test_fact_based_scope_is_empty_until_its_members_are_resolved():
         ("team:a", "owner:a", 0),
     ],
 )
-def test_broader_fact_selection_covers_a_narrower_one(one, other, does):
+def test_a_scope_with_a_broader_field_filter_includes_a_narrower_one(one, other, does):
     assert covers(of_facts(one, "owner:x"), of_facts(other)) == does
 
 
-def test_names_and_facts_never_cover_each_other():
+def test_a_scope_by_name_and_a_scope_by_team_never_include_each_other():
     team = of_facts("team:a")
     assert team is not None
     assert not covers(team.resolved(lambda _selection: Members(frozenset({"web1"}))), of_facts(perimeter=("web1",)))
@@ -140,7 +140,7 @@ def test_invalid_fact_selection_is_rejected(entry):
     assert refused.value.field == "facts[1]"
 
 
-def test_the_expressions_of_members_find_their_hosts_and_no_others():
+def test_regexes_built_from_a_scopes_hosts_match_exactly_those_hosts():
     names = [f"web.{number}" for number in range(2000)]
     expressions = Members(frozenset(names[::2])).expressions
     assert len(expressions) > 1
@@ -149,6 +149,6 @@ def test_the_expressions_of_members_find_their_hosts_and_no_others():
     assert Members().expressions == ()
 
 
-def test_selection_terms_map_to_alarm_fields():
+def test_scope_filter_terms_are_translated_to_alarm_field_names():
     found = selection.read('parent:sw1 infos."rack row":"b 2"', "facts")
     assert found.terms == {("parents", frozenset({"sw1"})), ("infos.rack row", frozenset({"b 2"}))}

@@ -90,7 +90,7 @@ class TestCases2015:
         added = enriched(event(connector="add_here"), set_("added_field", "this_was_added_at_runtime"))
         assert added.extra["added_field"] == "this_was_added_at_runtime"
 
-    def test_without_rules_everything_passes(self):
+    def test_events_pass_unchanged_when_there_are_no_filter_rules(self):
         assert apply_filters(filters(), event(), NOW) is None
 
     def test_remove_and_append_replace_a_list_element(self):
@@ -146,7 +146,7 @@ class TestLaterCases:
         verdict = apply_rules(event(), drop)
         assert (verdict.dropped, verdict.reason, verdict.trail[0].rule) == (True, "not ours", "no-web")
 
-    def test_break_before_a_drop_lets_the_event_pass(self):
+    def test_a_break_rule_skips_a_later_drop_rule(self):
         verdict = apply_rules(event(), rule("b", "break", priority=1), rule("d", "drop", priority=2))
         assert not verdict.dropped
         assert [did.rule for did in verdict.trail] == ["b"]
@@ -244,7 +244,7 @@ class TestActions:
         ],
         ids=str,
     )
-    def test_a_failure_has_its_reason_and_leaves_the_event_as_it_was(self, action, why):
+    def test_a_failed_rule_action_records_the_reason_and_leaves_the_event_unchanged(self, action, why):
         assert why in failure(event(text="w"), set_("output", "changed"), action).trail[0].failure
 
     def test_tags_action_handles_tags_overwritten_with_another_type(self):

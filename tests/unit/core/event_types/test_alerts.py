@@ -35,7 +35,7 @@ def test_added_alert_without_visible_effect_is_stored_but_not_published():
     assert [each.fingerprint for each in change.alarm.alerts] == ["a", "b", "c"]
 
 
-def test_repeated_alert_skips_the_lifecycle():
+def test_an_unchanged_repeat_of_an_alert_skips_full_alarm_processing():
     assert can_skip_lifecycle(alert("b", 1, 10, "e3"), BOTH, RULES, LATER)
     assert not can_skip_lifecycle(alert("b", 0, 10, "e3"), BOTH, RULES, LATER)
     assert not can_skip_lifecycle(alert("c", 1, 10, "e3"), BOTH, RULES, LATER)

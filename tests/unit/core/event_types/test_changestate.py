@@ -32,7 +32,7 @@ def test_ok_check_unlocks_the_state():
     assert alarm_after(check(3, 30, "e4"), alarm=cured).state == 3
 
 
-def test_failing_check_on_a_locked_alarm_skips_the_lifecycle():
+def test_a_failing_check_skips_full_processing_while_the_state_is_manually_locked():
     assert can_skip_lifecycle(check(3, 10, "e2"), LOCKED, RULES, NOW + 10)
     assert not can_skip_lifecycle(check(0, 10, "e2"), LOCKED, RULES, NOW + 10)
 

@@ -52,7 +52,7 @@ def test_legacy_downtime_event_covers_the_host_without_warnings():
 @pytest.mark.parametrize(
     ("names", "entity"), [({"resource": "/"}, "resource:web1/%2F"), ({"component": "*"}, "component:*")]
 )
-def test_resource_or_wildcard_name_is_covered_by_exact_entity_id(names, entity):
+def test_a_downtime_for_a_service_or_a_host_named_asterisk_covers_only_that_entity(names, entity):
     window = apply_downtime(downtime(**names), None, NOW)
     assert (window.hosts, window.entities, times(window)) == ([], [entity], (0, 3600, True))
 

@@ -38,7 +38,7 @@ def test_second_snooze_has_no_effect():
 
 
 @pytest.mark.parametrize(("given", "kept"), [(60, 60.0), (0.5, 0.5), ("90", 90.0), (None, 300.0)])
-def test_a_duration_is_in_seconds(given, kept):
+def test_a_snooze_duration_is_read_as_seconds_from_a_number_or_a_string(given, kept):
     event: Event = good(event_type="snooze", state=None, duration=given)
     assert isinstance(event, Snooze)
     assert event.duration == kept

@@ -28,7 +28,7 @@ def test_declared_ticket_can_get_its_number_later():
     assert [kind for kind, _ in steps_of(known)[-2:]] == ["declareticket", "assocticket"]
 
 
-def test_the_newest_tickets_are_kept():
+def test_the_oldest_tickets_of_an_alarm_are_dropped_at_the_limit():
     events = [act(AssocTicket, at, f"t{at}", ticket=str(at)) for at in range(MAX_TICKETS + 5)]
     alarm = alarm_after(*events, alarm=ALARM)
     assert [ticket.number for ticket in alarm.tickets] == [str(at) for at in range(5, MAX_TICKETS + 5)]

@@ -44,6 +44,6 @@ def test_derived_id_is_a_valid_stable_event_id():
     assert derived_id("x" * 64, content) != derived_id("x" * 63 + "y", content)
 
 
-def test_different_event_types_have_different_content():
+def test_events_of_different_types_are_never_duplicates():
     assert len({content_of(each) for each in EVENTS}) == len(EVENTS)
     assert isinstance(EVENTS[0], Check)

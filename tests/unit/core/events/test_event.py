@@ -39,7 +39,7 @@ def wire(*events: Event) -> bytes:
     return msgspec.json.encode(list(events))
 
 
-def test_resource_check_is_normalised():
+def test_a_raw_service_check_becomes_a_typed_event_with_its_entity_id():
     assert good() == Check(
         connector="nagios",
         connector_name="nag1",
@@ -146,7 +146,7 @@ def test_an_event_without_a_type_is_a_check():
         ),
     ],
 )
-def test_the_source_type_follows_from_the_resource(changes, source_type, resource, entity_id, key):
+def test_the_source_type_depends_on_whether_the_event_names_a_resource(changes, source_type, resource, entity_id, key):
     event = good(**changes)
     assert (event.source_type, event.resource, event.entity_id) == (source_type, resource, entity_id)
     assert routing_key(event) == key

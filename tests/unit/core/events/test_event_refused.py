@@ -266,7 +266,7 @@ def test_state_scale_is_ignored_on_a_perf_event():
     assert event.extra == {"state": 2}
 
 
-def test_labels_are_kept_as_they_came():
+def test_label_names_with_dots_and_dollar_signs_are_kept_unchanged():
     labels = {"app.kubernetes.io/name": "web", "$where": {"": 1}, "a%2Eb": 1}
     event = normalise(raw_check(labels=labels, **{"x.y": 1}), NOW)
     assert event.extra == {"labels": labels, "x.y": 1}
@@ -335,7 +335,7 @@ keys = st.sampled_from(
 
 
 @given(st.dictionaries(keys, anything, max_size=4), st.dictionaries(any_texts, anything, max_size=3))
-def test_arbitrary_field_values_raise_only_invalid_event(known, unknown):
+def test_arbitrary_field_values_give_a_valid_event_or_a_validation_error(known, unknown):
     raw = raw_check() | unknown | known
     try:
         event = normalise(raw, NOW)
@@ -346,13 +346,13 @@ def test_arbitrary_field_values_raise_only_invalid_event(known, unknown):
 
 
 @given(anything)
-def test_arbitrary_object_raises_invalid_event(raw):
+def test_arbitrary_non_event_input_raises_a_validation_error(raw):
     with pytest.raises(InvalidEvent):
         normalise(raw, NOW)
 
 
 @given(st.binary(max_size=60) | any_texts.map(lambda text: text.encode(errors="surrogatepass")))
-def test_any_bytes_are_decoded_or_refused(body):
+def test_decoding_arbitrary_bytes_raises_only_validation_errors(body):
     for reader in (decode, decode_batch):
         try:
             found = reader(body)
@@ -363,7 +363,7 @@ def test_any_bytes_are_decoded_or_refused(body):
 
 
 @given(st.lists(st.sampled_from([b"{", b"}", b"[", b"]", b'"a"', b":", b",", b"1", b"null", b"\\", b'"', b"\xc3"])))
-def test_json_like_bytes_are_decoded_or_rejected(parts):
+def test_decoding_malformed_json_raises_only_validation_errors(parts):
     body = b"".join(parts)
     try:
         found = decode(body)
@@ -375,7 +375,7 @@ def test_json_like_bytes_are_decoded_or_rejected(parts):
 
 
 @given(st.recursive(st.none() | st.integers(-3, 3) | st.text(max_size=3), st.lists, max_leaves=6))
-def test_a_batch_of_anything_is_decoded_or_refused(value):
+def test_decoding_a_batch_of_non_events_raises_only_validation_errors(value):
     try:
         found = decode_batch(msgspec.json.encode(value))
     except InvalidEvent as error:

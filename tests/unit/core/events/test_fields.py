@@ -40,7 +40,7 @@ def storable(value: dict[str, Any]) -> tuple[dict[str, Any], list[str]]:
     "name",
     ["a", "a b", "é", "日本", "a\u00a0b", "a/b%c.d", "x" * 255, "\U0001f525", "a\u200bb", "a\u202eb"],
 )
-def test_valid_names_are_accepted(name):
+def test_names_may_contain_spaces_punctuation_and_unicode_up_to_255_characters(name):
     assert is_name(name)
     assert run_validator(CHECKS["name"], name) == (name, [])
 
@@ -72,7 +72,7 @@ def test_valid_names_are_accepted(name):
         "\u0958" * 200,
     ],
 )
-def test_invalid_names_are_rejected(name):
+def test_blank_overlong_and_control_character_names_are_rejected(name):
     assert not is_name(name)
     with pytest.raises(InvalidEvent) as caught:
         CHECKS["name"](name, Warnings())
@@ -204,7 +204,7 @@ def test_text_repair_respects_the_limit_and_is_idempotent(text, limit):
 
 @pytest.mark.parametrize("check", CHECKS.values(), ids=CHECKS.keys())
 @given(value=anything)
-def test_field_validators_raise_only_invalid_event(check, value):
+def test_field_validators_raise_only_validation_errors_on_arbitrary_input(check, value):
     try:
         found, warnings = run_validator(check, value)
     except InvalidEvent as error:
@@ -296,7 +296,7 @@ def test_valid_timestamp_keeps_its_precision(value):
         ("critical,critical,ok,ok", [2, 2, 0, 0]),
     ],
 )
-def test_state_scale_maps_each_state(scale, states):
+def test_a_state_scale_translates_the_senders_state_numbers_to_canopsis_states(scale, states):
     assert fields.is_scale(scale)
     assert [fields.rescale_state(state, scale) for state in range(4)] == states
 
@@ -310,7 +310,7 @@ def test_invalid_state_scale_is_rejected(scale):
 
 
 @pytest.mark.parametrize("key", ["a", "a b", "é", "a$", "-", "x" * 1000, "$a", "a.b", ".", ""])
-def test_keys_are_kept_as_they_came(key):
+def test_extra_field_keys_with_dots_and_dollar_signs_are_kept_unchanged(key):
     value = {key: {key: [{key: 1}]}}
     assert storable(value) == (value, [])
 

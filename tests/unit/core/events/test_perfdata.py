@@ -101,7 +101,7 @@ def simple(items: list[PerfData]) -> list[tuple[str, float]]:
         ("a=1c", [PerfData("a", 1, "c")]),
     ],
 )
-def test_valid_perf_data_is_parsed(text, expected):
+def test_nagios_perf_data_is_parsed_with_or_without_its_optional_fields(text, expected):
     assert parse(text) == expected
 
 
@@ -282,7 +282,7 @@ def test_values_are_kept_up_to_the_item_limit():
     assert len(items) == MAX_ITEMS
 
 
-def test_the_warning_names_the_value():
+def test_the_warning_about_invalid_perf_data_quotes_the_dropped_item():
     _, [warning] = read("a=1 b=x c=2")
     assert warning.startswith("perf_data: 'b=x' is left out; use label=value[unit]")
 
@@ -381,7 +381,7 @@ def test_a_number_reads_back_as_itself(value):
         ("1,5", [2], [1.5]),
     ],
 )
-def test_threshold_range_alerts_on_the_expected_values(text, alerts, quiet):
+def test_threshold_ranges_follow_the_nagios_plugin_rules(text, alerts, quiet):
     threshold = Range.parse(text)
     assert all(threshold.alerts(value) for value in alerts)
     assert not any(threshold.alerts(value) for value in quiet)
@@ -493,7 +493,7 @@ def test_value_is_kept_when_another_item_field_is_invalid(part, field):
     assert warning.startswith(f"perf_data_array[0].{field}: ")
 
 
-def test_a_metric_is_trimmed_and_a_number_becomes_its_text():
+def test_metric_names_are_trimmed_and_numeric_names_become_strings():
     assert simple(items_of([{"metric": " a ", "value": 1}, {"metric": 80, "value": 2}])) == [("a", 1), ("80", 2)]
     items, [_] = read_array([{"metric": 80, "value": 2, "unit": 5}])
     assert items == [PerfData("80", 2)]

@@ -76,7 +76,7 @@ def test_slow_growth_after_quiet_weeks_is_seen_within_days():
     assert hourly_forecasts(lambda hour: 288 - max(hour - 479, 0), 23 * 24)[-1] == pytest.approx(9)
 
 
-def test_the_warning_ends_when_retention_sets_in():
+def test_the_warning_clears_within_two_days_after_usage_stops_growing():
     assert 20 * 24 <= warning_hours(lambda hour: 600 - min(hour, 20 * 24), 30)[-1] <= 22 * 24
 
 

@@ -96,7 +96,7 @@ def test_alarms_behind_a_failed_switch_form_one_group_in_any_order(order):
     assert scenario.followers("web") is None
 
 
-def test_a_change_concerns_only_its_own_group():
+def test_a_new_alarm_updates_only_itself_and_its_root_cause():
     scenario = storm()
     scenario.set_state("other/disk")
     assert scenario.changed == set()
@@ -114,7 +114,7 @@ def test_alarm_older_than_the_cause_stays_ungrouped_until_it_changes():
     assert scenario.groups() == {"sw": ["web/disk"]}
 
 
-def test_a_cause_that_changes_its_state_keeps_its_followers():
+def test_a_cause_that_changes_its_state_keeps_its_grouped_alarms():
     scenario = storm()
     scenario.wait(3600)
     scenario.set_state("sw", 3)
@@ -122,13 +122,13 @@ def test_a_cause_that_changes_its_state_keeps_its_followers():
 
 
 @pytest.mark.parametrize("fields", [{"state": 1}, {"cancel": {"author": "ann"}}, {"tags": ["canopsis:test"]}])
-def test_a_host_that_is_not_down_is_no_cause(fields):
+def test_a_warning_cancelled_or_test_host_alarm_cannot_be_a_root_cause(fields):
     scenario = storm()
     scenario.set_state("sw", **fields)
     assert scenario.groups() == {"web": ["web/http"]}
 
 
-def test_host_follows_when_all_parents_fail_and_service_when_any_dependency_fails():
+def test_an_alarm_is_grouped_when_all_its_parents_or_any_of_its_dependencies_fail():
     scenario = Scenario()
     scenario.set_state("web/disk", parents=["a", "b"])
     scenario.set_state("web/shop", parents=["db", "a", "b"], needs=["db"])
@@ -140,7 +140,7 @@ def test_host_follows_when_all_parents_fail_and_service_when_any_dependency_fail
     assert "web/disk" in scenario.groups()["b"]
 
 
-def test_the_services_of_a_host_follow_its_parent_unless_it_reported_ok_after_the_failure():
+def test_services_are_grouped_under_a_failed_parent_unless_their_host_has_since_reported_ok():
     scenario = storm()
     assert scenario.causes.hosts_behind_failed_parents() == {"db": scenario.now}
     scenario.set_ok_hosts(db=scenario.now)
@@ -151,7 +151,7 @@ def test_the_services_of_a_host_follow_its_parent_unless_it_reported_ok_after_th
     assert scenario.groups() == {"sw": ["db/sql", "web", "web/http"]}
 
 
-def test_an_ok_check_counts_until_the_parent_fails_again():
+def test_an_ok_host_check_keeps_services_ungrouped_until_the_parent_fails_again():
     scenario = storm("sw", "db/sql")
     scenario.set_ok_hosts(db=scenario.now + 1)
     scenario.wait(10)
@@ -163,7 +163,7 @@ def test_an_ok_check_counts_until_the_parent_fails_again():
     assert scenario.groups() == {"sw": ["db/sql"]}
 
 
-def test_service_on_an_ok_host_still_follows_its_failed_dependency():
+def test_a_service_on_a_healthy_host_is_still_grouped_under_its_failed_dependency():
     scenario = storm("sw", "db")
     scenario.set_state("web/shop", parents=["db", "sw"], needs=["db"])
     scenario.set_ok_hosts(web=scenario.now + 1)
@@ -180,7 +180,7 @@ def test_a_host_that_recovers_before_its_parent_gives_its_services_time_to_recov
     assert scenario.groups() == {}
 
 
-def test_group_persists_during_recovery_then_releases_active_followers():
+def test_group_persists_during_recovery_then_releases_active_grouped_alarms():
     scenario = storm()
     scenario.wait(100)
     scenario.set_state("sw", 0)
@@ -199,14 +199,14 @@ def test_group_persists_during_recovery_then_releases_active_followers():
     assert scenario.groups() == {}
 
 
-def test_resolving_a_cause_regroups_followers_under_intermediate_causes():
+def test_resolving_a_cause_regroups_grouped_alarms_under_intermediate_causes():
     scenario = storm()
     scenario.set_state("sw", 0)
     scenario.resolve("sw")
     assert scenario.groups() == {"web": ["web/http"]}
 
 
-def test_recovered_cause_releases_its_followers_after_ten_minutes():
+def test_recovered_cause_releases_its_grouped_alarms_after_ten_minutes():
     scenario = storm()
     scenario.set_state("sw", 0)
     scenario.wait(RECOVERY_GRACE - 1)
@@ -223,7 +223,7 @@ def test_hosts_that_are_each_others_parents_have_one_cause():
     assert scenario.groups() == {"b": ["a", "c"]}
 
 
-def test_a_rule_says_which_alarm_means_that_a_host_is_down():
+def test_a_grouping_rule_can_treat_a_service_alarm_as_host_down():
     scenario = Scenario({"id": "down", "pattern": {"resource": "InstanceDown"}, "by": "host"})
     scenario.set_state("web/http", parents=["sw"])
     scenario.set_state("sw/InstanceDown")
@@ -239,7 +239,7 @@ def test_a_rule_keeps_alarms_out_of_groups():
     assert scenario.groups() == {"web": ["web/http"]}
 
 
-def test_a_rule_names_the_cause_among_those_that_share_a_field():
+def test_a_rule_groups_alarms_under_a_root_cause_with_the_same_field_value():
     scenario = Scenario(DATABASE | {"same": ["infos.site"], "within": "10s"})
     scenario.set_state("old/shop", tags=["shop"], infos={"site": "paris"})
     scenario.wait(11)
@@ -256,7 +256,7 @@ def test_a_rule_names_the_cause_among_those_that_share_a_field():
     assert {"infos", "tags", "resource"} <= set(fields_read(scenario.rules))
 
 
-def test_a_rule_counts_only_while_it_is_in_force():
+def test_a_grouping_rule_has_no_effect_before_its_start_time():
     scenario = Scenario(DATABASE | {"start": "2030-01-01T00:00:00Z"})
     scenario.set_state("a/shop", tags=["shop"])
     scenario.set_state("db/sql")
@@ -282,7 +282,7 @@ def test_separate_bursts_form_separate_groups_above_a_minimum_size():
     assert scenario.why("a/x") == ("field", "poller")
 
 
-def test_recovering_burst_keeps_its_members_and_accepts_no_new_ones():
+def test_a_recovering_group_of_simultaneous_alarms_accepts_no_new_members():
     scenario = Scenario(POLLER)
     for name in "abcd":
         scenario.set_state(f"{name}/x")
@@ -294,7 +294,7 @@ def test_recovering_burst_keeps_its_members_and_accepts_no_new_ones():
     assert scenario.groups() == {"a/x": ["b/x", "c/x"]}
 
 
-def test_unrelated_burst_member_is_not_regrouped_under_the_switch():
+def test_a_failed_switch_takes_only_its_own_dependents_from_an_existing_group():
     scenario = Scenario(POLLER)
     for name in "abc":
         scenario.set_state(f"{name}/x", parents=["sw"])

@@ -100,7 +100,7 @@ def test_resolved_alert_has_the_resolution_time():
     assert (body["kind"], body["open"], body["resolved"]) == ("resolved", False, NOW + 100)
 
 
-def test_an_alert_is_json():
+def test_an_alert_body_round_trips_through_json():
     event = check(2, 0, "e1", "é")
     body = alert_body(last_change(event), event)
     assert msgspec.json.decode(msgspec.json.encode(body)) == body

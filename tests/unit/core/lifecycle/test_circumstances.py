@@ -100,11 +100,11 @@ def test_statuses_match_the_2015_specification(case, changes, states, apart, sta
 
 
 @pytest.mark.parametrize(("states", "status"), [((2, 0), 0), ((0, 2, 0, 2), 1)])
-def test_stealthy_status_expires(states, status):
+def test_the_stealthy_status_of_a_short_lived_problem_expires(states, status):
     assert Life(flaps=OF_2015 | {"shown_for": 2}).checks(*states, apart=1).wait(2).status == status
 
 
-def test_problem_long_after_a_stealthy_one_is_ongoing():
+def test_a_problem_long_after_a_short_lived_one_has_the_ongoing_status():
     life = Life(flaps=OF_2015)
     assert [life.checks(state, apart=apart).status for state, apart in ((2, 1), (0, 1), (2, 1000))] == [1, 2, 1]
 
@@ -134,7 +134,7 @@ def test_flapping_is_announced_on_a_failing_state_and_does_not_suppress_acks():
     assert life.announced[3:] == ["statedec statusinc", "stateinc flapping", "ack", "changestate"]
 
 
-def test_expired_stealthy_status_is_replaced_in_one_step():
+def test_leaving_an_expired_stealthy_status_adds_only_one_status_change_to_the_history():
     life = Life(flaps=OF_2015).checks(2, 0)
     life.t += 400
     life.apply(check(2, life.t, ""))
@@ -184,14 +184,14 @@ def test_overlapping_windows_are_ranked_by_type_then_by_length():
     assert marks == [("pbhenter", "c: why"), ("pbhleave", "c: why"), ("pbhenter", "a"), ("pbhleave", "a")]
 
 
-def test_each_new_problem_of_an_alarm_waits_for_the_delay():
+def test_the_problem_delay_restarts_each_time_the_alarm_fails_again():
     life = Life(delays=[{"resolve_delay": "1h", "priority": 1, "id": "a"}, {"problem_delay": 60, "resolve_delay": 0}])
     assert life.checks(1, 2, 0, 2).wait(59).announced == []
     assert life.wait(1).checks(0, 2, 0).wait(3599).announced == ["opened stateinc statusinc", "statedec statusdec"]
     assert life.wait(1).announced[2:] == ["resolve"]
 
 
-def test_an_alarm_gives_up_facts_that_its_entity_lost():
+def test_tags_and_infos_removed_from_an_entity_are_removed_from_its_alarm():
     life = Life()
     life.known = KnownEntity({"site": "paris"}, tags=("prod",), team="net")
     assert (life.checks(2).alarm.tags, life.alarm.team) == (["prod"], "net")
@@ -199,7 +199,7 @@ def test_an_alarm_gives_up_facts_that_its_entity_lost():
     assert (life.do(Wake).alarm.tags, life.alarm.infos) == ([], {})
 
 
-def test_no_events_timeout_is_a_new_problem_and_never_lowers_the_state():
+def test_a_missing_events_timeout_clears_ack_and_cancel_and_never_lowers_the_state():
     life = Life().checks(2).do(Ack).do(Cancel).do(NoEvents, state=1).do(NoEvents, state=1)
     assert (life.alarm.state, life.status, life.alarm.ack, life.alarm.cancel) == (2, 5, None, None)
     assert life.announced[3:] == ["statusinc ackremove uncancel noevents"]
@@ -207,7 +207,7 @@ def test_no_events_timeout_is_a_new_problem_and_never_lowers_the_state():
     assert Life().do(NoEvents, state=0).alarm is None
 
 
-def test_no_events_timeout_opens_an_alarm_with_zero_events():
+def test_a_missing_events_timeout_opens_an_alarm_with_an_event_count_of_zero():
     life = Life().do(NoEvents, state=2, since=NOW - 600)
     assert (life.alarm.state, life.status, life.alarm.last_event, life.alarm.events_count) == (2, 5, NOW - 600, 0)
     assert life.do(NoEvents, state=0).alarm.state == 0
@@ -221,13 +221,13 @@ def test_renewed_stealthy_status_adds_no_status_step():
     assert [each.type for each in life.alarm.steps[before:]] == ["statedec"]
 
 
-def test_a_heartbeat_is_a_service_of_its_host():
+def test_a_heartbeat_has_the_entity_id_of_a_service_on_its_host():
     beat = Heartbeat(id="backup", every="1d", component="db1")
     beat.check()
     assert beat.entity_id == "resource:db1/backup"
 
 
-def test_expiring_alert_does_not_clear_the_no_events_status():
+def test_an_expiring_alert_does_not_clear_a_missing_events_alarm():
     life = Life().apply(check(1, 0, "", alert_fingerprint="f", alert_ends=NOW + 100)).do(NoEvents, state=2).wait(100)
     assert (life.alarm.state, life.status) == (2, 5)
     assert life.do(NoEvents, state=0).alarm.state == 0
@@ -251,6 +251,6 @@ def test_an_alarm_gains_and_loses_the_business_services_of_its_entity():
     assert (life.checks(2).alarm.business_services, life.alarm.impact) == (None, 0)
 
 
-def test_the_history_records_that_a_window_does_not_excuse_downtime():
+def test_alarm_history_flags_maintenance_that_still_counts_as_downtime():
     alarm = Life([window(0, 60, excuses_downtime=False)]).checks(2).alarm
     assert [step.type for step in alarm.steps if UNEXCUSED in step.counts] == ["pbhenter"]

@@ -43,7 +43,7 @@ def changed(
     ("state", "cancelled", "expected"),
     [(0, False, OFF), (1, False, ONGOING), (3, False, ONGOING), (0, True, CANCELLED), (2, True, CANCELLED)],
 )
-def test_the_status_follows_from_state_and_cancel(state, cancelled, expected):
+def test_the_status_is_off_when_ok_and_ongoing_when_failing_unless_cancelled(state, cancelled, expected):
     assert status_of(state, cancelled) == expected
 
 
@@ -144,7 +144,7 @@ def test_back_to_ok_the_alarm_stays_open_and_the_next_problem_reopens_it():
     assert (again.id, again.status, again.created) == (first.id, ONGOING, NOW)
 
 
-def test_a_change_says_which_fields_changed():
+def test_an_alarm_update_reports_the_names_of_the_changed_fields():
     change = changed(check(0, 10, "e2", "all is well"), alarm_after(check(2, 0, "e1", "too hot")))
     assert change.kind == "changed"
     assert change.fields == {"state", "status", "updated", "last_event", "output", "events_count", "wake_at"}
@@ -172,12 +172,12 @@ def test_unchanged_check_updates_only_last_event_and_count():
     assert change.alarm.last_event == NOW + 10
 
 
-def test_another_check_of_the_same_second_is_counted():
+def test_a_second_check_with_the_same_timestamp_increments_the_event_count():
     change = changed(check(2, 0, "e2"), alarm_after(check(2, 0, "e1")))
     assert (change.kind, change.alarm.events_count, change.alarm.last_event) == ("seen", 2, NOW)
 
 
-def test_an_event_whose_id_is_in_a_step_is_a_repeat():
+def test_an_event_already_in_the_alarm_history_is_treated_as_a_duplicate():
     first = changed(check(2, 0, "e1"), None)
     again = changed(check(2, 0, "e1"), first.alarm)
     assert again.kind == "repeat"
@@ -233,11 +233,11 @@ def test_check_older_than_the_last_unchanged_check_is_ignored():
     assert apply(check(0, 15, "e3"), alarm, RULES) is None
 
 
-def test_a_check_of_the_same_time_is_not_late():
+def test_a_check_with_the_same_timestamp_as_the_previous_one_is_applied():
     assert changed(check(0, 0, "e2"), alarm_after(check(2, 0, "e1"))).alarm.state == 0
 
 
-def test_an_operators_clock_does_not_make_checks_late():
+def test_a_check_older_than_an_operator_action_is_still_applied():
     alarm = alarm_after(check(2, 0, "e1"), act(Ack, 30, "a1"), check(0, 10, "e2"))
     assert alarm.state == 0
     assert [step.t - NOW for step in alarm.steps] == [0, 0, 30, 30, 30]
@@ -461,7 +461,7 @@ def test_soft_states_apply_when_enabled():
     assert not can_skip_lifecycle(check(3, 1, "e2", state_type=0), None, SOFT, LATER)
 
 
-def test_only_events_without_effect_can_skip_the_lifecycle():
+def test_only_events_without_effect_skip_full_alarm_processing():
     alarm = alarm_after(check(2, 0, "e1", "x", long_output="y"))
     same = check(2, 1, "e2", "x", long_output="y")
     assert can_skip_lifecycle(same, alarm, RULES, LATER)
@@ -517,7 +517,7 @@ def test_change_kind_is_derived_from_the_steps_of_the_event():
     assert kinds == {"e1": "opened", "e2": "changed", "r1": "resolved"}
 
 
-def test_the_fields_of_a_change_are_those_that_differ():
+def test_an_alarm_update_reports_exactly_the_fields_whose_values_differ():
     alarm = alarm_after(check(2, 0, "e1"))
     for event in (check(0, 1, "e2", "x"), act(Ack, 1, "e2"), act(Cancel, 1, "e2"), check(2, 9, "e2")):
         change = changed(event, alarm)
@@ -530,7 +530,7 @@ def test_the_fields_of_a_change_are_those_that_differ():
         assert change.alarm.steps == [*alarm.steps, *change.steps]
 
 
-def test_a_check_of_a_resource_opens_an_alarm_of_the_resource():
+def test_a_new_alarm_takes_its_host_service_and_entity_id_from_the_check():
     event = Check(
         connector="nagios",
         connector_name="nag1",

@@ -22,7 +22,7 @@ def alarm(resolved, *steps):
     return AlarmHistory(steps[0][0], resolved, [Step(kind, t, "", "", value, "") for t, kind, value in steps])
 
 
-def test_without_history_every_share_is_zero():
+def test_an_empty_time_range_has_zero_time_in_each_state_and_no_availability():
     timeline = intervals(Period(NOW, NOW), [], [])
     assert (measure(timeline).shares(), totals(timeline, {1, 2, 3}).availability) == ([0, 0, 0, 0], None)
 
@@ -41,7 +41,7 @@ def test_the_state_before_the_range_carries_into_it_and_an_entity_without_an_ala
     assert [totals(timeline, down).availability for down in ({1, 2, 3}, {2})] == [Fraction("0.6"), Fraction("0.9")]
 
 
-def test_maintenance_time_comes_from_steps_during_an_alarm_and_windows_otherwise():
+def test_maintenance_time_comes_from_alarm_history_if_any_and_otherwise_from_windows():
     history = alarm(60, (20, "stateinc", 2), (20, "pbhenter", 2), (30, "pbhleave", 2), (50, "pbhenter", 2))
     windows = [MaintenancePeriod(10, 40), MaintenancePeriod(15, 18), MaintenancePeriod(90, inf)]
     assert measure(intervals(Period(0, 100), [history], windows)) == StateDurations((40, 0, 20, 0), 40)
@@ -51,7 +51,7 @@ def test_a_range_that_is_all_maintenance_has_no_availability():
     assert totals(intervals(Period(0, 100), [], [MaintenancePeriod(-inf, inf)]), {2}).availability is None
 
 
-def test_a_window_that_does_not_excuse_downtime_changes_no_figure():
+def test_maintenance_that_counts_as_downtime_does_not_change_availability():
     muted = Step("pbhenter", 20, "", "", 2, "", {UNEXCUSED: 1})
     history = AlarmHistory(20, 60, [Step("stateinc", 20, "", "", 2, ""), muted])
     window = MaintenancePeriod(10, 90, excuses_downtime=False)

@@ -90,7 +90,7 @@ MOVED = "RECURRENCE-ID;TZID=Europe/Paris:20260329T220000 DTSTART:20260330T100000
 DROPPED = "RECURRENCE-ID;VALUE=DATE:20260405 STATUS:CANCELLED"
 
 
-def test_periods_are_moved_and_cancelled_in_one_file_or_in_a_later_one():
+def test_moved_and_cancelled_occurrences_apply_from_the_same_or_a_later_import():
     together = imported(ics(MOVED, DROPPED, WEEKLY), "UTC")
     later = imported(ics(MOVED, DROPPED), "UTC", imported(ics(WEEKLY)))
     assert periods(together) == periods(later) == ["03-22 21:00 1h", "03-30 10:00 2h"]
@@ -212,7 +212,7 @@ def test_a_title_that_mentions_a_cancellation_cancels_nothing():
     assert starts(f"{ONCE} SUMMARY:Cancelled~orders:~database~repair") == ["03-10 22:00"]
 
 
-def test_the_method_of_one_notice_does_not_cancel_the_others_in_the_file():
+def test_a_cancel_method_applies_only_to_its_own_calendar_in_a_combined_file():
     content = ics(ONCE) + "\n" + ics(WEEKLY, head="METHOD:CANCEL").replace("UID:u", "UID:other")
     assert periods(imported(content)) == ["03-10 22:00 4h"]
 
@@ -228,7 +228,7 @@ def test_moved_period_is_removed_when_a_newer_series_deletes_it(change):
     assert "03-30 10:00" in starts(f"SEQUENCE:1 {MOVED}", f"SEQUENCE:2 {WEEKLY}")
 
 
-def test_a_change_replaces_an_event_that_does_not_recur():
+def test_a_recurrence_id_override_replaces_a_non_recurring_event():
     assert starts(ONCE, "RECURRENCE-ID:20260310T220000Z DTSTART:20260312T220000Z DURATION:PT1H") == ["03-12 22:00"]
 
 
@@ -243,7 +243,7 @@ def test_a_change_replaces_an_event_that_does_not_recur():
         ("COUNT=9;UNTIL=20260318", [10, 17]),
     ],
 )
-def test_a_series_begins_with_its_start_and_stops_at_its_earlier_end(rule, expected):
+def test_a_series_includes_dtstart_and_ends_at_the_earlier_of_count_and_until(rule, expected):
     assert days(imported(ics(f"{ONCE} RRULE:FREQ=WEEKLY;{rule}")), "UTC") == expected
 
 
@@ -253,7 +253,7 @@ def test_events_with_the_same_uid_and_version_are_all_imported():
     assert starts(later, ONCE, f"{ONCE} STATUS:CANCELLED") == ["03-17 22:00"]
 
 
-def test_the_later_stamp_decides_between_equal_sequence_numbers():
+def test_the_later_dtstamp_wins_between_events_with_the_same_sequence_number():
     content = ics(f"{ONCE} DTSTAMP:20260302T080000Z", f"{WEEKLY} DTSTAMP:20260301T080000Z")
     assert periods(imported(content)) == ["03-10 22:00 4h"]
     assert ["other versions" in each.note for each in entries_of(content, "").values()] == [True]
@@ -351,12 +351,12 @@ def test_a_change_to_all_later_periods_splits_the_series(series, changes, expect
     assert [each[3:] for each in periods(imported(ics(f"{ONCE} {series}", *changes), "UTC"))] == expected
 
 
-def test_a_change_that_the_rule_cannot_follow_is_rejected():
+def test_a_series_change_that_the_rrule_cannot_express_is_rejected():
     [entry] = entries_of(ics(f"{ONCE} RRULE:FREQ=MONTHLY;BYDAY=2TU,3TU", A_DAY_LATER), "").values()
     assert "begin a new one" in entry.problem
 
 
-def test_a_newer_series_outdates_the_moved_periods_of_an_older_one():
+def test_moved_occurrences_from_an_older_version_of_a_series_are_outdated():
     [series_id] = entries_of(ics(WEEKLY), "")
     records = {series_id: ImportRecord(Version(2), "")}
     for events in ([WEEKLY, MOVED], [MOVED]):
@@ -365,7 +365,7 @@ def test_a_newer_series_outdates_the_moved_periods_of_an_older_one():
     assert outdated_ids(entries_of(ics(f"SEQUENCE:2 {WEEKLY}", MOVED), ""), records) == set()
 
 
-def test_an_event_is_unchanged_until_its_times_change():
+def test_a_reimported_event_counts_as_changed_if_its_times_differ_but_not_its_title():
     [(name, window)] = imported(ics(ONCE)).items()
     record = ImportRecord(Version(), digest_of(entries_of(ics(ONCE), "")[name]))
     events = (f"{ONCE} SUMMARY:new", ONCE.replace("4H", "5H"), f"{ONCE} RDATE:20260401T220000Z")
@@ -373,7 +373,7 @@ def test_an_event_is_unchanged_until_its_times_change():
     assert not is_unchanged(entries_of(ics(ONCE), "")[name], record, None)
 
 
-def test_a_window_that_was_ended_before_imports_were_recorded_stays_ended():
+def test_reimport_keeps_a_window_ended_even_without_a_record_of_its_first_import():
     [(name, window)] = imported(ics(ONCE)).items()
     entry, stop = entries_of(ics(ONCE), "")[name], datetime(2026, 3, 10, 23, tzinfo=UTC)
     assert is_unchanged(entry, None, window | {"stop": stop, "updated": stop})

@@ -49,13 +49,13 @@ def test_period_starting_in_a_dst_gap_can_be_ended():
     assert list(schedule_of(past).periods(0)) == [(at("2026-03-29T01:00Z"), now)]
 
 
-def test_ending_stops_every_period_that_overlaps():
+def test_ending_a_recurring_window_stops_all_its_currently_running_periods():
     long = window("w", "2026-03-01T22:00", "2026-03-04T22:00", rrule="FREQ=DAILY")
     now = at("2026-03-10T12:00Z")
     assert schedule_of(end_current_period(long, now)[0]).next(now).start == at("2026-03-10T21:00Z")
 
 
-def test_a_scope_with_some_services_of_a_host_does_not_hold_the_host():
+def test_a_scope_of_a_hosts_services_allows_no_window_on_the_host_itself():
     scope = Scope((frozenset({"web1/*"}),))
     assert is_within_scope(scope, {"entities": ["resource:web1/disk"]})
     covers = {"pattern": {"a": 1}, "hosts": ["web1"], "entities": ["component:web1"]}

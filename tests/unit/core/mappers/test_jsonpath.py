@@ -38,7 +38,7 @@ DOCUMENT: dict[str, Any] = {
         ("$['']", ABSENT),
     ],
 )
-def test_path_selects_the_expected_value(path, found):
+def test_paths_support_nested_keys_quoted_keys_and_negative_indexes(path, found):
     assert Path(path, "x").find(DOCUMENT, "part") == found
 
 

@@ -204,7 +204,7 @@ REFUSED = [
 
 
 @pytest.mark.parametrize(("document", "field", "allowed"), REFUSED, ids=str)
-def test_invalid_mapper_is_rejected(document, field, allowed):
+def test_an_invalid_mapper_is_rejected_with_the_field_and_the_allowed_values(document, field, allowed):
     (error,) = build_rule_set(KIND, [document], {}).refused
     assert error.field == field
     assert allowed in str(error)
@@ -334,6 +334,6 @@ def test_templates_read_the_named_groups_of_the_pattern(pattern, expected):
     assert event["resource"] == expected
 
 
-def test_field_named_match_is_not_hidden_by_the_groups():
+def test_regex_groups_do_not_shadow_a_payload_field_named_match():
     document = mapper({"resource": "{{ match }}"}, pattern={"host": {"$regex": "(?P<x>w)"}})
     assert map_with(document, {"host": "web1", "match": "own"}) == [{"resource": "own"}]

@@ -163,12 +163,12 @@ def nested(depth: int, inner: Any) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("pattern", MATCHES, ids=str)
-def test_matching_pattern_returns_true(pattern):
+def test_a_pattern_matches_an_event_that_meets_its_conditions(pattern):
     assert compile_pattern(pattern)(EVENT) is True
 
 
 @pytest.mark.parametrize("pattern", MISSES, ids=str)
-def test_non_matching_pattern_returns_false(pattern):
+def test_a_pattern_does_not_match_an_event_that_fails_a_condition(pattern):
     assert compile_pattern(pattern)(EVENT) is False
 
 
@@ -221,7 +221,7 @@ def test_patterns_match_plain_documents():
     assert not matches({})
 
 
-def test_top_level_field_takes_precedence_over_extra():
+def test_a_top_level_field_takes_precedence_over_an_extra_field_of_the_same_name():
     matches = compile_pattern({"a": 1})
     assert matches({"a": 1, "extra": {"a": 2}})
     assert matches({"extra": {"a": 1}})
@@ -286,6 +286,6 @@ def test_a_key_may_have_dots(path, subject):
     assert compile_pattern({f"{path}.more": {"$exists": False}})(subject)
 
 
-def test_pattern_works_on_a_struct_without_extra():
+def test_patterns_match_objects_that_have_no_extra_fields_attribute():
     host = msgspec.defstruct("Host", ["name"])("web")
     assert compile_pattern({"name": "web", "team": {"$exists": False}})(host)

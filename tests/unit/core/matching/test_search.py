@@ -55,13 +55,13 @@ def test_leading_minus_is_literal_when_negation_is_unsupported():
         (["*"], [3, "3", "03", 1, True, "yes", ["3", "x"]]),
     ],
 )
-def test_an_info_is_found_whatever_its_type(asked, found):
+def test_info_search_matches_string_number_boolean_and_list_values(asked, found):
     [wanted] = search.of_infos(("a", each) for each in asked)
     values = [3, "3", "03", 1, True, "yes", ["3", "x"], None]
     assert [each for each in values if pattern.compile(wanted)({"infos": {"a": each}})] == found
 
 
-def test_several_names_mean_any_of_them():
+def test_several_values_for_one_filter_are_combined_with_or():
     assert search.any_of("team", ["a", "b*"]) == {"$or": [{"team": "a"}, {"team": {"$like": "b*"}}]}
 
 
@@ -80,7 +80,7 @@ def test_too_many_wildcards_are_refused():
         ({"output": {"$like": "*", "$not": {"$word": "DISK"}}}, ["di k"]),
     ],
 )
-def test_wildcard_spans_a_name_but_not_words_in_a_text_search(asked, found):
+def test_a_wildcard_crosses_whitespace_in_a_field_filter_but_not_in_a_word_search(asked, found):
     outputs = ["disk\nfull", "DISK é", "di k", 5, None]
     assert [each for each in outputs if pattern.compile(asked)({"output": each})] == found
 

@@ -25,7 +25,7 @@ OUTPUTS = {
 
 @pytest.mark.parametrize("output", OUTPUTS)
 @pytest.mark.parametrize("text", [PATH, f"{PATH}/voice/en", PATH[:-5], PATH.replace("/", r"\/"), quote(PATH, safe="")])
-def test_a_token_is_masked(output, text):
+def test_ack_link_tokens_are_masked_even_when_encoded_or_truncated(output, text):
     assert TOKEN[:-5] not in OUTPUTS[output](text)
 
 

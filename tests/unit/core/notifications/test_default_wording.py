@@ -22,7 +22,7 @@ def test_the_subject_states_severity_alarm_and_output():
     assert message(**DISK).subject == "CRITICAL db01 disk: 97% full"
 
 
-def test_the_body_has_what_the_person_on_call_needs():
+def test_the_body_shows_output_start_time_team_runbook_and_next_escalation():
     sent = message(
         **DISK,
         long_output="/var: 970 GB of 1 TB",
@@ -79,7 +79,7 @@ def test_an_escalation_says_who_did_not_respond():
         ("statedec", 0, 2, "It has recovered."),
     ],
 )
-def test_a_state_change_is_described_by_severity(step, state, previous, expected):
+def test_a_state_change_is_worded_as_worse_or_improved_by_severity_not_state_number(step, state, previous, expected):
     text = message(step, state=state, context={"previous_state": previous}).text
     assert step not in text
     assert expected in text
@@ -136,7 +136,7 @@ def test_a_group_that_has_cleared_is_resolved():
     assert "Lasted: 12m" in sent.details
 
 
-def test_a_resolved_cause_with_active_followers_is_not_labelled_resolved():
+def test_a_resolved_cause_with_active_grouped_alarms_is_not_labelled_resolved():
     sent = message("resolve", state=0, followers=GROUP | {"burning": 6})
     assert (sent.subject, tone_of(sent)) == ("CRITICAL 6 related alarms still active after sw1 recovered", "critical")
     assert json.loads(body_of(sent))["subject"] == "[critical] sw1 is over; 6 of 480 alarms behind it still burning"
@@ -172,7 +172,7 @@ def test_runbook_must_be_a_web_url(facts, expected):
         (message("comment", followers=GROUP), "[critical] sw1 is down; 60 hosts and 480 alarms behind it: comment"),
     ],
 )
-def test_a_webhook_keeps_the_subject_that_programs_parse(sent, expected):
+def test_webhook_subjects_keep_their_machine_readable_format(sent, expected):
     assert json.loads(body_of(sent))["subject"] == expected
 
 
@@ -196,7 +196,7 @@ def test_the_list_of_related_alarms_says_how_many_are_still_active():
     assert sent.content.list_title == "2 related alarms, 1 still active:"
 
 
-def test_the_resolution_of_a_cause_with_one_follower_is_in_the_singular():
+def test_the_resolution_of_a_cause_with_one_grouped_alarm_is_in_the_singular():
     group = {"alarms": 1, "hosts": 0, "burning": 0, "state": 0, "by": "host", "detail": "db01"}
     sent = message("resolve", component="db01", state=0, followers=group)
     assert sent.subject == "Resolved: db01. Its related alarm has cleared."

@@ -57,18 +57,18 @@ def test_a_delay_rule_on_the_cause_does_not_excuse_a_missing_page():
 
 
 @pytest.mark.parametrize("rule", [PAGE, PAGE | {"on": ["stateinc"]}, HOOK | {"on": ["opened"]}])
-def test_a_change_that_the_pipeline_lost_is_overdue(rule):
+def test_an_alarm_that_its_matching_rule_never_processed_is_diagnosed_as_overdue(rule):
     found = diagnosis(rule, PAGE | {"after": "1h"})
     assert (found.reason, found.rule) == ("unseen", "r0")
     assert found.deadline < NOW
 
 
-def test_missing_message_is_diagnosed_even_if_the_notice_claims_it_was_handled():
+def test_a_missing_message_is_diagnosed_even_if_the_alarm_is_recorded_as_handled():
     assert diagnosis(PAGE, notices=[notice()]) == Diagnosis("lost", "r0", deadline=BEGAN + 5 + 240)
     assert diagnosis(PAGE, notices=[notice(Phase.HANDLED)]) == Diagnosis("stuck", "r0", deadline=BEGAN + 5 + 660)
 
 
-def test_rule_on_specific_changes_is_idle_until_one_occurs():
+def test_a_rule_with_specific_triggers_owes_no_page_until_one_occurs():
     rule = PAGE | {"on": ["stateinc"]}
     assert diagnosis(rule, rules_saved_at={"r0": BEGAN + 1}).reason == "idle"
     assert diagnosis(rule, alarm=critical_alarm(steps=[step("stateinc", BEGAN, muted=True)])).reason == "idle"
@@ -77,7 +77,7 @@ def test_rule_on_specific_changes_is_idle_until_one_occurs():
     assert diagnosis(HOOK | {"on": ["opened"]}, alarm=worsened).reason == "idle"
 
 
-def test_the_deadline_counts_from_whatever_made_the_page_due():
+def test_the_delivery_deadline_starts_at_the_change_that_made_the_page_due():
     steps = [step("stateinc", BEGAN), step("pbhleave", NOW)]
     assert diagnosis(PAGE, alarm=critical_alarm(steps=steps)).deadline == NOW + 240
     assert diagnosis(PAGE | {"start": "2040-01-02T08:15:00Z"}).deadline == NOW + 240
@@ -87,7 +87,7 @@ def test_the_deadline_counts_from_whatever_made_the_page_due():
     assert diagnosis(PAGE, alarm=follower, cause=critical_alarm("sw", steps=steps)).deadline == NOW + 660
 
 
-def test_waiting_notice_is_stuck_unless_the_rule_has_a_long_delay():
+def test_a_page_that_is_still_waiting_counts_as_stuck_unless_the_rule_has_a_long_delay():
     waiting = [notice(Phase.WAITING, log=[LogEntry(NOW, Verdict("young", until=NOW + 5))])]
     assert diagnosis(PAGE | {"after": "12m"}, notices=waiting) == Diagnosis("young", "r0", until=NOW + 5)
     assert diagnosis(PAGE, notices=waiting) == Diagnosis("stuck", "r0", deadline=NOW + 5 + 660)

@@ -20,7 +20,7 @@ def timeouts(count=120):
     return [alarm(f"web{n % 30}", f"check{n}", output="socket timeout", parents=["sw-par-1"]) for n in range(count)]
 
 
-def test_the_same_output_behind_another_parent_is_listed_by_itself():
+def test_a_digest_does_not_merge_identical_outputs_under_different_parent_hosts():
     digest = build_digest([*timeouts(), alarm("pay01", "api", output="socket timeout", parents=["sw-lyo-1"])])
     assert digest.content.items == (
         "CRITICAL pay01 api: socket timeout",
@@ -61,7 +61,7 @@ def test_an_alarm_counts_once_with_its_latest_state():
     assert (digest.subject, digest.needs_attention) == ("Resolved: 4 alarms on a, b, c and 1 more", False)
 
 
-def test_active_followers_of_a_resolved_cause_lead_a_digest_of_resolutions():
+def test_a_digest_lists_still_active_grouped_alarms_before_resolutions():
     resolved = [alarm(f"web{n}", "http", "resolve", state=0) for n in range(138)]
     digest = build_digest([*resolved, message("resolve", state=0, followers=GROUP | {"burning": 6})])
     assert digest.subject == "CRITICAL 6 related alarms still active after sw1 recovered (+138 resolved)"
@@ -85,7 +85,7 @@ def test_a_webhook_gets_the_messages_of_a_digest_in_the_form_that_programs_parse
     }
 
 
-def test_a_handover_counts_the_open_alarms_unless_all_have_ended():
+def test_a_shift_handover_digest_counts_open_alarms_unless_all_have_resolved():
     handover = [alarm(host, "disk", context={"occasion": "handover"}) for host in "ab"]
     assert build_digest(handover).subject == "You are now on call: 2 open alarms (2 critical)"
     ended = [alarm(host, "disk", "resolve", state=0) for host in "ab"]

@@ -244,7 +244,7 @@ def test_muted_alarm_is_paged_when_the_mute_ends(field, mark, reason):
     assert desk.happen("", **{field: None}) == ["a opened > pager"]
 
 
-def test_alarm_closed_before_the_first_round_sends_nothing():
+def test_an_alarm_resolved_before_notification_processing_sends_nothing():
     desk = Desk(rule())
     desk.open()
     desk.records.encoded.clear()
@@ -267,7 +267,7 @@ def test_a_gap_in_the_rota_escalates_at_once():
     assert desk.notices["a/r"].log[0].verdict.text == "nobody is on call for rota:ops"
 
 
-def test_the_team_and_the_assignee_of_an_alarm_are_contacts():
+def test_a_rule_can_notify_the_team_and_the_assignee_of_an_alarm():
     desk = Desk(rule(after=0, to=["alarm:team", "alarm:assignee"]))
     assert desk.open(team="dba", owner="bob") == ["a opened > room ann@example.org"]
     assert desk.happen("assign", assignee=Assignee("ann", "", 0.0, "bob")) == ["a opened > bob@example.org"]
@@ -282,7 +282,7 @@ def test_updates_go_once_and_only_to_notified_recipients():
     assert desk.happen("stateinc", state=3) + desk.end() == []
 
 
-def test_action_rule_notifies_immediately_and_once_per_group():
+def test_a_rule_triggered_by_acks_notifies_immediately_and_once_per_group():
     desk = Desk(rule(on=["ack"]), rule("later", on=["ack"], start="2031-01-01T00:00:00Z"))
     assert desk.open("sw") + desk.open(**following()) == []
     assert desk.happen("ack", "sw", ack=ANN) + desk.happen("ack", ack=ANN) == ["sw ack > pager"]
@@ -290,13 +290,13 @@ def test_action_rule_notifies_immediately_and_once_per_group():
     assert desk.happen("ack", "sw", state=1) == []
 
 
-def test_individually_assigned_follower_notifies_its_assignee():
+def test_individually_assigned_grouped_alarm_notifies_its_assignee():
     desk = Desk(rule(on=["assign"], to=["alarm:assignee"]))
     assert desk.open("sw") + desk.open(**following()) == []
     assert desk.happen("assign", alone=True, assignee=Assignee("ann", "", 0.0, "bob")) == ["a assign > bob@example.org"]
 
 
-def test_change_stored_by_an_earlier_release_decodes_with_alone_false():
+def test_a_change_stored_by_an_earlier_release_is_not_read_as_an_individual_action():
     assert not msgspec.json.decode(b'["a", "e1", ["ack"], ["r"], [], 2, 5.0]', type=AlarmChange).alone
 
 
@@ -323,7 +323,7 @@ def test_recipients_of_a_deleted_rule_still_get_the_resolution():
     assert desk.end() == ["a resolve > room ann@example.org"]
 
 
-def test_a_cause_escalates_for_its_followers_until_these_are_handled():
+def test_reminders_about_a_root_cause_continue_until_its_grouped_alarms_are_acknowledged():
     desk = Desk(rule(pattern={"component": "a"}, after=0, repeat="10m"))
     assert desk.open("sw") == []
     assert desk.open(**following()) == ["sw opened > pager"]
@@ -342,7 +342,7 @@ def test_alarm_grouped_after_paging_stops_reminders_but_sends_its_resolution():
     assert desk.end() == ["a resolve > pager"]
 
 
-def test_followers_of_a_cause_that_is_ok_again_wait_until_they_leave_it():
+def test_alarms_under_a_recovered_root_cause_are_paged_once_they_leave_its_group():
     desk = Desk(rule())
     assert desk.open("sw") + desk.open(**following()) + desk.happen("statedec", "sw", state=0) + desk.wait(59) == []
     assert desk.happen("leave", cause=None) == ["a opened > pager"]
@@ -364,7 +364,7 @@ def test_an_operator_sends_an_alarm_once_to_each_receiver():
     assert list(desk.notices) == [f"a/{BY_HAND}"]
 
 
-def test_notice_of_a_deleted_alarm_is_closed():
+def test_deleting_an_alarm_cancels_its_pending_page():
     desk = Desk(rule())
     desk.open()
     desk.alarms.clear()
@@ -379,7 +379,7 @@ def test_a_long_log_keeps_its_beginning_and_its_end():
     assert [each.t for each in notice.log] == [*range(10), *range(110 - MAX_LOG_ENTRIES, 100)]
 
 
-def test_a_rule_with_a_notifier_is_held_back_by_neither_an_ack_nor_time():
+def test_a_rule_with_its_own_notifier_ignores_acks_and_the_paging_delay():
     desk = Desk(rule(to=[], notifier="webhook"))
     desk.rules, (direct,) = build_rule_set(KIND, [], {}), desk.rules.rules
     desk.open(ack=ANN)
@@ -403,7 +403,7 @@ def test_a_contact_with_a_bad_address_is_refused():
         Contact(id="ann", to=["room", "the room"]).check()
 
 
-def test_rule_does_not_trigger_if_only_its_indexed_condition_matches():
+def test_a_rule_does_not_trigger_if_only_part_of_its_pattern_matches():
     desk = Desk(rule(after=0, pattern={"component": "a", "state": {"$gte": 3}}))
     assert desk.open() == []
     assert desk.change.triggered == ()
@@ -468,7 +468,7 @@ def test_the_end_of_a_snooze_pages_the_first_step_and_restarts_the_clock():
     assert (desk.wait(15 * MINUTE - 1), desk.wait(1)) == ([], ["a escalation > boss"])
 
 
-def test_a_warning_that_comes_to_match_is_paged_although_the_rule_is_only_on_opened():
+def test_a_rule_for_new_alarms_pages_a_warning_that_later_turns_critical():
     desk = Desk(rule(after=0, on=["opened"]))
     assert desk.open(state=1) + desk.happen("stateinc", state=2) == ["a opened > pager"]
 
@@ -552,7 +552,7 @@ def test_the_fallback_is_paged_once_and_then_reminded():
     assert desk.wait(HOUR) + desk.end() == ["a reminder > boss", "a resolve > boss"]
 
 
-def test_each_team_behind_a_cause_escalates_by_itself():
+def test_each_team_with_alarms_under_one_root_cause_escalates_independently():
     desk = Desk(rule(after=0, pattern={"team": {"$in": ["web", "bob"]}, "state": 2}, to=["alarm:team"], **TO_BOSS))
     desk.fail("bob@example.org", "boss")
     desk.open("sw")
@@ -573,13 +573,13 @@ def test_ack_before_the_first_page_suppresses_the_page_for_the_cause():
     assert desk.open("sw") + desk.open(**following()) + desk.wait(30) + desk.ack("sw") + desk.wait(HOUR) == []
 
 
-def test_a_cause_that_stays_open_while_ok_hides_its_followers_for_five_minutes_at_most():
+def test_a_cause_that_stays_open_while_ok_hides_its_grouped_alarms_for_five_minutes_at_most():
     desk = Desk(rule())
     assert desk.open("sw") + desk.open(**following()) + desk.happen("statedec", "sw", state=0) + desk.wait(304) == []
     assert desk.wait(1) == ["sw opened > pager"]
 
 
-def test_a_flapping_cause_is_paged_again_when_its_group_has_multiplied():
+def test_a_flapping_root_cause_is_paged_again_when_its_group_doubles():
     def group(size: int) -> Followers:
         return Followers(size, size, size, 2, "parent", "sw")
 
@@ -599,7 +599,7 @@ def test_ack_from_a_message_link_notifies_the_other_recipients():
     assert desk.ack(alone=True, from_message="ann@example.org") == ["a ack > room bob@example.org"]
 
 
-def test_repeating_receiver_is_sent_the_ack_and_the_resolution():
+def test_a_receiver_that_repeats_pages_is_sent_the_ack_and_the_resolution():
     desk = Desk(rule(after=0, on=["opened"], to=["pager", "room"]), repeating={"pager"})
     desk.open()
     assert desk.ack() + desk.end() == ["a ack > pager", "a resolve > pager"]
@@ -625,14 +625,14 @@ def test_routing_records_individual_actions_and_their_originating_message():
 
 
 @pytest.mark.parametrize(("pattern", "relevant"), [({"state": 2}, False), ({"output": "full"}, True)])
-def test_a_new_output_matters_only_if_a_pattern_reads_it(pattern, relevant):
+def test_an_output_change_is_processed_only_if_a_rule_matches_on_output(pattern, relevant):
     desk = Desk(rule(pattern=pattern))
     desk.open()
     check = normalise(SOURCE | {"state": 2}, MONDAY)
     assert is_relevant(check, snapshot_alert(desk.alarms["a"]), desk.rules) is relevant
 
 
-def test_a_message_carries_the_step_that_it_reports():
+def test_a_message_includes_the_alarm_history_entry_that_triggered_it():
     desk = Desk()
     desk.open()
     alarm = structs.replace(desk.alarms["a"], steps=[Step("comment", 1.0, "ann", "looking", 2, "e7")])
@@ -668,23 +668,23 @@ def with_late_follower() -> Desk:
     return desk
 
 
-def test_a_short_recovery_of_a_late_follower_does_not_restart_its_escalation():
+def test_a_brief_recovery_of_an_alarm_that_joined_its_group_late_does_not_restart_escalation():
     desk = with_late_follower()
     assert desk.wait(13 * MINUTE) + desk.happen("statedec", state=0) + desk.wait(MINUTE) == []
     assert desk.happen("stateinc", state=2) == []
     assert desk.wait(MINUTE) == ["sw escalation > boss"]
 
 
-def test_a_late_follower_is_paged_again_when_its_own_acknowledgement_ends():
+def test_an_alarm_that_joined_its_group_late_is_paged_again_when_its_ack_is_removed():
     desk = with_late_follower()
     assert desk.ack() + desk.happen("ackremove", ack=None) == ["sw reminder > pager"]
 
 
-def test_removing_the_ack_of_a_cause_pages_even_right_after_a_late_follower():
+def test_removing_a_root_cause_ack_pages_even_right_after_a_new_alarm_joined_the_group():
     assert with_late_follower().happen("ackremove", "sw", ack=None) == ["sw reminder > pager"]
 
 
-def test_a_late_follower_turns_an_undelivered_announcement_into_an_escalation():
+def test_an_alarm_joining_an_acknowledged_group_shares_the_pending_page_and_then_escalates():
     desk = Desk(rule(after="1m", pattern={"component": {"$ne": "sw"}}, **TO_BOSS))
     desk.fail("pager", result=DeliveryResult.PENDING)
     assert desk.open("sw") + desk.open("early", **following()) + desk.ack("sw") + desk.wait(30) == []
@@ -706,7 +706,7 @@ def test_a_destination_of_two_steps_that_come_due_together_gets_one_page():
     assert desk.wait(15 * MINUTE) == ["a opened > bob@example.org"]
 
 
-def test_a_gap_that_two_steps_fall_into_is_recorded_once():
+def test_a_rota_gap_that_affects_two_escalation_steps_is_logged_once():
     desk = Desk(rule(after=0, to=["rota:ops/3"], escalate=[{"after": "1m", "to": ["rota:ops/3"]}]))
     assert (desk.open(), desk.why()) == ([], ["gap"])
 
@@ -732,7 +732,7 @@ def test_alarm_stays_marked_unnotified_if_the_fallback_also_fails():
     assert (desk.open(), desk.marks) == (["a opened > pager", "a opened > boss"], {"a": "failed"})
 
 
-def test_rule_without_opened_waits_for_one_of_its_triggers():
+def test_a_rule_triggered_only_by_state_changes_does_not_page_when_the_alarm_opens():
     desk = Desk(rule(after=0, on=["statedec"]))
     assert desk.open(state=3) + desk.happen("statedec", state=2) == ["a opened > pager"]
 
@@ -764,13 +764,13 @@ def test_undelivered_webhook_message_marks_the_alarm_as_delayed():
     assert (desk.wait(180), desk.marks) == ([], {"a": "delayed"})
 
 
-def test_a_failed_feed_about_a_follower_needs_no_fallback_while_its_cause_pages():
+def test_a_failed_webhook_for_a_grouped_alarm_needs_no_fallback_if_its_cause_was_paged():
     desk = Desk(rule("feed", to=[], notifier="webhook"), rule(after=0), fallback=["boss"])
     desk.fail("")
     assert (desk.open("sw") + desk.open(**following()), desk.marks) == (["sw opened > pager"], {})
 
 
-def test_a_cause_that_matches_later_than_its_followers_sets_its_own_timer():
+def test_a_root_cause_that_matches_after_its_grouped_alarms_waits_for_its_own_delay():
     desk = Desk(rule(after="1m", to=["alarm:team"]))
     desk.open("sw", state=1, team="bob")
     assert desk.open(team="web", **following()) + desk.wait(MINUTE) == ["sw opened > web@example.org"]
@@ -778,7 +778,7 @@ def test_a_cause_that_matches_later_than_its_followers_sets_its_own_timer():
     assert desk.wait(MINUTE) == ["sw opened > bob@example.org"]
 
 
-def test_a_team_does_not_inherit_the_escalation_of_another_whose_follower_has_recovered():
+def test_a_team_does_not_inherit_another_teams_escalation_in_the_same_group():
     desk = Desk(rule(after=0, pattern={"team": {"$in": ["web", "bob"]}, "state": 2}, to=["alarm:team"], **TO_BOSS))
     desk.open("sw")
     desk.open("a", team="web", **following())
@@ -789,7 +789,7 @@ def test_a_team_does_not_inherit_the_escalation_of_another_whose_follower_has_re
     assert desk.wait(14 * MINUTE) == []
 
 
-def test_acknowledged_followers_do_not_wait_for_grouping():
+def test_acknowledged_grouped_alarms_do_not_wait_for_grouping():
     desk = Desk(rule(pattern={"component": "a"}))
     desk.open("sw")
     desk.open(**following())
@@ -810,7 +810,7 @@ def test_two_rules_report_an_action_once_to_a_receiver():
     assert desk.open() + desk.happen("comment") == ["a comment > pager"]
 
 
-def test_a_rule_with_a_notifier_that_is_only_on_resolve_is_silent_during_maintenance():
+def test_a_resolve_only_webhook_rule_sends_nothing_during_maintenance():
     desk = Desk(rule(to=[], notifier="webhook", on=["resolve"], pattern={"component": "a"}))
     desk.open(maintenance=Maintenance("w", "maintenance", "", "ann", None))
     alert = snapshot_alert(desk.alarms["a"]) | {"open": False, "steps": [{"type": "resolve"}]}
@@ -822,7 +822,7 @@ def test_a_rule_with_a_notifier_that_is_only_on_resolve_is_silent_during_mainten
     assert [len(each) for each in senders] == [0, 1]
 
 
-def test_the_directory_knows_the_fallback_and_the_kinds_of_receivers():
+def test_the_recipient_directory_lists_fallback_alert_tracking_and_repeating_receivers():
     receivers = {name: Receiver(id=name, notifier=name) for name in ("pagerduty", "pushover", "slack")}
     settings = {"default": NotificationSettings(id="default", fallback=["slack"])}
     stored = {"receiver": receivers, "contact": {}, "rota": {}, "notification-settings": settings}
@@ -846,14 +846,14 @@ def test_person_on_call_gets_the_resolution_after_the_rule_switches_to_a_rota():
     assert desk.round(woken=["a"]) + desk.end() == ["a resolve > ann@example.org"]
 
 
-def test_acknowledging_a_cause_does_not_mark_a_follower_that_another_rule_has_reported():
+def test_acknowledging_a_root_cause_does_not_mark_an_already_paged_alarm_as_unnotified():
     desk = Desk(rule(after=0), rule("teams", after=0, to=["alarm:team"]), fallback=["boss"])
     desk.open("sw", team="web")
     assert desk.open(**following()) + desk.ack("sw") == []
     assert desk.marks == {}
 
 
-def test_a_follower_that_is_paged_by_itself_is_not_marked_for_a_rule_that_pages_through_its_cause():
+def test_an_alarm_paged_before_it_was_grouped_is_not_marked_unnotified_by_another_rule():
     desk = Desk(rule(after=0), rule("slow", after="5m", to=["gone"], pattern={"component": "a"}), fallback=["boss"])
     assert desk.open() + desk.wait(2 * MINUTE) == ["a opened > pager"]
     assert desk.open("sw", state=1) + desk.happen("join", **following(since=desk.now)) == []
@@ -861,7 +861,7 @@ def test_a_follower_that_is_paged_by_itself_is_not_marked_for_a_rule_that_pages_
     assert desk.marks == {}
 
 
-def test_a_failed_page_about_a_worse_follower_marks_only_that_follower():
+def test_a_failed_page_about_a_more_severe_grouped_alarm_marks_only_it_as_unnotified():
     desk = Desk(rule(after=0))
     desk.open("sw", state=3)
     desk.fail("pager")
@@ -869,7 +869,7 @@ def test_a_failed_page_about_a_worse_follower_marks_only_that_follower():
     assert desk.marks == {"a": "failed"}
 
 
-def test_a_short_recovery_of_a_late_follower_sends_no_new_page_while_nobody_has_been_reached():
+def test_a_brief_recovery_of_a_newly_grouped_alarm_does_not_repeat_an_undelivered_page():
     desk = Desk(rule(after=0, pattern={"component": {"$ne": "sw"}, "state": 2}))
     desk.fail("pager", result=DeliveryResult.PENDING)
     assert desk.open("sw") + desk.ack("sw") + desk.open("early", **following()) == ["sw opened > pager"]
@@ -878,7 +878,7 @@ def test_a_short_recovery_of_a_late_follower_sends_no_new_page_while_nobody_has_
     assert desk.happen("statedec", state=0) + desk.wait(MINUTE) + desk.happen("stateinc", state=2) == []
 
 
-def test_acknowledging_a_late_follower_ends_its_escalation_while_nobody_has_been_reached():
+def test_acknowledging_a_newly_grouped_alarm_ends_escalation_even_before_delivery():
     desk = Desk(rule(after=0, pattern={"component": {"$ne": "sw"}, "state": 2}))
     desk.fail("pager", result=DeliveryResult.PENDING)
     assert desk.open("sw") + desk.ack("sw") + desk.open("early", **following()) == ["sw opened > pager"]
@@ -896,7 +896,7 @@ def test_an_address_that_a_contact_gains_after_the_page_gets_no_resolution():
     assert desk.end() == ["a resolve > web@example.org ann@example.org"]
 
 
-def test_a_flapping_cause_is_paged_when_its_group_grows_by_followers_that_are_not_due_yet():
+def test_a_flapping_cause_is_paged_on_group_growth_without_waiting_for_the_rule_delay():
     desk = Desk(rule(after="10m"))
     desk.open("sw", unstable=UnstableMark(FLAPPING, "f", MONDAY + HOUR))
     assert desk.wait(5) + desk.wait(2 * MINUTE) == ["sw opened flapping > pager"]
@@ -922,11 +922,11 @@ def test_escalation_stored_by_an_earlier_release_resumes_at_its_step():
     assert desk.wait(1) + desk.end() == ["a escalation > boss", "a resolve > pager room boss"]
 
 
-def test_acknowledged_notice_of_an_earlier_release_does_not_escalate():
+def test_an_alarm_acknowledged_before_an_upgrade_does_not_escalate():
     log = [{"t": MONDAY, "verdict": {"reason": "acknowledged", "detail": "ann"}}]
     assert upgraded(rule(), told=["pager"], log=log).notices["a/r"].runs == []
 
 
-def test_a_follower_of_an_earlier_release_keeps_its_cause_and_its_owners():
+def test_an_alarm_grouped_before_an_upgrade_keeps_its_root_cause_and_its_team():
     notice = upgraded(rule(), under="sw/r", names=["team:dba"]).notices["a/r"]
     assert (notice.under, notice.problem.owners) == ("sw/r", ("team:dba",))

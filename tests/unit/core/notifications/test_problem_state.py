@@ -67,7 +67,7 @@ def test_problem_is_waiting_while_delivery_is_pending():
     assert derive_problem_state(desk.alarms["a"], None, [notice]).reason == "delivering"
 
 
-def test_unnotified_mark_takes_precedence_and_names_the_address():
+def test_a_failed_delivery_is_shown_with_its_recipient_even_on_an_acknowledged_alarm():
     desk = Desk(rule(after=0))
     desk.fail("pager")
     desk.open("sw")
@@ -102,21 +102,21 @@ def test_a_problem_that_no_rule_pages_for_is_not_notified():
         ({"pending_until": MONDAY + 30}, ("pending", "", MONDAY + 30)),
     ],
 )
-def test_a_mute_has_an_author_and_an_end(fields, expected):
+def test_a_muted_alarm_shows_who_muted_it_and_until_when(fields, expected):
     desk = Desk(rule(after=0))
     desk.open(**fields)
     found = derive(desk)
     assert (found.state, found.reason, found.by, found.until) == ("muted", *expected)
 
 
-def test_ended_mute_is_hidden_before_the_sender_processes_it():
+def test_an_alarm_stops_showing_as_muted_as_soon_as_its_maintenance_ends():
     desk = Desk(rule(after=0))
     desk.open(maintenance=WINDOW)
     desk.alarms["a"].maintenance = None
     assert summarise(desk) == ("not_notified", "unseen")
 
 
-def test_a_follower_is_paged_through_its_cause_to_its_own_team():
+def test_a_grouped_alarm_is_paged_through_its_cause_to_its_own_team():
     desk = Desk(rule(to=["alarm:team"]))
     desk.open("sw", team="ann")
     desk.open("a", team="web", assignee=Assignee("ann", "", MONDAY, "bob"), **following())
@@ -128,12 +128,12 @@ def test_a_follower_is_paged_through_its_cause_to_its_own_team():
     assert without_cause_notice.reason == "unseen"
 
 
-def test_a_cause_that_no_rule_matches_is_paged_by_the_message_about_its_group():
+def test_an_unmatched_root_cause_counts_as_paged_when_its_group_was_paged():
     desk = open_group(rule(pattern={"component": "a"}, to=["alarm:team"]), team="web")
     assert derive(desk, "sw").reached == ("web",)
 
 
-def test_a_follower_waits_for_a_cause_that_has_recovered():
+def test_an_alarm_under_a_just_recovered_root_cause_is_shown_as_waiting():
     desk = Desk(rule())
     desk.open("sw")
     desk.open("a", **following())
@@ -142,7 +142,7 @@ def test_a_follower_waits_for_a_cause_that_has_recovered():
     assert (*summarise(desk), derive(desk).through) == ("waiting", "recovering", "sw")
 
 
-def test_the_acknowledgement_of_a_cause_mutes_only_the_followers_that_it_had():
+def test_acknowledging_a_root_cause_does_not_mute_alarms_that_join_later():
     desk = open_group(rule())
     desk.ack("sw")
     desk.wait(60)
@@ -154,14 +154,14 @@ def test_the_acknowledgement_of_a_cause_mutes_only_the_followers_that_it_had():
     assert (derive(desk, "late").state, derive(desk, "late").through) == ("muted", "sw")
 
 
-def test_the_window_of_a_cause_mutes_its_followers():
+def test_the_window_of_a_cause_mutes_its_grouped_alarms():
     desk = open_group(rule())
     desk.happen("pbhenter", "sw", maintenance=WINDOW)
     found = derive(desk)
     assert (found.state, found.detail, found.until, found.through) == ("muted", "work", MONDAY + 600, "sw")
 
 
-def test_with_several_rules_the_first_wait_is_shown_until_one_has_paged():
+def test_the_earliest_page_time_of_all_rules_is_shown_until_one_has_paged():
     desk = Desk(rule("a", after="1h"), rule("b", after="10s", to=["room"]), rule("c", after="20s", to=["boss"]))
     desk.open()
     assert derive(desk).until == MONDAY + 10
@@ -172,7 +172,7 @@ def test_with_several_rules_the_first_wait_is_shown_until_one_has_paged():
 @pytest.mark.parametrize(
     ("delivered", "reason"), [(Page(notification_id="n", at=MONDAY, severity=3), "delivered"), (None, "no_paging_rule")]
 )
-def test_a_rule_with_a_notifier_does_not_wait_outside_its_hours(delivered, reason):
+def test_an_off_hours_rule_with_its_own_notifier_is_not_shown_as_waiting(delivered, reason):
     desk = Desk()
     desk.open()
     recipients = [Recipient(name=PRIVATE_RECEIVER, delivered=delivered)]

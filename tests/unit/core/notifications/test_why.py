@@ -114,7 +114,7 @@ def test_dry_run_follows_escalations_through_a_handover_and_a_gap():
         (DIRECT, {"muted": MuteState(2, 3)}, {"lasts": "unstable"}, []),
     ],
 )
-def test_each_stage_says_why_it_holds_an_alarm_back(rule, fields, holding, plan):
+def test_a_dry_run_shows_which_stage_blocks_a_notification_and_why(rule, fields, holding, plan):
     (found,) = dry_run(rule, **fields)
     *before, outbox = found.stages
     assert {each.stage: each.verdicts[0].reason for each in before if not each.passed} == holding
@@ -123,14 +123,14 @@ def test_each_stage_says_why_it_holds_an_alarm_back(rule, fields, holding, plan)
 
 
 @pytest.mark.parametrize(("schedule", "is_sent"), [({}, True), (LATER, False)])
-def test_only_its_schedule_holds_a_write_back_rule_back(schedule, is_sent):
+def test_a_write_back_rule_obeys_its_schedule_but_ignores_maintenance_and_snooze(schedule, is_sent):
     muted = PLANNED | {"snooze": SnoozeMark("eve", "", 0, NOW + 90), "pending_until": NOW + 9}
     (found,) = dry_run({"notifier": "write-back-icinga"} | schedule, **muted)
     assert [(each.stage, each.passed) for each in found.stages] == [("schedule", is_sent), ("outbox", is_sent)]
     assert (found.on, found.subject, found.plan) == (["ack", "ackremove"], "", [])
 
 
-def test_follower_is_notified_through_its_cause_unless_that_is_in_maintenance():
+def test_grouped_alarm_is_notified_through_its_cause_unless_that_is_in_maintenance():
     (found,) = dry_run({"to": ["chat"]}, leader=alarm(id="c", component="sw"), **BEHIND)
     assert (describe_plan(found.stages[5].verdicts), describe_plan(found.plan)) == (["0 folded sw"], ["0 opened chat"])
     assert (found.plan[0].through, found.subject) == ("sw", "CRITICAL sw")
@@ -154,7 +154,7 @@ def test_a_problem_began_when_the_alarm_last_left_ok():
     assert (problem_started_at(alarm(steps=steps)), problem_started_at(alarm(steps=steps[:1]))) == (30, NOW - 60)
 
 
-def test_escalation_forecast_is_finite_and_does_not_modify_the_notice(monkeypatch):
+def test_the_escalation_forecast_is_bounded_and_does_not_modify_notification_state(monkeypatch):
     (ready,) = rules({"to": ["chat"], "escalate": [{"after": "1m", "to": ["pager"]}] * 5}).rules
     notice = Notice(id="a/r0", rule="r0", alarm_id="a", phase=Phase.WAITING, armed=True, since=0.0)
     before = msgspec.json.encode(notice)
@@ -205,7 +205,7 @@ def record(*, decided=(), messages=(), notice=None, foreseen=(), matches=True, *
         ({"decided": [("held", "unstable")], "messages": [message(NOW - 40)]}, ["-30 unstable"]),
     ],
 )
-def test_a_rule_without_a_notice_says_why_it_is_silent(facts, held):
+def test_a_matching_rule_that_has_sent_nothing_is_shown_with_the_reason(facts, held):
     found = record(**facts)
     assert (describe_plan(found.held()), found.matching()) == (held, ["r0"])
 
@@ -244,7 +244,7 @@ def test_resolved_alarm_is_matched_against_rules_in_its_earlier_state():
     assert applied_rules.explain_mismatch(ready.rule, alert).fields == ["component", "team"]
 
 
-def test_the_first_event_and_the_newest_are_shown():
+def test_a_long_event_history_is_shortened_to_the_first_and_the_newest_events():
     steps = [step("statecounter", e=""), *(step(kind, e=str(n)) for n in range(30) for kind in ("ack", "comment"))]
     found = applied_rules.with_trails(applied_rules.events_of(alarm(steps=steps)), {"0": []})
     assert [each.event_id for each in found] == ["0", *map(str, range(11, 30))]

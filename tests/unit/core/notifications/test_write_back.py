@@ -33,5 +33,5 @@ def test_an_acknowledgement_made_in_canopsis_is_written_and_is_removed_when_it_e
     ("tool", "settings", "sent"),
     [("icinga", {}, True), ("icinga", {"windows": False}, False), ("alertmanager", {}, False)],
 )
-def test_windows_are_sent_by_default_but_not_to_alertmanager(tool, settings, sent):
+def test_maintenance_windows_are_written_back_by_default_except_to_alertmanager(tool, settings, sent):
     assert NotificationRule(id="r", pattern={}, notifier=f"write-back-{tool}", settings=settings).sends_windows is sent

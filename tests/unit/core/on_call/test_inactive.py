@@ -21,7 +21,7 @@ SITE = {
 }
 
 
-def test_dependents_include_the_items_that_reach_the_contact_through_others():
+def test_dependents_of_a_contact_include_indirect_references():
     by_kind = {
         kind: {name: parse(kinds()[kind].struct, {"id": name} | fields) for name, fields in items.items()}
         for kind, items in SITE.items()

@@ -69,7 +69,7 @@ def test_on_call_lookup_does_not_iterate_over_past_turns(monkeypatch):
     assert len(asked) == 1
 
 
-def test_a_member_with_two_turns_is_not_their_own_second():
+def test_a_member_listed_twice_is_never_both_first_and_second_on_call():
     assert on_call(rota(members=["a", "a", "b"]), at("2026-03-24T00:00Z")) == ["a", "b"]
 
 
@@ -130,12 +130,12 @@ def firsts(found, since="2026-03-23T00:00Z", until="2026-04-04T00:00Z"):
     return "".join(each.contacts[0] for each in between(found, at(since), at(until)) if each.contacts)
 
 
-def test_days_outside_the_hours_use_up_no_turn():
+def test_a_rota_can_skip_days_outside_its_hours_when_rotating_members():
     assert firsts(rota(**WEEKDAYS, turns="covered")) == "abcabcabca"
     assert firsts(rota(**WEEKDAYS, turns="all")) == "abcabbcabc"
 
 
-def test_a_rota_of_an_earlier_release_changes_only_if_a_member_had_no_shift():
+def test_an_upgraded_rota_keeps_its_order_unless_a_member_would_never_be_on_call():
     assert firsts(rota(**WEEKDAYS)) == "abcabbcabc"
     assert firsts(rota(**WEEKDAYS, members=list("abcdefg"))) == "abcdefgabc"
 
@@ -165,14 +165,14 @@ def test_a_monthly_turn_changes_on_the_same_day_or_on_the_last():
     assert [on_call(quarterly, at(f"2036-01-01T{hour}:00Z"))[0] for hour in ("07", "08")] == ["a", "b"]
 
 
-def test_duty_lasts_until_the_first_on_call_changes():
+def test_the_current_shift_ends_only_when_the_first_person_on_call_changes():
     duty = duty_of(rota(overrides=[stand_in("x", place=2)]), at("2026-03-24T00:00Z"), {"a": "Alice"})
     assert (duty.first, duty.second, duty.next) == (Person("a", "Alice"), Person("b", "b"), Person("b", "b"))
     assert (duty.until, duty.gap) == (at("2026-03-30T09:00+02:00"), None)
     assert duty_of(rota(members=["a"]), at("2026-03-24T00:00Z"), {}).until is None
 
 
-def test_a_rota_without_turns_has_gaps_around_its_overrides():
+def test_a_rota_without_members_has_nobody_on_call_outside_its_overrides():
     found = parse(Rota, {"id": "x", "timezone": "Europe/Paris", "overrides": [stand_in("x")]})
     before, during = (duty_of(found, at(f"2026-03-24T{hour}:00Z"), {}) for hour in (12, 20))
     assert (before.first, before.next.id, before.gap.stop) == (None, "x", at("2026-03-24T18:00+01:00"))
@@ -207,7 +207,7 @@ def test_a_rota_is_exported_as_it_was_typed():
     assert canonical_form(rota(overrides=[stand_in("x")])) == OPS | {"overrides": [stand_in("x")]}
 
 
-def test_the_contact_of_a_past_override_is_not_needed():
+def test_a_past_override_no_longer_counts_as_a_reference_to_its_contact():
     found = rota(members=["a"], overrides=[stand_in("x")])
     assert found.contacts() == {"a": "members[0]", "x": "overrides[0].contact"}
     assert list(found.contacts(at("2026-04-01T00:00Z"))) == ["a"]

@@ -42,12 +42,12 @@ DIRECTORY = Directory(
         ("team:unknown", "net", ""),
     ],
 )
-def test_an_address_reaches_its_people_or_is_reported_as_missing(address, team, reached):
+def test_a_team_recipient_resolves_to_people_or_is_reported_as_missing(address, team, reached):
     audience = DIRECTORY.audience([address], [f"team:{team}"], START.timestamp() + 60)
     assert (audience.people, bool(audience.missing)) == (reached.split(), not reached)
 
 
-def test_team_recipient_is_valid_until_the_next_rota_handover():
+def test_resolved_team_recipients_expire_at_the_next_rota_handover():
     audience = DIRECTORY.audience(["alarm:team"], ["team:net"], START.timestamp() + 60)
     assert audience.destinations["ann@example.org"].via_rota
     assert audience.valid_until == START.timestamp() + 7 * 86_400

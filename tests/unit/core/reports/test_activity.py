@@ -32,11 +32,11 @@ def test_sms_and_push_within_a_minute_are_one_interruption_and_mail_is_none():
     assert (ann.counts, ann.nights) == ({"pages": 4, "night": 2}, {"2026-06-09"})
 
 
-def test_an_interruption_that_began_in_the_previous_span_is_not_counted_again():
+def test_an_interruption_across_two_reporting_intervals_is_counted_once():
     assert summed(("01:59:50", "sms"), ("02:00:30", "sms"), since="02:00").people["ann"].counts == {"pages": 1}
 
 
-def test_an_interruption_by_day_disturbs_no_night():
+def test_a_daytime_page_does_not_count_as_a_disturbed_night():
     ann = summed(("10:00", "sms")).people["ann"]
     assert (ann.counts, ann.nights) == ({"pages": 1, "business_hours": 1}, set())
 

@@ -97,7 +97,7 @@ def test_entities_outside_the_scope_of_the_reader_are_left_out(title):
     assert [row[0] for row in rows(title, hidden="component:web")] == ["db"]
 
 
-def test_an_sla_is_only_on_track_until_its_period_ends():
+def test_an_sla_is_reported_as_on_track_rather_than_met_until_its_period_ends():
     figures = june_figures(792), june_figures(793), june_figures(0, now=JUNE + DAY), june_figures(0, now=JUNE)
     met, *others = rows("SLA", sla=[SlaResult(each, None) for each in figures])
     assert met == ["shop", "99.900%", "99.9%", "13 min 12 s", "Met"]
@@ -116,6 +116,6 @@ def test_a_schedule_mails_the_last_period_that_has_ended_in_its_zone(every, name
     assert ReportSchedule(id="s", to=[], every=every).last_period(JUNE - HOUR, PARIS.zone).name == name
 
 
-def test_each_setting_changes_the_fingerprint_of_the_sums():
+def test_changing_report_settings_invalidates_stored_summaries():
     by_city = ReportSettings(id="default", site_info="city")
     assert len({each.fingerprint for each in (DEFAULT_SETTINGS, PARIS, by_city)}) == 3

@@ -35,7 +35,7 @@ def summed(*alarms, followers=()):
         (alarm(tags=[TEST_TAG]), ""),
     ],
 )
-def test_an_alarm_counts_once_in_each_figure_that_describes_it(stored, figures):
+def test_an_alarm_adds_one_to_each_report_counter_that_applies_to_it(stored, figures):
     assert summed(stored)[EVERYTHING].counts == dict.fromkeys(figures.split(), 1)
 
 
@@ -45,7 +45,7 @@ def test_response_times_end_at_the_first_acknowledgement_and_the_last_return_to_
     assert (sums.to_acknowledge.total, sums.to_recover.total) == (10, 50)
 
 
-def test_a_group_is_an_incident_of_the_teams_of_its_followers():
+def test_an_alarm_group_counts_as_one_incident_for_each_team_involved():
     sums = summed(alarm(team="net"), followers=[{"team": "web"}, {"team": "web"}])
     incidents = {Subject.of_key(key): each.counts["incidents"] for key, each in sums.items()}
     assert incidents == {Subject(): 1, Subject("team", "net"): 1, Subject("team", "web"): 1}
@@ -59,7 +59,7 @@ def test_outages_are_the_ten_longest_critical_incidents_and_those_that_still_las
 @pytest.mark.parametrize(
     ("acks", "status_changes", "needed"), [(1, 2, False), (2, 2, True), (1, 4, True)], ids=["plain", "acks", "flapped"]
 )
-def test_archived_steps_are_read_only_if_the_alarm_does_not_give_its_times(acks, status_changes, needed):
+def test_archived_steps_are_read_only_for_alarms_that_flapped_or_had_several_acks(acks, status_changes, needed):
     counter = step("statecounter", 0, ack=acks, statusinc=1, statusdec=status_changes - 1)
     assert needs_older_steps(alarm(steps=[counter], ack={"t": 5})) is needed
 
@@ -81,7 +81,7 @@ def test_a_night_that_was_disturbed_before_and_after_midnight_counts_once():
     assert added_up([day, day])[EVERYTHING].people == {"ann": PersonSums({"night": 2}, {"2026-06-01"})}
 
 
-def test_dropping_the_quieter_checks_keeps_the_totals():
+def test_trimming_the_per_check_counts_keeps_the_totals():
     sums = Sums(counts={"alarms": 6}, alarms_by_check={"noisy": 5, "quiet": 1}, pages_by_check={"quiet": 1})
     sums.drop_quieter_checks()
     assert sums == Sums(counts={"alarms": 6}, alarms_by_check={"noisy": 5})

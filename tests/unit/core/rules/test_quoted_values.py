@@ -28,7 +28,7 @@ def test_strings_and_patterns_are_not_converted():
     assert (rule.description, rule.pattern) == ("true", {"infos.rack": "12", "component": "007"})
 
 
-def test_a_choice_may_be_in_quotes_or_in_capitals():
+def test_enum_fields_accept_quoted_numbers_and_capitalised_words():
     document = {"id": "r", "pattern": {"tags": "a"}, "after": "5m", "state": "1", "watch": "Service"}
     rule = parse_submitted_rule(kinds()["silence-rule"], document)
     assert (rule.state, rule.watch) == (1, "service")
@@ -61,11 +61,11 @@ def test_unconvertible_value_is_rejected_naming_the_field(field, value):
         ({"$not": {"component": 1234}}, '"1234" in quotes'),
     ],
 )
-def test_a_comparison_that_is_never_true_is_rejected_but_still_loads(pattern, message):
+def test_a_pattern_that_can_never_match_is_rejected_on_save_but_not_on_load(pattern, message):
     with pytest.raises(InputError, match=message):
         flapping(pattern=pattern)
     assert parse(kinds()["flapping-rule"].struct, FLAPPING | {"pattern": pattern}).pattern == pattern
 
 
-def test_other_texts_in_a_pattern_are_accepted():
+def test_a_pattern_may_compare_status_with_arbitrary_text():
     assert flapping(pattern={"status": {"$ne": "firing"}}).pattern == {"status": {"$ne": "firing"}}

@@ -73,7 +73,7 @@ def test_a_refused_rule_names_rule_field_and_what_is_allowed(document, field, al
     assert str(error).startswith("rule ")
 
 
-def test_table_rows_are_validated():
+def test_a_lookup_table_row_that_is_not_an_object_is_rejected():
     with pytest.raises(InvalidRule, match=r"rule t: rows: \{'web': 5\} is not valid\. Use an object"):
         parse(Table, {"id": "t", "rows": {"web": 5}})
 
@@ -119,7 +119,7 @@ def test_invalid_tables_are_skipped():
     assert parse(Table, good).rows["web"] == {"team": "ops"}
 
 
-def test_every_kind_is_found_by_its_name():
+def test_rule_kinds_are_registered_by_name_with_their_path_and_type():
     assert {"event-filter", "table"} <= set(kinds())
     assert (kinds()["table"].path, kinds()["event-filter"].struct) == ("tables", FilterRule)
 

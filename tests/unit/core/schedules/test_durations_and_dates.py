@@ -62,14 +62,14 @@ class TestDurations:
             read(text)
 
 
-def test_a_capital_m_is_minutes_where_that_many_months_are_out_of_range():
+def test_the_unit_capital_m_means_minutes_only_if_months_would_be_out_of_range():
     assert heartbeat_interval("30M") == 1800
     with pytest.raises(InputError, match="30m for minutes, or days such as 900d"):
         durations.read_duration("30M", "--for", longest=3650 * 86_400)
 
 
 @pytest.mark.parametrize("text", ["soon", "2h"])
-def test_the_error_names_the_limits(text):
+def test_an_invalid_duration_error_states_the_allowed_range(text):
     with pytest.raises(InputError, match=r"--for: .* 1m to 1h: seconds, or with units such as"):
         durations.read_duration(text, "--for", shortest=60, longest=3600)
 
@@ -78,11 +78,11 @@ def test_a_search_takes_any_duration_as_a_time_ago():
     assert list(search.read("from:1h30m", {"from": parameters.moment("")})) == [("from", "-1h30m")]
 
 
-def test_a_stored_rule_with_a_capital_m_still_loads():
+def test_a_stored_duration_with_the_ambiguous_unit_capital_m_loads_as_minutes():
     assert parse(kinds()["heartbeat"].struct, {"id": "job", "every": "1M", "grace": 0}).watch().after == 60
 
 
-def test_a_capital_m_is_found_in_an_escalation_step():
+def test_an_escalation_delay_with_the_ambiguous_unit_capital_m_is_rejected():
     steps = [{"to": ["ann"], "after": "5m"}, {"to": ["bob"], "after": "5M"}]
     with pytest.raises(InputError, match=r"escalate\[1\].after: '5M' .* 5m for minutes"):
         saved("notification-rule", to=["ann"], escalate=steps)

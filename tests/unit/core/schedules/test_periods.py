@@ -17,7 +17,7 @@ from canopsis.errors import InputError
         ("2026-03-01/2026-03-10", "2026-02-19/2026-02-28"),
     ],
 )
-def test_the_previous_period_is_of_the_same_kind(name, previous):
+def test_the_previous_period_uses_the_same_calendar_unit_or_number_of_days(name, previous):
     assert CalendarPeriod.named(name).previous() == CalendarPeriod.named(previous)
 
 

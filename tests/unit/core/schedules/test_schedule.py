@@ -84,7 +84,7 @@ def test_daily_period_follows_the_local_wall_clock(zone, change, begin, length):
     ],
 )
 @pytest.mark.parametrize("first", [datetime(2019, 3, 31, 22), datetime(2020, 2, 29, 22)])
-def test_skipping_the_past_changes_no_period(rule, first):
+def test_periods_computed_from_a_later_date_match_a_full_rrule_expansion(rule, first):
     start = first.replace(tzinfo=UTC)
     since = datetime(2027, 5, 5, 0, 30, tzinfo=UTC)
     expected = [each.timestamp() for each in rrulestr(rule, dtstart=start).xafter(since, 5)]
@@ -111,7 +111,7 @@ def test_a_rule_that_an_earlier_release_accepted_loads_though_its_first_match_is
     assert found.next(0).start > at("2087-01-01")
 
 
-def test_a_rule_that_rarely_matches_stops_at_the_horizon():
+def test_recurrences_in_the_very_distant_future_are_not_expanded():
     found = schedule("2026-12-20T22:00", "2026-12-20T23:00", "FREQ=YEARLY;INTERVAL=999;BYSETPOS=1")
     assert len(list(found.periods(0))) == 1
 
@@ -124,7 +124,7 @@ def test_recurrence_expansion_is_limited_only_inside_a_budget_context():
         assert len(list(islice(found.periods(0), 1000))) == 1000
 
 
-def test_exceptions_are_days_ranges_or_single_starts():
+def test_schedule_exceptions_can_skip_a_day_a_date_range_or_one_occurrence():
     skipped = ["2026-12-21", "2026-12-23/2026-12-25", "2026-12-27T22:00", "2026-12-28T21:00:00Z", "2026-12-29T09:00"]
     found = schedule("2026-12-20T22:00", "2026-12-21T02:00", "FREQ=DAILY", exceptions=skipped)
     assert days(found) == [20, 22, 26, 29]

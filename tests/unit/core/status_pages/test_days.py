@@ -26,7 +26,7 @@ def test_a_day_shows_its_worst_state_even_outside_the_service_hours(status, cond
     assert summarise(history, date(1970, 1, 1), Period(0, 10)).condition == condition_of(status) == condition
 
 
-def test_the_bars_are_90_local_days_up_to_now():
+def test_the_status_page_history_covers_the_last_90_days_in_local_time():
     noon_after_clock_change = datetime.fromisoformat("2026-03-30T12:00+02:00").timestamp()
     spans = day_spans("Europe/Paris", noon_after_clock_change).values()
     assert [(stop - start) / 3600 for start, stop in spans] == [24] * 88 + [23, 12]

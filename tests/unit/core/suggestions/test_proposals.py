@@ -67,7 +67,7 @@ def test_suggestion_is_a_parent_link_or_a_grouping_rule_if_the_host_has_parents(
     assert (by_rule.kind, as_parent.replay.pages_saved, by_rule.replay.pages_saved) == ("grouping", 41, 41)
 
 
-def test_services_of_one_host_give_a_rule_for_every_host():
+def test_services_that_fail_together_on_each_host_give_one_grouping_rule_suggestion():
     [found] = suggested([*sequence("db1/disk", "db1/postgres", 5, 5), *sequence("db2/disk", "db2/postgres", 9, 9)])
     assert found.requests[0].body | {"id": "", "description": ""} == {
         "id": "",

@@ -24,7 +24,7 @@ def test_delay_replay_counts_silenced_delayed_and_handled_alarms():
     assert (found.silenced, found.pages_saved, found.silenced_but_handled, found.delayed) == (2, 4, 1, 2)
 
 
-def test_a_weekly_window_that_begins_in_the_future_is_replayed_by_the_wall_clock():
+def test_a_future_weekly_window_is_simulated_on_past_alarms_at_the_same_local_time():
     alarms = [alarm("in", at(6, 4.1), MINUTE), alarm("outlasts", at(6, 4.5)), alarm("monday", at(7, 4.1), MINUTE)]
     times = {"start": "2026-06-07T04:00", "stop": "2026-06-07T05:00", "timezone": "Europe/Paris"}
     window = {"pattern": {"state": 2}, **times}
@@ -32,7 +32,7 @@ def test_a_weekly_window_that_begins_in_the_future_is_replayed_by_the_wall_clock
     assert outcome("maintenance-window", alarms, **window) == ([], [])
 
 
-def test_a_follower_is_silenced_only_if_it_opens_under_its_cause_and_ends_with_it():
+def test_a_simulated_grouping_silences_only_alarms_that_open_and_end_with_their_cause():
     alarms = [
         alarm("db1/postgres", at(0, 1)),
         alarm("ends-with-it/http", at(0, 1) + 10),
@@ -44,13 +44,13 @@ def test_a_follower_is_silenced_only_if_it_opens_under_its_cause_and_ends_with_i
     assert outcome("grouping-rule", alarms, **rule) == (["ends-with-it/http"], ["outlives-it/http"])
 
 
-def test_a_rule_by_field_silences_all_but_the_first():
+def test_a_simulated_grouping_by_field_silences_all_alarms_but_the_first():
     alarms = [alarm(f"web{number}/http", at(0) + number, HOUR - number) for number in range(3)]
     silenced, delayed = outcome("grouping-rule", alarms, pattern={"state": 2}, by="field", same=["resource"])
     assert (silenced, delayed) == (["web1/http", "web2/http"], [])
 
 
-def test_the_estimate_for_a_storm_misses_at_most_one_batch_of_five_percent():
+def test_the_estimate_of_silenced_alarms_in_a_storm_is_within_five_percent():
     alarms = [alarm(f"web{number}/http", at(0) + number, HOUR - number) for number in range(50)]
     rule = parse(
         KINDS["grouping-rule"].struct, {"id": "r", "pattern": {"state": 2}, "by": "field", "same": ["resource"]}
@@ -58,7 +58,7 @@ def test_the_estimate_for_a_storm_misses_at_most_one_batch_of_five_percent():
     assert 0.95 * 49 <= replay(rule, alarms).silenced <= 49
 
 
-def test_a_replay_reads_the_fields_that_its_rule_uses():
+def test_a_rule_simulation_requests_the_alarm_fields_that_the_rule_uses():
     rule = {"id": "r", "pattern": {"team": "net"}}
     assert fields_needed(parse(KINDS["delay-rule"].struct, rule | {"problem_delay": "5m"})) == {"team"}
     grouping = parse(KINDS["grouping-rule"].struct, rule | {"by": "field", "same": ["owner"]})

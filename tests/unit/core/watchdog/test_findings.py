@@ -38,7 +38,7 @@ def test_only_problems_that_stop_the_site_are_failures():
 
 
 @pytest.mark.parametrize(("counts", "expected"), [((5, 6), True), ((5, 5), False), ((5, 0), False), ((5,), False)])
-def test_events_pass_only_if_the_count_of_a_worker_grows(counts, expected):
+def test_events_count_as_flowing_only_if_a_workers_event_counter_increases(counts, expected):
     statuses = (status(engine(events=count), engine(events=99 * place, **SENDER)) for place, count in enumerate(counts))
     assert inspect(*statuses).events_pass is expected
 
@@ -48,7 +48,7 @@ def test_a_site_that_looks_healthy_is_down_if_no_probe_gets_through():
     assert "no worker processes them" in inspect(*[status(engine())] * 4).failures[SITE][0]
 
 
-def test_stall_remains_a_failure_across_further_probes():
+def test_stalled_event_processing_stays_a_failure_on_later_checks():
     assert SITE in inspect(*[status(engine())] * 8).failures
 
 
@@ -79,7 +79,7 @@ def test_a_host_without_engines_is_lost_if_it_does_not_respond_at_all(error, exp
         pytest.param("10.0.0.4", 3600, ["host:h3", "host:10.0.0.4"], id="another host, later"),
     ],
 )
-def test_the_servers_and_the_engines_of_a_lost_host_are_one_failure(address, silent_for, expected):
+def test_unreachable_servers_and_engines_on_one_host_are_reported_as_one_failure(address, silent_for, expected):
     checks = (
         status(engine(events=at), engine("h3", alive=False, age=silent_for + at), away={f"{address}:5672": "timed out"})
         for at in range(0, 600, 10)
@@ -94,12 +94,12 @@ def test_an_engine_is_stuck_if_its_batch_makes_no_progress_although_the_servers_
     assert inspect(*[status(engine(waited=600), unreachable="rabbitmq-server")] * 4).unresponsive == set()
 
 
-def test_a_stuck_sender_stops_the_site_unless_another_takes_over():
+def test_a_stuck_sender_is_a_site_outage_unless_another_sender_is_running():
     assert SITE in inspect(status(engine(**STUCK_SENDER))).failures
     findings = inspect(status(engine(**STUCK_SENDER), engine("h2", **SENDER)))
     assert ([*findings.failures], findings.unresponsive) == (["host:h1"], {"engine-sender"})
 
 
-def test_a_sender_whose_beat_fails_stops_the_site():
+def test_a_failing_periodic_task_of_the_sender_is_a_site_outage():
     failing = engine(**SENDER, beats={"notification_sender": "KeyError"})
     assert "KeyError" in inspect(status(failing, engine("h2", **SENDER))).failures[SITE][0]

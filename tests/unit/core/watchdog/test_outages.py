@@ -48,5 +48,5 @@ def test_host_suspension_does_not_trigger_an_outage():
 @pytest.mark.parametrize(
     ("key", "seconds", "expected"), [(SITE, 120, True), ("host:h2", 170, False), ("host:h2", 180, True)]
 )
-def test_only_a_warning_waits_for_the_database_and_at_most_a_minute(key, seconds, expected):
+def test_without_the_database_an_outage_is_reported_at_once_and_a_host_warning_a_minute_later(key, seconds, expected):
     assert Outage(key=key, began_at=0, details=[], failing_seconds=seconds).may_report_without_claim is expected

@@ -3,7 +3,7 @@
 from canopsis.core.watchdog.restarts import BROKER, RestartPolicy
 
 
-def test_an_engine_must_be_unresponsive_for_a_minute_without_a_break():
+def test_an_engine_is_restarted_only_after_a_continuous_minute_without_response():
     policy = RestartPolicy()
     for now, unresponsive in ((0, ["a", "b"]), (30, ["a"]), (60, ["a", "b"])):
         policy.observe(unresponsive, disk_is_full=False, now=now)
@@ -19,7 +19,7 @@ def test_the_broker_is_restarted_once_after_a_full_disk_has_room_again():
     assert policy.suspects(600) == []
 
 
-def test_a_disk_that_was_full_long_ago_is_no_evidence_against_the_broker():
+def test_the_broker_is_not_restarted_for_a_disk_that_was_full_long_ago():
     policy = RestartPolicy()
     policy.observe([], disk_is_full=True, now=0)
     policy.observe([], disk_is_full=False, now=901)

@@ -33,7 +33,7 @@ def test_problems_in_several_files_are_reported_together(prefix):
 
 
 @pytest.mark.parametrize("name", [name for name, file in FILES.items() if file.readers and not file.optional])
-def test_a_missing_file_is_a_problem_where_a_service_reads_it(prefix, name):
+def test_a_missing_config_file_is_reported_if_a_service_on_the_host_needs_it(prefix, name):
     change(prefix, "hypcontrol.conf", "services = webserver", "services = webserver,gateway")
     prefix.etc(name).unlink()
     assert texts(prefix) == [f"etc/{name}: missing; site.yml writes it"]

@@ -60,7 +60,7 @@ def test_every_key_is_explained():
         assert entry.key.since
 
 
-def test_secrets_are_marked():
+def test_exactly_the_credential_settings_are_marked_as_secret():
     secret = {entry.key.name for entry in explain.entries() if entry.key.secret}
     of_gateway = {"communities", "auth_password", "privacy_password", "refresh_token", "token"}
     assert secret == {"password", "authkey", "secret", "bind_password", "client_secret"} | of_gateway

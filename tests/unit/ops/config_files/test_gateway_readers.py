@@ -20,7 +20,7 @@ MAILBOX = "host = mail\nuser = alerts\n"
         ("[zabbix:a/b]\nurl = https://zabbix1\ntoken = t", "letters, digits"),
     ],
 )
-def test_invalid_reader_is_rejected_with_a_remedy(tmp_path, section, problem):
+def test_an_invalid_gateway_input_section_is_rejected_with_a_remedy(tmp_path, section, problem):
     prefix = make_prefix(tmp_path)
     write(prefix, "gateway.conf", f"[gateway]\nnetworks = 127.0.0.1\n{section}\n")
     with pytest.raises(ConfigError, match=problem):

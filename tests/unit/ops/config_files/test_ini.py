@@ -168,11 +168,11 @@ def test_key_names_are_case_sensitive(tmp_path):
         ("zzz", [], "keys: none"),
     ],
 )
-def test_suggest_names_lists_allowed_names_and_the_closest_match(name, allowed, text):
+def test_the_name_hint_lists_allowed_names_and_the_closest_match(name, allowed, text):
     assert ini.suggest_names(name, allowed, what="keys") == text
 
 
-def test_suggest_names_works_without_a_label():
+def test_the_name_hint_works_without_a_label():
     assert ini.suggest_names("mongo", ["mongodb", "web"]) == "mongodb, web; did you mean mongodb?"
 
 
@@ -198,7 +198,7 @@ def test_quotes_and_trailing_comments_are_not_part_of_a_value(tmp_path):
     assert (master["hosts"], master["size"], values.sections["user"]["name"]) == ((("a", 1),), 5, "ann")
 
 
-def test_a_secret_and_a_hash_inside_a_text_are_kept(tmp_path):
+def test_a_hash_sign_in_a_secret_or_free_text_does_not_start_a_comment(tmp_path):
     values = read(tmp_path, GOOD + 'password = "a # b"\n[user]\nname = team #1\n')
     assert (values.sections["master"]["password"], values.sections["user"]["name"]) == ('"a # b"', "team #1")
 
@@ -207,6 +207,6 @@ def test_a_server_after_a_semicolon_is_not_dropped_as_a_comment(tmp_path):
     assert [each.key for each in read(tmp_path, "[master]\nhosts = a:1 ; b:2\n").problems] == ["hosts"]
 
 
-def test_a_secret_in_quotes_is_rejected_where_other_values_are_in_quotes_too(tmp_path):
+def test_a_quoted_secret_is_rejected_as_ambiguous_if_other_values_are_also_quoted(tmp_path):
     [problem] = read(tmp_path, '[master]\nhosts = "a:1"\npassword = "s3cret"\n').problems
     assert (problem.key, "remove its quotes" in problem.text) == ("password", True)

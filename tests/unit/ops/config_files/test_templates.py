@@ -53,7 +53,7 @@ def unknown(file: File, path: Path) -> list[str]:
     return found
 
 
-def test_every_file_has_its_template():
+def test_every_config_file_has_an_ansible_template():
     assert {path.name.removesuffix(".j2") for path in TEMPLATES} == set(FILES)
 
 

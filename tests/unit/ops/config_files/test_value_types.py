@@ -123,13 +123,13 @@ BAD: list[tuple[ValueType, str]] = [
 
 
 @pytest.mark.parametrize(("kind", "text", "value"), GOOD)
-def test_valid_text_is_parsed_to_the_expected_value_and_type(kind, text, value):
+def test_setting_text_is_converted_to_its_declared_type(kind, text, value):
     assert kind.read(text) == value
     assert type(kind.read(text)) is type(value)
 
 
 @pytest.mark.parametrize(("kind", "text"), BAD)
-def test_invalid_text_raises_value_error(kind, text):
+def test_text_that_does_not_fit_a_settings_type_raises_value_error(kind, text):
     with pytest.raises(ValueError):
         kind.read(text)
 
@@ -188,7 +188,7 @@ def test_a_formatted_host_list_parses_back_to_the_same_value(hosts):
     assert value_types.hosts().read(value_types.show(tuple(hosts))) == tuple(hosts)
 
 
-def test_bounds_are_inclusive():
+def test_a_duration_setting_accepts_its_minimum_and_maximum():
     kind = value_types.duration(1, 2)
     assert (kind.read("1"), kind.read("2")) == (1, 2)
     assert not math.isnan(kind.read("1.5"))

@@ -64,7 +64,7 @@ class TestServes:
         other = process(os.getpid(), *(part.format(conf=conf) for part in command))
         assert not daemon._is_supervisord_of(other, prefix)
 
-    def test_running_returns_the_supervisord_process_or_none(self, prefix, conf, monkeypatch):
+    def test_supervisord_is_looked_up_in_the_process_list(self, prefix, conf, monkeypatch):
         ours = process(os.getpid(), "supervisord", "-c", str(conf))
         monkeypatch.setattr(processes, "all_processes", lambda: iter([process(1, "init"), ours]))
         assert daemon.running(prefix) == ours

@@ -18,7 +18,7 @@ from tests.support.ops_scratch import write
 NAMES = ("mongodb", "webserver", "webstream", "engine-cleaner", "engine-worker", "engine-worker-2")
 
 
-def test_read_all_parses_the_command_stop_settings_and_log_of_each_program(prefix):
+def test_program_files_are_parsed_for_command_stop_settings_and_log(prefix):
     write(
         prefix,
         "supervisord.d/mongodb.conf",
@@ -66,7 +66,7 @@ def test_an_unreadable_program_file_is_reported_with_its_path(prefix, text):
         programs.read_all(prefix)
 
 
-def test_read_all_is_empty_without_program_files(prefix):
+def test_no_programs_are_found_without_program_files(prefix):
     assert programs.read_all(prefix) == {}
 
 
@@ -156,13 +156,13 @@ class TestProcesses:
         assert processes.ancestors(99, family) == {99}
         assert processes.ancestors(3, [Process(3, 4, 3, 1, ()), Process(4, 3, 4, 1, ())]) == {3, 4}
 
-    def test_end_terminates_a_process_and_tolerates_one_that_is_gone(self):
+    def test_terminating_a_process_tolerates_one_that_has_already_exited(self):
         gone = subprocess.Popen([sys.executable, "-c", "import signal; signal.pause()"])
         assert processes.end([gone.pid], signal.SIGTERM, 10) == []
         assert gone.wait() == -signal.SIGTERM
         assert processes.end([gone.pid], signal.SIGTERM, 10) == []
 
-    def test_end_returns_the_pids_that_ignore_the_signal(self):
+    def test_terminating_processes_returns_the_pids_that_ignore_the_signal(self):
         code = "import signal; signal.signal(signal.SIGTERM, signal.SIG_IGN); print(flush=True); input()"
         deaf = subprocess.Popen([sys.executable, "-c", code], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         assert deaf.stdout is not None

@@ -167,7 +167,7 @@ class TestPlan:
         ):
             hypcontrol.plan([("backend", ("mongod",))], KNOWN)
 
-    def test_results_keep_their_order_and_errors_stay_with_their_service(self):
+    def test_one_failing_service_does_not_affect_the_results_or_order_of_the_others(self):
         def work(service: str) -> list[ProgramOutcome]:
             if service == "b":
                 raise SiteError("b is broken")
@@ -258,12 +258,12 @@ class TestProbes:
     @pytest.mark.parametrize(
         ("host", "here"), [("127.0.0.1", True), ("localhost", True), ("192.0.2.1", False), ("no.invalid", False)]
     )
-    def test_is_here_recognises_only_local_addresses(self, host, here):
+    def test_only_addresses_of_this_host_are_recognised_as_local(self, host, here):
         assert probes.is_here(host) is here
 
 
 @pytest.mark.parametrize("named", ["", ",backup"])
-def test_only_its_program_file_says_whether_backups_are_scheduled(prefix, named):
+def test_the_backup_service_is_started_only_if_its_supervisor_file_exists(prefix, named):
     write(prefix, "hypcontrol.conf", f"[middleware]\nservices=collectd{named}\n")
     write(prefix, "supervisord.d/collectd.conf", "[program:collectd]\ncommand=true\n")
     assert hypcontrol.steps_of_host(prefix) == [ServiceGroup("middleware", ("collectd",))]

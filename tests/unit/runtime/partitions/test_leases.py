@@ -160,7 +160,7 @@ def _refuse(_messages: object):
 
 @pytest.mark.usefixtures("servers", "leases")
 class TestBeats:
-    def test_scheduler_publishes_metrics_and_runs_the_beat_of_each_engine(self, servers, leases):
+    def test_the_scheduler_publishes_metrics_and_runs_each_engines_periodic_task(self, servers, leases):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
         publishing.depths = {"q1": 3, "q2": 4}
         beats(publishing, engine).turn(time.monotonic() + 100)
@@ -225,7 +225,7 @@ class TestBeats:
         made.turn(now + 60)
         assert [decode(message.body)[0]["resource"] for message in publishing.published][-1:] == ["source nagios/n1"]
 
-    def test_beat_does_not_run_before_it_is_due(self):
+    def test_a_periodic_task_does_not_run_before_it_is_due(self):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
         made = beats(publishing, engine)
         now = time.monotonic() + 100
@@ -235,7 +235,7 @@ class TestBeats:
         made.turn(now + 60)
         assert engine.beaten == 2
 
-    def test_instance_without_the_lease_publishes_metrics_but_skips_the_beat(self, servers, leases):
+    def test_an_instance_without_the_lease_publishes_metrics_but_skips_periodic_tasks(self, servers, leases):
         leases.free = False
         publishing, engine = FakePublishing(), FakeEngine("alarm")
         beats(publishing, engine).turn(time.monotonic() + 100)
@@ -243,7 +243,7 @@ class TestBeats:
         assert engine.beaten == 0
         assert servers.write.tries == 0
 
-    def test_effects_of_a_beat_are_carried_out(self, servers):
+    def test_writes_and_messages_returned_by_a_periodic_task_are_applied(self, servers):
         sent = Publication("canopsis.events", "k", b"{}")
         engine = FakeEngine(
             "alarm", beats=[Effects(write=dict(WRITES), publish=[sent], dead=[RejectedMessage(b"x", "r")])]
@@ -254,7 +254,7 @@ class TestBeats:
         assert list(written) == ["dead_letters", "things"], "the letter first: it may be of what is deleted"
         assert publishing.published[-1] == sent
 
-    def test_work_is_marked_as_done_only_once_the_broker_has_its_messages(self, servers):
+    def test_a_periodic_task_records_completion_only_after_its_messages_are_published(self, servers):
         sent = Publication("canopsis.events", "k", b"{}")
         engine = FakeEngine("alarm", beats=[Effects(publish=[sent], afterwards=dict(WRITES))])
         publishing, now = FakePublishing(), time.monotonic() + 100
@@ -271,12 +271,12 @@ class TestBeats:
         assert publishing.published == [sent]
         assert servers.write.applied.count(WRITES) == 1
 
-    def test_beat_with_remaining_work_runs_again_immediately(self):
+    def test_a_periodic_task_with_remaining_work_runs_again_immediately(self):
         engine = FakeEngine("alarm", beats=[Effects(more=True), Effects(more=True), Effects()])
         beats(FakePublishing(), engine).turn(time.monotonic() + 100)
         assert engine.beaten == 3
 
-    def test_exception_in_a_beat_does_not_stop_the_scheduler(self, caplog):
+    def test_an_exception_in_a_periodic_task_does_not_stop_the_scheduler(self, caplog):
         second = threading.Event()
 
         class Broken(FakeEngine):
@@ -292,7 +292,7 @@ class TestBeats:
         made.end()
         assert "the beat of alarm failed" in caplog.text
 
-    def test_failing_beat_is_reported_until_it_recovers_without_blocking_others(self, caplog):
+    def test_a_failing_periodic_task_is_reported_until_it_recovers_without_blocking_others(self, caplog):
         class Broken(FakeEngine):
             def beat(self, now: float, ctx: Context) -> Effects:
                 super().beat(now, ctx)
@@ -311,7 +311,7 @@ class TestBeats:
         reported = [record.getMessage() for record in caplog.records if record.levelname == "WARNING"]
         assert reported == ["the beat of alarm fails: the document is too large", "the beat of alarm works again"]
 
-    def test_failed_publish_is_retried_before_the_next_beat(self):
+    def test_a_failed_publish_is_retried_before_the_next_periodic_run(self):
         sent = Publication("canopsis.events", "k", b"{}")
         engine = FakeEngine("alarm", beats=[Effects(write=dict(WRITES), publish=[sent])])
         made, now = beats(FakePublishing(), engine), time.monotonic() + 100
@@ -327,7 +327,9 @@ class TestBeats:
         assert (back.published, engine.beaten, made.failures()) == ([sent], 1, {})
 
     @pytest.mark.parametrize(("renewals", "done"), [(1, (0, 0)), (2, (1, 0)), (3, (1, 1))])
-    def test_a_beat_that_lost_its_lease_writes_and_sends_no_more(self, servers, monkeypatch, renewals, done):
+    def test_a_periodic_task_that_lost_its_lease_stops_writing_and_publishing(
+        self, servers, monkeypatch, renewals, done
+    ):
         answers = iter([True] * renewals)
         monkeypatch.setattr(assignment.leases, "take_beat", lambda *_who: next(answers, False))
         sent = Publication("canopsis.events", "k", b"{}")
@@ -339,7 +341,7 @@ class TestBeats:
         written = sum(1 for each in servers.write.applied if each)
         assert (written, publishing.published.count(sent)) == done
 
-    def test_engine_without_a_beat_publishes_metrics_and_takes_no_lease(self, leases):
+    def test_an_engine_without_a_periodic_task_publishes_metrics_and_takes_no_lease(self, leases):
         publishing, engine = FakePublishing(), FakeEngine("alarm")
         made = beats(publishing, engine)
         made._beatings[0].beats = False
@@ -376,7 +378,7 @@ class TestBeats:
 
 
 @pytest.mark.usefixtures("servers", "leases")
-def test_hung_beat_and_the_beats_queued_after_it_are_reported_as_stuck(monkeypatch):
+def test_a_hung_periodic_task_and_those_queued_after_it_are_reported_as_stuck(monkeypatch):
     hanging, clock, seen = FakeEngine("hanging"), [0.0], []
     scheduler = beats(FakePublishing(), hanging, FakeEngine("next"), interval=1.0)
 

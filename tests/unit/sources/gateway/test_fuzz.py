@@ -114,7 +114,7 @@ def test_input_that_would_take_a_naive_parser_minutes_gives_a_small_result(kind,
     assert len(msgspec.json.encode(message)) < 300_000
 
 
-def test_one_user_serves_a_thousand_engine_ids():
+def test_one_snmpv3_user_can_send_traps_from_a_thousand_engine_ids():
     decoded = [DECODER.decode(v3_trap(b"device%d" % number), "10.0.0.1", NOW) for number in range(1000)]
     assert {each.message["oid"] for each in decoded} == {"1.3.6.1.6.3.1.1.5.3"}
 
@@ -122,6 +122,6 @@ def test_one_user_serves_a_thousand_engine_ids():
 @pytest.mark.parametrize(
     ("kind", "sample"), [(kind, each) for kind, (samples, _) in PARSERS.items() for each in samples]
 )
-def test_the_draft_of_a_mapper_passes_its_own_test(kind, sample):
+def test_a_mapper_generated_from_a_sample_message_passes_its_embedded_test(kind, sample):
     message = PARSERS[kind][1](sample) | {"kind": kind, "host": "sw1", "received": NOW}
     KIND.demand_good(parse(Mapper, draft_mapper(with_names(message, NAMES) if kind == "snmp" else message)))

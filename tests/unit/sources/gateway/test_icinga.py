@@ -19,7 +19,7 @@ def apply(tracker, kind, at, **fields):
     return list(tracker.apply({"type": kind, "host": "db1", "timestamp": at, **fields}, at))
 
 
-def test_check_older_than_the_objects_is_skipped():
+def test_a_check_result_older_than_the_initial_icinga_snapshot_is_skipped():
     tracker = connected(2, at=100)
     assert apply(tracker, "CheckResult", 99, check_result=result(0, 99)) == []
     assert [each["state"] for each in apply(tracker, "CheckResult", 101, check_result=result(0, 101))] == [0]
@@ -31,7 +31,7 @@ def test_acknowledgement_of_an_earlier_problem_is_skipped():
     assert [each["event_type"] for each in apply(tracker, "AcknowledgementSet", 101, **fields)] == ["ack"]
 
 
-def test_host_with_a_warning_is_up_and_built_in_metrics_are_kept():
+def test_a_host_check_warning_counts_as_up_and_structured_perf_data_is_kept():
     values = [{"label": "rta", "value": 0.2, "unit": "s", "type": "PerfdataValue"}]
     [event] = apply(connected(0, at=100), "CheckResult", 101, check_result=result(1, 101, performance_data=values))
     assert event["state"] == 0

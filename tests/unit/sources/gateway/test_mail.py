@@ -100,6 +100,6 @@ def test_sender_is_found_whatever_the_name_looks_like(header, address):
     assert parse(f"{header}\r\n\r\n".encode(), "envelope@example.org")["from"] == address
 
 
-def test_mail_from_a_mailbox_has_its_envelope_in_the_headers():
+def test_without_an_smtp_envelope_sender_and_recipients_come_from_the_headers():
     found = parse(b'Return-Path: <tape@example.org>\r\nTo: "Ops, Paris" <a@example.org>, [noc] <b@example.org>\r\n\r\n')
     assert (found["from"], found["to"]) == ("tape@example.org", ["a@example.org", "b@example.org"])

@@ -34,5 +34,5 @@ def test_a_restart_is_recognised_from_two_uptimes(name, before, after, elapsed, 
         ({"state": 2, "event_type": "log"}, False),
     ],
 )
-def test_only_a_problem_that_can_still_end_gets_another_fingerprint(event, expected):
+def test_a_device_restart_can_renew_only_the_fingerprint_of_a_clearable_problem(event, expected):
     assert may_get_fingerprint(event) is expected

@@ -48,7 +48,7 @@ def test_repeated_inform_keeps_its_id_unless_another_device_sends_it():
     assert decoded(INFORM)["id"] == decoded(INFORM, now=NOW + 5)["id"] != decoded(INFORM, "10.0.0.2")["id"]
 
 
-def test_key_of_an_engine_is_cached_only_after_an_authentic_trap():
+def test_an_snmpv3_privacy_key_is_cached_only_after_a_trap_authenticates():
     users = {"monitor": usm.User("SHA", "another-password", "AES", "maplesyrup")}
     trap = v3_trap(b"device")
     usm._privacy_key.cache_clear()

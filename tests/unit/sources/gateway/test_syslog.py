@@ -100,7 +100,7 @@ def split(*chunks):
     return [*(line for chunk in chunks for line in splitter.feed(chunk)), splitter.rest()]
 
 
-def test_counted_frames_and_lines_mix_in_one_stream():
+def test_octet_counted_and_newline_delimited_messages_can_share_a_stream():
     stream = b"<1>one\r\n10 <1>two\nend2026 was a year\n\n<1>nul\0<1>rest"
     assert split(stream) == [b"<1>one\r", b"<1>two\nend", b"2026 was a year", b"<1>nul", b"<1>rest"]
 

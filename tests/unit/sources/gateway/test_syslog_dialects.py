@@ -38,7 +38,7 @@ RELAYED = "2026-06-09T22:14:16+02:00"
     ],
 )
 @pytest.mark.parametrize("tag", ["%LINK-3-UPDOWN:", "%PKT_INFRA-LINK-3-UPDOWN :"])
-def test_cisco_message_id_is_the_app_after_every_header(header, host, time, tag):
+def test_the_cisco_message_id_is_parsed_as_the_app_with_any_header_format(header, host, time, tag):
     found = parsed(f"<187>{header}{tag} Interface Gi0/4")
     assert [found[x] for x in ("host", "time", "app", "message")] == [host, time, tag.rstrip(" :"), "Interface Gi0/4"]
 
@@ -94,7 +94,7 @@ def test_first_word_of_a_sentence_is_not_mistaken_for_a_host(host, text):
 
 
 @pytest.mark.parametrize("separator", [" ", ","])
-def test_fortigate_names_its_host_and_time_in_pairs(separator):
+def test_fortigate_host_and_time_are_read_from_key_value_pairs(separator):
     pairs = ["date=2026-06-09", "time=22:14:15", 'devname="fw 1"', 'tz="-0500"', r'msg="Said \"a=b\", twice"']
     found = parsed("<188>" + separator.join(pairs))
     assert (found["host"], found["time"]) == ("fw 1", "2026-06-09T22:14:15-05:00")

@@ -46,7 +46,7 @@ def mapped(message, *examples):
         (trap("1"), trap("2")),
     ],
 )
-def test_drafts_for_two_problems_are_both_kept_and_open_separate_alerts(first, second):
+def test_mappers_generated_for_two_different_messages_open_separate_alerts(first, second):
     assert (pattern_of(first) != pattern_of(second), mapped(second, first)) == (True, [])
     [one], [other] = mapped(first, first, second), mapped(second, first, second)
     assert (one["resource"], one["alert_fingerprint"]) != (other["resource"], other["alert_fingerprint"])
@@ -63,5 +63,5 @@ def test_drafts_for_two_problems_are_both_kept_and_open_separate_alerts(first, s
         (mail("Échec le lundi 8 juin"), mail("Échec le samedi 1 août")),
     ],
 )
-def test_draft_still_matches_on_another_day(example, later):
+def test_a_generated_mapper_matches_the_same_message_with_a_later_timestamp(example, later):
     assert (len(mapped(later, example)), pattern_of(later)) == (1, pattern_of(example))

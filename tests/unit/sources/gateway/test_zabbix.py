@@ -78,7 +78,7 @@ def test_problem_that_only_vanishes_stays_open_until_its_recovery_is_seen(zabbix
     assert zabbix.changes() == ["recovery 1"]
 
 
-def test_problem_and_its_acknowledgement_wait_for_the_host(zabbix):
+def test_a_problem_and_its_ack_are_held_back_until_its_host_can_be_looked_up(zabbix):
     update(zabbix.add(), 2)
     zabbix.hidden = ("trigger.get",)
     assert zabbix.changes() == []
@@ -86,7 +86,7 @@ def test_problem_and_its_acknowledgement_wait_for_the_host(zabbix):
     assert zabbix.changes() == ["problem 2 in Linux", "ack 2 by bob"]
 
 
-def test_only_acknowledgements_and_removals_of_others_are_sent(zabbix):
+def test_acks_and_their_removals_are_forwarded_unless_canopsis_made_them(zabbix):
     steps = [
         (6, "ann [Canopsis K7QX-27AB]", "1", []),
         (20, "[Canopsis K7QX-27AB]", "1", []),
