@@ -172,7 +172,7 @@ def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situa
 
 
 def _is_muted_by_cause(notice: Notice, situation: Situation) -> bool:
-    """Whether the alarm's cause is in maintenance, or somebody muted it while the alarm was in its group."""
+    """Whether the alarm's root cause is in maintenance, or was muted while this alarm was grouped under it."""
     cause = situation.cause
     if cause is None:
         return False
