@@ -233,7 +233,7 @@ def test_a_resolution_waits_for_the_earlier_message_of_another_rule(out):
     assert out.after(2) == [*opened("a"), "Resolved: a"]
 
 
-def test_messages_leave_while_the_broker_is_down_and_a_ticket_waits_to_be_announced(out):
+def test_notifications_are_sent_while_a_broker_outage_holds_up_a_ticket_event(out):
     class Down(BeatPublisher):
         def connection(self):
             raise TransportError("away")
@@ -270,7 +270,7 @@ def test_a_later_message_does_not_overtake_a_failed_one_for_the_same_alarm(out):
     assert [out.after(3), out.after(2)] == [[], [*opened("a"), "Resolved: a"]]
 
 
-def test_a_backlog_far_below_the_limit_is_not_counted_for_each_message(out, monkeypatch):
+def test_a_queue_far_below_the_rate_limit_is_counted_once_rather_than_per_message(out, monkeypatch):
     out.receiver(per_minute=10_000)
     for number in range(20):
         out.put(f"host{number}")
@@ -491,7 +491,7 @@ def test_a_resolution_waits_for_the_digest_of_its_alarm_and_other_alarms_do_not(
     assert out.after(1) == [*opened("z"), "CRITICAL 6 x alarm on a, b, c and 3 more", "Resolved: a"]
 
 
-def test_a_digest_puts_the_unusual_alarm_first(out):
+def test_a_digest_lists_a_distinct_alarm_before_many_identical_ones(out):
     out.receiver()
     for number in range(120):
         host = f"web{number % 30}"
@@ -506,7 +506,7 @@ def test_a_digest_puts_the_unusual_alarm_first(out):
     assert out.last.webhook_subject == "121 messages: 121 critical"
 
 
-def test_a_handover_is_one_summary_even_below_the_rate_limit(out):
+def test_a_shift_handover_sends_open_alarms_as_one_summary_even_below_the_rate_limit(out):
     out.receiver()
     out.put("a", "comment")
     for host, state in zip("abc", (2, 1, 2), strict=True):
@@ -544,7 +544,7 @@ def test_a_digest_that_an_older_release_stored_is_delivered(out):
 
 
 @pytest.mark.parametrize(("withdrawn", "subjects"), [("a", ["CRITICAL b (+1 critical)"]), ("abc", [])])
-def test_withdrawn_pages_leave_a_digest_that_is_being_retried(out, withdrawn, subjects):
+def test_withdrawn_pages_are_removed_from_a_digest_before_it_is_retried(out, withdrawn, subjects):
     out.receiver(per_minute=1)
     ids = {host: out.put(host) for host in "abc"}
     out.error = DeliveryError("503", again=True)
