@@ -249,7 +249,7 @@ class Escalator:
         return self._flapping_occasion(page) if self.run.flapping else None
 
     def _reuse_page(self, name: str, step: int) -> Page | None:
-        """Return a page to the destination ``name`` that already mentioned these grouped alarms, to avoid a second."""
+        """Adopt and return an earlier page about the cause, if it covers the followers that have just come due."""
         recipient = self.notice.find_recipient(name)
         page = None if recipient is None else recipient.page
         if recipient is None or page is None or page.is_past or page.result is DeliveryResult.FAILED:
@@ -258,7 +258,12 @@ class Escalator:
             return None
         due_at = max(problem.due_at for problem in self.problems)
         has_just_come_due = page.at < due_at <= self.run.started_at and self._now < due_at + DUPLICATE_WINDOW
-        if not has_just_come_due or any(problem.changed_at > page.at for problem in self.problems):
+        were_counted = all(problem.changed_at <= page.at for problem in self.problems)
+        # Those that join a muted cause need a page, because its recipients believe that they have seen everything.
+        joined_soon_after = self.run.muted_at is None and all(
+            problem.joined_at > page.at and page.covers_joining(problem.changed_at) for problem in self.problems
+        )
+        if not has_just_come_due or not (were_counted or joined_soon_after):
             return None
         recipient.is_current = True
         return page

@@ -25,7 +25,8 @@ def note_if_reported(notice: Notice, situation: Situation) -> None:
         return
     joined_at = situation.joined_at(notice) or (0.0 if notice.problem is None else notice.problem.joined_at)
     about_alarm = any(page.at >= notice.began_at for page in _delivered_pages(situation.notices))
-    about_cause = any(page.covers_joining(joined_at) for page in _delivered_pages(situation.cause_notices))
+    cause_notices = situation.cause_notices if situation.cause is not None or notice.under else ()
+    about_cause = any(page.covers_joining(joined_at) for page in _delivered_pages(cause_notices))
     # A page about the cause does not cover a follower that had recovered without needing one.
     notice.is_reported = about_alarm or (about_cause and (notice.is_failing or notice.was_due))
 
