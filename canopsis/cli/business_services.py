@@ -182,7 +182,9 @@ def _import(api: Api, args: argparse.Namespace) -> int:
     files = [{"name": Path(name).name, "content": read_text(name)} for name in args.files]
     if args.zabbix:
         if not (token := os.environ.get(_TOKEN_VARIABLE)):
-            raise InputError(_TOKEN_VARIABLE, None, "an API token of Zabbix in this environment variable")
+            allowed = "an API token of Zabbix in this environment variable"
+            problem = "this environment variable is not set"
+            raise InputError(_TOKEN_VARIABLE, None, allowed, problem=problem, advice="Set it to a Zabbix API token")
         files.append({"name": "zabbix", "content": zabbix.fetch_services(args.zabbix, token, args.ca_file)})
     if not files:
         raise InputError("FILE", None, "at least one file, or --zabbix URL")

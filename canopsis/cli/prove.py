@@ -171,9 +171,10 @@ def _strikes(prefix: Prefix, args: argparse.Namespace) -> list[Strike]:
     found = outages.program_strikes(kinds, Supervisor(prefix.socket)) if kinds else []
     found += [outages.Command(*each) for each in args.command_strike]
     if not found:
-        raise InputError(
-            "--strikes", args.strikes, f"{ALL_STRIKES}, or a --command-strike: the proof needs at least one fault"
-        )
+        allowed = f"{ALL_STRIKES}, or a --command-strike: the proof needs at least one fault"
+        problem = "{value} selects no fault to inject"
+        advice = f"Use {ALL_STRIKES}, or add a --command-strike"
+        raise InputError("--strikes", args.strikes, allowed, problem=problem, advice=advice)
     return found
 
 

@@ -64,7 +64,9 @@ def rows(lines: Iterable[str], is_header: IsHeader, allowed: str) -> Iterator[Ro
     if header is None:
         raise InputError("CSV header", first_line.strip(), allowed)
     if not all(header.names) or len(set(header.names)) < len(header.names):
-        raise InputError("CSV header", ",".join(header.names), allowed)
+        problem = "{value} has an empty or repeated column name"
+        advice = "Give each column its own name"
+        raise InputError("CSV header", ",".join(header.names), allowed, problem=problem, advice=advice)
     try:
         for line, cells in records(header, remaining):
             if fits(header, cells):

@@ -122,7 +122,7 @@ def _new_uids(client: imaplib.IMAP4, settings: ImapSettings, state: MailboxState
 def _search(client: imaplib.IMAP4, uids: str) -> list[int]:
     status, lines = client.uid("SEARCH", "UID", uids)
     if status != "OK":
-        raise ReaderError(f"the search for new mail failed: {lines}")
+        raise ReaderError(f"the search for new mail failed: {lines}; check the mail server's log")
     return [int(uid) for line in lines if line for uid in line.split()]
 
 
@@ -130,7 +130,7 @@ def _fetch(client: imaplib.IMAP4, uid: int, state: MailboxState, session: Reader
     """Fetch and parse the mail with this UID. Return None if it is ignored or has just been deleted."""
     status, parts = client.uid("FETCH", str(uid), f"(INTERNALDATE BODY.PEEK[]<0.{mail.MAX_BYTES}>)")
     if status != "OK":
-        raise ReaderError(f"the mail with the UID {uid} cannot be fetched: {parts}")
+        raise ReaderError(f"the mail with the UID {uid} cannot be fetched: {parts}; check the mail server's log")
     content = next((each[1] for each in parts if isinstance(each, tuple)), None)
     if content is None:
         return None

@@ -138,7 +138,9 @@ def _sort_topologically(before: Mapping[str, set[str]]) -> list[str]:
         sorter.prepare()
     except CycleError as error:
         cycle = " -> ".join(reversed(error.args[1]))
-        raise ConfigError(f"the positions of these engines contradict each other: {cycle}") from None
+        raise ConfigError(
+            f"the positions of these engines contradict each other: {cycle}; correct their manifests"
+        ) from None
     ready: list[str] = []
     while sorter.is_active():
         ready = sorted([*ready, *sorter.get_ready()])

@@ -237,7 +237,10 @@ def _json_sources(raw: dict[str, Any]) -> tuple[DataSource, ...] | None:
     if not isinstance(kinds, list) or not all(isinstance(kind, str) and kind.upper() in KINDS for kind in kinds):
         raise InvalidEvent("dstypes", kinds, "a list of gauge, counter, derive or absolute")
     if len(names) != len(kinds):
-        raise InvalidEvent("dstypes", kinds, f"as many as dsnames ({len(names)})")
+        allowed = f"as many as dsnames ({len(names)})"
+        problem = "{value} differs in length from dsnames"
+        advice = f"Send one type for each of the {len(names)} names"
+        raise InvalidEvent("dstypes", kinds, allowed, problem=problem, advice=advice)
     return tuple([DataSource(name, KINDS[kind.upper()]) for name, kind in zip(names, kinds, strict=True)])
 
 
@@ -270,7 +273,10 @@ def _sources_of(item: ValueList, types: Types) -> tuple[DataSource, ...]:
         raise InvalidEvent.not_found("type", item.type, "a type of types.db; add your own with collectd_types_db")
     if len(sources) != len(item.values):
         names = ", ".join(source.name for source in sources)
-        raise InvalidEvent("values", item.values, f"{len(sources)} of them for the type {item.type}: {names}")
+        allowed = f"{len(sources)} of them for the type {item.type}: {names}"
+        problem = "{value} has the wrong number of values"
+        advice = f"Send {len(sources)} for the type {item.type}: {names}"
+        raise InvalidEvent("values", item.values, allowed, problem=problem, advice=advice)
     return sources
 
 

@@ -143,7 +143,8 @@ def _check_quota(db: Store, owner: str, session: ClientSession) -> None:
 
 def _quota_error() -> InputError:
     allowed = f"at most {MAX_VIEWS} views per user: delete one first"
-    return InputError("id", "one more", allowed, problem="you have too many views")
+    problem = f"you have reached the limit of {MAX_VIEWS} views"
+    return InputError("id", "one more", allowed, problem=problem, advice="Delete one first")
 
 
 def _id_taken_error(view_id: str) -> InputError:

@@ -147,7 +147,8 @@ def _add_key(key: AuthKey, user: User | None) -> User | None:
         raise RequestError(409, f"{user.name} already has a key {key.id}: revoke it first", members)
     if len(user.authkeys) >= MAX_KEYS_PER_USER:
         allowed = f"at most {MAX_KEYS_PER_USER} keys per user: revoke one first"
-        raise InputError("id", key.id, allowed, problem="the user has too many keys")
+        problem = f"the user has reached the limit of {MAX_KEYS_PER_USER} keys"
+        raise InputError("id", key.id, allowed, problem=problem, advice="Revoke one first")
     return user.with_key(key)
 
 

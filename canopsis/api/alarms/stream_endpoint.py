@@ -74,7 +74,9 @@ def _views(call: Call) -> Views:
     if len(given) > MAX_VIEWS:
         raise InputError.over_limit("view", f"{len(given)} views", f"at most {MAX_VIEWS}")
     for name in request.args.keys() - {"view", "last_event_id", *arguments.COMMON_PARAMETERS}:
-        raise InputError(name, request.args[name], "either filters or view: put the filters into each view")
+        allowed = "either filters or view: put the filters into each view"
+        problem = "a filter cannot be combined with the parameter view"
+        raise InputError(name, request.args[name], allowed, problem=problem, advice="Put the filters into each view")
     queries = (MultiDict(parse_qsl(each, keep_blank_values=True)) for each in given)
     return tuple(View(arguments.read(AlarmQuery, query, call.now), call.scope) for query in queries)
 

@@ -43,7 +43,9 @@ class LoginMethods:
         """Return the session manager. Raises RequestError (404) if logging in is turned off."""
         if self.sessions is None:
             raise RequestError(
-                404, "logging in is turned off: etc/webserver.conf, section [auth], enables no login method"
+                404,
+                "logging in is turned off: etc/webserver.conf, section [auth], enables no login method; "
+                "add one to its providers",
             )
         return self.sessions
 

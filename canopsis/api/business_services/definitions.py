@@ -67,7 +67,8 @@ def _children(document: Mapping[str, Any] | None) -> list[str]:
 
 def _cycle_error(path: Sequence[str]) -> InputError:
     allowed = f"members that do not contain {path[0]} itself: {bounded(' > '.join(path))} is a cycle"
-    return InputError("members", path[1], allowed, problem="{value} would create a cycle")
+    problem = f"{{value}} would create the cycle {bounded(' > '.join(path))}"
+    return InputError("members", path[1], allowed, problem=problem, advice="Remove one of these members")
 
 
 def _cycles(items: Sequence[Mapping[str, Any]]) -> dict[str, InputError]:

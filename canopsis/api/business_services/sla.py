@@ -167,7 +167,9 @@ def correct(call: Call) -> Response:
         raise InputError.missing("reason", sent.reason, "a text that says why")
     if not max(start, created) < stop <= call.now:
         allowed = "a past time after start, at which the business service existed; for the future, plan maintenance"
-        raise InputError("stop", sent.stop.isoformat(), allowed)
+        problem = "{value} is out of range"
+        advice = "Choose a past time after start, when the business service existed. For the future, plan maintenance"
+        raise InputError("stop", sent.stop.isoformat(), allowed, problem=problem, advice=advice)
     if _is_past_retention(call, service_id, start):
         text = "start: the history of that time was deleted after its retention, so its figures are final."
         raise InputError("start", sent.start.isoformat(), "a time within the retention of sla_history", text)

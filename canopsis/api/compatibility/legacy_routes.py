@@ -74,10 +74,12 @@ resource.post(
 def autologin(call: Call) -> Response:
     keys = next((each for each in call.site.providers if isinstance(each, AuthKeys)), None)
     if keys is None:
-        raise RequestError(404, "the provider authkey is not in etc/webserver.conf, section [auth]")
+        raise RequestError(404, "the provider authkey is not in etc/webserver.conf, section [auth]; add it there")
     user, key = keys.holder(call.path["key"], request)
     if key.role is not None or key.until is not None:
-        raise RequestError(403, f"the key {key.id} has its own role or expiry, which a session cannot enforce")
+        raise RequestError(
+            403, f"the key {key.id} has its own role or expiry, which a session cannot enforce; use another key"
+        )
     return login_logout.login_response(call, user)
 
 

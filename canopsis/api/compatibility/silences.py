@@ -153,7 +153,9 @@ def _change(call: Call, wanted: SubmittedSilence, old: Document, start: float, s
     The past is never rewritten, so some changes end the old window and create one with a new id.
     """
     if old.get("rrule"):
-        raise InputError("id", old["id"], "a silence that does not repeat; change this maintenance window in Canopsis")
+        allowed = "a silence that does not repeat; change this maintenance window in Canopsis"
+        problem = "{value} is a recurring maintenance window, which this API cannot change"
+        raise InputError("id", old["id"], allowed, problem=problem, advice="Edit it in Canopsis")
     state = silence_of(old, call.now).status.state
     stays_active = state == "active" and start <= call.now and wanted.matchers == matchers_of(old)
     if stays_active or state == "pending":

@@ -117,7 +117,10 @@ class ViewSection(Section):
     def parsed(self, call: Call, fields: Mapping[str, Any], found: Document | None, *, strict: bool) -> msgspec.Struct:
         """Parse a view and mark it as shared. Raises InputError for a private view."""
         if fields.get("shared", True) is not True:
-            raise InputError("shared", fields["shared"], "true: private views are no part of the configuration")
+            allowed = "true: private views are no part of the configuration"
+            problem = "private views cannot be part of the configuration"
+            advice = "Set shared to true, or remove the view"
+            raise InputError("shared", fields["shared"], allowed, problem=problem, advice=advice)
         return super().parsed(call, {**fields, "shared": True}, found, strict=strict)
 
     def obstacles(self, call: Call, new: Sequence[str]) -> dict[str, str]:

@@ -35,7 +35,8 @@ def expand_with_followers(call: Call, named: Sequence[Alarm], rejection_reason: 
     follower_ids = {each.id for group in groups.values() for each in group[1:]}
     if len(follower_ids | groups.keys()) > MAX_ALARMS_PER_ACTION:
         allowed = f"at most {MAX_ALARMS_PER_ACTION} alarms with their followers: use filters to act on fewer at a time"
-        raise InputError("with_followers", True, allowed, problem="it selects too many alarms")
+        problem = f"the selected alarms and those grouped under them exceed the limit of {MAX_ALARMS_PER_ACTION}"
+        raise InputError("with_followers", True, allowed, problem=problem, advice="Select fewer alarms at a time")
     # If both a cause and one of its followers are named, treat that follower like the others.
     selected_groups = [group for name, group in groups.items() if name not in follower_ids or len(group) > 1]
     chosen: list[Alarm] = []

@@ -132,7 +132,9 @@ def _values(
 def _pairs(parameter: Parameter, name: str, texts: Sequence[str], now: float) -> list[tuple[str, Any]]:
     key = name.partition(".")[2]
     if not is_info_name(key):
-        raise InputError(parameter.name, name, f"in place of NAME, {INFO_NAMES}")
+        allowed = f"in place of NAME, {INFO_NAMES}"
+        problem = "{value} has an invalid info name after the dot"
+        raise InputError(parameter.name, name, allowed, problem=problem, advice=f"Use {INFO_NAMES}")
     return [(key, each) for each in _value(replace(parameter, name=name), texts, now)]
 
 

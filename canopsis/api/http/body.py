@@ -178,7 +178,9 @@ def _bytes(request: Request, limit: int, lease: Lease) -> bytes:
     if size > limit:
         raise _too_large(f"at most {limit} bytes")
     if request.content_length not in (None, size):
-        raise InputError("body", f"{size} of {request.content_length} bytes", allowed, problem="it is incomplete")
+        problem = "it is incomplete"
+        advice = "Send it again, with as many bytes as Content-Length announces"
+        raise InputError("body", f"{size} of {request.content_length} bytes", allowed, problem=problem, advice=advice)
     return b"".join(parts)
 
 

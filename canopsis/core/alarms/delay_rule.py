@@ -30,7 +30,9 @@ def _compile(rule: DelayRule, _tables: Tables) -> Delays:
     found = Delays(*(None if value is None else seconds_of(value, name) for name, value in given.items()))
     if found == Delays():
         allowed = "a time such as 5m here, in resolve_delay, or in both"
-        raise InputError("problem_delay", None, allowed, problem="no delay is set")
+        problem = "no delay is set"
+        advice = "Set problem_delay, resolve_delay or both to a duration such as 5m"
+        raise InputError("problem_delay", None, allowed, problem=problem, advice=advice)
     return found
 
 

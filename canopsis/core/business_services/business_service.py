@@ -53,7 +53,10 @@ def check_entity_name(name: str, field: str) -> None:
     if not is_name(host) or not (service is None or is_name(service)):
         raise InputError(field, name, "a host or a service, such as db1 or db1/postgres")
     if "*" in name:
-        raise InputError(field, name, "a whole name; for *, use a pattern with $like")
+        allowed = "a whole name; for *, use a pattern with $like"
+        problem = "{value} contains a wildcard"
+        advice = "Give the exact name, or use a pattern with $like"
+        raise InputError(field, name, allowed, problem=problem, advice=advice)
 
 
 def check_entity_pattern(pattern: dict[str, Any], field: str) -> None:
@@ -90,7 +93,10 @@ class Member(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defa
         if self.entity:
             check_entity_name(self.entity, f"{field}.entity")
             if names_in(entity_id_of(self.entity))[1] == BUSINESS_SERVICES_HOST:
-                raise InputError(f"{field}.entity", self.entity, "a host or a service; use business_service instead")
+                allowed = "a host or a service; use business_service instead"
+                problem = "{value} is a business service"
+                advice = "Name it in the field business_service instead"
+                raise InputError(f"{field}.entity", self.entity, allowed, problem=problem, advice=advice)
 
 
 class BusinessService(ConfigObject, kw_only=True):
@@ -152,7 +158,10 @@ class BusinessService(ConfigObject, kw_only=True):
                 )
         total = sum(each.weight for each in self.members)
         if self.rule().amount.of(total) > total and not any(each.pattern for each in self.members):
-            raise InputError("needs", self.needs, f"at most {total}, because that is all that its members add up to")
+            allowed = f"at most {total}, because that is all that its members add up to"
+            problem = "{value} is more than the members can provide"
+            advice = f"Use at most {total}, or add members"
+            raise InputError("needs", self.needs, allowed, problem=problem, advice=advice)
         if self.sla is not None:
             self.sla.check()
 

@@ -226,7 +226,8 @@ class _SeriesReader:
             if event.changes_future:
                 allowed = "a file that also has the series that it changes"
                 problem = "the series that this event changes is missing"
-                raise InputError("RANGE", "THISANDFUTURE", allowed, problem=problem)
+                advice = "Export the calendar again, with the complete recurring series"
+                raise InputError("RANGE", "THISANDFUTURE", allowed, problem=problem, advice=advice)
             by_original_start.setdefault(event.original_start(None), []).append(event)
         main = self._entries[self._id]
         for (moment, is_day), versions in by_original_start.items():

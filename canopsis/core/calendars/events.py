@@ -119,7 +119,10 @@ class Event:
         """Whether this change to an occurrence also applies to all later ones. Raises InputError."""
         reach = str(_one(self.component, "RECURRENCE-ID").params.get("RANGE", "")).upper()
         if reach not in ("", "THISANDFUTURE"):
-            raise InputError("RANGE", reach, "THISANDFUTURE, or a change to one period")
+            allowed = "THISANDFUTURE, or a change to one period"
+            problem = "{value} is not supported"
+            advice = "Use THISANDFUTURE, or remove RANGE to change a single occurrence"
+            raise InputError("RANGE", reach, allowed, problem=problem, advice=advice)
         return bool(reach)
 
     def original_start(self, series: Timing | None) -> tuple[datetime, bool]:
@@ -134,10 +137,14 @@ class Event:
         """Parse the event's start, end and recurrence. Raises InputError or OverflowError."""
         if "EXRULE" in self.component:
             problem = "this property is not supported"
-            raise InputError("EXRULE", "a rule", "only EXDATE, with the periods to skip", problem=problem)
+            allowed = "only EXDATE, with the periods to skip"
+            advice = "List the occurrences to skip in EXDATE instead"
+            raise InputError("EXRULE", "a rule", allowed, problem=problem, advice=advice)
         start = self._moment("DTSTART")
         if start is None:
-            raise InputError("DTSTART", None, "the start of the event")
+            problem = "the event has no start"
+            advice = "Add a line such as DTSTART:20260501T220000Z"
+            raise InputError("DTSTART", None, "the start of the event", problem=problem, advice=advice)
         is_all_day = not isinstance(_one(self.component, "DTSTART").dt, datetime)
         rule = _one(self.component, "RRULE")
         timing = Timing(start, self._stop(start, is_all_day=is_all_day), is_all_day)
@@ -212,7 +219,9 @@ def _parse_event(raw: RawEvent) -> Component:
         may_be_time = line.name in TIME_PROPERTIES or previous.name in TIME_PROPERTIES
         if line.is_broken and may_be_time and not line.name.startswith("X-"):
             allowed = "NAME:value, or a blank at the start to continue the line before it"
-            raise InputError(f"content, line {line.number}", line.text, allowed)
+            problem = "{value} is not an iCalendar line"
+            advice = "Write it as NAME:value, or indent it if it continues the previous line"
+            raise InputError(f"content, line {line.number}", line.text, allowed, problem=problem, advice=advice)
     try:
         event = Component.from_ical(raw.text)
     except (ValueError, TypeError, AttributeError, OverflowError) as error:

@@ -157,15 +157,20 @@ def _lines_in_components(content: str) -> Iterator[tuple[str, Line]]:
         begin = open_components[-1]
         if is_end and line.value.upper() != begin.value.upper():
             expected = f"END:{begin.value} for the BEGIN in line {begin.number}"
-            raise InputError("content", line.text, f"{_FILE_HINT}; line {line.number} should be {expected}")
+            allowed = f"{_FILE_HINT}; line {line.number} should be {expected}"
+            problem = f"line {line.number} should be {expected}, but is {{value}}"
+            raise InputError("content", line.text, allowed, problem=problem, advice=f"Use {_FILE_HINT}")
         if line.is_broken and line.name in ("BEGIN", "END"):
-            raise InputError("content", line.text, f"{_FILE_HINT}; line {line.number} lacks a colon")
+            allowed = f"{_FILE_HINT}; line {line.number} lacks a colon"
+            problem = f"line {line.number} lacks a colon: {{value}}"
+            raise InputError("content", line.text, allowed, problem=problem, advice=f"Use {_FILE_HINT}")
         yield begin.value.upper(), line
         if is_end:
             open_components.pop()
     if open_components:
         begin = open_components[-1]
         allowed = f"{_FILE_HINT}; {begin.text} in line {begin.number} has no END"
-        raise InputError("content", content[-60:], allowed, problem="the file is incomplete")
+        problem = f"the file is incomplete: {begin.text} in line {begin.number} has no END"
+        raise InputError("content", content[-60:], allowed, problem=problem, advice=f"Use {_FILE_HINT}")
     if not has_calendar:
         raise InputError("content", content[:60], _FILE_HINT)

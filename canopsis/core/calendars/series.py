@@ -108,7 +108,9 @@ def _moved_rule(timing: Timing, split: datetime, shift: timedelta, days: int) ->
     moves_listed_days = days != 0 and bool(selectors & {*DAY_PARTS, "BYMONTH"}) and not has_only_weekdays
     if moves_listed_times or moves_listed_days:
         allowed = f"a change that {timing.rule} can follow; end the series there and begin a new one"
-        raise InputError("RANGE", "THISANDFUTURE", allowed)
+        problem = f"{{value}} moves later occurrences to times that {timing.rule} does not allow"
+        advice = "End the series there and begin a new one"
+        raise InputError("RANGE", "THISANDFUTURE", allowed, problem=problem, advice=advice)
     if days != 0 and "BYDAY" in parts:
         for name in ("BYDAY", "WKST"):
             weekdays = (WEEKDAYS.index(each[-2:]) for each in parts.get(name, "MO").split(","))

@@ -95,7 +95,10 @@ def zone_like(name: str, definition: list[Observance], year: int, fallback: Zone
     if offsets == {f"{datetime(year, month, 1, tzinfo=fallback):%z}" for month in (1, 7)}:
         return fallback
     remedy = f"import it with a timezone whose offsets are {' and '.join(sorted(offsets))}" if offsets else "correct it"
-    raise InputError("TZID", name, f"a known zone, such as Europe/Paris or Romance Standard Time; {remedy}")
+    allowed = f"a known zone, such as Europe/Paris or Romance Standard Time; {remedy}"
+    problem = "{value} is not a known time zone"
+    advice = f"Use one such as Europe/Paris or Romance Standard Time, or {remedy}"
+    raise InputError("TZID", name, allowed, problem=problem, advice=advice)
 
 
 def _samples(definition: list[Observance], years: range) -> list[_Sample]:

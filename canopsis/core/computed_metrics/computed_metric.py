@@ -47,7 +47,8 @@ class MetricInput(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit
     def check(self, field: str) -> None:
         if not _INPUT_NAME.fullmatch(self.name) or self.name in RESERVED or keyword.iskeyword(self.name):
             allowed = "a word of letters, digits and _ that is not reserved, as sum and in are"
-            raise InputError(f"{field}.name", self.name, allowed)
+            advice = "Use letters, digits and _, and avoid reserved words such as 'sum' and 'in'"
+            raise InputError(f"{field}.name", self.name, allowed, advice=advice)
         if bool(self.entity) == bool(self.pattern):
             problem = "exactly one source is required"
             raise InputError(f"{field}.entity", self.entity, "either an entity or a pattern", problem=problem)

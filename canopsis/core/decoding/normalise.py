@@ -170,7 +170,9 @@ def _check_routing_key(event: Event) -> None:
     size = len(key) if key.isascii() else len(key.encode())
     if size > MAX_ROUTING_KEY:
         allowed = f"at most {MAX_ROUTING_KEY} bytes; shorten one of {', '.join(subject.NAMES)}"
-        raise InvalidEvent("routing_key", key, f"{allowed}; this key has {size}")
+        problem = f"{{value}} is too long ({size} bytes)"
+        advice = f"Use {allowed}"
+        raise InvalidEvent("routing_key", key, f"{allowed}; this key has {size}", problem=problem, advice=advice)
 
 
 def decode(body: bytes) -> list[dict[str, Any]]:

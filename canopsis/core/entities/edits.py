@@ -101,7 +101,9 @@ def _resolve_entity_id(component: object, resource: object, entity_id: object) -
     if found != entity_id or not found:
         raise InputError("entity_id", entity_id, _IDS)
     if (component, resource) != (None, None) and _resolve_entity_id(component, resource, None) != found:
-        raise InputError("entity_id", entity_id, "the id of the component and resource beside it, or none")
+        allowed = "the id of the component and resource beside it, or none"
+        problem = "{value} does not match the given component and resource"
+        raise InputError("entity_id", entity_id, allowed, problem=problem, advice="Correct or remove entity_id")
     return found
 
 

@@ -129,7 +129,10 @@ class Search(_Action, tag="regex", rename={"source": "from"}):
             raise InputError(f"{where}.regex", self.regex, "at least one named group, (?P<name>…)")
         unknown = sorted(self.fields.keys() - set(compiled.names))
         if unknown:
-            raise InputError(f"{where}.fields", unknown[0], f"names of groups: {', '.join(compiled.names)}")
+            allowed = f"names of groups: {', '.join(compiled.names)}"
+            problem = "{value} is not a named group of the regex"
+            advice = f"Use one of: {', '.join(compiled.names)}"
+            raise InputError(f"{where}.fields", unknown[0], allowed, problem=problem, advice=advice)
         targets = {name: Target(self.fields.get(name, name), f"{where}.fields.{name}") for name in compiled.names}
         return lambda draft: _write_groups(draft, source, compiled, targets)
 

@@ -38,12 +38,13 @@ class Target:
         if not all(steps) or any(step[0] == "$" or "\0" in step for step in steps):
             raise InputError(where, path, _FIELD_HINT)
         if steps[0] in NAMES and not identity:
-            raise InputError(
-                where, path, f"{_FIELD_HINT}; a rule of type change_entity sets {', '.join(sorted(NAMES))}"
-            )
+            allowed = f"{_FIELD_HINT}; a rule of type change_entity sets {', '.join(sorted(NAMES))}"
+            problem = "{value} identifies the entity, so this rule cannot change it"
+            raise InputError(where, path, allowed, problem=problem, advice="Use a rule of type change_entity")
         is_single_info = steps[0] == INFOS and len(steps) == 2
         if steps[0] in _READ_ONLY_FIELDS and not is_single_info:
-            raise InputError(where, path, f"{_FIELD_HINT}; not {', '.join(sorted(_READ_ONLY_FIELDS))}")
+            allowed = f"{_FIELD_HINT}; not {', '.join(sorted(_READ_ONLY_FIELDS))}"
+            raise InputError(where, path, allowed, problem="{value} is read-only", advice=f"Use {_FIELD_HINT}")
         self.path = ".".join(steps)
         self.steps = steps
 

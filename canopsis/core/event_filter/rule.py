@@ -79,7 +79,9 @@ class FilterRule(Rule, kw_only=True):
             raise InputError.missing("actions", [], "at least one action, as type is enrich")
         if self.type == "change_entity" and not self.changes():
             allowed = f"at least one of {', '.join(_NAME_FIELDS)}, as type is change_entity"
-            raise InputError("component", None, allowed, problem="the rule changes nothing")
+            problem = "the rule changes nothing"
+            advice = f"Set at least one of {', '.join(_NAME_FIELDS)} in a rule of type change_entity"
+            raise InputError("component", None, allowed, problem=problem, advice=advice)
 
     def changes(self) -> dict[str, str]:
         """Return the templates of a ``change_entity`` rule, keyed by the field that each one sets."""

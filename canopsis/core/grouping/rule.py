@@ -57,7 +57,8 @@ class GroupingRule(Rule, kw_only=True):
         if bool(self.cause) != (self.by == "cause"):
             allowed = "conditions such as {component: db1} if by is cause, otherwise none"
             problem = "it is required with 'by: cause', and not allowed otherwise"
-            raise InputError("cause", self.cause, allowed, problem=problem)
+            advice = "Set 'by: cause' together with conditions such as {component: db1}, or remove both"
+            raise InputError("cause", self.cause, allowed, problem=problem, advice=advice)
         if self.same and self.by not in ("cause", "field"):
             allowed = "fields only with by cause or by field"
             problem = "it applies only with 'by: cause' or 'by: field'"

@@ -84,14 +84,19 @@ class MaintenanceWindow(Rule, kw_only=True):
             raise InputError("hosts", [], allowed, problem="the window would cover nothing", advice=advice)
         super().check()
         if forbidden := fields_in(self.pattern) & {"maintenance", "muted"}:
-            raise InputError("pattern", min(forbidden), "fields that a window does not change itself")
+            allowed = "fields that a window does not change itself"
+            problem = "{value} is changed by maintenance itself, so a window cannot match on it"
+            raise InputError("pattern", min(forbidden), allowed, problem=problem, advice="Remove this condition")
         if self.stop is None and self.type != "pause":
             raise InputError.missing("stop", None, "the end of the window; only the type pause may have none")
         for index, name in enumerate(self.hosts):
             if not is_name(name):
                 raise InputError(f"hosts[{index}]", name, NAMES)
             if "*" in name:
-                raise InputError(f"hosts[{index}]", name, "a whole name; for *, use a condition with $like")
+                allowed = "a whole name; for *, use a condition with $like"
+                problem = "{value} contains a wildcard"
+                advice = "Give the exact name, or use a condition with $like"
+                raise InputError(f"hosts[{index}]", name, allowed, problem=problem, advice=advice)
         for index, name in enumerate(self.business_services):
             if not ID.fullmatch(name):
                 raise InputError(f"business_services[{index}]", name, "the id of a business service")

@@ -86,9 +86,13 @@ def _split_field_name(name: str) -> list[str]:
     if len(name) > MAX_NAME or not all(steps) or any(step[0] == "$" or "\0" in step for step in steps):
         raise InputError("fields", name, _FIELD_HINT)
     if steps[0] in SOURCE_NAMES:
-        raise InputError("fields", name, f"{_FIELD_HINT}; the URL sets {' and '.join(SOURCE_NAMES)}")
+        allowed = f"{_FIELD_HINT}; the URL sets {' and '.join(SOURCE_NAMES)}"
+        problem = "{value} cannot be mapped, because the URL sets it"
+        raise InputError("fields", name, allowed, problem=problem, advice=f"Use {_FIELD_HINT}")
     if steps[0] in _COMPUTED_FIELDS:
-        raise InputError("fields", name, f"{_FIELD_HINT}; not {', '.join(sorted(_COMPUTED_FIELDS))}")
+        allowed = f"{_FIELD_HINT}; not {', '.join(sorted(_COMPUTED_FIELDS))}"
+        problem = "{value} cannot be mapped, because Canopsis computes it"
+        raise InputError("fields", name, allowed, problem=problem, advice=f"Use {_FIELD_HINT}")
     return steps
 
 

@@ -69,7 +69,8 @@ def _clause(key: object, value: object, path: str, depth: int) -> Matcher:
 def _compile_combination(key: str, value: object, path: str, depth: int) -> Matcher:
     combine = _COMBINE.get(key)
     if combine is None:
-        raise InvalidPattern(path, key, ", ".join([*_COMBINE, "$not"]) + " around patterns")
+        allowed = ", ".join([*_COMBINE, "$not"]) + " around patterns"
+        raise InvalidPattern(path, key, allowed, problem="{value} is not an operator that combines patterns")
     if type(value) is not list or not value:
         raise InvalidPattern(path, value, "a list of at least one pattern")
     return combine([_pattern(item, f"{path}[{index}]", depth + 1) for index, item in enumerate(value)])

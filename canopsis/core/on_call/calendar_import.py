@@ -69,7 +69,8 @@ def read(content: str, options: ImportOptions) -> tuple[list[Override], list[Eve
         ranked += [(level, each) for each in overrides]
         if len(ranked) > MAX_OVERRIDES:
             allowed = f"fewer days (--days): a rota holds {MAX_OVERRIDES} overrides"
-            raise InputError("days", "too many shifts", allowed, problem="there are too many shifts")
+            problem = f"the shifts exceed a rota's limit of {MAX_OVERRIDES} overrides"
+            raise InputError("days", "too many shifts", allowed, problem=problem, advice="Import fewer days (--days)")
     # A shorter shift inside a longer one is a substitution, so it must sort later and take precedence.
     ranked.sort(key=lambda each: (each[0], each[1].start, -each[1].stop.timestamp()))
     reported_titles = {each.summary for each in results.values() if each.outcome != "skipped"}
@@ -115,7 +116,10 @@ def _time(given: datetime | str | None, field: str, zone: str) -> datetime:
         datetime.fromisoformat(str(with_zone(given, field, zone, recurs=False))) if isinstance(given, str) else given
     )
     if found is None or found.tzinfo is None:
-        raise InputError(field, given, "a time from 1970 to 2198")
+        allowed = "a time from 1970 to 2198"
+        problem = "{value} is not a supported time"
+        advice = "Give the event a start and an end from 1970 to 2198, with a time zone"
+        raise InputError(field, given, allowed, problem=problem, advice=advice)
     return found
 
 

@@ -101,18 +101,22 @@ class ContactMatcher:
             return (found - declined).pop()
 
         if len(found - declined) > 1:
-            expected = f"one contact, not {' and '.join(sorted(found - declined))}"
+            names = " and ".join(sorted(found - declined))
+            expected, problem = f"one contact, not {names}", f"{{value}} matches several contacts: {names}"
         elif declined:
-            expected = f"a contact who has not declined, unlike {' and '.join(sorted(declined))}"
+            names = " and ".join(sorted(declined))
+            expected, problem = f"a contact who has not declined, unlike {names}", f"{{value}} was declined by {names}"
         elif mentions.doubtful:
-            expected = (
-                f"a contact's full name or mail address, as this may not be {' or '.join(sorted(mentions.doubtful))}"
-            )
+            names = " or ".join(sorted(mentions.doubtful))
+            expected = f"a contact's full name or mail address, as this may not be {names}"
+            problem = f"{{value}} is only a partial match, and may not be {names}"
         else:
             expected = "a contact's id, name or mail address"
+            problem = f"{{value}} does not match {expected}"
         shown = title or " ".join(each.address for each in (*guests.invited, *guests.declined, *guests.organisers))
         allowed = f"{expected}; say who is meant with names (--name 'NAME=CONTACT')"
-        raise InputError("event", shown, allowed, problem="{value} names no single contact")
+        advice = "Correct the event, or map a name in it to a contact with 'names' (--name 'NAME=CONTACT')"
+        raise InputError("event", shown, allowed, problem=problem, advice=advice)
 
     def _by_alias(self, title: str, guests: Guests) -> set[str]:
         exported_title = _NAMED.fullmatch(title)

@@ -178,5 +178,7 @@ def with_zone(text: object, field: str, timezone: str, *, recurs: bool) -> objec
     if wall is None or wall.tzinfo is not None or wall.year not in YEARS:
         return text
     if recurs and is_skipped(wall, zone):
-        raise InputError(field, text, f"a time that exists in {timezone}: let the first period be on another day")
+        allowed = f"a time that exists in {timezone}: let the first period be on another day"
+        problem = f"{{value}} is skipped by a clock change in {timezone}"
+        raise InputError(field, text, allowed, problem=problem, advice="Move the first period to another day")
     return datetime.fromtimestamp((earliest if field == "start" else latest)(wall, zone), zone).isoformat()

@@ -58,7 +58,13 @@ class Dependencies:
                 "Dependency: ask Icinga for /v1/objects/dependencies, or list with --type Dependency. "
                 "From other tools, export CSV"
             )
-            raise error_at_position(place, InputError("type", given.get("type"), allowed))
+            problem = "{value} is not an Icinga Dependency object"
+            advice = (
+                "Ask Icinga for /v1/objects/dependencies, or list with --type Dependency. From other tools, export CSV"
+            )
+            raise error_at_position(
+                place, InputError("type", given.get("type"), allowed, problem=problem, advice=advice)
+            )
         self._count += 1
         links.check_count(place, self._count)
 

@@ -54,9 +54,10 @@ def definitions(lines: Iterable[str], wanted: Mapping[str, str]) -> Iterator[Def
         elif word != "define" and word[0] != "}":
             continue
         elif text != "}":
-            raise InputError(
-                f"line {number}", word, f"}} on a line of its own, to end the define of line {current.line}"
-            )
+            allowed = f"}} on a line of its own, to end the define of line {current.line}"
+            problem = f"{{value}} is unexpected, because the define of line {current.line} is not closed"
+            advice = "Close it with }} on a line of its own"
+            raise InputError(f"line {number}", word, allowed, problem=problem, advice=advice)
         yield current
         current = None
     if current is not None:
@@ -71,7 +72,10 @@ def _start_definition(number: int, text: str, word: str) -> Definition:
         return Definition("include", number, {})
     if start := DEFINE.fullmatch(text):
         return Definition(start[1], number, {})
-    raise InputError(f"line {number}", word.partition("=")[0], "a comment, or define TYPE { on a line of its own")
+    allowed = "a comment, or define TYPE { on a line of its own"
+    problem = "{value} is outside any object definition"
+    advice = "Comment the line out, or put 'define TYPE {' on a line of its own before it"
+    raise InputError(f"line {number}", word.partition("=")[0], allowed, problem=problem, advice=advice)
 
 
 def _statements(lines: Iterable[str]) -> Iterator[tuple[int, str]]:
@@ -128,7 +132,10 @@ class Templates:
                     values[name] = f"{given},{values[name][1:]}"
                 self._inherited += len(given)
             if self._inherited > _MAX_INHERITED_CHARS:
-                raise InputError(f"line {definition.line}, use", used, "templates that pass on less than 100 MB in all")
+                allowed = "templates that pass on less than 100 MB in all"
+                problem = "the inherited template values exceed 100 MB at {value}"
+                advice = "Split the file"
+                raise InputError(f"line {definition.line}, use", used, allowed, problem=problem, advice=advice)
         return values
 
     def _template(self, user: Definition, name: str, depth: int) -> Mapping[str, str]:
@@ -138,7 +145,9 @@ class Templates:
             return {}
         if depth == _MAX_TEMPLATE_DEPTH:
             allowed = f"templates that do not use themselves, at most {_MAX_TEMPLATE_DEPTH} deep"
-            raise InputError(f"line {user.line}, use", name, allowed)
+            problem = f"the template {{value}} inherits from itself, or is nested more than {_MAX_TEMPLATE_DEPTH} deep"
+            advice = "Correct the 'use' lines of the templates"
+            raise InputError(f"line {user.line}, use", name, allowed, problem=problem, advice=advice)
         if key not in self._resolved:
             self._resolved[key] = self.values(self._named[key], depth + 1)
         return self._resolved[key]

@@ -67,7 +67,9 @@ def _parse_item(item: json_items.JsonItem, place: str) -> Edit | str:
 def _canonical_fields(given: Mapping[str, object]) -> dict[str, object]:
     found = {FIELDS.get(name.lower(), name.lower()): value for name, value in given.items()}
     if len(found) < len(given):
-        raise InputError("entity", list(given), "each field once, under one of its names")
+        allowed = "each field once, under one of its names"
+        problem = "{value} names one field twice, under different spellings"
+        raise InputError("entity", list(given), allowed, problem=problem, advice="Keep only one of them")
     return found
 
 

@@ -79,7 +79,11 @@ def _require_not_discarded(request_id: str, settings: JsmSettings) -> None:
         except DeliveryError:
             return
         if response.at("data", "success") is False:
-            raise DeliveryError(f"the request was accepted, but no alert was created: {response.receipt}", again=False)
+            raise DeliveryError(
+                f"the request was accepted, but no alert was created: {response.receipt}; "
+                "check the integration's settings in JSM",
+                again=False,
+            )
         is_pending = response.status == HTTPStatus.NOT_FOUND
         if not is_pending:
             return

@@ -48,7 +48,10 @@ class Icinga:
         attributes = ["state", "acknowledgement", "last_state_ok" if problem.service else "last_state_up"]
         response = self._query(kind, {"attrs": attributes, kind: name})
         if response.status == HTTPStatus.NOT_FOUND:
-            raise DeliveryError(f"Icinga has no {kind} {name}, or the user may not see it", again=False)
+            raise DeliveryError(
+                f"Icinga has no {kind} {name}, or the user may not see it; check the name and the user's permissions",
+                again=False,
+            )
         state, acknowledgement, last_ok = (_attributes_in(response)[0][each] for each in attributes)
         if not state or last_ok > problem.acknowledged_at:
             return tool.PROBLEM_ENDED

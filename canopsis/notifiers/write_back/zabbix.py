@@ -107,7 +107,11 @@ class Zabbix:
         """Return the open problems in Zabbix that correspond to an alarm."""
         hosts = self._hosts([problem.host])
         if not hosts:
-            raise DeliveryError(f"Zabbix has no host {problem.host}, or the user may not see it", again=False)
+            raise DeliveryError(
+                f"Zabbix has no host {problem.host}, or the user may not see it; "
+                "check the name and the user's permissions",
+                again=False,
+            )
         found = self.call("problem.get", {"hostids": [hosts[0]["hostid"]], "output": "extend", **query})
         return [each for each in found if _belongs_to(each, problem)]
 

@@ -61,7 +61,10 @@ def write(to: Destination, fill: Callable[[Writer], Origin]) -> WrittenArchive:
             each.unlink(missing_ok=True)
         return WrittenArchive(str(path), path.stat().st_size, manifest, list(map(str, old)))
     except OSError as error:
-        raise SiteError(f"{current_user()} cannot write a backup to {to.folder}: {error}") from error
+        raise SiteError(
+            f"{current_user()} cannot write a backup to {to.folder}: {error}; "
+            "check the disk and the folder's permissions"
+        ) from error
 
 
 def write_and_verify(file: IO[bytes], to: Destination, fill: Callable[[Writer], Origin]) -> Manifest:

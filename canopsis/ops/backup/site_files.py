@@ -58,7 +58,7 @@ def unpack(files: Mapping[str, bytes], folder: Path) -> None:
         for name, data in files.items():
             write_private(folder / name, data)
     except OSError as error:
-        raise SiteError(f"cannot unpack into {folder}: {error}") from error
+        raise SiteError(f"cannot unpack into {folder}: {error}; check the disk and the folder's permissions") from error
 
 
 def is_local(prefix: Prefix) -> bool:

@@ -61,7 +61,9 @@ def list_archives(address: str, access: ArchiveAccess) -> list[str]:
         try:
             names = [path.name for path in Path(address).iterdir()]
         except OSError as error:
-            raise SiteError(f"{current_user()} cannot list {address}: {error.strerror}") from error
+            raise SiteError(
+                f"{current_user()} cannot list {address}: {error.strerror}; check the path and its permissions"
+            ) from error
     return [f"{address.rstrip('/')}/{name}" for name in sorted(filter(folder.NAME.fullmatch, names))]
 
 
@@ -80,7 +82,10 @@ def _staging_file(spool: Path) -> Iterator[IO[bytes]]:
         with tempfile.TemporaryFile(dir=spool) as file:
             yield file
     except OSError as error:
-        raise SiteError(f"{current_user()} cannot keep a working copy in {spool}: {error}") from error
+        raise SiteError(
+            f"{current_user()} cannot keep a working copy in {spool}: {error}; "
+            "check the disk and the folder's permissions"
+        ) from error
 
 
 def _upload_and_verify(place: RemoteStorage, name: str, file: IO[bytes]) -> None:

@@ -115,7 +115,7 @@ def _check_login(place: str, mailbox: ImapSettings) -> None:
     if not is_safe:
         raise ConfigError(f"{place}: token_url is {mailbox.token_url}; use a URL that starts with https://")
     if not mailbox.client_id:
-        raise ConfigError(f"{place}: token_url needs client_id")
+        raise ConfigError(f"{place}: token_url needs client_id; add it")
 
 
 def sections_of_host(prefix: Prefix) -> list[tuple[str, tuple[str, ...]]]:

@@ -152,7 +152,9 @@ class Supervisor:
         try:
             added, changed, removed = self.call("reloadConfig")[0]
         except Fault as fault:
-            raise SiteError(f"supervisord cannot read its configuration: {fault.faultString}") from fault
+            raise SiteError(
+                f"supervisord cannot read its configuration: {fault.faultString}; run site.yml to restore it"
+            ) from fault
         return ConfigChanges(frozenset(added), frozenset(changed), frozenset(removed))
 
     def add(self, group: str) -> None:

@@ -19,7 +19,10 @@ def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN40
     for each in payload if isinstance(payload, list) else [payload]:
         alert = object_of(each, "notification")
         if not isinstance(alert.get("labels"), dict):
-            raise InputError("labels", alert.get("labels"), "a notification; send values with the plugin amqp")
+            allowed = "a notification; send values with the plugin amqp"
+            problem = "the payload is not a collectd notification"
+            advice = "Send only notifications here, and send values with the plugin amqp"
+            raise InputError("labels", alert.get("labels"), allowed, problem=problem, advice=advice)
         event = alertmanager.event_of(alert, {}, arrival)
         event["state"] = _STATES.get(str(alert["labels"].get("severity")).upper(), 3)
         # Drop the fingerprint and the expiry, so that the newest notification replaces earlier ones.

@@ -149,7 +149,9 @@ def _filter_pattern(query: AlarmQuery) -> Condition:
         if query.ids_in_problem_state is None:
             # A delivery changes the state of a problem without changing its alarm, so a stream would miss it.
             allowed = "other filters in a live stream; for this one, poll the list of alarms"
-            raise InputError("problem_state", ",".join(query.problem_state), allowed)
+            problem = "this filter does not work in a live stream"
+            advice = "Remove it, or poll the list of alarms"
+            raise InputError("problem_state", ",".join(query.problem_state), allowed, problem=problem, advice=advice)
         every.append(build_filter(_id=query.ids_in_problem_state))
     return found | ({"$and": every} if every else {})
 

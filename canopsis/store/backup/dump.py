@@ -59,7 +59,7 @@ def dump(db: Store, put: Callable[[Part], None]) -> tuple[datetime, Position]:
         with db.client.start_session(causal_consistency=True) as session:
             return _BackupRun(db, session, put).run()
     except OperationFailure as error:
-        raise SiteError(f"the database rejected the backup: {rejection_reason(error)}") from error
+        raise SiteError(f"the database rejected the backup: {rejection_reason(error)}; see MongoDB's log") from error
 
 
 def _with_retries(step: Callable[[], T]) -> T:

@@ -104,7 +104,7 @@ def load(db: Store, backup: str, parts: Iterable[Part], retention: Retention | N
                     indexes.build(db, name, wanted)
             db[_NEXT_META].rename(META, dropTarget=True)
     except OperationFailure as error:
-        raise SiteError(f"the database rejected the restore: {rejection_reason(error)}") from error
+        raise SiteError(f"the database rejected the restore: {rejection_reason(error)}; see MongoDB's log") from error
 
 
 def _extend_ttl(archived_indexes: list[Document], min_seconds: int) -> None:

@@ -69,7 +69,9 @@ def _lookup(db: Store, kind: str, condition: Condition, field: str, term: Term) 
     found = [each[field] for each in db[ENTITIES].find(wanted, {"_id": False} | {field: True}, limit=MAX_MEMBERS + 1)]
     if len(found) > MAX_MEMBERS:
         allowed = f"a fact that at most {MAX_MEMBERS} entities have without inheriting it: choose a rarer one"
-        raise InputError(term.field, ", ".join(sorted(term.values)), allowed)
+        problem = f"{{value}} is set directly on more than {MAX_MEMBERS} entities"
+        advice = "Choose a rarer value"
+        raise InputError(term.field, ", ".join(sorted(term.values)), allowed, problem=problem, advice=advice)
     return found
 
 

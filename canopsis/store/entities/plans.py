@@ -100,7 +100,8 @@ def complete(db: Store, plan: Plan) -> list[Edit]:
         if must != (entity_id in stored):
             allowed = MUST_EXIST if must else "a new entity; use the action set"
             problem = "{value} does not exist" if must else "{value} already exists"
-            error = InputError("entity", entity_id, allowed, problem=problem, advice="Use the action set")
+            advice = "Use the action 'set', which creates or updates an entity"
+            error = InputError("entity", entity_id, allowed, problem=problem, advice=advice)
             plan.refuse_at(entity_id, error)
     links = ((child, parent) for child, above in plan.parents.items() for parent in above)
     new = dict.fromkeys(link for link in links if link[1] not in stored.get(link[0], ()))
@@ -170,7 +171,9 @@ def _check_links(db: Store, plan: Plan, new: Collection[ParentLink]) -> None:
     if link := find_cycle_link(_ancestor_graph(db, plan, {parent for _, parent in new}), new):
         child, parent = link
         allowed = f"hosts that are neither {_name(child)} nor behind it: parents cannot form a cycle"
-        plan.refuse_at(child, InputError("parents", _name(parent), allowed))
+        problem = "{value} would create a cycle"
+        advice = f"Choose a parent that is not {_name(child)} and does not depend on it"
+        plan.refuse_at(child, InputError("parents", _name(parent), allowed, problem=problem, advice=advice))
 
 
 def _ancestor_graph(db: Store, plan: Plan, hosts: set[str]) -> dict[str, list[str]]:

@@ -238,7 +238,10 @@ def _parse_cursor(text: str) -> _Cursor | None:
     try:
         return _Cursor(float(moment), event_id)
     except ValueError:
-        raise InputError("after", text, "the value of next from a page of this list") from None
+        allowed = "the value of next from a page of this list"
+        problem = "{value} is not a cursor of this list"
+        advice = "Pass the value of 'next' from the previous page"
+        raise InputError("after", text, allowed, problem=problem, advice=advice) from None
 
 
 def _page(found: Iterator[_Candidate | _Cursor], scan: _Scan, matches: Matcher) -> Page:

@@ -164,7 +164,9 @@ def connect(settings: StoreSettings) -> MongoClient[Document]:
         if not settings.tls:
             raise
         used = " and ".join(path for path in (settings.ca_file, settings.certificate_key_file) if path)
-        raise StoreError(f"{', '.join(addresses)}: cannot use {used} for TLS: {error}") from error
+        raise StoreError(
+            f"{', '.join(addresses)}: cannot use {used} for TLS: {error}; check the files and their permissions"
+        ) from error
 
 
 @contextmanager

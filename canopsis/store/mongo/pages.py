@@ -44,7 +44,10 @@ def decode_cursor(after: str, sort: str, order: Order) -> Place:
     except ValueError:
         of, values = "", []
     if of != sort or len(values) != len(order):
-        raise InputError("after", after, f"the value of next from a page of this list in the order {sort}")
+        allowed = f"the value of next from a page of this list in the order {sort}"
+        problem = f"{{value}} is not a cursor of this list in the order {sort}"
+        advice = "Pass the value of 'next' from the previous page"
+        raise InputError("after", after, allowed, problem=problem, advice=advice)
     return values
 
 

@@ -154,9 +154,15 @@ def check_encodable(document: Document) -> None:
     try:
         size = len(bson.encode(document))
     except (BSONError, OverflowError, TypeError, ValueError, UnicodeError, RecursionError) as error:
-        raise InputError("document", document.get("_id"), f"values that BSON can hold ({error})") from error
+        allowed = f"values that BSON can hold ({error})"
+        problem = f"{{value}} cannot be encoded as BSON ({error})"
+        advice = "Correct or remove that value"
+        raise InputError("document", document.get("_id"), allowed, problem=problem, advice=advice) from error
     if size > MAX_DOCUMENT:
-        raise InputError("document", document.get("_id"), f"at most {MAX_DOCUMENT} bytes, this has {size}")
+        allowed = f"at most {MAX_DOCUMENT} bytes, this has {size}"
+        problem = f"{{value}} is too large ({size} bytes)"
+        advice = f"Use at most {MAX_DOCUMENT} bytes"
+        raise InputError("document", document.get("_id"), allowed, problem=problem, advice=advice)
 
 
 def _apply_collection(db: Store, collection: str, operations: Sequence[Operation], done: WriteCounts) -> None:

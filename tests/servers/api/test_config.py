@@ -179,7 +179,7 @@ def test_one_rejected_item_blocks_the_apply_and_each_rejection_has_a_reason(web)
         (DROP | {"id": "twice"}, "it is given 2 times"),
         (WINDOW | {"id": ""}, "a name of your choice"),
         (view, "an id that no other view has"),
-        (view | {"id": "private", "shared": False}, "private views are no part"),
+        (view | {"id": "private", "shared": False}, "private views cannot be part"),
         (view | {"id": "large", "layout": {"a": "x" * 40_000}}, "at most 32768 bytes"),
     ]
     items = [DROP, DROP | {"id": "twice"}, *(item for item, _ in expected)]

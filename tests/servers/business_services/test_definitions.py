@@ -29,13 +29,13 @@ def test_a_cycle_is_rejected_with_its_path(shop):
     assert shop.call("PUT", "/business-services/all", contains("shop")).status == 201
     response = shop.call("PUT", "/business-services/web", contains("all"))
     assert response.status == 400
-    assert "web > all > shop > web is a cycle" in response.json["detail"]
+    assert "would create the cycle web > all > shop > web." in response.json["detail"]
 
 
 def test_a_cycle_among_new_items_is_rejected_with_its_path(web):
-    assert "a > b > a is a cycle" in json.dumps(apply(web, a=contains("b"), b=contains("a")).json)
+    assert "would create the cycle a > b > a." in json.dumps(apply(web, a=contains("b"), b=contains("a")).json)
     together = {"data": [{"id": "a"} | contains("b"), {"id": "b"} | contains("a")]}
-    assert "b > a > b is a cycle" in web.call("PUT", "/business-services", together, "admin").json["data"][1]["reason"]
+    assert "would create the cycle b > a > b." in web.call("PUT", "/business-services", together, "admin").json["data"][1]["reason"]
 
 
 def test_a_file_may_list_business_services_in_any_order(web):
@@ -109,4 +109,4 @@ def test_a_deep_chain_of_an_earlier_release_can_be_edited_and_is_pruned_in_one_p
 def test_the_export_of_a_deep_chain_loads(web):
     assert apply(web, **chain(1200)).status == 200
     assert web.data("GET", "/business-services/level1199")[0]["members"] == contains("level1198")["members"]
-    assert "is a cycle" in apply(web, level000=contains("level1199")).json["detail"]
+    assert "would create the cycle" in apply(web, level000=contains("level1199")).json["detail"]

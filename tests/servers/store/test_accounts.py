@@ -126,7 +126,7 @@ def test_views_are_limited_per_user_and_deleted_with_the_user(store, monkeypatch
     users.save(store, User(name="bob"))
     views.put(store, view("mine"), "bob", None)
     views.put(store, view("ours", shared=True), "bob", None)
-    with pytest.raises(InputError, match="at most 2 views"):
+    with pytest.raises(InputError, match="the limit of 2 views"):
         views.put(store, view("third"), "bob", None)
     assert views.put(store, view("mine", title="again"), "bob", None) is not None
     users.change(store, "bob", lambda _user: None)

@@ -179,7 +179,7 @@ def test_legacy_offset_paging_still_works(store):
 
 def test_an_invalid_cursor_is_rejected(store):
     for wrong in ("x", "nan?/a"):
-        with pytest.raises(InputError, match="next from a page"):
+        with pytest.raises(InputError, match="'next' from the previous page"):
             events.listing(store, EventQuery(paging=Paging(after=wrong)))
 
 

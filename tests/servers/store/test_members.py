@@ -108,5 +108,5 @@ def test_metrics_and_notifications_can_be_filtered_by_fields_of_their_entities(s
 def test_a_filter_that_matches_too_many_entities_is_rejected(site, monkeypatch):
     monkeypatch.setattr(members, "MAX_MEMBERS", 1)
     assert found(site, "team:net") == "a"
-    with pytest.raises(InputError, match=r"team: .* at most 1 entities"):
+    with pytest.raises(InputError, match=r"team: .* more than 1 entities"):
         found(site, "team:*")

@@ -167,9 +167,7 @@ def test_every_alarm_list_supports_every_sort_order(filled, show, sort):
 def test_a_cursor_from_another_sort_order_is_rejected(filled):
     page = alarms.listing(filled, AlarmQuery(paging=Paging(limit=10, sort="state")))
     for after in (str(page.next), "x", "bm9uZQ", "WzFd"):
-        with pytest.raises(
-            InputError, match=r"after: .* the value of next from a page of this list in the order created"
-        ):
+        with pytest.raises(InputError, match=r"after: .* is not a cursor of this list in the order created"):
             alarms.listing(filled, AlarmQuery(paging=Paging(sort="created", after=after)))
 
 

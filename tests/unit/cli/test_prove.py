@@ -117,7 +117,7 @@ def test_proof_does_not_run_on_an_unhealthy_site(fake, monkeypatch, capsys):
             ("--strikes", "disks"),
             "--strikes: 'disks' is not valid. Use engines, webserver, broker, database, freeze",
         ),
-        (("--strikes", ""), "needs at least one fault"),
+        (("--strikes", ""), "selects no fault to inject"),
         (("--events", "4000"), "--events: 4000 is over the limit. Use at most 40 for each of 12 entities"),
     ],
 )

@@ -165,10 +165,10 @@ def test_skipped_definition_produces_a_warning(text, expected_text):
         ('const Zone = "lab"', "only Icinga can resolve"),
         ("apply Service for (disk in host.vars.disks) {", "only Icinga can resolve"),
         ("define host { host_name a }", "line 1: .*on a line of its own"),
-        (define(host_name="a") + "_PASSWORD secret", "line 4: .?_PASSWORD.? is not valid"),
+        (define(host_name="a") + "_PASSWORD secret", "line 4: .?_PASSWORD.? is outside any object definition"),
         (define(parents="b"), "line 1, host_name: .*register 0"),
         (dependency(host_name="null"), "line 1, host_name"),
-        (define(name="t", use="t", host_name="a"), "line 1, use: .*do not use themselves"),
+        (define(name="t", use="t", host_name="a"), "line 1, use: .*inherits from itself"),
         (define(name="t", parents="a") + define(name="t", parents="b"), "line 5, name: .*see line 1"),
         (define(host_name="a", parents=",".join(map(str, range(200)))), "line 1, parents: .*at most 100"),
         (define(host_name="a", parents=("b" * 99_999 + "\\\n") * 12), "line 3: .*continued line"),
@@ -176,7 +176,7 @@ def test_skipped_definition_produces_a_warning(text, expected_text):
             "".join(
                 define(name=at, use=f"{at + 1},{at + 1}", host_name="a", parents="+" + "b" * 99) for at in range(40)
             ),
-            "use: .*less than 100 MB",
+            "use: .*exceed 100 MB",
         ),
         ('// hosts\nobject Host "a" {\n}', "icinga2 object list"),
         ("# main\nlog_file=/var/log/nagios.log", "objects.cache"),

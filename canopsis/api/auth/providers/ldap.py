@@ -106,7 +106,9 @@ class Ldap(PasswordChecker):
         base = self._settings.base
         with self._search_connection() as reader:
             if not reader.find(base, _MATCH_ALL, (NO_ATTRIBUTES,), below=False):
-                raise LoginServerError(f"there is no base {base}, or bind_dn may not read it")
+                raise LoginServerError(
+                    f"there is no base {base}, or bind_dn may not read it; check both settings in webserver.conf"
+                )
 
     def _person_from_entry(self, reader: LdapReader, entry: LdapEntry, typed: str) -> Person:
         """Build the user's profile, including groups, from an LDAP entry. ``typed`` is the name entered at login."""

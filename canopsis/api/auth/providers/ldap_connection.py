@@ -78,7 +78,9 @@ class LdapReader:
             )
         result = self._connection.result
         if result["result"] not in _SEARCH_SUCCEEDED:
-            raise LoginServerError(f"{self._connection.server.host}: {result['description']} below {base}")
+            raise LoginServerError(
+                f"{self._connection.server.host}: {result['description']} below {base}; check the LDAP server's log"
+            )
         found = [each for each in self._connection.response or () if each["type"] == "searchResEntry"]
         return [
             LdapEntry(each["dn"], {name.lower(): values for name, values in each["raw_attributes"].items()})
@@ -105,7 +107,9 @@ class Directory:
             with _translate_errors(connection.server.host):
                 is_bound = connection.bind()
             if not is_bound and connection.result["result"] not in _BIND_REJECTED:
-                raise LoginServerError(f"{connection.server.host}: {connection.result['description']}")
+                raise LoginServerError(
+                    f"{connection.server.host}: {connection.result['description']}; check the LDAP server's log"
+                )
             yield LdapReader(connection, self._timeout) if is_bound else None
         finally:
             with suppress(LDAPExceptionError):

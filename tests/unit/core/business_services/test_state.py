@@ -161,7 +161,7 @@ def test_a_stored_cycle_has_no_data_and_spares_the_others():
         ({"members": [{}]}, "exactly one of entity, pattern and business_service"),
         ({"members": [{"entity": "a"}, {"entity": "component:a"}]}, "it is also members[0]"),
         ({"members": [{"entity": "web*"}]}, "use a pattern with $like"),
-        ({"members": [{"entity": "business-services/web"}]}, "use business_service instead"),
+        ({"members": [{"entity": "business-services/web"}]}, "the field business_service instead"),
         ({"members": [{"pattern": {"state": 2}}]}, "members[0].pattern: 'state' is not valid"),
         ({"members": [{"pattern": {"team": {"$near": 1}}}]}, "members[0].pattern.team"),
         ({"members": [{"entity": "db1/"}]}, "members[0].entity: 'db1/'"),

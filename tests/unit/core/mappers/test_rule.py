@@ -186,8 +186,8 @@ def test_unmatched_payload_error_lists_the_available_mappers():
 
 REFUSED = [
     (mapper({}), "fields", "length >= 1"),
-    (mapper({"connector": "x"}), "fields", "the URL sets connector"),
-    (mapper({"entity_id": "x"}), "fields", "not entity_id, late"),
+    (mapper({"connector": "x"}), "fields", "'connector' cannot be mapped, because the URL sets it"),
+    (mapper({"entity_id": "x"}), "fields", "'entity_id' cannot be mapped, because Canopsis computes it"),
     (mapper({"a..b": "x"}), "fields", "a field of an event"),
     (mapper({"extra.$a": "x"}), "fields", "a field of an event"),
     (mapper({"output": "$.a["}), "fields.output", "a path such as"),
