@@ -74,7 +74,7 @@ class InputError(CanopsisError):
         return cls(field, path, allowed, problem=problem, advice="Check the path, the file and its permissions")
 
     def at(self, field: str, *, mask: str = "") -> InputError:
-        """Return the same error under another path. ``mask`` replaces a secret value, which the message then omits."""
+        """Return a copy of this error for another field. With ``mask``, the copy hides the rejected value."""
         problem = self.problem.replace("{value}", "the value") if mask else self.problem
         moved = InputError(field, None, self.allowed, problem=problem, advice=self.advice)
         moved.value = shorten(mask) if mask else self.value

@@ -32,7 +32,7 @@ def next_path(folder: Path, label: str, newest: Path | None) -> Path:
 
 @contextmanager
 def write_locked(path: Path, content: bytes, mode: int = 0o600) -> Iterator[None]:
-    """Write a file that survives a power cut, and hold its lock from before others can see it. Raises OSError."""
+    """Write a spool file durably and hold its lock, taken before other processes can see the file. Raises OSError."""
     unfinished = path.with_name(f".{path.stem}.part")
     with open(unfinished, "xb", opener=lambda name, flags: os.open(name, flags, mode)) as file:
         try:

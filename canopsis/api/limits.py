@@ -96,7 +96,6 @@ class Pool:
 
 
 def busy_error(what: str) -> RequestError:
-    """Return the 503 error for a request that exceeded the named limit."""
     detail = f"too many requests at once ({what}): send the request again"
     return RequestError(503, detail, headers={"Retry-After": RETRY_AFTER})
 

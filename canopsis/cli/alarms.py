@@ -304,7 +304,6 @@ def _count_text(found: Mapping[str, Any], noun: str) -> str:
 
 
 def render_groups(found: Mapping[str, Any], field: str) -> str:
-    """Format the alarm counts of ``--group-by`` as a table."""
     groups = found["data"]
     if not groups:
         return NONE
@@ -368,7 +367,6 @@ def _cell(value: object) -> str:
 
 
 def row(alarm: Mapping[str, Any], now: float) -> tuple[str, ...]:
-    """Return the cells of an alarm for the default columns."""
     state, status = alarm["state"], alarm["status"]
     acked = (alarm.get("ack") or {}).get("author", "")
     output = " ".join(str(alarm.get("output", "")).split())

@@ -108,7 +108,6 @@ def print_progress(line: str) -> None:
 
 
 def print_error(text: str) -> None:
-    """Print an error message to standard error."""
     print_progress(f"error: {text}")
 
 
@@ -121,7 +120,6 @@ def write_export(content: bytes) -> None:
 
 
 def clear_screen() -> None:
-    """Clear the terminal, if standard output is one."""
     if sys.stdout.isatty():
         print(_CLEAR_SCREEN, end="")
 

@@ -1,4 +1,4 @@
-"""The keeper. It runs beside supervisord as ``python -m canopsis.cli.keeper PREFIX``."""
+"""Runs the keeper, the process that restarts a killed supervisord: ``python -m canopsis.cli.keeper PREFIX``."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``canopsis safety-check``: the critical alarms that no delivered message has named."""
+"""``canopsis safety-check``: list the critical alarms that nobody was notified of."""
 
 from __future__ import annotations
 

@@ -20,7 +20,6 @@ def add_options(parse: argparse.ArgumentParser) -> None:
 
 
 def add_retry(parse: argparse.ArgumentParser) -> None:
-    """Add the ``--retry-for`` option to a command that sends events."""
     retry = (
         "retry this long if the site is unavailable "
         f"(default: {DEFAULT_RETRY_SECONDS:g}, and only if the response has a Retry-After header)"

@@ -1,4 +1,4 @@
-"""``canopsis suggestions``: show what the history of alarms suggests, accept or reject it, and replay a rule."""
+"""``canopsis suggestions``: list, accept or reject proposed changes that reduce alarm noise, and replay a rule."""
 
 from __future__ import annotations
 

@@ -64,7 +64,7 @@ class Sender:
         self._patience = patience
 
     def send(self, events: Sequence[Mapping[str, Any]]) -> list[SendResult]:
-        """Send ``events``; return a result for each. Raises SiteAwayError, SiteError."""
+        """Post events to the API, and return whether each was accepted, in order. Raises SiteAwayError, SiteError."""
         ready = [with_defaults(event) for event in events]
         results: dict[int, SendResult] = {}
         self._send(dict(enumerate(ready)), results)

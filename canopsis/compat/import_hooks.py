@@ -15,7 +15,7 @@ from canopsis.compat.renamed_names import ALIASES, RENAMED
 
 
 def _get_former_name(module: str, name: str) -> object:
-    """Serve as the ``__getattr__`` of a module in RENAMED. Raises AttributeError."""
+    """Resolve a renamed attribute with a warning, as the module's ``__getattr__``. Raises AttributeError."""
     current = MOVED.get(module, module)
     successor = RENAMED[module].get(name)
     if successor is None:

@@ -52,14 +52,14 @@ def windows_perhaps_covering(db: Store, entity_id: str, since: float, until: flo
 
 
 def due_notices(db: Store, now: float, limit: int) -> dict[str, str]:
-    """Return the alarm id of each notice that is due, by the notice's id."""
+    """Return ``{notice id: alarm id}`` for the due notices. A notice is an alarm's notification state in one rule."""
     with store_errors("reading notices"):
         found = db[notices.COLLECTION].find({"wake_at": {"$gte": 0, "$lte": now}}, ["alarm_id"])
         return {each["_id"]: each["alarm_id"] for each in found.sort("wake_at").limit(limit)}
 
 
 def notice_members(db: Store, notice_ids: Collection[str]) -> dict[str, dict[str, list[str]]]:
-    """Return the notices that are grouped under each of ``notice_ids``, with the teams and owners of their alarms."""
+    """Return ``{root cause's notice id: {grouped notice id: its alarm's teams and owners}}`` for ``notice_ids``."""
     found: dict[str, dict[str, list[str]]] = {}
     with store_errors("reading notices"):
         for each in db[notices.COLLECTION].find({"under": {"$in": sorted(notice_ids)}}):

@@ -103,7 +103,7 @@ def _graph() -> Graph:
 
 
 def membership() -> dict[str, list[str]]:
-    """Map the entity id of each member to the demo's business services that contain it."""
+    """Map each entity id to the demo's business services that contain that entity."""
     graph = _graph()
     return {
         entity_id: sorted(node.definition.id for node in graph.containing(link.node for link in member.links))

@@ -59,8 +59,6 @@ _MANAGER = "Claire Dubois"
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """A host of the demo, with its inventory data."""
-
     name: str
     site: str
     role: str

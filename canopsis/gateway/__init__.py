@@ -1,1 +1,1 @@
-"""The gateway: receives syslog, SNMP traps and mail, keeps them on disk, and posts them to the site."""
+"""The gateway: receives syslog, SNMP traps and mail, queues them on disk, and posts them to the Canopsis API."""

@@ -1,4 +1,4 @@
-"""Opens the TCP connections of the readers that do not use the HTTP client, directly or through the outbound proxy."""
+"""Opens the gateway's outgoing TCP connections to sources such as IMAP, directly or through the outbound proxy."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Takes the messages of all listeners, and writes them to the spool in batches."""
+"""Collects the syslog lines, traps and mails that the gateway receives, and writes them to disk in batches."""
 
 from __future__ import annotations
 
@@ -107,7 +107,7 @@ class Intake:
         return batch.written
 
     def hurry(self) -> None:
-        """Write the queued messages now, because a sender waits."""
+        """Write the buffered messages to disk now, because a sender is waiting for a confirmation."""
         self._is_urgent.set()
 
     async def keep_writing(self) -> None:

@@ -37,7 +37,7 @@ _LOG = logging.getLogger(__name__)
 
 
 class ReaderError(CanopsisError):
-    """A source cannot be read now."""
+    """The gateway cannot currently read from a source, such as Icinga or an IMAP mailbox."""
 
 
 @dataclass(kw_only=True, eq=False)

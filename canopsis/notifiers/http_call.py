@@ -153,7 +153,6 @@ def is_later(status: int) -> bool:
 
 
 def basic(user: str, password: str) -> dict[str, str]:
-    """Return the header of HTTP Basic authentication."""
     return {"Authorization": f"Basic {b64encode(f'{user}:{password}'.encode()).decode()}"}
 
 

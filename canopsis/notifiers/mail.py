@@ -145,7 +145,6 @@ def _oauth_client(settings: MailSettings) -> smtp_login.OAuthClient | None:
 
 
 def build_email(message: Message, settings: MailSettings) -> EmailMessage:
-    """Build the email for a notification."""
     mail = EmailMessage(MAIL_POLICY)
     mail["From"] = settings.sender
     mail["To"] = ", ".join(settings.to)

@@ -26,8 +26,6 @@ _CHALLENGE, _LOGGED_IN = 334, 235
 
 
 class OAuthClient(HttpSettings, frozen=True):
-    """An OAuth 2 client and its token endpoint."""
-
     token_url: str
     client_id: str
     client_secret: Annotated[str, secret("The client secret.")]

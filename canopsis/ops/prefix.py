@@ -51,7 +51,6 @@ class Prefix:
 
     @property
     def socket(self) -> Path:
-        """The unix socket of supervisord."""
         return self.run / "supervisor.sock"
 
     @property

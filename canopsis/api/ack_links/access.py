@@ -36,7 +36,7 @@ class LinkError(CanopsisError):
         self.values = values
 
     def explain(self, texts: Texts) -> str:
-        """Return the reason as a sentence in the language of ``texts``."""
+        """Return the error message for the user, in the language of ``texts``."""
         return texts[self.reason].format(**self.values)
 
 
@@ -100,7 +100,7 @@ def authorize(call: Call, link: AckLink) -> Grant:
 
 
 def _find_open_alarm(call: Call, alarm_id: str) -> Alarm:
-    """Return a link's alarm or, in a crash loop, the later alarm that continues its problem. Raises LinkError."""
+    """Return a link's alarm if it is open, or else the new alarm of the same recurring problem. Raises LinkError."""
     document = call.ask(alarms.get, alarm_id)
     if document is None:
         raise LinkError(HTTPStatus.CONFLICT, "resolved")

@@ -17,8 +17,8 @@ _SAFE_METHODS = frozenset({"GET", "HEAD", "OPTIONS"})
 def require_same_site(request: Request, identity: Identity, trusted: tuple[Network, ...] = ()) -> None:
     """Raise RequestError (403) if a write request could be a cross-site request forgery.
 
-    Browsers attach cookies and HTTP Basic credentials automatically, and so does a login proxy with its header. Scripts
-    also use the last two. They are allowed, and recognised by the absence of the origin headers that browsers send.
+    Browsers send cookies and HTTP Basic credentials automatically, and a login proxy adds its header automatically.
+    A request with Basic or proxy authentication but without a browser's origin headers is a script's, and is allowed.
     """
     if identity.via == "authkey" or request.method in _SAFE_METHODS or request.headers.get(CSRF_HEADER):
         return

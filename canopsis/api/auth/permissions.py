@@ -151,6 +151,6 @@ def _members(database: Database, text: str) -> Members | InputError:
 
 
 def _union(found: Sequence[Scope | None]) -> Scope | None:
-    """Return the union of the scopes of some roles; None if one of them is unlimited."""
+    """Return all entities that any of the roles' scopes covers, or None if one of them covers every entity."""
     sides = [each.sides[0] for each in found if each is not None]
     return Scope((frozenset().union(*sides),)) if len(sides) == len(found) else None

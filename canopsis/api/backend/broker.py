@@ -205,7 +205,7 @@ class AmqpBroker:
         return None
 
     def _take_recovered_link(self) -> _Link | None:
-        """Return the stalled connection if all of its confirms have arrived by now."""
+        """Return the connection that timed out earlier, if the broker has since confirmed all of its messages."""
         link = self._stalled_link
         if link is None:
             return None

@@ -209,7 +209,7 @@ class Readiness:
             return ["a server is becoming unavailable"]
 
     def _check_engines(self, servers: Sequence[Server]) -> list[str]:
-        """Return why events are not processed: their queue is missing, or a process that they pass does no work."""
+        """Return the reasons why events are not being processed, such as a missing queue or a stalled engine."""
         consumers = [process for process in self._known_chain() if process.queues]
         if not consumers:
             return []

@@ -1,4 +1,4 @@
-"""Collects what a status page shows. Nothing here names a host, a member or the reason of a maintenance window."""
+"""Builds and caches the content of status pages. It omits internal details, such as hosts and maintenance reasons."""
 
 from __future__ import annotations
 

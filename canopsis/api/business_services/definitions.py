@@ -72,7 +72,7 @@ def _cycle_error(path: Sequence[str]) -> InputError:
 
 
 def _cycles(items: Sequence[Mapping[str, Any]]) -> dict[str, InputError]:
-    """Return an error, by id, for each business service in ``items`` that contains itself, directly or indirectly.
+    """Return an error, keyed by id, for each business service in ``items`` that contains itself at any depth.
 
     Stored business services are not considered.
     """
@@ -87,7 +87,7 @@ def _depths(items: Sequence[Mapping[str, Any]]) -> dict[str, int]:
 
 
 def _parents(call: Call) -> dict[str, list[str]]:
-    """Return the ids of the business services that directly contain each one. Raises StoreError."""
+    """Map each business service's id to the ids of those that directly contain it. Raises StoreError."""
     parents: dict[str, list[str]] = {}
     for each in stored_rules(call, KIND.name)[KIND.name]:
         for child in _children(each):

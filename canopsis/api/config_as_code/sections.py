@@ -83,7 +83,7 @@ class Section:
         return parsed
 
     def obstacles(self, _call: Call, _new: Sequence[str]) -> dict[str, str]:
-        """Return, by id, why any of the new items could not be created. By default, nothing prevents creation."""
+        """Return why each new configuration item cannot be created, keyed by its id. The default is an empty result."""
         return {}
 
     def put(self, call: Call, parsed: object) -> Document | None:

@@ -128,7 +128,7 @@ def receive(call: Call) -> Response:
 
 
 def _mark_restarts(call: Call, outputs: Sequence[RuleOutput], origins: Sequence[Message]) -> dict[str, Uptime]:
-    """Give a new fingerprint to each problem that is reported again after a restart. Return the uptimes to store."""
+    """Give a new fingerprint to each problem trap that follows a device's reboot. Return the uptimes to store."""
     problems = []
     for output, message in zip(outputs, origins, strict=True):
         event, uptime = output.found, restarts.uptime_of(message) if message["kind"] == "snmp" else None

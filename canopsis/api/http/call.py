@@ -295,6 +295,5 @@ def create_site(
 
 
 def current_site() -> Site:
-    """Return the shared state of the current Flask application."""
     site: Site = current_app.extensions[EXTENSION]
     return site

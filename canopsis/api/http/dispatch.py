@@ -59,7 +59,7 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
 
 
 def _find_third_party_key(endpoint: Endpoint) -> None:
-    """Offer the providers an API key from the query or from Basic authentication, if the endpoint takes it there."""
+    """Extract the API key from the query or from Basic authentication, for endpoints that accept it there."""
     if endpoint.key_parameter and endpoint.key_parameter in request.args:
         request.environ[auth.THIRD_PARTY_KEY] = request.args[endpoint.key_parameter]
     login = request.authorization if endpoint.key_in_basic else None

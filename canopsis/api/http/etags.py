@@ -49,7 +49,6 @@ def check_preconditions(request: Request, found: Mapping[str, Any] | None) -> No
 
 
 def precondition_failed(request: Request, header: str, why: str) -> RequestError:
-    """Return the 412 error for a write whose precondition header does not match."""
     allowed = "the current ETag: read the item again and check that your change still applies"
     members = {"field": header, "value": request.headers.get(header), "allowed": allowed}
     return RequestError(412, f"{header}: {why}; nothing is written", members)

@@ -79,7 +79,7 @@ def _is_foreign(item: object, scope: Scope, field: str) -> bool:
 
 
 def _entity_of(item: Mapping[str, Any], field: str) -> str:
-    """Return the id of the entity that an item of the list ``field`` is about, or an empty string."""
+    """Return the id of the entity that an object in the response's list ``field`` describes, or ""."""
     if field == "behind" and "component" in item:
         return id_of(item["component"], item.get("resource"))
     for name in ("entity_id", "_id"):

@@ -32,7 +32,7 @@ def _check(call: Call, sent: NotificationSettings | None, _found: Document | Non
 
 
 def _mask_url(stored: Document) -> Document:
-    """Mask the heartbeat URL: whoever knows it can make a dead site look alive."""
+    """Mask the URL of the external dead man's switch, because anyone who calls it can hide an outage of Canopsis."""
     if "heartbeat_url" not in stored:
         return stored
     return stored | {"heartbeat_url": mask_secret(stored["heartbeat_url"], is_url=True)}

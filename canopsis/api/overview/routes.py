@@ -1,4 +1,4 @@
-"""Routes for the overview: unhandled problems by cause, alarms by hour, and the list of the safety check."""
+"""Routes for the overview: unhandled problems by cause, alarms per hour, and critical alarms that reached nobody."""
 
 from __future__ import annotations
 

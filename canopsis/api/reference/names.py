@@ -345,7 +345,7 @@ FORMER_SCHEMA_NAMES = {
 
 
 def _crud_ids(collection: str) -> dict[str, str]:
-    """Return the ids of the seven operations that each of the older rule collections has."""
+    """Return the fixed OpenAPI operation ids of a rule collection's CRUD routes, keyed by method and path."""
     path, suffix = f"/api/v1/{collection}", collection.replace("-", "_")
     return {
         f"GET {path}": f"listing_{suffix}",

@@ -48,7 +48,7 @@ def _add_former_operations(paths: Document) -> None:
 
 
 def _schema_names(document: Document) -> dict[str, str]:
-    """Return the public name of each schema, by the name of its class."""
+    """Map each schema's Python class name to its public name in the OpenAPI document."""
     declared = {place: name for name, place in SCHEMA_NAMES.items()}
     names = {name: name for name in _HANDWRITTEN}
     for place, class_name in places(document, names):

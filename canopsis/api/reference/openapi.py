@@ -46,7 +46,6 @@ def _encode_document() -> bytes:
 
 
 def schemes_of(providers: Sequence[Provider]) -> Document:
-    """Return the OpenAPI security schemes of the authentication providers."""
     return {name: scheme for provider in providers for name, scheme in provider.schemes.items()}
 
 

@@ -49,7 +49,6 @@ class Schemas:
         self.components: Schema = {**components, "Event": _event(known), "Envelope": _ENVELOPE, "Problem": _PROBLEM}
 
     def of(self, kind: object) -> Schema:
-        """Return the JSON schema of a request or response type."""
         return next(schema for known, schema in self._schemas if known == kind)
 
 

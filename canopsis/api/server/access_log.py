@@ -24,8 +24,6 @@ _LINES_PER_WRITE = 20
 
 
 class AccessLogEntry(NamedTuple):
-    """The access log entry of a completed request."""
-
     client: str
     method: str
     uri: str

@@ -1,4 +1,4 @@
-"""The words of a status page."""
+"""The translatable texts of a status page."""
 
 from __future__ import annotations
 

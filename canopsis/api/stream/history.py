@@ -1,4 +1,4 @@
-"""Keeps the latest change of each recently changed alarm, so that a stream client can resume from its position."""
+"""Keeps the latest change of each recently changed alarm, so that a stream client can catch up after reconnecting."""
 
 from __future__ import annotations
 
@@ -180,7 +180,7 @@ class History:
             self._changed.notify_all()
 
     def after(self, position: str, timeout: float) -> Batch:
-        """Return the changes after ``position``, waiting up to ``timeout`` seconds. The batch may be empty."""
+        """Return the alarm changes after the resume token ``position``, if any arrive within ``timeout`` seconds."""
         with self._changed:
             self._changed.wait_for(lambda: self._last > position or self.ended, timeout)
             if self.ended or position < self._since:
@@ -198,7 +198,7 @@ class History:
         return Batch(self.position, found[::-1])
 
     def _forget(self, alarm_id: str) -> str:
-        """Remove an alarm's stored change and return its position, or an empty string if there is none."""
+        """Remove an alarm's stored change, and return that change's resume token, or "" if there was none."""
         change = self._changes.pop(alarm_id, None)
         if change is None:
             return ""

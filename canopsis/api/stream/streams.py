@@ -82,7 +82,7 @@ class Streams:
                 yield b""
 
     def _alarm_messages(self, views: Views, position: str) -> Iterator[tuple[str, bytes]]:
-        """Yield (position, message) for each batch of alarm changes. The message is empty if nothing changed."""
+        """Yield (resume token, server-sent event) for each batch of alarm changes. The event is empty if none match."""
         reason = "too old" if position else "begin"
         if position and grouped_views(views):
             # The root causes in the client's list at that position are unknown, so it must reload.

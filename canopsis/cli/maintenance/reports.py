@@ -66,7 +66,6 @@ def _abbreviate(names: Sequence[str], total: int) -> str:
 
 
 def details(window: Found, zone: ZoneInfo) -> Iterator[str]:
-    """Yield the output lines that describe a saved maintenance window."""
     repeats = f"{window['rrule']} in {window.get('timezone', 'UTC')}" if window.get("rrule") else ""
     lines = {
         "Window": f"{window['id']} ({window.get('type', DEFAULT_TYPE)}, {_status(window)})",

@@ -33,7 +33,6 @@ class ExplanationFormatter:
     now: float
 
     def why(self, found: AlarmExplanation) -> str:
-        """Return the output of ``canopsis why`` for one alarm."""
         state = STATES[found.state].upper() if found.open else "RESOLVED"
         lines = [f"{state} {found.name} ({found.display_name}), opened {self._time(found.created, zone=True)}", ""]
         lines += [] if found.problem_state is None else [self._problem_state(found.problem_state)]

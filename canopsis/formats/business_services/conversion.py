@@ -43,7 +43,7 @@ class Conversion(msgspec.Struct):
         self.notes.append(ConversionNote(where, text))
 
     def skip(self, where: str, reason: str) -> None:
-        """Count and name an invalid file, line or item, which is left out."""
+        """Record that an invalid file, line or item is left out. Only the first few get a note for the user."""
         self.skipped += 1
         if self.skipped <= _MAX_NAMED_ERRORS:
             self.note(where, f"{LEFT_OUT}{reason}")

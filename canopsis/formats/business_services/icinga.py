@@ -108,7 +108,7 @@ def _read_file(file_name: str, text: str, nodes: dict[_NodeName, _Node], found: 
 
 
 def _assign_ids(names: Collection[_NodeName]) -> dict[_NodeName, str]:
-    """Return an id for each node. If names such as "a b" and "a-b" would share one, only an exact name keeps it."""
+    """Return a unique id for each node. A checksum is appended where names such as "a b" and "a-b" would collide."""
     uses = Counter(id_from(str(name)) for name in names)
     ids = {}
     for name in names:

@@ -17,7 +17,7 @@ from canopsis.translations import translate
 
 
 def export(report: PeriodReport, people: Sequence[Workload] | None, kind: Format, language: str) -> Attachment:
-    """Return the report as a file. Only the PDF has a language."""
+    """Return the report as a PDF, CSV or JSON file. ``language`` applies only to PDF."""
     subject = report.team or report.site or report.business_service
     name = re.sub(r"[^A-Za-z0-9]+", "-", f"report {subject[:40]} {report.current.period}") + f".{kind}"
     if kind == "csv":

@@ -94,7 +94,7 @@ class _UnresolvedError(Exception):
 
 
 def convert_mibs(files: Mapping[str, str]) -> Conversion:
-    """Convert MIBs, given as text by file name, to a lookup table from OID to name. An empty table is omitted."""
+    """Convert MIBs (``{file name: text}``) to a lookup table from OID to name. An empty table is omitted."""
     problems: list[str] = []
     definitions = [each for file, text in files.items() for each in _scan(file, text, problems)]
     by_name: _DefinitionIndex = defaultdict(dict)
@@ -130,7 +130,7 @@ def convert_mibs(files: Mapping[str, str]) -> Conversion:
 
 
 def _excess_names(names: Mapping[str, _Definition]) -> dict[str, _Definition]:
-    """Return the definitions, by OID, that do not fit in a lookup table. Traps have precedence over variables."""
+    """Return the MIB definitions that exceed a lookup table's size limit, keyed by OID. Traps are kept first."""
     excess = {}
     size = _TABLE_OVERHEAD
     for oid, each in sorted(names.items(), key=lambda item: item[1].macro == "OBJECT-TYPE"):

@@ -135,15 +135,15 @@ def convert_snmptt(files: Mapping[str, str], standard_oids: Collection[str], exp
 def _order_definitions(definitions: list[_Converted]) -> list[_Converted]:
     """Return the definitions of one OID in the order in which to try them, because only the first match applies.
 
-    The order of the files stays, up to a definition without conditions. Those after it were only of use with SNMPTT's
-    ``multiple_event = 1``, which runs every match. From there on, the most severe one comes first.
+    Definitions keep their file order, up to the first one without conditions. That one and all later ones are sorted
+    most severe first, because SNMPTT reaches the later ones only with ``multiple_event = 1``, which runs every match.
     """
     first = next((index for index, each in enumerate(definitions) if not each.conditions), len(definitions))
     return definitions[:first] + sorted(definitions[first:], key=lambda each: -each.severity)
 
 
 def _may_overlap(definitions: list[_Converted]) -> bool:
-    """Return whether a trap may match several of these definitions. Different values of one variable rule that out."""
+    """Return False if no trap can match two of these definitions, because each needs another value of one variable."""
     if len(definitions) == 1:
         return False
     if any(len(each.conditions) != 1 or "$eq" not in each.conditions[0].operators for each in definitions):

@@ -25,7 +25,7 @@ class Condition(NamedTuple):
 
     @property
     def may_test_label(self) -> bool:
-        """Whether it looks for a word in a variable. SNMPTT could see a MIB's label there, where we see a number."""
+        """Whether the regex may expect a MIB's label, such as "down", where Canopsis sees only the number."""
         regex = self.operators.get("$not", self.operators).get("$regex", "")
         words = (each for each in regex.split("|") if " " not in each and r"\s" not in each)
         return self.field.startswith("texts.") and any(re.search(r"(?<!\\)[A-Za-z]", each) for each in words)

@@ -102,7 +102,7 @@ class Archive:
                 yield Part(member.collection, member.kind, member.count, zstandard.decompress(data))
 
     def files(self) -> dict[str, bytes]:
-        """Return the content of each archived file by name, except the database dump."""
+        """Map the name of each archived file to its content. The database dump is left out."""
         return {member.name: data for member, data in self.members() if not member.kind}
 
     def _verify(self) -> Manifest:

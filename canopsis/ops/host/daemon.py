@@ -198,7 +198,7 @@ def keeper_log(prefix: Prefix) -> Path:
 
 
 def _spawn_keeper(prefix: Prefix) -> None:
-    """Start the keeper as a detached process."""
+    """Start the keeper, which restarts a killed supervisord, as a detached process."""
     with open(keeper_log(prefix), "a", opener=_private_opener) as log:
         subprocess.run(
             ["setsid", "--fork", sys.executable, "-m", _KEEPER, str(prefix.path)],

@@ -36,7 +36,7 @@ class ProgramFile:
 
     @property
     def signal(self) -> Signals:
-        """The signal that stops it."""
+        """The signal that supervisord sends to stop this program."""
         return Signals.__members__.get(f"SIG{self.stop_signal}", Signals.SIGTERM)
 
 

@@ -52,7 +52,6 @@ class ProgramState:
 
 
 def service_names(prefix: Prefix) -> list[str]:
-    """Return the names of the services of this host."""
     return programs.services(programs.read_all(prefix))
 
 
@@ -296,7 +295,7 @@ def _await_stop(
 
 
 def _has_exited(old: Program, now: Program) -> bool:
-    """Return whether the earlier process has exited, even if another command has since restarted the program."""
+    """Return whether the process in the snapshot ``old`` has exited, even if its program has been restarted since."""
     return now.state in DOWN or bool(old.pid and now.pid not in (0, old.pid))
 
 

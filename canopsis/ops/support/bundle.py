@@ -50,7 +50,7 @@ class Bundle:
 
 
 def gather(prefix: Prefix, given: Mapping[str, object]) -> Bundle:
-    """Collect this host's diagnostics into a support bundle, along with ``given``. Works while servers are down."""
+    """Collect this host's diagnostics and the extra files in ``given`` into a bundle. Works while servers are down."""
     bundle = Bundle(dict(given), secrets=secrets.collect_from_files(prefix))
     bundle.parts |= {"host.json": _host(prefix), **dict(_configuration(prefix))}
     if past := secrets.read(history.path_of(prefix)):

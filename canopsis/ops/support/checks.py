@@ -136,7 +136,7 @@ def _broker(prefix: Prefix, service: str) -> None:
 
 
 def check_forecasts(prefix: Prefix, now: float) -> Iterator[Problem]:
-    """Warn if capacity measurements have stopped, for example because the keeper predates an upgrade."""
+    """Warn if this host has stopped recording the capacity measurements that forecasts need."""
     with suppress(OSError):
         keepers = " ".join(str(each.pid) for each in daemon.keepers(prefix))
         if keepers and now - max(prefix.pid_file.stat().st_mtime, history.load(prefix).at) > VALID_SECONDS:

@@ -37,7 +37,6 @@ class Mask:
         }
 
     def text(self, text: str) -> str:
-        """Return ``text`` without secrets."""
         return "\n".join(map(_mask_patterns, without_secrets(text, Settings(), self._known).split("\n")))
 
     def data(self, value: object) -> object:

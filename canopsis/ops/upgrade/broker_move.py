@@ -55,7 +55,7 @@ class Move:
 
     @contextmanager
     def alone(self) -> Iterator[None]:
-        """Hold this host's migration lock, so that only one migration step runs at a time. Waits until it is free."""
+        """Wait for this host's migration lock and hold it during the block, so that steps cannot run concurrently."""
         with (self.prefix.run / "moving.lock").open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             yield

@@ -1,1 +1,1 @@
-"""The watchdog reports Canopsis's own outages, and restarts what is frozen. The keeper runs it on every host."""
+"""The watchdog, which runs on every host, reports Canopsis's own outages, and restarts unresponsive programs."""

@@ -1,4 +1,4 @@
-"""Reaches the site's fallback recipients from a copy of their settings, without the database or the broker."""
+"""Notifies the fallback recipients of a Canopsis outage. It uses cached settings, so it needs no database or broker."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _LOG = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class DeliveryOutcome:
-    """The result of one attempt. ``text`` is the receipt or the error."""
+    """The result of one attempt to notify a fallback recipient. ``text`` is the confirmation or the error."""
 
     is_delivered: bool
     text: str
@@ -40,7 +40,7 @@ class DeliveryOutcome:
 
 
 def select_needed(documents: Documents) -> dict[str, list[dict[str, Any]]]:
-    """Return only the configuration needed to reach the fallback, because it is saved to disk with its secrets."""
+    """Return only the settings needed to notify the fallback recipients, because they are saved with their secrets."""
     settings_kind, receiver_kind = notification_settings.KIND.name, receiver.KIND.name
     settings = Fallback(documents).settings
     if not settings.fallback:
@@ -59,7 +59,7 @@ def select_needed(documents: Documents) -> dict[str, list[dict[str, Any]]]:
 
 
 class Fallback:
-    """The fallback recipients, and the means to notify them."""
+    """Sends messages to the fallback recipients: those who are notified when Canopsis itself is down."""
 
     def __init__(self, documents: Documents) -> None:
         self._documents = documents

@@ -96,7 +96,7 @@ def pause_file(prefix: Prefix) -> JsonFile[Pause]:
 
 
 def settings_file(prefix: Prefix) -> JsonFile[dict[str, list[dict[str, Any]]]]:
-    """Return the copy of the notification settings and of the fallback's receivers, as documents by kind."""
+    """Return the file that caches the notification settings and fallback receivers, for use in a database outage."""
     return JsonFile(prefix, "settings.json", dict[str, list[dict[str, Any]]])
 
 

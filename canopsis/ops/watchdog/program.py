@@ -41,7 +41,7 @@ _LOG = logging.getLogger(__name__)
 
 
 def run(prefix: Prefix, stop: threading.Event) -> None:
-    """Check the site until ``stop`` is set or another release is installed. The keeper then starts that release."""
+    """Run the watchdog's checks in a loop, until ``stop`` is set or another release of Canopsis is installed."""
     release_link = prefix.path / "opt" / "canopsis" / "current"
     release = release_link.resolve()
     host = socket.gethostname()
@@ -72,7 +72,7 @@ class Watchdog:
         self._database.close()
 
     def check(self, *, monotonic: Callable[[], float], clock: Callable[[], float]) -> None:
-        """Check the site once, then send the messages and restart the programs that are due."""
+        """Check Canopsis once, send any outage messages that are due, and restart unresponsive programs."""
         checked_at, began_at = monotonic(), clock()
         findings = self._check_site(checked_at)
         self._refresh_settings()
@@ -119,7 +119,7 @@ class Watchdog:
         self._attempt("saving the fallback's settings", lambda: self._settings_file.write(self._documents))
 
     def _plan_restarts(self, now: float) -> list[str]:
-        """Return the programs to restart now, and note them in the outage that they cause."""
+        """Return the unresponsive programs to restart now, and record the restarts in the current outage."""
         policy, own_keys = self._memory.restarts, (SITE, host_key(self._host))
         outage = next((each for each in self._memory.outages if each.is_due and each.key in own_keys), None)
         suspects = policy.suspects(now)

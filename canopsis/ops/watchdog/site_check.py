@@ -33,7 +33,7 @@ class SiteCheck:
         self._inspector = Inspector(host)
 
     def run(self, now: float) -> Findings:
-        """Return what is broken. ``now`` is a monotonic time."""
+        """Check Canopsis through its API, and return the failures found. ``now`` is a monotonic time."""
         findings = Findings()
         if not self._prefix.etc("client.conf").exists():
             return findings

@@ -43,7 +43,7 @@ def uptime_of(trap: Message) -> Uptime | None:
 
 
 def may_get_fingerprint(event: RawEvent) -> bool:
-    """Return whether an event reports a problem that can still end if it gets another fingerprint."""
+    """Return whether an event is a non-OK check whose alarm would still clear if its fingerprint were replaced."""
     try:
         is_problem = event.get("event_type", "check") == "check" and fields.state(event.get("state"), Warnings()) > 0
     except InvalidEvent:

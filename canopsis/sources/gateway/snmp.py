@@ -206,7 +206,7 @@ def _read_v1_trap(pdu: Reader) -> Message:
 
 
 def _agent(address: object) -> str:
-    """Return the address that a trap gives for its device, unless other devices would give the same."""
+    """Return the agent address in a trap, or "" if it does not identify one device, as with a loopback address."""
     return address if isinstance(address, str) and not address.startswith(_SHARED_ADDRESSES) else ""
 
 

@@ -45,7 +45,7 @@ _PEER = "{{ index or vars.bgpPeerRemoteAddr|default('') }}"
 
 
 def interface_of(trap: Message) -> Message:
-    """Return the fields that the built-in mapper needs for a ``linkDown`` or ``linkUp`` with its names."""
+    """Extract the network interface and its status from a ``linkDown`` or ``linkUp`` trap."""
     variables = trap["vars"]
     # Cisco's default trap has no ifAdminStatus, but a reason.
     has_admin_reason = any(str(each).lower() == "administratively down" for each in trap["values"])

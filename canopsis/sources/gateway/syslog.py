@@ -117,7 +117,7 @@ class StreamSplitter:
         self._skips_line = False
 
     def feed(self, data: bytes) -> Iterator[bytes]:
-        """Yield the lines that these bytes complete."""
+        """Buffer the received bytes, and yield each syslog line that is now complete."""
         self._buffer += data
         while self._skip() and (line := self._next_line()) is not None:
             if line.strip():

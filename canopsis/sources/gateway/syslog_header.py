@@ -1,4 +1,4 @@
-"""Reads the header of a syslog line that is not in the format of RFC 5424: RFC 3164, and what devices make of it."""
+"""Parses the header of a BSD syslog line (RFC 3164), including the variants of common devices."""
 
 from __future__ import annotations
 
@@ -96,7 +96,7 @@ def read_header(line: str, received: float, zone: tzinfo) -> Header:
 
 
 def take_device_header(header: Header, received: float, zone: tzinfo) -> None:
-    """Read the header of a Cisco or Meraki device at the start of the text, where a relay leaves it."""
+    """Parse a Cisco or Meraki header that a syslog relay left at the start of the text, and update ``header``."""
     text = header.text
     if "%" not in text and not text[:1].isdecimal():
         return

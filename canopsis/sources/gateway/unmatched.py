@@ -42,7 +42,7 @@ def _varies(word: str) -> bool:
 
 
 def _event_id(message: Message) -> tuple[str, str] | None:
-    """Return the key and value that identify a line of named values, whose first words are the same in all lines."""
+    """Return the (key, value) pair that holds the event id of a ``key=value`` syslog line, or None."""
     pairs = message.get("pairs")
     if not isinstance(pairs, dict):
         return None

@@ -35,7 +35,10 @@ def test_a_cycle_is_rejected_with_its_path(shop):
 def test_a_cycle_among_new_items_is_rejected_with_its_path(web):
     assert "would create the cycle a > b > a." in json.dumps(apply(web, a=contains("b"), b=contains("a")).json)
     together = {"data": [{"id": "a"} | contains("b"), {"id": "b"} | contains("a")]}
-    assert "would create the cycle b > a > b." in web.call("PUT", "/business-services", together, "admin").json["data"][1]["reason"]
+    assert (
+        "would create the cycle b > a > b."
+        in web.call("PUT", "/business-services", together, "admin").json["data"][1]["reason"]
+    )
 
 
 def test_a_file_may_list_business_services_in_any_order(web):

@@ -19,8 +19,6 @@ MAX_RESPONSE_BYTES = 1 << 20
 
 @dataclass(frozen=True, slots=True)
 class LoginServerResponse:
-    """An HTTP response from a login server."""
-
     url: str
     status: int
     data: bytes

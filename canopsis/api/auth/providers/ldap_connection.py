@@ -116,7 +116,7 @@ class Directory:
                 connection.unbind()
 
     def away(self) -> dict[str, str]:
-        """Return the error of each LDAP server that is currently unreachable, by URL."""
+        """Map the URL of each unreachable LDAP server to its error."""
         found = {}
         for url in self._urls:
             try:

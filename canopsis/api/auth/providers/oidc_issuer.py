@@ -131,5 +131,4 @@ def _signing_key(jwk: object) -> Key | None:
 
 
 def invalid_token(why: str) -> RequestError:
-    """Return the 401 error for an invalid token from the issuer."""
     return unauthorized(f"the issuer's token is invalid: {why}")
