@@ -195,7 +195,7 @@ def test_a_plan_rejects_views_beyond_the_maximum_number(web):
     assert list(reasons(send(web, "plan", many, "operator"))) == [f"v{views.MAX_VIEWS}"]
 
 
-def test_the_shared_views_of_several_users_load_and_leave_the_administrator_room(web, site_db):
+def test_importing_shared_views_does_not_use_up_the_administrators_view_limit(web, site_db):
     for number in range(views.MAX_VIEWS + 1):
         view = views.View(id=f"v{number}", title="Ours", screen="alarms", query={}, layout={}, shared=True, start=[])
         views.put(site_db, view, f"user{number % 2}", None)
@@ -218,7 +218,7 @@ def test_an_earlier_export_with_an_unusable_rule_loads_without_it(web, tmp_path,
     assert [each["id"] for each in yaml.safe_load_all(export(web))] == ["drop"]
 
 
-def test_pruning_keeps_to_the_kinds_that_are_given_or_asked_for(full):
+def test_pruning_deletes_only_kinds_that_are_in_the_file_or_explicitly_requested(full):
     assert deeds(send(full, "plan", [DROP])) == ["create drop"]
     assert deeds(send(full, "plan", [DROP], prune=True)) == ["create drop", "delete owners"]
     done = send(full, "apply", [DROP], prune=True, kinds=["view", "mapper"])
@@ -227,7 +227,7 @@ def test_pruning_keeps_to_the_kinds_that_are_given_or_asked_for(full):
     assert "id: owners" in export(full)
 
 
-def test_a_mail_server_is_pruned_only_with_its_rules(full):
+def test_a_mail_server_is_not_pruned_while_a_rule_or_report_schedule_uses_it(full):
     assert "rule by-mail" in reasons(send(full, "apply", [], prune=True, kinds=["mail-server"]))["default"]
     kinds = ["mail-server", "notification-rule"]
     assert "monday" in reasons(send(full, "apply", [BY_ID["by-chat"]], prune=True, kinds=kinds))["default"]
@@ -313,7 +313,7 @@ def test_an_unreadable_stored_rule_is_exported_and_can_be_repaired(web, site_db)
     assert list(send(web, "apply", [DROP]).lines()) == ["~ event-filter drop", "    gone: 1 → (not set)"]
 
 
-def test_a_rule_that_this_release_cannot_use_is_a_comment_and_the_export_loads(web, site_db, tmp_path, capsys):
+def test_an_unusable_rule_is_commented_out_so_that_the_export_can_be_applied(web, site_db, tmp_path, capsys):
     lookahead = DROP | {"id": "old", "pattern": {"component": {"$regex": "^web(?!test)"}}}
     rules.put(site_db, rules.RuleUpdate("event-filter", lookahead))
     rules.mark_unusable(site_db)

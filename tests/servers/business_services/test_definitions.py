@@ -57,7 +57,7 @@ def test_a_reference_must_exist_and_keeps_its_target_from_being_deleted(shop):
     assert "First remove it from business service shop" in shop.call("DELETE", "/business-services/web").json["detail"]
 
 
-def test_a_scope_shows_only_its_business_services_and_its_members_and_allows_no_change(web):
+def test_a_scoped_user_has_read_only_access_to_the_business_services_in_their_scope(web):
     web.add_role("scoped", ["*:*"], ["business-services/web", "web1"])
     shop = Shop(web)
     shop.report(2, "web2/http", output="foreign output")
@@ -98,7 +98,7 @@ def test_more_than_50_levels_are_rejected_at_the_top_and_at_the_bottom(web):
         assert (response.status, "nested more than 50 levels" in response.json["detail"]) == (400, True)
 
 
-def test_a_deep_chain_of_an_earlier_release_can_be_edited_and_is_pruned_in_one_pass(web, monkeypatch):
+def test_existing_business_services_beyond_the_nesting_limit_can_be_edited_and_pruned(web, monkeypatch):
     for name, fields in chain(80).items():
         rules.put(web.db, rules.RuleUpdate("business-service", {"id": name} | fields))
     assert web.call("PATCH", "/business-services/level070", {"name": "Deep"}, "admin").status == 200
@@ -109,7 +109,7 @@ def test_a_deep_chain_of_an_earlier_release_can_be_edited_and_is_pruned_in_one_p
     assert (web.data("GET", "/business-services"), len(checked)) == ([], 80)
 
 
-def test_the_export_of_a_deep_chain_loads(web):
+def test_config_apply_accepts_business_services_nested_1200_levels_deep(web):
     assert apply(web, **chain(1200)).status == 200
     assert web.data("GET", "/business-services/level1199")[0]["members"] == contains("level1198")["members"]
     assert "would create the cycle" in apply(web, level000=contains("level1199")).json["detail"]

@@ -87,7 +87,7 @@ def test_show_all_lists_open_and_resolved_alarms(filled):
     assert alarms.listing(filled, AlarmQuery(show="all")).total == 100
 
 
-def test_steps_are_not_in_lists(filled):
+def test_alarm_lists_omit_the_step_history(filled):
     assert "steps" not in alarms.listing(filled, AlarmQuery(paging=Paging(limit=1))).data[0]
     found = alarms.get(filled, "a001")
     assert found is not None
@@ -139,7 +139,7 @@ def paged(db: Store, query: AlarmQuery) -> list[Page]:
 
 
 @pytest.mark.parametrize(("show", "sort"), ORDERS)
-def test_every_sort_pages_through_everything_once(filled, show, sort):
+def test_pagination_returns_each_alarm_once_in_every_sort_order(filled, show, sort):
     filled.alarms.update_many({"state": {"$gt": 1}}, {"$set": {"resource": None, "created": 5.0, "updated": 5.0}})
     pages = paged(filled, AlarmQuery(show=show, paging=Paging(limit=7, sort=sort)))
     assert {len(page.data) for page in pages[:-1]} == {7}
@@ -216,7 +216,7 @@ def test_alarm_summaries_omit_steps_and_output(filled):
     assert found == replace(whole, steps=[], written_by=[], output="", long_output="", initial_output="")
 
 
-def test_due_returns_the_alarms_whose_wake_time_has_passed(filled):
+def test_the_due_alarm_query_returns_alarms_whose_timer_has_expired(filled):
     filled.alarms.update_many({"_id": {"$in": ["a004", "a006"]}}, {"$set": {"wake_at": 1009.0}})
     filled.alarms.update_one({"_id": "a002"}, {"$set": {"wake_at": 1008.0}})
     filled.alarms.update_one({"_id": "a008"}, {"$set": {"wake_at": 1010.0}})
@@ -239,7 +239,7 @@ def test_the_due_alarm_query_uses_the_wake_time_index(watched):
     assert plan["executionStats"]["totalKeysExamined"] <= 6
 
 
-def test_with_timers_returns_the_alarms_whose_timers_may_need_recomputing(filled):
+def test_the_timer_query_returns_recovered_and_cancelled_alarms_and_those_with_a_timer(filled):
     filled.alarms.delete_many({"_id": {"$nin": ["a000", "a002", "a004", "a006"]}})
     filled.alarms.update_many({}, {"$set": {"open": True, "state": 2, "cancel": None}, "$unset": {"wake_at": ""}})
     filled.alarms.update_one({"_id": "a000"}, {"$set": {"wake_at": 5.0}})

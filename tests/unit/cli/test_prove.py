@@ -128,7 +128,7 @@ def test_invalid_arguments_are_rejected_before_sending_events(fake, arguments, t
 
 
 @pytest.mark.parametrize("arguments", [("--rounds", "0"), ("--rate", "much"), ("--freeze", "0")])
-def test_numbers_out_of_bounds_are_refused(arguments, capsys):
+def test_invalid_numeric_options_exit_with_2(arguments, capsys):
     with pytest.raises(SystemExit) as caught:
         prove.main(arguments)
     assert caught.value.code == 2

@@ -103,7 +103,7 @@ def test_nagios_definitions_yield_the_same_parents_as_in_nagios(name, end, encod
 
 @pytest.mark.parametrize(("end", "encoding"), [("\n", "utf-8"), ("\r\n", "utf-16")])
 @pytest.mark.parametrize("name", ["dependencies.json", "dependencies.txt"])
-def test_icinga_gives_hosts_and_services_the_hosts_that_they_depend_on(name, end, encoding):
+def test_icinga_dependencies_are_imported_as_parent_hosts(name, end, encoding):
     parents, warnings = read((SAMPLES / name).read_text("utf-8").replace("\n", end), encoding)
     assert parents == {"web1": "sw1 sw2", "web1/http": "db1", 'café "2"': "sw1"}
     assert reasons(warnings) == ["it does not fail when t", "it holds only in a time", "the parent is a service"]

@@ -69,7 +69,7 @@ def evaluated(statuses, links=None, **fields):
         ([OK, SILENT], {"needs": "any"}, NO_RESERVE),
     ],
 )
-def test_the_state_follows_from_the_members(members, fields, expected):
+def test_a_business_service_combines_member_states_according_to_how_many_it_needs(members, fields, expected):
     assert evaluated(members, **fields).nodes["shop"].status == expected
 
 
@@ -79,7 +79,7 @@ def test_a_weight_counts_a_member_several_times():
     assert evaluated([OK, CRITICAL, CRITICAL], heavy, needs="50%").nodes["shop"].status == NO_RESERVE
 
 
-def test_a_link_can_change_the_state_of_its_member():
+def test_a_state_mapping_can_count_a_critical_member_as_a_warning():
     assert evaluated([CRITICAL], {0: {"states": {"critical": "warning"}}}).nodes["shop"].status == WARNING
 
 
@@ -91,13 +91,13 @@ def test_a_pattern_that_matches_nothing_is_unknown_with_the_reason():
     assert '{"infos.pool": "web"} has no data (the pattern matches nothing)' in health.output
 
 
-def test_a_member_that_reports_only_problems_may_be_missing_but_not_silent():
+def test_the_when_missing_setting_applies_to_a_missing_member_but_not_to_a_silent_one():
     expected = {0: {"when_missing": "ok"}}
     assert evaluated([MISSING], expected).nodes["shop"].status == OK
     assert evaluated([SILENT], expected).nodes["shop"].status == without_data("members")
 
 
-def test_fewer_members_than_needed_is_no_data():
+def test_a_business_service_with_fewer_members_than_it_needs_has_no_data():
     graph = Graph([service(members=[{"pattern": {"infos.pool": "web"}}], needs=2)])
     put(graph, "web1", OK)
     graph.settle()
@@ -141,7 +141,7 @@ def test_a_cycle_is_found_with_its_path():
     assert find_cycle("x", children.__getitem__) == []
 
 
-def test_a_stored_cycle_has_no_data_and_spares_the_others():
+def test_a_cycle_makes_only_the_business_services_that_depend_on_it_unknown():
     pairs = {"a": "b", "b": "a", "above": "a"}
     looped = [service(name, members=[{"business_service": child}]) for name, child in pairs.items()]
     graph = Graph([*looped, service("other", members=[{"entity": "h"}])])
@@ -222,20 +222,20 @@ def test_member_has_data_while_any_of_its_sources_is_active(sources, expected):
     assert status_of_entity(CRITICAL, sources, silent={"a"}) == expected
 
 
-def test_a_window_on_the_business_service_itself_excuses_it_and_is_evaluated_once():
+def test_maintenance_on_a_business_service_marks_its_outage_as_planned():
     graph = evaluated([CRITICAL])
     for changed in ({"shop"}, set()):
         graph.set_own("shop", OwnMarks(maintenance=True, excused=True))
         assert (graph.settle(), graph.nodes["shop"].status) == (changed, PLANNED)
 
 
-def test_a_member_outside_the_graph_counts_with_its_given_status():
+def test_a_nested_business_service_that_is_not_loaded_counts_with_its_supplied_status():
     graph = Graph([service(members=[{"business_service": "web"}])], outside={"web": WARNING})
     graph.settle()
     assert graph.nodes["shop"].status == WARNING
 
 
-def test_containers_are_found_at_any_depth_but_entities_only_as_direct_members():
+def test_parent_service_lookup_is_recursive_but_member_entity_lookup_is_not():
     graph = Graph(NESTED)
     assert {node.definition.id for node in graph.containing([graph.nodes["db"]])} == {"db", "shop", "all"}
     assert [entity_id for entity_id, _, _ in graph.entities_of(graph.nodes["all"])] == ["component:h2"]
@@ -261,7 +261,7 @@ def test_nesting_depth_is_the_longest_chain_and_excludes_cycles():
     assert [count_levels(name, children.__getitem__) for name in "acx"] == [2, 0, 50]
 
 
-def test_a_member_with_an_invalid_state_has_no_data_only_where_it_was_a_member():
+def test_a_corrupt_entity_causes_no_data_only_in_business_services_that_contain_it():
     with pytest.raises(InputError):
         status_of_alarm({"state": None})
     members = [{"pattern": {"resource": "http"}, "when_missing": "ok"}]

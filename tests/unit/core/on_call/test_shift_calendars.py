@@ -117,7 +117,7 @@ def test_recurring_shifts_respect_dst_moves_and_exceptions():
     assert results == [EventImportResult("Alice", "matched", "alice", 2), EventImportResult("Zoe", "matched", "zoe", 1)]
 
 
-def test_the_higher_layer_wins_and_then_the_later_shift():
+def test_overlapping_shifts_are_resolved_by_higher_layer_and_then_by_later_start():
     night = "DTSTART:20260324T180000Z\nDURATION:PT12H"
     for events, first in (
         ([f"{night}\nSUMMARY:zoe", f"{TIMES}\nSUMMARY:alice"], "zoe"),
