@@ -208,7 +208,7 @@ def nesting_depths(children: Mapping[str, Iterable[str]]) -> dict[str, int]:
 
 
 def count_levels(start: str, neighbours_of: Callable[[str], Iterable[str]]) -> int:
-    """Return the length of the longest chain of parents or children beyond ``start``, but at most ``MAX_DEPTH``."""
+    """Count the levels of business services above or below ``start``, up to ``MAX_DEPTH``."""
     level, count = {start}, 0
     while count < MAX_DEPTH and (level := {neighbour for each in level for neighbour in neighbours_of(each)}):
         count += 1

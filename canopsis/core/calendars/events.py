@@ -177,7 +177,7 @@ class Event:
         return completed if completed is not None and start < completed < stop else stop
 
     def _extra(self, value: object, zone: str, timing: Timing) -> Occurrence:
-        """Return the period of an RDATE, which is a day, a time, or a pair of a start and an end or a length."""
+        """Convert an RDATE (an extra occurrence, given as a date, a time or a period) to its start and end."""
         first, end = value if isinstance(value, tuple) else (value, timing.stop - timing.start)
         first = _check_value("RDATE", first)
         moment = self.raw.calendar.moment
@@ -191,7 +191,7 @@ class Event:
         return self.raw.calendar.moment(_check_value(name, getattr(line, "dt", line)), _zone(line))
 
     def _listed(self, name: str) -> Iterator[tuple[Any, str | None]]:
-        """Yield each value of a property that may have many, with the name of its zone."""
+        """Yield (value, time zone name) for each value of a repeatable iCalendar property, such as EXDATE."""
         found = self.component.get(name, [])
         for line in found if isinstance(found, list) else [found]:
             for each in getattr(line, "dts", [line]):

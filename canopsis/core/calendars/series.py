@@ -39,7 +39,7 @@ def is_skipped(timing: Timing, start: datetime, skipped: set[date]) -> bool:
 
 
 def names_start(reference: date, wall: datetime) -> bool:
-    """Return whether ``reference``, a day or a local time, identifies the occurrence that begins at ``wall``."""
+    """Return whether ``reference`` (a date or a time) refers to the occurrence starting at the local time ``wall``."""
     return reference in (wall, wall.date())
 
 

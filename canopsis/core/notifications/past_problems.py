@@ -61,7 +61,7 @@ def _begin(notice: Notice, past: PastProblem, situation: Situation) -> None:
 
 
 def _is_reported_with_cause(notice: Notice, situation: Situation) -> bool:
-    """Leave the report about a follower to its cause if possible, so that a past storm is one message too."""
+    """Try to cover a cleared alarm by the message about its root cause, to avoid a flood. Return whether it is."""
     cause = situation.cause
     of_cause = next((each for each in situation.cause_notices if each.rule == notice.rule), None)
     if cause is None or of_cause is None:

@@ -128,7 +128,7 @@ class ContactMatcher:
         return titled & invited or titled | invited
 
     def _by_name(self, mentions: _Mentions, guests: Guests) -> set[str]:
-        """Return the contacts that both the event's title and its attendees name, or else those that either names."""
+        """Return the contacts found in both a calendar event's title and its attendees or, failing that, in either."""
         invited = self._guests_among(self._known, guests.invited or guests.organisers)
         if agreed := (mentions.contacts | mentions.doubtful) & invited:
             return agreed
@@ -210,7 +210,7 @@ def _matches(known: Mapping[_Words, set[str]], words: _Words) -> Iterator[tuple[
 
 
 def _neighbours(words: _Words, index: int) -> list[int]:
-    """Return the positions of the words before and after ``index``. The latter skips name particles such as "de"."""
+    """Return the indexes of the previous and the next word. Name particles such as "de" are skipped going forward."""
     after = index + 1
     while after < len(words) and words[after] in _PARTICLES:
         after += 1

@@ -134,7 +134,7 @@ class _Pattern:
                     yield datetime.combine(day, time_of_day)
 
     def _at_positions(self, last_year: int, begin: date) -> Iterator[datetime]:
-        """Yield the starts that BYSETPOS picks from each day, week, month or year."""
+        """Yield the occurrences that the RRULE's BYSETPOS selects, such as the last working day of each month."""
         # Positions count from the beginning of a period, and a week may continue in the next year.
         days = self._days(self._beginning_of_period(begin), last_year + 1)
         for _, group in groupby(days, self._period_number):
@@ -147,7 +147,7 @@ class _Pattern:
                 yield datetime.combine(period[day_index], self._times[time_index])
 
     def _days(self, begin: date, last_year: int) -> Iterator[date]:
-        """Yield the days that match, in the periods that INTERVAL selects."""
+        """Yield the days on which the RRULE occurs, honouring its INTERVAL (such as every second week)."""
         for year in range(begin.year, last_year + 1):
             spend(_STEPS_PER_YEAR)
             new_year = date(year, 1, 1).toordinal()

@@ -201,7 +201,7 @@ class DeliveryTurn:
         return private
 
     def _step(self, held: LaneLock, channel: _Channel | DeliveryError) -> bool:
-        """Claim and attempt one message. Return whether to continue with the next one."""
+        """Try to deliver the receiver's next queued message. Return whether to continue with the one after it."""
         allowance = None
         if isinstance(channel, _Channel) and channel.per_minute is not None:
             allowance = channel.per_minute - held.spent(self._snapshot.now)

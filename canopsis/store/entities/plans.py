@@ -123,7 +123,7 @@ def complete(db: Store, plan: Plan) -> list[Edit]:
 
 
 def new_cycle_links(db: Store, plan: Plan) -> list[ParentLink]:
-    """Return the links that close a cycle of parents within an import, unless they are stored. Raises StoreError."""
+    """Return the (child, parent) host links of an import that form a cycle and are new. Raises StoreError."""
     links = find_closing_links(plan.parents)
     stored = _parents_of(db, {child for child, _ in links})
     return [(child, parent) for child, parent in links if parent not in stored.get(child, ())]
@@ -187,12 +187,12 @@ def _ancestor_graph(db: Store, plan: Plan, hosts: set[str]) -> dict[str, list[st
 
 
 def _hosts(plan: Plan) -> dict[str, str]:
-    """Return the hosts of the services that the import creates or updates, each mapped to one of those services."""
+    """Map the id of each host that has services in the import to the id of one such service."""
     return {host: each for each in plan.places if each not in plan.deleted and (host := host_of(each))}
 
 
 def _needed_hosts(plan: Plan) -> dict[str, str]:
-    """Map each host that an edit needs, as a parent or as a service's host, to one entity that needs it."""
+    """Return ``{host id: an entity that depends on it}`` for an import. Reject the deletion of any such host."""
     found = _hosts(plan) | {parent: child for child, above in plan.parents.items() for parent in above}
     for host in sorted(plan.deleted & found.keys()):
         place = plan.places[found[host]]

@@ -307,7 +307,7 @@ def _of_group(group: RawGroup, scan: _Scan, needle: bytes) -> Iterator[_Candidat
 
 
 def _segment_bounds(db: Store, scan: _Scan) -> Document:
-    """Return an ``_id`` filter that skips the log documents of earlier pages and those before the query's ``since``."""
+    """Return the ``_id`` range of the event log that a search must read, given its pagination cursor and ``since``."""
     bounds: Document = {}
     after, since = scan.after, scan.query.since
     if after is not None and not scan.newest_first:
