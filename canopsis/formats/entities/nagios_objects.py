@@ -56,7 +56,7 @@ def definitions(lines: Iterable[str], wanted: Mapping[str, str]) -> Iterator[Def
         elif text != "}":
             allowed = f"}} on a line of its own, to end the define of line {current.line}"
             problem = f"{{value}} is unexpected, because the define of line {current.line} is not closed"
-            advice = "Close it with }} on a line of its own"
+            advice = "Close it with } on a line of its own"
             raise InputError(f"line {number}", word, allowed, problem=problem, advice=advice)
         yield current
         current = None
