@@ -1,7 +1,7 @@
 """The files of a disk spool, which ``send-event`` and the gateway share.
 
 A file holds a JSON array and is named ``NUMBER-LABEL.json``, so that names sort in sending order. The label of
-``send-event`` is random, because several processes write to its folder. That of the gateway is the number of messages.
+``send-event`` is random, because several processes write to its folder. The gateway's label is its message count.
 """
 
 from __future__ import annotations

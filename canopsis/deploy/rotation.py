@@ -33,7 +33,7 @@ class RotationReport:
     """The report that the playbook for rotating secrets writes.
 
     Attributes:
-        lacking: The secrets that still need a new value: the digest of the deployed value, by name.
+        lacking: Maps the name of each secret that still needs a new value to the digest of its old value.
         left: The names of the rotation steps that remain to be done.
         file: The path of the secrets file if the host generates its own secrets, otherwise empty.
     """

@@ -45,7 +45,7 @@ class EventStore(Engine):
 def _new_events(events: Sequence[Event], logged: Mapping[str, Content | None], ctx: Context) -> list[Event]:
     """Return the events that are not in the log yet. An event that reuses a different event's id gets a new id.
 
-    ``logged`` caches an earlier engine's lookups in the log: the content under each id, or None if there is none.
+    ``logged`` maps the ids that were already looked up for this batch to their logged content, or to None.
     """
     stored = _stored(events, logged, ctx)
     new: dict[str, Event] = {}

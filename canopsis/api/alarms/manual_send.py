@@ -76,7 +76,8 @@ def _send(call: Call, alarm: Alarm, receiver: str) -> Response:
     if stored_rule(call, KIND.name, receiver) is None:
         known = bounded(", ".join(each.id for each in _list_trackers(call))) or "none yet: make one (kind: receiver)"
         allowed = f"the id of a receiver; those that make tickets or page: {known}"
-        raise InputError.not_found("receiver", receiver, allowed)
+        advice = "" if _list_trackers(call) else "Add a receiver for your ticket system or pager under Receivers"
+        raise InputError("receiver", receiver, allowed, problem="{value} was not found", advice=advice)
     if why := _rejection_reason(call, alarm, receiver):
         raise RequestError(409, f"alarm {alarm.id} is not sent to {receiver}: {why}")
     event_id = call.backend.new_id()

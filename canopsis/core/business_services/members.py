@@ -30,7 +30,8 @@ def status_of_alarm(alarm: Mapping[str, Any]) -> Status:
     Raises InputError if the stored state is invalid.
     """
     if alarm["state"] not in (OK, WARNING, CRITICAL, UNKNOWN):
-        raise InputError("state", alarm["state"], "0 to 3")
+        problem, advice = "the stored alarm has the invalid state {value}", "Set it to 0, 1, 2 or 3 in the database"
+        raise InputError("state", alarm["state"], "0 to 3", problem=problem, advice=advice)
     if not alarm["state"] or alarm.get("pending_until") is not None:
         return HEALTHY
     window = alarm.get("maintenance")

@@ -127,7 +127,8 @@ def _optional(field: str, value: object) -> str | None:
 
 def _names(field: str, value: object, limit: int) -> list[str]:
     if value is not None and (not isinstance(value, list) or len(value) > limit):
-        raise InputError(field, value, f"a list of at most {limit} names")
+        problem = f"it has {len(value)} names" if isinstance(value, list) else "{value} is not a list"
+        raise InputError(field, value, f"a list of at most {limit} names", problem=problem)
     return [_name(field, each) for each in value or ()]
 
 

@@ -34,7 +34,7 @@ class Destination(NamedTuple):
         name: The id of a receiver, or a mail address.
         label: The display name of its contact, or else ``name``.
         contact: The id of the contact that it belongs to, if any.
-        via_rota: Whether it is responsible only because its contact is on call.
+        via_rota: Whether it gets the message only because its contact is on call.
     """
 
     name: str
@@ -211,7 +211,7 @@ class Directory:
 
 
 def _names_people(text: str, owners: Collection[str]) -> bool:
-    """Whether an address is for people rather than a receiver. ``alarm:team`` is only if the alarm has a team."""
+    """Whether an address names people, not a receiver. For ``alarm:team``, the alarm must have a team."""
     address = _parse_address(text)
     if address.kind == "alarm":
         return any(owner.startswith(f"{address.name}:") for owner in owners)

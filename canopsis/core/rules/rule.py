@@ -104,7 +104,8 @@ class Rule(ConfigObject, kw_only=True):
             allowed = 'at least one condition; {"connector": {"$exists": true}} matches everything'
             raise InputError.missing("pattern", self.pattern, allowed)
         if self.start is not None and self.stop is not None and self.stop <= self.start:
-            raise InputError("stop", self.stop.isoformat(), f"{_TIME_HINT}, after start")
+            allowed, problem = f"{_TIME_HINT}, after start", "{value} is not after start"
+            raise InputError("stop", self.stop.isoformat(), allowed, problem=problem, advice="Choose a later time")
         patterns.compile(self.pattern)
         self.schedule()
 

@@ -124,7 +124,7 @@ class _ServiceNow:
         return {name: values[state] for name, values in _RATINGS.items() if name not in self.settings.fields}
 
     def _missing_ratings(self, record: _Record, state: int) -> dict[str, str]:
-        """Return the urgency and impact values to raise, so that the incident matches the alarm's state."""
+        """Return the new urgency and impact for an incident that is rated lower than the alarm's state requires."""
         missing = {}
         for name, wanted in self._ratings(state).items():
             current = getattr(record, name)

@@ -242,7 +242,8 @@ def _prepare_launch(prefix: Prefix) -> None:
         raise SiteError(f"{prefix.supervisord_conf} is missing: run site.yml to write it")
     if len(os.fsencode(prefix.socket)) > _MAX_SOCKET_PATH_BYTES:
         raise SiteError(
-            f"{prefix.socket} is longer than a unix socket may be ({_MAX_SOCKET_PATH_BYTES} bytes): move the prefix"
+            f"{prefix.socket} is longer than a unix socket may be ({_MAX_SOCKET_PATH_BYTES} bytes): "
+            "install Canopsis under a shorter path"
         )
     prefix.run.mkdir(parents=True, exist_ok=True)
     prefix.log.mkdir(parents=True, exist_ok=True)

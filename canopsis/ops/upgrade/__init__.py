@@ -1,1 +1,1 @@
-"""Upgrade steps that migrate RabbitMQ to a release that cannot read the old data."""
+"""Copies RabbitMQ's definitions and messages to a new release that cannot open the old data files."""

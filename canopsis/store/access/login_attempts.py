@@ -48,7 +48,7 @@ def find(db: Store, keys: Sequence[str]) -> dict[str, ThrottleState]:
 def count_failure(db: Store, key: str, rule: BackoffPolicy) -> bool:
     """Count a failed login. If ``key`` is still throttled, count nothing and return False. Raises StoreError.
 
-    The update is atomic, so concurrent attempts cannot exceed ``rule.free`` without a delay.
+    The update is atomic, so concurrent attempts cannot get around the throttling.
     """
     alive = {"$gt": ["$expires", "$$NOW"]}
     old = {"$cond": [alive, {"$ifNull": ["$count", 0]}, 0]}

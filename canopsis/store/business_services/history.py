@@ -1,10 +1,10 @@
-"""Stores the past of business services. Times are whole seconds since the epoch.
+"""Stores the history of business services. Times are whole seconds since the epoch.
 
 Except for corrections, a document has the id ``<business service>/<start>``, so writing it again is harmless.
 
 ``business_service_versions``: each definition, as ``{service, start, author, name, sla, deleted, fingerprint}``.
 ``business_service_intervals``: ``{service, start, health}`` for each change that matters to availability.
-``business_service_snapshots``: the same for other changes, such as a further failing member. These expire.
+``business_service_snapshots``: the same fields for each change that does not affect availability. These expire.
 ``business_service_corrections``: manual overrides of past availability. Nothing changes or deletes them.
 """
 

@@ -287,7 +287,7 @@ def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_
 def _newest_of(
     db: Store, since: Mapping[str, float], now: float, *, depth: int, first_segment: int
 ) -> Iterator[Document]:
-    """Yield each entity's newest ``depth`` event log documents, oldest first.
+    """Yield each entity's latest event log documents (at most ``depth`` of them), oldest first.
 
     ``since`` maps each entity to the time to search from. Documents with an id below ``first_segment`` are skipped.
     """

@@ -361,7 +361,7 @@ def by_kind(effects: Effects) -> dict[str, int]:
     return {kind: number for (_, kind), number in effects.counts.items()}
 
 
-def test_a_late_check_of_the_same_batch_opens_nothing():
+def test_an_outdated_check_opens_no_alarm_when_a_newer_one_precedes_it_in_the_batch():
     effects = engine().process(Batch([check(0, 600), check(2, 0)]), FakeContext())
     assert (effects.write, effects.publish, by_kind(effects)) == ({}, [], {"late": 1})
     assert [getattr(each, "late", None) for each in effects.forward] == [False, True]

@@ -149,7 +149,7 @@ class TestSafeStore:
         assert servers.write.tries == 1
 
     @pytest.mark.parametrize("lost", ["events", "metrics", "entities"])
-    def test_failure_in_one_collection_retries_all_collections(self, servers, lost):
+    def test_a_failed_write_to_one_mongodb_collection_repeats_all_writes_of_the_batch(self, servers, lost):
         failures = {lost: [StoreError("away")]}
         servers.write.refuse = lambda op: failures.get(op.id, []).pop() if failures.get(op.id) else None
         writes: Writes = {name: [Delete(name)] for name in ("entities", "metrics", "events")}

@@ -54,7 +54,9 @@ def open_remote_storage(address: str, credentials: Path | None) -> RemoteStorage
 def split_archive_url(address: str, credentials: Path | None) -> tuple[RemoteStorage, str]:
     """Split an archive's URL into its storage and its file name. Raises InputError, ConfigError and SiteError."""
     if not _match(address)["path"]:
-        raise InputError("archive", address, "an address that ends with the archive's name")
+        raise InputError(
+            "archive", address, "an address that ends with the archive's name", problem="{value} has no file name"
+        )
     folder, _, name = address.rstrip("/").rpartition("/")
     return open_remote_storage(folder, credentials), name
 

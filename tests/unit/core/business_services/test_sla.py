@@ -36,7 +36,7 @@ def june_figures(down, *, sla=OFFICE, now=JULY):
     ("unknown", "status", "category"),
     [("no_data", UNKNOWN, "no_data"), ("down", UNKNOWN, "down"), ("up", UNKNOWN, "up"), ("down", SILENT, "no_data")],
 )
-def test_unknown_state_counts_as_configured_but_a_silent_source_is_always_no_data(unknown, status, category):
+def test_an_sla_setting_decides_how_unknown_counts_but_a_silent_source_is_always_no_data(unknown, status, category):
     assert Sla(unknown=unknown).category(status) == category
 
 

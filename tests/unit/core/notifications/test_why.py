@@ -236,7 +236,7 @@ def test_a_message_about_the_cause_from_before_the_alarm_is_marked_as_earlier():
     assert [(each.through, each.earlier) for each in found] == [("sw", True), ("sw", False)]
 
 
-def test_resolved_alarm_is_matched_against_rules_in_its_earlier_state():
+def test_explaining_a_resolved_alarm_uses_the_state_it_had_while_failing():
     steps = [step("stateinc", 1), step("stateinc", 2), step("statedec", 1), step("statedec", 0)]
     assert [each["state"] for each in applied_rules.alerts_of(alarm(state=0, steps=steps))] == [0, 2, 1]
     (alert,) = applied_rules.alerts_of(alarm(steps=steps))

@@ -99,7 +99,9 @@ class TestRefused:
         deep = Prefix(tmp_path / ("x" * 100))
         deep.path.mkdir()
         deep.supervisord_conf.write_text("[supervisord]\n")
-        with pytest.raises(SiteError, match=r"is longer than a unix socket may be \(107 bytes\): move the prefix"):
+        with pytest.raises(
+            SiteError, match=r"is longer than a unix socket may be \(107 bytes\): install .* shorter path"
+        ):
             daemon.ensure(deep, print, everything=True)
 
     def test_a_missing_python_executable_is_reported(self, prefix, conf, monkeypatch):
