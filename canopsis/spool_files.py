@@ -1,7 +1,7 @@
 """The files of a disk spool, which ``send-event`` and the gateway share.
 
 A file holds a JSON array and is named ``NUMBER-LABEL.json``, so that names sort in sending order. The label of
-``send-event`` is random, because several processes write to its folder. That of the gateway is the number of messages.
+``send-event`` is random, because several processes write to its folder. The gateway's label is its message count.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ def next_path(folder: Path, label: str, newest: Path | None) -> Path:
 
 @contextmanager
 def write_locked(path: Path, content: bytes, mode: int = 0o600) -> Iterator[None]:
-    """Write a file that survives a power cut, and hold its lock from before others can see it. Raises OSError."""
+    """Write a spool file durably and hold its lock, taken before other processes can see the file. Raises OSError."""
     unfinished = path.with_name(f".{path.stem}.part")
     with open(unfinished, "xb", opener=lambda name, flags: os.open(name, flags, mode)) as file:
         try:

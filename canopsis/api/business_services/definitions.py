@@ -67,11 +67,12 @@ def _children(document: Mapping[str, Any] | None) -> list[str]:
 
 def _cycle_error(path: Sequence[str]) -> InputError:
     allowed = f"members that do not contain {path[0]} itself: {bounded(' > '.join(path))} is a cycle"
-    return InputError("members", path[1], allowed, problem="{value} would create a cycle")
+    problem = f"{{value}} would create the cycle {bounded(' > '.join(path))}"
+    return InputError("members", path[1], allowed, problem=problem, advice="Remove one of these members")
 
 
 def _cycles(items: Sequence[Mapping[str, Any]]) -> dict[str, InputError]:
-    """Return an error, by id, for each business service in ``items`` that contains itself, directly or indirectly.
+    """Return an error, keyed by id, for each business service in ``items`` that contains itself at any depth.
 
     Stored business services are not considered.
     """
@@ -86,7 +87,7 @@ def _depths(items: Sequence[Mapping[str, Any]]) -> dict[str, int]:
 
 
 def _parents(call: Call) -> dict[str, list[str]]:
-    """Return the ids of the business services that directly contain each one. Raises StoreError."""
+    """Map each business service's id to the ids of those that directly contain it. Raises StoreError."""
     parents: dict[str, list[str]] = {}
     for each in stored_rules(call, KIND.name)[KIND.name]:
         for child in _children(each):

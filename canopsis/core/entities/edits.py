@@ -101,7 +101,9 @@ def _resolve_entity_id(component: object, resource: object, entity_id: object) -
     if found != entity_id or not found:
         raise InputError("entity_id", entity_id, _IDS)
     if (component, resource) != (None, None) and _resolve_entity_id(component, resource, None) != found:
-        raise InputError("entity_id", entity_id, "the id of the component and resource beside it, or none")
+        allowed = "the id of the component and resource beside it, or none"
+        problem = "{value} does not match the given component and resource"
+        raise InputError("entity_id", entity_id, allowed, problem=problem, advice="Correct or remove entity_id")
     return found
 
 
@@ -125,7 +127,8 @@ def _optional(field: str, value: object) -> str | None:
 
 def _names(field: str, value: object, limit: int) -> list[str]:
     if value is not None and (not isinstance(value, list) or len(value) > limit):
-        raise InputError(field, value, f"a list of at most {limit} names")
+        problem = f"it has {len(value)} names" if isinstance(value, list) else "{value} is not a list"
+        raise InputError(field, value, f"a list of at most {limit} names", problem=problem)
     return [_name(field, each) for each in value or ()]
 
 

@@ -198,7 +198,7 @@ def keeper_log(prefix: Prefix) -> Path:
 
 
 def _spawn_keeper(prefix: Prefix) -> None:
-    """Start the keeper as a detached process."""
+    """Start the keeper, which restarts a killed supervisord, as a detached process."""
     with open(keeper_log(prefix), "a", opener=_private_opener) as log:
         subprocess.run(
             ["setsid", "--fork", sys.executable, "-m", _KEEPER, str(prefix.path)],
@@ -242,7 +242,8 @@ def _prepare_launch(prefix: Prefix) -> None:
         raise SiteError(f"{prefix.supervisord_conf} is missing: run site.yml to write it")
     if len(os.fsencode(prefix.socket)) > _MAX_SOCKET_PATH_BYTES:
         raise SiteError(
-            f"{prefix.socket} is longer than a unix socket may be ({_MAX_SOCKET_PATH_BYTES} bytes): move the prefix"
+            f"{prefix.socket} is longer than a unix socket may be ({_MAX_SOCKET_PATH_BYTES} bytes): "
+            "install Canopsis under a shorter path"
         )
     prefix.run.mkdir(parents=True, exist_ok=True)
     prefix.log.mkdir(parents=True, exist_ok=True)

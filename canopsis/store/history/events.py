@@ -238,7 +238,10 @@ def _parse_cursor(text: str) -> _Cursor | None:
     try:
         return _Cursor(float(moment), event_id)
     except ValueError:
-        raise InputError("after", text, "the value of next from a page of this list") from None
+        allowed = "the value of next from a page of this list"
+        problem = "{value} is not a cursor of this list"
+        advice = "Pass the value of 'next' from the previous page"
+        raise InputError("after", text, allowed, problem=problem, advice=advice) from None
 
 
 def _page(found: Iterator[_Candidate | _Cursor], scan: _Scan, matches: Matcher) -> Page:
@@ -304,7 +307,7 @@ def _of_group(group: RawGroup, scan: _Scan, needle: bytes) -> Iterator[_Candidat
 
 
 def _segment_bounds(db: Store, scan: _Scan) -> Document:
-    """Return an ``_id`` filter that skips the log documents of earlier pages and those before the query's ``since``."""
+    """Return the ``_id`` range of the event log that a search must read, given its pagination cursor and ``since``."""
     bounds: Document = {}
     after, since = scan.after, scan.query.since
     if after is not None and not scan.newest_first:

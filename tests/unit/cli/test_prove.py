@@ -117,7 +117,7 @@ def test_proof_does_not_run_on_an_unhealthy_site(fake, monkeypatch, capsys):
             ("--strikes", "disks"),
             "--strikes: 'disks' is not valid. Use engines, webserver, broker, database, freeze",
         ),
-        (("--strikes", ""), "needs at least one fault"),
+        (("--strikes", ""), "selects no fault to inject"),
         (("--events", "4000"), "--events: 4000 is over the limit. Use at most 40 for each of 12 entities"),
     ],
 )
@@ -128,7 +128,7 @@ def test_invalid_arguments_are_rejected_before_sending_events(fake, arguments, t
 
 
 @pytest.mark.parametrize("arguments", [("--rounds", "0"), ("--rate", "much"), ("--freeze", "0")])
-def test_numbers_out_of_bounds_are_refused(arguments, capsys):
+def test_invalid_numeric_options_exit_with_2(arguments, capsys):
     with pytest.raises(SystemExit) as caught:
         prove.main(arguments)
     assert caught.value.code == 2

@@ -86,12 +86,12 @@ def test_calendar_event_is_matched_to_a_contact(lines, contact):
         (f"{TIMES}\nATTENDEE;CN=Alice:mailto:okafor@example.net", "a contact's id"),
         (f"{TIMES}\nSUMMARY:Network on call: Yann", "a contact's id"),
         (f"{TIMES}\nSUMMARY:Yann (network)", "may not be network"),
-        (f"{TIMES}\nSUMMARY:Alice on call: network", "not alice and network"),
-        (f"{TIMES}\nSUMMARY:Alice\nATTENDEE;PARTSTAT=DECLINED:mailto:am@example.org", "not declined, unlike alice"),
-        (f"{TIMES}\n{BY_ZOE}\nATTENDEE;PARTSTAT=DECLINED:mailto:am@example.org", "not declined, unlike alice"),
+        (f"{TIMES}\nSUMMARY:Alice on call: network", "several contacts: alice and network"),
+        (f"{TIMES}\nSUMMARY:Alice\nATTENDEE;PARTSTAT=DECLINED:mailto:am@example.org", "was declined by alice"),
+        (f"{TIMES}\n{BY_ZOE}\nATTENDEE;PARTSTAT=DECLINED:mailto:am@example.org", "was declined by alice"),
         (f"{TIMES}\n{BY_ZOE}\nSUMMARY:On call: Yann", "a contact's id"),
-        (f"{TIMES}\nSUMMARY:Alice / Zoe", "not alice and zoe"),
-        (f"{TIMES}\nSUMMARY:Alice\nATTENDEE:mailto:zoe@example.org", "not alice and zoe"),
+        (f"{TIMES}\nSUMMARY:Alice / Zoe", "several contacts: alice and zoe"),
+        (f"{TIMES}\nSUMMARY:Alice\nATTENDEE:mailto:zoe@example.org", "several contacts: alice and zoe"),
         (f"{TIMES}\nSUMMARY:Zoe\nRRULE:FREQ=SECONDLY", "rrule"),
         ("SUMMARY:Zoe", "DTSTART"),
         ("SUMMARY:Zoe\nDTSTART:19000101T000000Z\nDURATION:PT1H\nRRULE:FREQ=DAILY", "from 1970"),
@@ -117,7 +117,7 @@ def test_recurring_shifts_respect_dst_moves_and_exceptions():
     assert results == [EventImportResult("Alice", "matched", "alice", 2), EventImportResult("Zoe", "matched", "zoe", 1)]
 
 
-def test_the_higher_layer_wins_and_then_the_later_shift():
+def test_overlapping_shifts_are_resolved_by_higher_layer_and_then_by_later_start():
     night = "DTSTART:20260324T180000Z\nDURATION:PT12H"
     for events, first in (
         ([f"{night}\nSUMMARY:zoe", f"{TIMES}\nSUMMARY:alice"], "zoe"),
