@@ -67,6 +67,8 @@ bring_packages() {
     ! wants_beyond_quick servers || { need sftp openssh-client && need swaks swaks; }
     ! { wants_beyond_quick servers || wants_beyond_quick console; } || need snmptrap snmp
     ! wants console || need chromium-headless-shell chromium-headless-shell
+    # The headless shell cannot show notifications.
+    ! wants_beyond_quick console || need chromium chromium
     # Playwright's bundled Node.js needs libatomic, but its package does not declare that.
     ! wants console || ldconfig -p | grep 'libatomic[.]so[.]1 ' >/dev/null || lacking+=(libatomic1)
     ! wants_beyond_quick site || { need curl curl && need /usr/lib/nagios/plugins/check_load monitoring-plugins-basic; }

@@ -6,6 +6,7 @@ import argparse
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any
+from urllib.parse import quote
 
 from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_line, show_json
 from canopsis.cli.site_api import site_api
@@ -19,9 +20,11 @@ canopsis my-paging --phone +33612345678 --add sms --after 2m
 canopsis my-paging --add call --after 5m --state critical
 canopsis my-paging --test sms
 canopsis my-paging --remove call
+canopsis my-paging --devices                       list the devices that get your pushes
 """
 
 _CONTACT = f"{PREFIX}/me/contact"
+_DEVICES = f"{PREFIX}/me/devices"
 _TEST_TIMEOUT = 70.0
 """Seconds to wait for a test. A voice call can ring for a minute."""
 
@@ -34,10 +37,14 @@ def main(argv: Sequence[str] | None = None) -> int:
     (own,) = api.data("GET", _CONTACT)
     if changes := _changes(args, own["contact"].get("channels", [])):
         (own,) = api.data("PATCH", _CONTACT, json.dumps(changes).encode())
+    if args.remove_device:
+        api.data("DELETE", f"{_DEVICES}/{quote(args.remove_device, safe='')}")
     if args.test:
         return _test_channel(api, args.test)
     if args.json:
         show_json(own)
+    elif args.devices or args.remove_device:
+        _print_devices(api)
     else:
         _print_contact(own)
     return DONE
@@ -52,7 +59,9 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse.add_argument("--state", action="append", help="with --add: only in this state; can be repeated")
     parse.add_argument("--hours", action="append", help="with --add: only in hours such as 'Mon-Fri 08:00-20:00'")
     parse.add_argument("--remove", metavar="TO", help="remove the channels with this address")
+    parse.add_argument("--remove-device", metavar="ID", help="stop the pushes to this device")
     output = parse.add_mutually_exclusive_group()
+    output.add_argument("--devices", action="store_true", help="list the devices that get your pushes")
     output.add_argument("--test", metavar="TO", help="send a test message to this address")
     output.add_argument("--json", action="store_true", help="print your contact as JSON")
     args = parse.parse_args(argv)
@@ -83,6 +92,14 @@ def _print_contact(own: Mapping[str, Any]) -> None:
         print_line(f"{delay:<12}{channel['to']}" + (f" (only {conditions})" if conditions else ""))
     print_line(f"{'otherwise' if contact.get('channels') else 'at once':<12}{', '.join(contact['to'])}")
     print_line(f"You can add: {', '.join(each['to'] for each in own['choices'])}")
+
+
+def _print_devices(api: Api) -> None:
+    devices = api.data("GET", _DEVICES)
+    for device in devices:
+        print_line(f"{device['id']}  {device['name']}")
+    if not devices:
+        print_line("You have no device. To add one, open My paging in its browser.")
 
 
 def _test_channel(api: Api, address: str) -> int:

@@ -5,8 +5,9 @@
  * of the API. Whoever may not read it is not offered it.
  */
 
-/** @typedef {{name: string, title: string, section: string, group?: string, path: string, help: string, columns?: string, load?: () => Promise<any>, filter?: Record<string, string>}} Screen
- *   `filter` is what its list begins with; `help` is its page of the manual; `load` fetches its view, unless it is a plain list
+/** @typedef {{name: string, title: string, section: string, group?: string, path: string, help: string, right?: string, columns?: string, load?: () => Promise<any>, filter?: Record<string, string>}} Screen
+ *   `filter` is what its list begins with; `help` is its page of the manual; `load` fetches its view, unless it is a plain list;
+ *   `right` is needed besides that to read `path`
  */
 
 /** The main menu. */
@@ -34,6 +35,7 @@ export const SCREENS = [
   { name: "status-pages", title: "Status pages", section: "business-services", path: "/api/v1/status-pages", help: "status-pages.md", columns: "title access services id", load: () => import("./status_pages/screen.js").then((found) => found.StatusPages) },
   { name: "computed-metrics", title: "Computed metrics", section: "business-services", path: "/api/v1/computed-metrics", help: "computed-metrics.md", columns: "id result formula warning critical description", load: () => import("./computed_metrics/screen.js").then((found) => found.ComputedMetrics) },
   { name: "on-call", title: "Rotas", section: "on-call", path: "/api/v1/on-call", help: "on-call.md", load: () => import("./on_call/screen.js").then((found) => found.OnCall) },
+  { name: "my-paging", title: "My paging", section: "on-call", path: "/api/v1/me/pages", right: "alarms:act", help: "personal-paging.md", load: () => import("./on_call/my_paging.js").then((found) => found.MyPaging) },
   { name: "contacts", title: "Contacts", section: "on-call", path: "/api/v1/contacts", help: "on-call.md#contacts", columns: "name to user description", load: () => import("./on_call/contacts.js").then((found) => found.Contacts) },
   { name: "teams", title: "Teams", section: "on-call", path: "/api/v1/teams", help: "on-call.md#teams", columns: "name members rota manager", load: () => import("./on_call/contacts.js").then((found) => found.Teams) },
   { name: "notification-rules", title: "Notification rules", section: "on-call", path: "/api/v1/notification-rules", help: "notifications.md", columns: "id rule enabled", load: () => import("./rules/notification_rules.js").then((found) => found.NotificationRules) },

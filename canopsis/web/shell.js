@@ -9,6 +9,7 @@ import { useStore } from "./base/store.js";
 import { languages, number, t } from "./base/text.js";
 import { MainMenu, ManualLink, SectionMenu } from "./navigation.js";
 import { useUnhandledCount } from "./overview/count.js";
+import { syncThisDevice } from "./push/subscription.js";
 import { SCREENS } from "./screens.js";
 import { progress, SetupBanner } from "./setup/progress.js";
 import { ask, Dialog } from "./ui/dialog.js";
@@ -23,7 +24,7 @@ const loadList = () => import("./lists/list.js").then((found) => found.List);
 
 export function Shell() {
   const state = useStore(route);
-  const open = SCREENS.filter((each) => may(operation("GET", each.path)));
+  const open = SCREENS.filter((each) => may(operation("GET", each.path)) && (!each.right || me.value?.rights.includes(each.right)));
   const shown = open.find((each) => each.name === (state.screen ?? "alarms")) ?? open[0];
   const View = useView(shown);
   const unhandled = useUnhandledCount();
@@ -38,6 +39,11 @@ export function Shell() {
     });
     return stop;
   }, []);
+  useLayoutEffect(() => {
+    if (!open.some((each) => each.name === "my-paging")) return;
+    syncThisDevice().catch(complain);
+    startOnMyPaging();
+  }, []);
   if (!shown) return html`<main class="empty"><p>${t("Your roles do not give access to any screen.")}</p><${Account} /></main>`;
   return html`
     ${!state.board && html`<header><div class="top"><a class="brand" aria-label="Canopsis" href=${link({})} onClick=${follow}><i class="logo"></i><span>Canopsis</span></a>
@@ -46,6 +52,13 @@ export function Shell() {
     <div class="workspace">${!state.board && html`<${SectionMenu} allowed=${open} current=${shown} />`}
       <div class="view">${View && html`<${View} key=${shown.name} screen=${shown} />`}</div></div>
     <${Dialog} /><${Toast} />`;
+}
+
+/** A phone starts on My paging, unless the user has no contact and cannot create one. */
+async function startOnMyPaging() {
+  if (location.search || !matchMedia("(max-width: 600px)").matches) return;
+  const contact = await call("GET", "/api/v1/me/contact").catch(() => null);
+  if (contact && !location.search) show({ screen: "my-paging" }, { replace: true });
 }
 
 const LoadingFailed = () => html`<main class="empty"><p role="alert">${t("This screen could not be loaded.")}</p><button onClick=${() => location.reload()}>${t("Refresh")}</button></main>`;

@@ -16,6 +16,7 @@ from canopsis.core.entities.scope import Scope
 from canopsis.core.notifications import receiver, rule
 from canopsis.core.notifications.ack_links import AckLink, parse_link_id, verify_token
 from canopsis.core.on_call import contact
+from canopsis.core.push import push_contact_id
 from canopsis.errors import CanopsisError, RequestError
 from canopsis.store import alarms, rules
 from canopsis.store.access import users
@@ -120,7 +121,7 @@ def _check_recipient_exists(call: Call, link: AckLink) -> None:
     needed = [(contact.KIND.name, link.contact)] if link.contact else []
     if link.destination.startswith("rule:"):
         needed.append((rule.KIND.name, link.destination.removeprefix("rule:")))
-    elif "@" not in link.destination:
+    elif "@" not in link.destination and not push_contact_id(link.destination):
         needed.append((receiver.KIND.name, receiver.split_destination(link.destination)[0]))
     for kind, name in needed:
         if stored_rule(call, kind, name) is None:

@@ -8,6 +8,7 @@ import posixpath
 import re
 from functools import cache
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
 
 from flask import Response, render_template, request
@@ -23,11 +24,14 @@ from canopsis.errors import RequestError
 
 PAGE = "/console"
 FILES = Path(canopsis.__file__).parent / "web"
-SERVED_SUFFIXES = frozenset({".css", ".js", ".json", ".svg"})
+SERVED_SUFFIXES = frozenset({".css", ".js", ".json", ".png", ".svg", ".webmanifest"})
 
 _SOURCE_LANGUAGE = "en"
 """The language of the strings in the source code. Every other language has a translation file."""
 _WORKER = "stream/worker.js"
+_PUSH_WORKER = "push/service_worker.js"
+_PUSH_WORKER_POLICY = "default-src 'none'; script-src 'self'; img-src 'self'; connect-src 'self' https:"
+"""Acknowledgement links may use another name of the site than the one that the app was installed from."""
 _STATIC_IMPORT = re.compile(r'^(?:import|export) [^;]*?from "(\.[^"]+)";', re.MULTILINE)
 _SCREEN = re.compile(r'name: "([\w-]+)"[^{}]*?import\("\./([^"]+)"\)')
 _DEFAULT_SCREEN, _LIST_MODULE = "alarms", "lists/list.js"
@@ -73,7 +77,7 @@ def page(_call: Call) -> Response:
         "name": "Path of the file.",
     },
     shown=f"{PAGE}/{{release}}/{{name}}",
-    answer=str,
+    answer=Any,
     media="*/*",
     answers={**compression.NOT_MODIFIED, 404: "There is no such file."},
 )
@@ -86,6 +90,8 @@ def file(call: Call) -> Response:
     if name == _WORKER:
         # A web worker obeys the Content-Security-Policy of its own script, not that of the page.
         response.headers["Content-Security-Policy"] = _content_security_policy()
+    elif name == _PUSH_WORKER:
+        response.headers["Content-Security-Policy"] = _PUSH_WORKER_POLICY
     if call.path["release"] == release():
         response.headers["Cache-Control"] = "public, max-age=31536000, immutable"
     return response
@@ -167,7 +173,9 @@ def languages() -> list[str]:
 def read(name: str) -> compression.StaticFile:
     """Read a static file of the console, and cache it for the life of the process."""
     media = mimetypes.guess_type(name)[0] or "text/plain"
-    return compression.file_of((FILES / name).read_bytes(), f"{media}; charset=utf-8")
+    return compression.file_of(
+        (FILES / name).read_bytes(), media if media == "image/png" else f"{media}; charset=utf-8"
+    )
 
 
 def _content_security_policy() -> str:
@@ -176,5 +184,5 @@ def _content_security_policy() -> str:
     stream = f" {host}:*" if _HOST.fullmatch(host) else ""
     return (
         f"default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'{stream}; "
-        "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+        "manifest-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     )

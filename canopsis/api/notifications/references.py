@@ -104,6 +104,8 @@ def _reference_of(text: str, field: str = "to") -> Reference | None:
     address = address_of(text, field)
     if address.kind == "mail":
         return mail_server.KIND.name, mail_server.DEFAULT
+    if address.kind == "push":
+        return contact.KIND.name, address.name
     return None if address.kind == "alarm" else (address.kind, address.name)
 
 

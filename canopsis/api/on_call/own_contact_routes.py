@@ -24,6 +24,7 @@ from canopsis.core.notifications.rule import BY_HAND
 from canopsis.core.on_call import team
 from canopsis.core.on_call.addresses import ADDRESS, address_of
 from canopsis.core.on_call.contact import KIND, OWN_FIELDS, Contact
+from canopsis.core.push import push_address
 from canopsis.core.rules.rule import parse
 from canopsis.errors import InputError, RequestError
 from canopsis.store import notifications, rules, user_contacts
@@ -82,7 +83,7 @@ def show_own_contact(call: Call) -> Response:
     answers=_NO_CONTACT,
 )
 def change_own_contact(call: Call) -> Response:
-    _demand_operator(call)
+    demand_operator(call)
     patch = object_in(call.content)
     for name in patch.keys() - set(OWN_FIELDS):
         raise InputError(name, patch[name], f"only {', '.join(OWN_FIELDS)}", problem="you cannot change this field")
@@ -108,7 +109,7 @@ def change_own_contact(call: Call) -> Response:
     answers={202: "The message is queued."} | _NO_CONTACT,
 )
 def send_channel_test(call: Call) -> Response:
-    _demand_operator(call)
+    demand_operator(call)
     person, _ = find_own_contact(call)
     _demand_choice(call, person, call.body.to, "to")
     demand_known(call, [call.body.to], "to")
@@ -155,13 +156,13 @@ def find_own_contact(call: Call) -> tuple[Contact, Document | None]:
     return Contact(id=contact_id, name=user.full_name, to=[user.mail], user=call.user), None
 
 
-def _demand_operator(call: Call) -> None:
+def demand_operator(call: Call) -> None:
     """Deny those who cannot act on alarms, such as a read-only key: these routes redirect pages and send SMS."""
     call.site.roles.scope(cast(Identity, call.identity), "alarms:act")
 
 
 def _list_choices(call: Call, person: Contact) -> list[ChannelChoice]:
-    """Return the contact's own addresses, and the receivers that send to each contact's phone number."""
+    """Return the contact's own addresses, the receivers that send to each contact's phone number, and push."""
     receivers = dict(parse_usable(receiver.KIND, stored_rules(call, receiver.KIND.name)[receiver.KIND.name]))
     shared = sorted(name for name, each in receivers.items() if each.needs_phone)
     choices = []
@@ -170,7 +171,7 @@ def _list_choices(call: Call, person: Contact) -> list[ChannelChoice]:
             choices.append(ChannelChoice(address, found.notifier, found.description, found.needs_phone))
         elif address_of(address).kind == "mail":
             choices.append(ChannelChoice(address, "mail"))
-    return choices
+    return [*choices, ChannelChoice(push_address(person.id), "push")]
 
 
 def _demand_choice(call: Call, person: Contact, address: str, field: str) -> None:

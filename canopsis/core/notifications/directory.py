@@ -17,6 +17,7 @@ from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shifts import Shift
 from canopsis.core.on_call.team import Team
+from canopsis.core.push import push_contact_id
 
 KINDS = (receiver.KIND, contact.KIND, rota.KIND, team.KIND, notification_settings.KIND)
 """The kinds of configuration objects that are needed to resolve recipients."""
@@ -169,6 +170,8 @@ class Directory:
 
     def destination_name(self, text: str, person: Contact | None) -> str | None:
         """Return the outbox destination of an address of ``person``, or None if it forwards or leads nowhere."""
+        if contact_id := push_contact_id(text):
+            return text if contact_id in self.contacts and contact_id not in self.inactive else None
         if text in self.phone_receivers:
             return receiver.phone_destination(text, person.id) if person is not None and person.phone else None
         return text if text in self.receivers or _parse_address(text).kind == "mail" else None
@@ -186,9 +189,11 @@ class Directory:
             seen.add((name or text, via_rota))
 
             address = _parse_address(text)
-            if name is not None:
+            if name is not None and address.kind == "push":
+                _add_destination(audience, name, self.contacts[address.name], via_rota=via_rota)
+            elif name is not None:
                 _add_destination(audience, name, person, via_rota=via_rota)
-            elif address.kind == "contact" and address.name in self.inactive:
+            elif address.kind in ("contact", "push") and address.name in self.inactive:
                 audience.missing.append(Verdict("inactive", text))
             elif address.kind == "contact" and address.name in self.contacts:
                 person = self.contacts[address.name]

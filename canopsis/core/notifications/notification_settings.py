@@ -9,6 +9,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.on_call.addresses import MAX_ADDRESSES, address_of
+from canopsis.core.push import SERVICE_PATTERN, push_contact_id
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.errors import InputError
 
@@ -47,16 +48,28 @@ class NotificationSettings(ConfigObject, kw_only=True):
             max_length=1000,
         ),
     ] = ""
+    push_services: Annotated[
+        list[str],
+        Meta(
+            description="The hosts that pushes may go to, one per line. Empty: Google, Apple, Mozilla and Microsoft.",
+            max_length=50,
+        ),
+    ] = msgspec.field(default_factory=list)
 
     def check(self) -> None:
         if self.id != DEFAULT:
             raise InputError("id", self.id, f"{DEFAULT}, because a site has only one item of this kind")
         if self.console_url and not CONSOLE_URL.fullmatch(self.console_url):
             raise InputError("console_url", self.console_url, CONSOLE_URL_HINT)
+        for index, text in enumerate(self.push_services):
+            if not SERVICE_PATTERN.fullmatch(text):
+                raise InputError(f"push_services[{index}]", text, "a host name such as *.push.apple.com")
         for index, text in enumerate(self.fallback):
             field = f"fallback[{index}]"
             if text.startswith("alarm:"):
                 raise InputError(field, text, f"an address that does not depend on the alarm: {_FALLBACK_HINT}")
+            if push_contact_id(text):
+                raise InputError(field, text, _FALLBACK_HINT, problem="{value} does not work while Canopsis is down")
             try:
                 address_of(text)
             except InputError:

@@ -16,6 +16,7 @@ from canopsis.core.notifications.shift_notices import find_quiet_destinations
 from canopsis.core.notifications.wording import format_time, one_line
 from canopsis.core.on_call import shifts
 from canopsis.core.on_call.rota import Rota
+from canopsis.core.push import push_contact_id
 from canopsis.core.text import MAX_NAME
 
 DAYS = 14
@@ -89,10 +90,12 @@ class ReadinessCheck:
             return None
 
         of_channels = (self.directory.destination_name(each.to, person) for each in person.channels)
-        working = [name for name in (*audience.destinations, *of_channels) if name and self._is_working(name)]
+        # A push counts as delivered even if the phone stays silent, and ``to`` is then not paged.
+        working = [name for name in of_channels if name and self._is_working(name)]
+        working = working or [name for name in audience.destinations if self._is_working(name)]
         if not working:
             return "no-channel"
-        if all(name.startswith("push:") for name in working):
+        if all(push_contact_id(name) for name in working):
             return "push-only"
         if person.remind and not find_quiet_destinations(addresses, self.directory, self.receivers, at):
             return "no-reminders"

@@ -34,7 +34,7 @@ class Address(NamedTuple):
         role: ``manager`` or ``members`` of a team; empty for whoever is on call.
     """
 
-    kind: Literal["receiver", "mail", "contact", "rota", "team", "alarm"]
+    kind: Literal["receiver", "mail", "contact", "rota", "team", "alarm", "push"]
     name: str
     place: int = 1
     role: str = ""
@@ -49,6 +49,8 @@ def address_of(text: str, field: str = "to") -> Address:
         return Address("mail", text)
     if kind == "contact" and ID.fullmatch(name):
         return Address("contact", name)
+    if kind == "push" and ID.fullmatch(name):
+        return Address("push", name)
     if kind == "alarm" and name in _ALARM_ROLES:
         return Address("alarm", name)
     if found := _ROTA.fullmatch(text):

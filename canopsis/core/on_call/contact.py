@@ -9,6 +9,7 @@ from msgspec import Meta, field
 
 from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
 from canopsis.core.on_call.channels import MAX_CHANNELS, Channel, check_direct_address
+from canopsis.core.push import push_address, push_contact_id
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.schedules.durations import ambiguity_of, seconds_of
 from canopsis.core.schedules.zones import zone_of
@@ -54,6 +55,11 @@ class Contact(ConfigObject, kw_only=True):
         Meta(title="Set by the user", description="Applying a configuration keeps these fields.", max_length=10),
     ] = field(default_factory=list)
 
+    @property
+    def user_name(self) -> str:
+        """The name of this contact's user, who may not exist."""
+        return self.user or self.id
+
     def addresses(self) -> dict[str, str]:
         """Return the addresses in ``to`` and ``channels``, by field, such as ``channels[0].to``."""
         of_channels = {f"channels[{index}].to": each.to for index, each in enumerate(self.channels)}
@@ -70,6 +76,7 @@ class Contact(ConfigObject, kw_only=True):
     def check(self) -> None:
         super().check()
         check_addresses(self.to, "to")
+        self._check_push_addresses()
         self.reminder_leads()
         if self.timezone:
             zone_of(self.timezone)
@@ -82,6 +89,17 @@ class Contact(ConfigObject, kw_only=True):
         for index, name in enumerate(self.own_fields):
             if name not in OWN_FIELDS:
                 raise InputError(f"own_fields[{index}]", name, ", ".join(OWN_FIELDS))
+
+    def _check_push_addresses(self) -> None:
+        own = push_address(self.id)
+        for index, text in enumerate(self.to):
+            # The watchdog pages ``to`` without the database, which holds the devices.
+            if push_contact_id(text):
+                problem, advice = "{value} cannot be a default address", "Put it in channels"
+                raise InputError(f"to[{index}]", text, "any address but push", problem=problem, advice=advice)
+        for index, channel in enumerate(self.channels):
+            if push_contact_id(channel.to) and channel.to != own:
+                raise InputError(f"channels[{index}].to", channel.to, own, problem="{value} is somebody else's")
 
 
 KIND: ConfigKind[Contact] = ConfigKind("contact", Contact, columns=("name", "to"))

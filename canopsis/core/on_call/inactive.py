@@ -61,4 +61,6 @@ def _references(by_kind: Mapping[str, Mapping[str, Any]], now: float) -> Iterato
 
 
 def _named_by(addresses: Iterable[str]) -> set[Dependent]:
-    return {Dependent(address.kind, address.name) for address in map(address_of, addresses)}
+    return {
+        Dependent("contact" if each.kind == "push" else each.kind, each.name) for each in map(address_of, addresses)
+    }

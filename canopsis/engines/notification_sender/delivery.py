@@ -11,10 +11,11 @@ from dataclasses import dataclass, field, replace
 from math import inf
 
 from canopsis.core.notifications.message import Message
-from canopsis.core.notifications.receiver import Receiver, find_receiver
+from canopsis.core.notifications.receiver import DEFAULT_PER_MINUTE, Receiver, find_receiver
 from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
 from canopsis.core.notifications.write_back import WINDOW
 from canopsis.core.on_call.contact import Contact
+from canopsis.core.push import push_contact_id
 from canopsis.engines.notification_sender import reports, safety_summary, shift_notices, tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
 from canopsis.engines.notification_sender.links import LinkBuilder
@@ -169,6 +170,8 @@ class DeliveryTurn:
         """Resolve the receiver's notifier and settings. Raises DeliveryError if they are missing or invalid."""
         if shift_notices.is_shift_notice(self.lane.name):
             return _Channel(shift_notices.build_relay(self._snapshot.receiver, self._stored), Settings(), None)
+        if self.lane.field == "receiver" and (contact_id := push_contact_id(self.lane.name)):
+            return self._resolve_push_channel(contact_id)
         receiver = self._receiver()
         # A rule with a notifier sends every change, so its private receiver has no limit.
         per_minute = receiver.per_minute if self.lane.field == "receiver" else None
@@ -182,6 +185,21 @@ class DeliveryTurn:
         except InputError as error:
             # The message itself is valid. It is sent once the missing site setting has been added.
             raise DeliveryError(str(error), again=True) from None
+
+    def _resolve_push_channel(self, contact_id: str) -> _Channel:
+        # Its cryptography takes memory and start-up time, which a site without push need not spend.
+        from canopsis.engines.notification_sender.push import PushSender  # noqa: PLC0415
+
+        snapshot = self._snapshot
+        person = snapshot.contacts.get(contact_id)
+        if person is None:
+            # A contact that was just created is in the next snapshot.
+            is_new = self._stored("contact", contact_id) is not None
+            raise DeliveryError(f"there is no usable contact {contact_id}", again=is_new)
+        sender = PushSender(
+            person=person, receivers=snapshot.receivers, links=snapshot.links, ctx=snapshot.ctx, now=snapshot.now
+        )
+        return _Channel(Notifier("push", "Web Push.", Settings, sender.deliver), Settings(), DEFAULT_PER_MINUTE)
 
     def _stored(self, kind: str, name: str) -> Document | None:
         return self._ask(rules.get_all, kind, [name]).get(name)

@@ -12,6 +12,7 @@ from canopsis.core.notifications import rule
 from canopsis.core.notifications.ack_links import LIFETIME, PATH, AckLink, derive_link_id, sign_link
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.notification_settings import NotificationSettings
+from canopsis.core.push import push_contact_id
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.notifiers import mail
 from canopsis.runtime.contract import Context
@@ -72,7 +73,7 @@ class LinkBuilder:
             id=derive_link_id(message.id, destination),
             alarm_id=message.alert["alarm_id"],
             destination=destination,
-            contact=message.context.contact,
+            contact=push_contact_id(destination) or message.context.contact,
             expires=now + LIFETIME,
         )
         return self._save_and_sign(link)

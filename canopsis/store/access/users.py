@@ -21,7 +21,7 @@ from canopsis.core.parameters import INVISIBLE_CHARACTERS
 from canopsis.core.role import BuiltInRole
 from canopsis.core.structs import prepare
 from canopsis.errors import InputError
-from canopsis.store import user_contacts, views
+from canopsis.store import push, user_contacts, views
 from canopsis.store.access import sessions
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
@@ -159,6 +159,7 @@ def change(
             _replace(db, found, new, session)
         if old is not None and new is None:
             user_contacts.mark_user_deleted(db, name, session)
+            db[push.COLLECTION].delete_one({"_id": name}, session=session)
         if old is None or new is None or old.enabled != new.enabled:
             user_contacts.invalidate_caches(db, session)
         return UserUpdate(old, new)

@@ -9,7 +9,7 @@ from collections.abc import Collection
 from datetime import UTC, datetime
 
 import msgspec
-from pymongo import ASCENDING, IndexModel
+from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from canopsis.core.notifications import legacy_notices
 from canopsis.core.notifications.notice import Notice, Phase, Problem
@@ -67,6 +67,15 @@ def any_open(db: Store) -> bool:
     """Return whether any alarm still has recipients who wait for its updates. Raises StoreError."""
     with store_errors("reading notices"):
         return db[COLLECTION].find_one({"phase": {"$in": _OPEN_PHASES}}, ["_id"]) is not None
+
+
+def find_paged_alarm_ids(db: Store, contact_id: str, limit: int) -> list[str]:
+    """Return the ids of the open alarms for which a contact was paged. Raises StoreError."""
+    was_paged = {"$elemMatch": {"contact": contact_id, "page": {"$ne": None}}}
+    with store_errors("reading notices"):
+        found = db[COLLECTION].find({"phase": {"$in": _OPEN_PHASES}, "recipients": was_paged}, ["alarm_id"])
+        # In this order, the limit cuts off the phase "handled" first.
+        return sorted({each["alarm_id"] for each in found.sort("phase", DESCENDING).limit(limit)})
 
 
 def find_due(db: Store, now: float, limit: int) -> list[str]:

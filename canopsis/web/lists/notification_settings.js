@@ -37,6 +37,7 @@ export async function askForSettings(title, done) {
       "x-addresses": "fixed",
     },
     heartbeat_url: { ...fields.heartbeat_url, title: "Heartbeat URL" },
+    push_services: { ...fields.push_services, title: "Push services" },
   };
   ask(title, { properties }, save, { value: settings, button: t("Save") });
 }

@@ -72,8 +72,9 @@ function roleInWords(name, suffix) {
  * @param {string} address
  */
 export function addressInWords(address) {
-  const [, kind, id = "", suffix = ""] = /^(contact|rota|team|alarm):([^/]+)(?:\/(.+))?$/.exec(address) ?? [];
+  const [, kind, id = "", suffix = ""] = /^(contact|rota|team|alarm|push):([^/]+)(?:\/(.+))?$/.exec(address) ?? [];
   if (kind === "contact") return contactName(id);
+  if (kind === "push") return t("{name} by push", { name: contactName(id) });
   if (kind === "rota") return roleInWords(id, suffix);
   if (kind === "team") return roleInWords(teamName(id), suffix);
   if (kind !== "alarm") return address;

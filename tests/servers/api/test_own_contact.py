@@ -99,7 +99,8 @@ def test_the_first_change_creates_the_contact_from_the_account(site):
     site.data("DELETE", "/contacts/alice", role="admin")
     site.data("PATCH", "/users/some-operator", {"mail": "alice@example.org"}, "admin")
     [own] = site.data("GET", "/me/contact")
-    assert (own["is_stored"], [each["to"] for each in own["choices"]]) == (False, ["alice@example.org", "sms"])
+    assert not own["is_stored"]
+    assert [each["to"] for each in own["choices"]] == ["alice@example.org", "sms", "push:some-operator"]
 
     site.data("PATCH", "/me/contact", LADDER)
     assert site.data("GET", "/contacts/some-operator")[0]["channels"] == LADDER["channels"]

@@ -172,6 +172,12 @@ def test_no_response_has_addresses_without_the_right_to_read_contacts(site):
     assert site.leaks("no-contacts", ADDRESSES) == set()
 
 
+def test_a_page_about_a_foreign_host_is_not_among_the_own_pages(site):
+    for role, expected in (("admin", {"web-sw", f"{FOREIGN_HOST}-db/foreign-disk"}), ("scoped", {"web-sw"})):
+        site.save("contact", "ann", to=["sms"], user=f"some-{role}")
+        assert {each["name"] for each in site.web.data("GET", "/me/pages", role=role)} == expected
+
+
 def test_no_write_endpoint_accepts_an_object_outside_the_users_scope(site):
     foreign_ids = {
         "alarm_id": [site.alarm(FOREIGN_HOST)["_id"]],

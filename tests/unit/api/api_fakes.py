@@ -318,7 +318,8 @@ class Api:
             return []
         content = {answer.mimetype: found["content"].get("*/*", {"schema": {"not": {}}})} | found["content"]
         schema = content[answer.mimetype]["schema"]
-        body = answer.json if answer.is_json else answer.get_data(as_text=True)
+        encoding = "latin-1" if answer.mimetype == "image/png" else "utf-8"
+        body = answer.json if answer.is_json else answer.data.decode(encoding)
         errors = validator(schema, self.document).iter_errors(body)
         return [f"{method} {rule}: {error.json_path}: {error.message}" for error in errors]
 

@@ -1,0 +1,104 @@
+"""Routes that show users their own pages and shifts."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import groupby, islice
+from typing import cast
+
+import msgspec
+from flask import Response
+
+from canopsis.api.auth import Identity
+from canopsis.api.http.call import Call
+from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.responses import many
+from canopsis.api.on_call.rotas import list_rotas
+from canopsis.core.on_call import shifts
+from canopsis.core.on_call.rota import Rota
+from canopsis.store import alarms, user_contacts
+from canopsis.store.notifications import notices
+
+resource = Resource("own_duty", service="own_duty")
+
+_MAX_PAGES = 200
+_MAX_SHIFTS = 6
+_SHIFT_DAYS = 60
+
+
+class OwnPage(msgspec.Struct, kw_only=True):
+    """An open alarm for which you were paged. ``is_handled`` means acknowledged, snoozed or cancelled."""
+
+    alarm_id: str
+    name: str
+    state: int
+    output: str
+    created: float
+    is_handled: bool
+
+
+class OwnShift(msgspec.Struct, kw_only=True):
+    """A period in which you are first or second on call. ``stop`` is null if it lies beyond the days searched."""
+
+    rota: str
+    place: int
+    start: float
+    stop: float | None
+    is_running: bool
+
+
+@resource.get(
+    "/me/pages",
+    f"List up to {_MAX_PAGES} open alarms for which you were paged, the unhandled first.",
+    own=True,
+    answer=OwnPage,
+)
+def list_own_pages(call: Call) -> Response:
+    person = call.ask(user_contacts.find_own, call.user)
+    if person is None:
+        return many([])
+    scope = call.site.roles.scope(cast(Identity, call.identity), "alarms:read")
+    alarm_ids = call.ask(notices.find_paged_alarm_ids, person["id"], _MAX_PAGES)
+    pages = [
+        OwnPage(
+            alarm_id=alarm.id,
+            name="/".join(filter(None, (alarm.component, alarm.resource))),
+            state=alarm.state,
+            output=alarm.output,
+            created=alarm.created,
+            is_handled=bool(alarm.ack or alarm.snooze or alarm.cancel),
+        )
+        for alarm in call.ask(alarms.by_ids, alarm_ids)
+        if alarm.open and (scope is None or scope.holds(alarm.entity_id))
+    ]
+    return many(sorted(pages, key=lambda each: (each.is_handled, -each.created)))
+
+
+@resource.get(
+    "/me/shifts",
+    f"List your running shifts and the next {_MAX_SHIFTS} within {_SHIFT_DAYS} days.",
+    own=True,
+    answer=OwnShift,
+)
+def list_own_shifts(call: Call) -> Response:
+    person = call.ask(user_contacts.find_own, call.user)
+    if person is None:
+        return many([])
+    found: list[OwnShift] = []
+    for rota in list_rotas(call, person["id"]):
+        found += islice(_find_shifts(rota, person["id"], call.now), _MAX_SHIFTS + 1)
+    found.sort(key=lambda each: (each.start, each.place))
+    running_count = sum(each.is_running for each in found)
+    return many(found[: running_count + _MAX_SHIFTS])
+
+
+def _find_shifts(rota: Rota, contact_id: str, now: float) -> Iterator[OwnShift]:
+    def place_in(shift: shifts.Shift) -> int | None:
+        return shift.contacts.index(contact_id) + 1 if contact_id in shift.contacts[:2] else None
+
+    horizon = now + _SHIFT_DAYS * 86_400
+    for place, group in groupby(shifts.between(rota, now, horizon), place_in):
+        if place is not None:
+            parts = list(group)
+            start, stop = parts[0].start, parts[-1].stop if parts[-1].stop < horizon else None
+            yield OwnShift(rota=rota.id, place=place, start=start, stop=stop, is_running=start <= now)

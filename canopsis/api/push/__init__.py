@@ -1,0 +1,1 @@
+"""Web Push: the devices on which users get their pages."""

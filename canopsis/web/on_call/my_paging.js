@@ -1,0 +1,102 @@
+/** My paging: a user's pages and shifts, and how they are reached. It is the first screen on a phone. */
+import { get, getOne, post } from "../base/api.js";
+import { html, useEffect, useState } from "../base/html.js";
+import { mayRead, usePage } from "../base/loading.js";
+import { follow, link } from "../base/route.js";
+import { t } from "../base/text.js";
+import { format, inWords } from "../maintenance/days.js";
+import { Devices } from "../push/devices.js";
+import { DEVICES } from "../push/subscription.js";
+import { Moment, State } from "../ui/format.js";
+import { complain, say } from "../ui/toast.js";
+import { ensurePushChannel, Ladder, OWN_CONTACT } from "./ladder.js";
+import { AwayButton, Reminders } from "./own_shifts.js";
+
+/** @typedef {Record<string, any>} Item */
+/** @typedef {{rota: string, place: number, start: number, stop: number | null, is_running: boolean}} Shift */
+/** @typedef {{own: import("./ladder.js").OwnContact, shifts: Shift[], devices: Item[] | null}} Paging */
+
+const PAGES_REFRESH_MS = 3000;
+const REFRESH_MS = 60_000;
+const FIRST_PAGES = 5;
+
+const listIfServed = async (/** @type {string} */ path) => (mayRead(path) ? (await get(path)).data : null);
+
+export function MyPaging() {
+  const [paging, setPaging] = useState(/** @type {Paging | null} */ (null));
+  const [error, setError] = useState("");
+  const reload = () =>
+    Promise.all([getOne(OWN_CONTACT), listIfServed("/api/v1/me/shifts"), listIfServed(DEVICES)]).then(
+      ([own, shifts, devices]) => {
+        setPaging({ own, shifts, devices });
+        setError("");
+      },
+      (problem) => setError(problem.message),
+    );
+  useEffect(() => {
+    const refresh = () => document.hidden || reload();
+    const timer = setInterval(refresh, REFRESH_MS);
+    document.addEventListener("visibilitychange", refresh);
+    reload();
+    return () => {
+      clearInterval(timer);
+      document.removeEventListener("visibilitychange", refresh);
+    };
+  }, []);
+  return html`<main class="overview my-paging" tabindex="0"><div class="tools"><h1>${t("My paging")}</h1></div>
+    ${error && html`<p class=${paging ? "stale" : "empty"} role="alert">${error}</p>`}
+    ${paging && html`<${Cards} ...${paging} reload=${reload} />`}
+  </main>`;
+}
+
+/** @param {Paging & {reload: () => Promise<void>}} props */
+function Cards({ own, shifts, devices, reload }) {
+  const running = shifts.filter((shift) => shift.is_running);
+  const coming = shifts.filter((shift) => !shift.is_running);
+  return html`<div class="cards"><div>
+      <${Pages} />
+      <${Shifts} title=${t("My shift")} shifts=${running} empty=${t("You are not on call.")} />
+    </div><div>
+      <${Ladder} own=${own} hasDevice=${Boolean(devices?.length)} reload=${reload} />
+      ${devices && html`<${Devices} devices=${devices} onAdded=${() => ensurePushChannel(own)} reload=${reload} />`}
+      <${Shifts} title=${t("My next shifts")} shifts=${coming} empty=${t("No shift begins in the next 60 days.")}>
+        <footer><${AwayButton} done=${reload} /><${Reminders} contact=${own.contact} done=${reload} /></footer><//>
+    </div></div>`;
+}
+
+function Pages() {
+  const { page, error } = usePage("/api/v1/me/pages", {}, PAGES_REFRESH_MS);
+  const [limit, setLimit] = useState(FIRST_PAGES);
+  const pages = page?.data ?? [];
+  return html`<section class="card" aria-label=${t("My pages")}><h2>${t("My pages")}</h2>
+    ${error && html`<p class="error" role="alert">${error}</p>`}
+    ${page && !error && !pages.length && html`<p class="empty">${t("No open alarm has paged you.")}</p>`}
+    <ul>${pages.slice(0, limit).map(pageRow)}</ul>
+    ${pages.length > limit && html`<button class="more" onClick=${() => setLimit(Infinity)}>${t("{count} more", { count: pages.length - limit })}</button>`}
+  </section>`;
+}
+
+/** @param {Item} page */
+function pageRow({ alarm_id: id, name, state, output, created, is_handled: isHandled }) {
+  const report = () => say({ text: t("Acknowledging {name}", { name }) });
+  const acknowledge = () => post(`/api/v1/alarms/${id}/ack`, { with_followers: true }).then(report, complain);
+  return html`<li key=${id} class="problem"><${State} state=${state} />
+    <div><a href=${link({ item: id })} onClick=${follow}>${name}</a><p>${output}</p><small><${Moment} at=${created} /></small></div>
+    ${isHandled ? html`<small>${t("Handled")}</small>` : html`<button class="main" onClick=${acknowledge}>${t("Acknowledge")}</button>`}</li>`;
+}
+
+/** @param {{title: string, shifts: Shift[], empty: string, children?: any}} props */
+function Shifts({ title, shifts, empty, children }) {
+  const row = (/** @type {Shift} */ shift) =>
+    html`<li><div><a href=${link({ screen: "on-call", item: shift.rota })} onClick=${follow}>${shift.rota}</a><p>${periodInWords(shift)}</p></div>
+      <small>${shift.place === 1 ? t("First on call") : t("Second on call")}</small></li>`;
+  return html`<section class="card" aria-label=${title}><h2>${title}</h2>
+    ${shifts.length ? html`<ul>${shifts.map(row)}</ul>` : html`<p class="empty">${empty}</p>`}${children}</section>`;
+}
+
+/** @param {Shift} shift */
+function periodInWords(shift) {
+  if (!shift.is_running) return inWords(shift);
+  const times = format({ weekday: "short", day: "numeric", month: "short", hour: "2-digit", minute: "2-digit" });
+  return shift.stop ? t("until {time}", { time: times.format(shift.stop * 1000) }) : t("with no end");
+}
