@@ -76,7 +76,8 @@ def test_simulated_days_with_rare_coincidences_have_no_paging_violations(seed):
 
 
 def test_generated_days_contain_every_incident_and_operation(summary):
-    operations = {kind.__name__ for kind in scenario.Operation.__subclasses__()} - {"Act"}
+    # Only days with higher seeds have pages by hand. test_personal_paging.py checks that they do.
+    operations = {kind.__name__ for kind in scenario.Operation.__subclasses__()} - {"Act", "PageByHand"}
     assert set(summary.operations) == INCIDENTS | ACTIONS | operations
 
 
