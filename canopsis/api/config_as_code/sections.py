@@ -82,7 +82,7 @@ class Section:
         return parsed
 
     def obstacles(self, _call: Call, _new: Sequence[str]) -> dict[str, str]:
-        """Return, by id, why any of the new items could not be created. By default, nothing prevents creation."""
+        """Return why each new configuration item cannot be created, keyed by its id. The default is an empty result."""
         return {}
 
     def put(self, call: Call, parsed: object) -> Document | None:
@@ -116,7 +116,10 @@ class ViewSection(Section):
     def parsed(self, call: Call, fields: Mapping[str, Any], found: Document | None, *, strict: bool) -> msgspec.Struct:
         """Parse a view and mark it as shared. Raises InputError for a private view."""
         if fields.get("shared", True) is not True:
-            raise InputError("shared", fields["shared"], "true: private views are no part of the configuration")
+            allowed = "true: private views are no part of the configuration"
+            problem = "private views cannot be part of the configuration"
+            advice = "Set shared to true, or remove the view"
+            raise InputError("shared", fields["shared"], allowed, problem=problem, advice=advice)
         return super().parsed(call, {**fields, "shared": True}, found, strict=strict)
 
     def obstacles(self, call: Call, new: Sequence[str]) -> dict[str, str]:
