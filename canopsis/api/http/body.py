@@ -104,7 +104,7 @@ def body_of(
 def _bytes_of(kind: type[msgspec.Struct]) -> int:
     """Return the largest possible size in bytes of a struct as JSON.
 
-    If a field is neither a boolean nor a string with a maximum length, return the default body limit instead.
+    If a field is not a boolean, a float or a string with a maximum length, return the default body limit instead.
     """
     size = 0
     for each in inspect_struct(kind).fields:
@@ -112,6 +112,8 @@ def _bytes_of(kind: type[msgspec.Struct]) -> int:
         if isinstance(found, msgspec.inspect.StrType) and found.max_length is not None:
             # A character may be written as two escapes of six bytes each.
             size += 12 * found.max_length
+        elif isinstance(found, msgspec.inspect.FloatType):
+            size += 32
         elif not isinstance(found, msgspec.inspect.BoolType):
             return SMALL_BODY
         size += len(each.encode_name) + 16
