@@ -154,3 +154,17 @@ def test_generated_days_keep_the_guarantee():
     summary = run_days(range(FIRST_SEED, FIRST_SEED + 40))
     assert summary.violations == {}
     assert summary.operations["PageByHand"]
+
+
+REGRESSIONS = {
+    "escalating pages whom the operator was shown, although the rule was edited": 500158,
+    "a page by hand does not mark a cause that has recovered": 500267,
+    "the end of a window does not repeat a page by hand": 500728,
+    "escalating pages somebody whom another rule has just paged": 500747,
+    "a page by hand does not stand in for a rule that reached nobody": 505516,
+}
+
+
+@pytest.mark.parametrize("seed", REGRESSIONS.values(), ids=list(REGRESSIONS))
+def test_a_rare_coincidence_keeps_the_guarantee(seed):
+    assert run_days([seed]).violations == {}

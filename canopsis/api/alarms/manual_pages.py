@@ -113,7 +113,7 @@ def page_without_alarm(call: Call) -> Response:
     if not body.message.strip():
         raise InputError.missing("message", body.message, "a few words about what is wrong")
     check_id = call.backend.new_id()
-    host, service = body.component or DEFAULT_HOST, f"page {display_name(check_id)}"
+    host, service = body.component or DEFAULT_HOST, f"page {check_id[-8:]}"
     if not call.reaches(id_of(host)):
         raise RequestError(
             403, f"The host {host} is outside your scope. Name one of your hosts.", {"field": "component"}

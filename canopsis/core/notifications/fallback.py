@@ -78,8 +78,9 @@ def _uncovered_alarms(
     alarm_ids -= situation.taken_over
     for other in escalators:
         # A rule with a notifier often feeds a program. It cannot stand in for a rule that pages people.
+        # Nor can a page by hand, which may have gone to anybody.
         can_stand_in = other.rule.mode is Mode.PAGING or escalator.rule.mode is Mode.EVERY_CHANGE
-        if other.reach in by and can_stand_in:
+        if other.reach in by and can_stand_in and other.run.request is None:
             # A rule that does not report a worse state has not reached anybody with it.
             is_outdated = other.reach is Reach.REACHED and escalator.reports_worse and not other.reports_worse
             outdated = other.unreported_problems() if is_outdated else ()

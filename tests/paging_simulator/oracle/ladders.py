@@ -144,7 +144,9 @@ class LadderCheck:
             check = problem.check
             active = (problem.lasted & problem.hours) - check.muted - union(subject.listed_under.values())
             if check is not subject:
-                active &= check.causes[subject.entity]
+                # A follower that was paged before it joined can keep its own ladder, which is checked with its pages.
+                has_own_pages = any(problem.start <= each.created <= self.page.created for each in check.messages)
+                active &= NEVER if has_own_pages else check.causes[subject.entity]
             # In a group, a later step may have been reached by the escalation of another team.
             is_only_team = all(each.check.team == check.team for each in self.group)
             for addresses in (

@@ -89,6 +89,8 @@ def find_news(facts: Facts, subject: Check, group: list[Problem], destination: s
     """Return the times at which a destination's earlier pages became outdated, so that it needs a first page again."""
     moments = [each.created for each in subject.messages if each.is_resolution or each.is_past]
     moments += [each.at for each in facts.day.operations_of(Act)]
+    acks = (each for each in facts.observations.actions if (each.entity, each.action) == (subject.entity, "ack"))
+    moments += [at for at in map(facts.expiry_of, acks) if at in subject.muted_alone.ends]
     moments += [*subject.muted.ends, *facts.downtime.ends, *union(subject.listed_under.values()).ends]
     for problem in group:
         check = problem.check
