@@ -61,6 +61,8 @@ REGRESSIONS = {
     "a disabled user gets no updates": 386,
     "a finished escalation does not start again outside the hours of its rule": 210708,
     "a follower does not inherit the step of alarms without a team": 213388,
+    "a former cause does not cover a problem that began after leaving it": 504551,
+    "a page covers a new follower although the first one is muted": 605113,
     "a rule does not rely on a page from before its problem": 501263,
     "a follower that got worse while the sender was down is reported": 502188,
     "a shared report of a past problem does not subscribe beyond the shift": 502360,
