@@ -83,6 +83,8 @@ def parameters_of(action: EventType) -> type[ActionBody]:
 def _meta(kind: object, description: str, schema: dict[str, Any]) -> Meta:
     if kind is str:
         return text(description.capitalize() + ".", 1024)
+    if kind is float and "minimum" in schema:
+        return Meta(ge=schema["minimum"], le=schema.get("maximum"), extra_json_schema=schema)
     return Meta(extra_json_schema=schema, extra={"allowed": description})
 
 

@@ -12,6 +12,7 @@ from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action
 from canopsis.core.events.warnings import Warnings
+from canopsis.errors import InvalidEvent
 
 
 class Ack(Action, tag="ack"):
@@ -72,7 +73,12 @@ def _not_acknowledged(alarm: Alarm) -> str:
 
 
 def _check_duration(value: object, warnings: Warnings) -> float:
-    return 0.0 if value in (0, "0", "") else fields.duration(value, warnings)
+    try:
+        return 0.0 if value in (0, "0", "") else fields.duration(value, warnings)
+    except InvalidEvent as error:
+        # Earlier releases ignored this field, so a tool may send anything in it.
+        warnings.refused(error)
+        return 0.0
 
 
 _DURATION = Field(

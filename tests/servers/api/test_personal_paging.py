@@ -124,6 +124,17 @@ def test_acknowledging_again_with_a_duration_moves_the_expiry(site, api):
         site.wait(MINUTE)
 
 
+@pytest.mark.parametrize("duration", ["since Monday", -5, 1e12, []])
+def test_an_invalid_duration_is_rejected_in_an_action_and_left_out_of_an_event(site, api, duration):
+    alarm_id = open_alarm(site)
+    bulk = {"action": "ack", "alarm_ids": [alarm_id], "parameters": {"duration": duration}}
+    for path, body in ((f"/alarms/{alarm_id}/ack", bulk["parameters"]), ("/alarms/actions", bulk)):
+        response = api.call("POST", path, body)
+        assert (response.status, response.json["field"]) == (400, "duration")
+    site.act("ack", "db", duration=duration)
+    assert (site.alarm("db")["ack"]["author"], site.alarm("db").get("ack_expires")) == ("ann", None)
+
+
 def test_an_acknowledgement_from_the_source_does_not_expire(site):
     site.rule(ack_timeout="5m")
     open_alarm(site)
