@@ -162,6 +162,8 @@ REGRESSIONS = {
     "the end of a window does not repeat a page by hand": 500728,
     "escalating pages somebody whom another rule has just paged": 500747,
     "a page by hand does not stand in for a rule that reached nobody": 505516,
+    "an acknowledgement that expired while the sender was down ends a page by hand": 508820,
+    "a page about a warning does not stand in for a rule for critical alarms": 509739,
 }
 
 

@@ -82,7 +82,8 @@ def _uncovered_alarms(
         can_stand_in = other.rule.mode is Mode.PAGING or escalator.rule.mode is Mode.EVERY_CHANGE
         if other.reach in by and can_stand_in and other.run.request is None:
             # A rule that does not report a worse state has not reached anybody with it.
-            is_outdated = other.reach is Reach.REACHED and escalator.reports_worse and not other.reports_worse
+            needs_present_state = escalator.reports_worse or escalator.notice.began_at > other.notice.began_at
+            is_outdated = other.reach is Reach.REACHED and needs_present_state and not other.reports_worse
             outdated = other.unreported_problems() if is_outdated else ()
             alarm_ids.difference_update(problem.alarm_id for problem in other.problems if problem not in outdated)
 

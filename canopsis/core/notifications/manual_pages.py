@@ -103,8 +103,9 @@ def _take_next_steps(request: PageRequest, escalators: Sequence[Escalator], now:
 
 def _goes_on(run: EscalationRun, alarm: Alarm) -> bool:
     """Whether a page by hand is still followed up. After a mute it only tries to deliver one message."""
-    marks = (each for each in (alarm.ack, alarm.snooze, alarm.cancel) if each is not None)
-    if run.request is not None and any(mark.t > run.request.at for mark in marks):
+    # The history also has the mutes that began and ended while the sender was down.
+    mutes = (step for step in alarm.steps if step.type in ("ack", "snooze", "cancel"))
+    if run.request is not None and any(step.t > run.request.at for step in mutes):
         run.escalates = False
     return run.escalates or (run.unreached_since is not None and not run.unnotified)
 

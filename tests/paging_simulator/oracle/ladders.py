@@ -125,7 +125,10 @@ class LadderCheck:
             for each in self.group
         )
         requests = (each for each in self.facts.observations.requests if each.entity == self.page.entity)
-        return union([*by_rule, *(followed_up(self.facts, each) for each in requests)])
+        # A rule with a notifier has no problems here. It pages the fallback if its program got no message.
+        failing = Periods((start, end) for start, end, state in self.subject.spans() if state)
+        by_feed = failing - self.subject.muted_alone if self.page.rule in self.facts.feeds else NEVER
+        return union([*by_rule, by_feed, *(followed_up(self.facts, each) for each in requests)])
 
     def _must_go_on_until(self, end: float) -> bool:
         """Whether nothing ended or replaced the page before `end`."""
