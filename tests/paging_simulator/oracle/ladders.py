@@ -125,7 +125,10 @@ class LadderCheck:
             for each in self.group
         )
         requests = (each for each in self.facts.observations.requests if each.entity == self.page.entity)
-        return union([*by_rule, *(followed_up(self.facts, each) for each in requests)])
+        # A rule with a notifier has no problems here. It pages the fallback if its program got no message.
+        failing = Periods((start, end) for start, end, state in self.subject.spans() if state)
+        by_feed = failing - self.subject.muted_alone if self.page.rule in self.facts.feeds else NEVER
+        return union([*by_rule, by_feed, *(followed_up(self.facts, each) for each in requests)])
 
     def _must_go_on_until(self, end: float) -> bool:
         """Whether nothing ended or replaced the page before `end`."""
@@ -144,7 +147,9 @@ class LadderCheck:
             check = problem.check
             active = (problem.lasted & problem.hours) - check.muted - union(subject.listed_under.values())
             if check is not subject:
-                active &= check.causes[subject.entity]
+                # A follower that was paged before it joined can keep its own ladder, which is checked with its pages.
+                has_own_pages = any(problem.start <= each.created <= self.page.created for each in check.messages)
+                active &= NEVER if has_own_pages else check.causes[subject.entity]
             # In a group, a later step may have been reached by the escalation of another team.
             is_only_team = all(each.check.team == check.team for each in self.group)
             for addresses in (
