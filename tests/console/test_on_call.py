@@ -153,7 +153,9 @@ def test_a_team_lead_goes_away_and_edits_the_rota_on_a_phone(browser, site):
         with visiting(browser, site) as lead:
             lead.log_in("duty_ann", "screen=on-call")
             session = lead.page.context.storage_state()
-        with visiting(browser, site, storage_state=session, locale="fr-FR", viewport={"width": 390, "height": 844}) as lead:
+        with visiting(
+            browser, site, storage_state=session, locale="fr-FR", viewport={"width": 390, "height": 844}
+        ) as lead:
             page, dialog = lead.page, lead.page.get_by_role("dialog")
             lead.open("screen=on-call")
             expect(page.locator(".readiness")).to_contain_text("14 prochains jours")
