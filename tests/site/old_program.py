@@ -10,7 +10,7 @@ from urllib.parse import quote, urlencode
 from canopsis.ops.config_files import files
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
-from tests.site import old_program_features
+from tests.site import old_program_features, old_program_services
 from tests.site.local_site import HOST, eventually
 
 PASSWORD = "a password of then"
@@ -31,6 +31,8 @@ NEEDED_QUERIES = {
     "/api/v1/alarm-groups": "by=component",
     "/api/v1/availability": "entity_id=component:{name}",
     "/api/v1/on-call-calendar": "rota={name}",
+    "/api/v1/host-timeline": "host={name}",
+    "/api/v1/what-if": "host={name}-shop",
 }
 LISTS = (
     *("alarms?show=all&connector=old", "alarms?connector=alertmanager", "events?connector=old"),
@@ -70,14 +72,17 @@ class Program:
         self.paths = self.ask("GET", "openapi.json")[1]["paths"]
         self.is_first = "/api/v1/users" not in self.paths
         self.seen = {}
+        self.saved = {}
 
     def ask(self, method, path, body=None, headers=None):
         """Return status, answer and cookie; with ``headers``, the site's key is left out."""
         headers = {"Content-Type": "application/json"} | (headers or {"X-Canopsis-Authkey": self.key})
+        content = body if body is None or isinstance(body, bytes) else json.dumps(body)
         with closing(HTTPConnection(HOST, self.site.port, timeout=30)) as connection:
-            connection.request(method, _absolute_path(path), None if body is None else json.dumps(body), headers)
+            connection.request(method, _absolute_path(path), content, headers)
             response = connection.getresponse()
-            text = response.read().decode()
+            is_pdf = response.getheader("Content-Type") == "application/pdf"
+            text = response.read().decode("latin-1" if is_pdf else "utf-8")
         found = json.loads(text) if "json" in response.getheader("Content-Type", "") else text
         return response.status, found, response.getheader("Set-Cookie", "").partition(";")[0]
 
@@ -128,6 +133,8 @@ class Program:
             self._other_endpoints(name, alarm)
         if "/api/v1/rotas" in self.paths:
             old_program_features.use_features(self, name)
+        if "/api/v1/business-services" in self.paths:
+            self.saved[name] = old_program_services.use_features(self, name)
         for path, methods in self.paths.items():
             if "get" in methods and "{" not in path:
                 # The site's own events and entities would fill the page.
@@ -281,7 +288,7 @@ class Program:
     def documents(self):
         """Return what ``use("before")`` has stored, as the API shows it, by list and id."""
         found = {}
-        for query in filter(self.documented, (*LISTS, *old_program_features.LISTS)):
+        for query in filter(self.documented, (*LISTS, *old_program_features.LISTS, *old_program_services.LISTS)):
             path = query.partition("?")[0]
             for each in self.call("GET", f"{query}&limit=1000"):
                 if path == "metrics":

@@ -34,6 +34,15 @@ def use_features(program, name):
     program.call("POST", "login/cas/callback", status=400)
 
 
+def save_object(program, kind, name, fields, *, temporary_id="brief"):
+    """Make the calls that all kinds of rules share."""
+    program.call("POST", kind, fields | {"id": temporary_id})
+    program.call("DELETE", f"{kind}/{temporary_id}")
+    for method, body in (("PUT", fields), ("PATCH", fields), ("GET", None)):
+        program.call(method, f"{kind}/{name}", body)
+    program.call("PUT", kind, {"data": [fields | {"id": name}]})
+
+
 def save_objects(program, name):
     mine = {"pattern": {"component": f"{name}-planned"}}
     # The site itself is the receiver, and rejects each message.
@@ -51,11 +60,7 @@ def save_objects(program, name):
         "silence-rules": mine | {"after": "30d"},
     }
     for kind, fields in objects.items():
-        program.call("POST", kind, fields | {"id": "brief"})
-        program.call("DELETE", f"{kind}/brief")
-        for method, body in (("PUT", fields), ("PATCH", fields), ("GET", None)):
-            program.call(method, f"{kind}/{name}", body)
-        program.call("PUT", kind, {"data": [fields | {"id": name}]})
+        save_object(program, kind, name, fields)
     for kind in ("tables", "event-filters", "mappers", "notification-rules", "roles"):
         [stored] = program.call("GET", f"{kind}/{name}")
         program.call("PUT", kind, {"data": [stored]})

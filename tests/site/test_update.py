@@ -16,13 +16,14 @@ from http.client import HTTPException
 import pytest
 
 from canopsis.ops.prefix import Prefix
+from tests.site import old_program_services
 from tests.site.local_site import BUILD_SECONDS, CHECKOUT, LocalSite, eventually, free_ports, run
 from tests.site.old_manual import Reader
 from tests.site.old_program import PASSWORD, Program, check, lost
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
-FIRST, SECOND, THIRD = "82a1854", "7970308", "5e6e166"
+FIRST, SECOND, THIRD, FOURTH = "82a1854", "7970308", "5e6e166", "fa69a03d"
 USER = "nobody"
 AS_USER = ["setpriv", f"--reuid={USER}", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
 
@@ -46,6 +47,7 @@ VARIABLES = {
     },
     SECOND: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
     THIRD: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
+    FOURTH: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
 }
 FILTERS = [
     {"_id": "règle", "priority": -5, "type": "pass", "pattern": {"resource": "noise-kept"}},
@@ -54,6 +56,9 @@ FILTERS = [
 ]
 MOVING = (" last_used:", " last_login:", " counts ", " rev:", " written_by:", " wake_at:")
 """Fields that change when the site is used or an alarm gets a timer."""
+
+RECOMPUTED = (" computed-metrics/before  result at:", "computed-metrics%2Fbefore/value points:")
+"""Fields that change with each evaluation of a computed metric."""
 
 HOURS_LATER = """
 import pathlib, sys, time
@@ -141,7 +146,7 @@ class OldSite(LocalSite):
 
         def missing():
             found = lost(self.documents, self.program.documents())
-            return [each for each in found if not any(name in each for name in MOVING)]
+            return [each for each in found if not any(name in each for name in MOVING + RECOMPUTED)]
 
         # Events of the first release move into the log in the background.
         with suppress(AssertionError):
@@ -246,6 +251,10 @@ def test_an_update_refuses_no_sender_and_keeps_every_document(old):
     assert {name for name, status in answered.items() if status == 202} <= stored
     old.program.log_in("before")
     old.program.act(old.program.first("alarms?component=before&resource=flips")["_id"], "ack")
+    if old.release == FOURTH:
+        # The next test revokes all links, and has the reports summed again.
+        old_program_services.assert_report_totals_are_kept(old.program)
+        old_program_services.assert_ack_link_works(old.program)
 
 
 def test_documented_api_calls_and_commands_lose_no_field_in_an_update(old):
@@ -259,7 +268,7 @@ def test_documented_api_calls_and_commands_lose_no_field_in_an_update(old):
 
 
 def test_features_specific_to_the_old_release_survive_the_update(old):
-    {FIRST: _of_the_first, SECOND: _of_the_second, THIRD: _of_the_third}[old.release](old)
+    {FIRST: _of_the_first, SECOND: _of_the_second, THIRD: _of_the_third, FOURTH: _of_the_fourth}[old.release](old)
 
 
 def _of_the_first(old):
@@ -297,3 +306,11 @@ def _of_the_third(old):
     assert "before" in old.good("canopsis", "on-call")
     comments = old.program.call("GET", "entities/component:before-child/comments")
     assert [each["message"] for each in comments] == ["baie 4"]
+
+
+def _of_the_fourth(old):
+    """Check that the fourth release's SLA history, definitions and keyed alerts still apply."""
+    _of_the_third(old)
+    old_program_services.assert_sla_history_is_kept(old.program)
+    old_program_services.assert_definitions_still_apply(old.program)
+    old_program_services.assert_alerts_close_by_key(old.program)
