@@ -213,6 +213,9 @@ def use_ack_links(program, name):
             return re.search(r"/ack/\w+", str(chat.bodies[-1]))[0]
 
         used, unused = receive_link("queue"), receive_link("cache")
+    # The chat's port is free again, so later updates go to the site, which rejects them.
+    hook = {"url": f"http://{HOST}:{program.site.port}/no/receiver"}
+    program.call("PATCH", f"receivers/{name}-chat", {"settings": hook})
     program.call("GET", used)
     post_form(program, f"{used}/voice/en", Digits="2")
     post_form(program, used, name="Sam")
