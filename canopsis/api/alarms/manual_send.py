@@ -91,7 +91,7 @@ def _rejection_reason(call: Call, alarm: Alarm, receiver: str) -> str:
         return "it is resolved"
     if numbers := [each.number for each in alarm.tickets if each.system == receiver and each.number]:
         return f"it has the ticket {numbers[-1]} there"
-    if any(each.rule == BY_HAND and each.find_recipient(receiver) for each in call.ask(notices.of_alarms, [alarm.id])):
+    if any(each.rule == BY_HAND and each.was_sent_to(receiver) for each in call.ask(notices.of_alarms, [alarm.id])):
         return "it was sent before; its notification shows the result, and can be retried if it failed"
     return ""
 

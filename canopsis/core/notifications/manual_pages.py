@@ -142,6 +142,8 @@ def notify_assignees(situation: Situation) -> None:
                 is_author = person is not None and (person.user or person.id) == request.author
                 # A message would open an incident in a pager.
                 if not is_author and name not in notified and name not in directory.tracking:
+                    if notice.find_recipient(name) is None:
+                        notice.ensure_recipient(name).is_only_assignee = True
                     situation.queue(notice, destination, ("assign",), context=NO_CONTEXT, event_id=event_id)
 
 

@@ -169,6 +169,7 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
         incident: The id of an earlier alarm of the same problem, if the destination was first paged about that one.
         ladder: For a person with channels, how far their last page has come.
         channels: Their channels that have been sent a message about the alarm.
+        is_only_assignee: Whether an assignment made it a recipient, and no operator has sent it the alarm since.
     """
 
     name: str
@@ -183,6 +184,7 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
     incident: str = ""
     ladder: Ladder | None = None
     channels: tuple[str, ...] = ()
+    is_only_assignee: bool = False
 
     def note_channels(self, channels: Iterable[str]) -> None:
         self.channels = tuple(dict.fromkeys((*self.channels, *channels)))
@@ -345,6 +347,11 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     def find_recipient(self, name: str) -> Recipient | None:
         return next((recipient for recipient in self.recipients if recipient.name == name), None)
+
+    def was_sent_to(self, name: str) -> bool:
+        """Whether a destination was sent the alarm itself. A message about an assignment does not count."""
+        recipient = self.find_recipient(name)
+        return recipient is not None and not recipient.is_only_assignee
 
     def ensure_recipient(self, name: str) -> Recipient:
         recipient = self.find_recipient(name)

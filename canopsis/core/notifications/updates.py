@@ -190,7 +190,7 @@ class Updater:
     def _send_by_hand(self, change: AlarmChange) -> None:
         notice, situation = self._notice, self._situation
         for name in change.to:
-            if notice.find_recipient(name) is not None:
+            if notice.was_sent_to(name):
                 continue
             context = MessageContext(occasion="problem")
             destination = Destination(name, name)
@@ -199,6 +199,7 @@ class Updater:
             recipient = notice.ensure_recipient(name)
             recipient.page = Page(notification_id=message.id, at=situation.now, severity=WEIGHTS[situation.alarm.state])
             recipient.is_current = message.is_page = True
+            recipient.is_only_assignee = False
             self._subscribers[name] = destination
 
     def _send(

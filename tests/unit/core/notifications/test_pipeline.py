@@ -26,7 +26,7 @@ from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
-from canopsis.core.notifications.context import FROM_MESSAGE, MessageContext
+from canopsis.core.notifications.context import FROM_MESSAGE, MessageContext, PageRequest
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.holds import explain_silence
 from canopsis.core.notifications.legacy_notices import convert_notice, is_legacy
@@ -362,6 +362,14 @@ def test_an_operator_sends_an_alarm_once_to_each_receiver():
     assert desk.happen("", to=("pager",)) + desk.happen("", to=("pager",)) == ["a opened > pager"]
     assert desk.end() == ["a statedec > pager", "a resolve > pager"]
     assert list(desk.notices) == [f"a/{BY_HAND}"]
+
+
+def test_an_alarm_can_be_sent_to_the_receiver_that_was_notified_of_its_assignment():
+    desk = Desk(contacts={"bob": Contact(id="bob", to=["room"])})
+    desk.open()
+    request = PageRequest(kind="assign", to=("bob",), author="ann", note="", at=desk.now)
+    assert desk.round(AlarmChange("a", "assigned", request=request, at=desk.now)) == ["a assign > room"]
+    assert desk.happen("", to=("room",)) + desk.happen("", to=("room",)) == ["a opened > room"]
 
 
 def test_deleting_an_alarm_cancels_its_pending_page():
