@@ -178,7 +178,7 @@ class Endpoint:
         subject: The first half of the required right, such as ``alarms`` in ``alarms:act``. Defaults to ``service``.
             If both are empty, any authenticated user may call it.
         verb: The second half of the right. Defaults to the verb for the HTTP method.
-        own: It concerns only the caller's own data, so it needs no right.
+        own: It concerns only the caller's own data, so it needs no right, or ``alarms:act`` if its role is operator.
         bounded: It supports callers who are limited to certain entities. If false, such callers are denied.
         audited: Writes are recorded in the audit trail.
         shown_once: The response contains a secret and must not be stored.
@@ -244,7 +244,9 @@ class Endpoint:
     @property
     def right(self) -> str:
         """The right that a caller needs; empty if none is needed."""
-        return "" if self.own else self.deed
+        if self.own:
+            return "alarms:act" if self.role == "operator" else ""
+        return self.deed
 
     @property
     def leaves_entry(self) -> bool:

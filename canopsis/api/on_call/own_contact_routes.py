@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import re
-from typing import Annotated, cast
+from typing import Annotated
 
 import msgspec
 from flask import Response
 
-from canopsis.api.auth import Identity
 from canopsis.api.http.body import JSON, Body, body_of, object_in, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import MERGE_PATCH, merge_patch
@@ -78,12 +77,13 @@ def show_own_contact(call: Call) -> Response:
     "/me/contact",
     f"Change how you are paged: {', '.join(OWN_FIELDS)}.",
     own=True,
+    role="operator",
+    bounded=True,
     body=Body({"type": "object"}, (MERGE_PATCH, JSON)),
     answer=OwnContact,
     answers=_NO_CONTACT,
 )
 def change_own_contact(call: Call) -> Response:
-    demand_operator(call)
     patch = object_in(call.content)
     for name in patch.keys() - set(OWN_FIELDS):
         raise InputError(name, patch[name], f"only {', '.join(OWN_FIELDS)}", problem="you cannot change this field")
@@ -103,13 +103,14 @@ def change_own_contact(call: Call) -> Response:
     "/me/contact/tests",
     "Send a test message to one of your channels.",
     own=True,
+    role="operator",
+    bounded=True,
     verb="update",
     body=body_of(ChannelTest),
     answer=QueuedTestMessage,
     answers={202: "The message is queued."} | _NO_CONTACT,
 )
 def send_channel_test(call: Call) -> Response:
-    demand_operator(call)
     person, _ = find_own_contact(call)
     _demand_choice(call, person, call.body.to, "to")
     demand_known(call, [call.body.to], "to")
@@ -154,11 +155,6 @@ def find_own_contact(call: Call) -> tuple[Contact, Document | None]:
     if any(stored_rule(call, kind.name, contact_id) for kind in (KIND, team.KIND)):
         raise RequestError(409, f"The id {contact_id} is already in use. Ask an admin to create your contact.")
     return Contact(id=contact_id, name=user.full_name, to=[user.mail], user=call.user), None
-
-
-def demand_operator(call: Call) -> None:
-    """Deny those who cannot act on alarms, such as a read-only key: these routes redirect pages and send SMS."""
-    call.site.roles.scope(cast(Identity, call.identity), "alarms:act")
 
 
 def _list_choices(call: Call, person: Contact) -> list[ChannelChoice]:

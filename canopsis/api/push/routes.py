@@ -12,7 +12,6 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
-from canopsis.api.on_call.own_contact_routes import demand_operator
 from canopsis.api.rules.crud import stored_rule
 from canopsis.core.notifications import notification_settings
 from canopsis.core.push import MAX_DEVICES, Device, check_endpoint
@@ -25,6 +24,8 @@ resource = Resource("push", service="push")
 _DEVICE_PATH = "/me/devices/<device_id>"
 _OF_DEVICE: dict[str, Any] = {
     "own": True,
+    "role": "operator",
+    "bounded": True,
     "segments": {"device_id": "Id of the device."},
     "answers": {404: "You have no such device."},
 }
@@ -75,12 +76,13 @@ def list_devices(call: Call) -> Response:
     "/me/devices",
     "Add a device that gets your pushes.",
     own=True,
+    role="operator",
+    bounded=True,
     body=body_of(PushSubscription),
     answer=PushDevice,
     answers={201: "Added.", 409: f"You already have {MAX_DEVICES} devices."},
 )
 def add_device(call: Call) -> Response:
-    demand_operator(call)
     device = _parse_device(call, call.backend.new_id(), call.now)
     if not call.ask(push.add_device, call.user, device):
         raise RequestError(409, f"You already have {MAX_DEVICES} devices. Remove one first.")
@@ -96,7 +98,6 @@ def add_device(call: Call) -> Response:
     **_OF_DEVICE,
 )
 def renew_device(call: Call) -> Response:
-    demand_operator(call)
     before = _find_device(call)
     device = _parse_device(call, before.id, before.created)
     call.ask(push.replace_device, call.user, device)
@@ -106,7 +107,6 @@ def renew_device(call: Call) -> Response:
 
 @resource.delete(_DEVICE_PATH, "Remove one of your devices.", answer=Deleted, **_OF_DEVICE)
 def remove_device(call: Call) -> Response:
-    demand_operator(call)
     device = _find_device(call)
     call.ask(push.remove_device, call.user, device)
     call.changes["before"] = _show_device(device)
