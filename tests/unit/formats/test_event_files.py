@@ -129,9 +129,17 @@ def test_malformed_csv_is_reported():
     assert found.reason.startswith("not CSV: ")
 
 
-@pytest.mark.parametrize("header", ["", "host,state", "component,component", "component,,state"])
-def test_invalid_csv_header_is_rejected(header):
-    with pytest.raises(InputError, match=r"CSV header: .* includes component"):
+@pytest.mark.parametrize(
+    ("header", "reason"),
+    [
+        ("", "includes component"),
+        ("host,state", "includes component"),
+        ("component,component", "empty or repeated column name"),
+        ("component,,state", "empty or repeated column name"),
+    ],
+)
+def test_invalid_csv_header_is_rejected(header, reason):
+    with pytest.raises(InputError, match=rf"CSV header: .* {reason}"):
         from_csv(f"{header}\nweb1,1\n")
 
 
