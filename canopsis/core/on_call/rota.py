@@ -147,7 +147,9 @@ class Rota(ConfigObject, kw_only=True):
     def _check_announce(self) -> None:
         for index, text in enumerate(self.announce):
             if address_of(text, f"announce[{index}]").kind not in ("receiver", "mail", "contact", "rota", "team"):
-                raise InputError(f"announce[{index}]", text, "a chat, a mail address, a contact, a rota or a team")
+                raise InputError(
+                    f"announce[{index}]", text, "a receiver's id, a mail address, contact:ID, rota:ID or team:ID"
+                )
 
 
 def _check_year(moment: Time, field: str) -> None:

@@ -1,1 +1,1 @@
-"""The context engine, which keeps the hosts and services."""
+"""The context engine, which stores hosts and services and adds their metadata to events."""
