@@ -8,7 +8,7 @@ from math import inf
 
 import pytest
 
-from tests.paging_simulator import scenario
+from tests.paging_simulator import personal_paging, scenario
 from tests.paging_simulator.generator import generate_day
 from tests.paging_simulator.known_faults import KNOWN_FAULTS
 from tests.paging_simulator.observations import CitedMessage, Prediction
@@ -69,11 +69,24 @@ REGRESSIONS = {
     "a late follower keeps its step when the snooze of its recovered cause ends": 405376,
     "the fallback follows when a crash loop stays down and its page fails": 402079,
     "the past problem of a follower is reported to its own team": 300234,
+    "a shift that begins during the wait for a cause does not delay the next step": 214329,
 }
 
 
 @pytest.mark.parametrize("seed", REGRESSIONS.values(), ids=list(REGRESSIONS))
 def test_simulated_days_with_rare_coincidences_have_no_paging_violations(seed):
+    assert run_days([seed]).violations == {}
+
+
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(705846, id="a follower that was paged does not wait for its cause when a snooze ends"),
+        pytest.param(705097, id="a follower that was paged alone is not paged again when it rejoins its group"),
+    ],
+)
+def test_simulated_days_without_personal_paging_have_no_violations(seed, monkeypatch):
+    monkeypatch.setattr(personal_paging, "FIRST_SEED", inf)
     assert run_days([seed]).violations == {}
 
 

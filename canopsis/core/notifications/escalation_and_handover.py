@@ -249,7 +249,7 @@ class Escalator:
         return self._flapping_occasion(page) if self.run.flapping else None
 
     def _reuse_page(self, name: str, step: int) -> Page | None:
-        """Adopt and return an earlier page about the cause, if it covers the followers that have just come due."""
+        """Adopt and return an earlier page about the cause, if it covers the followers that are newly due under it."""
         recipient = self.notice.find_recipient(name)
         page = None if recipient is None else recipient.page
         if recipient is None or page is None or page.is_past or page.result is DeliveryResult.FAILED:
@@ -263,10 +263,21 @@ class Escalator:
         joined_soon_after = self.run.muted_at is None and all(
             problem.joined_at > page.at and page.covers_joining(problem.changed_at) for problem in self.problems
         )
-        if not has_just_come_due or not (were_counted or joined_soon_after):
+        covers_new_followers = has_just_come_due and (were_counted or joined_soon_after)
+        # Joining a group stops an alarm's own ladder, so a person with channels needs a new one.
+        covers_paged_followers = not recipient.channels and all(
+            self._joins_after_own_page(problem, page) for problem in self.problems
+        )
+        if not covers_new_followers and not covers_paged_followers:
             return None
         recipient.is_current = True
         return page
+
+    def _joins_after_own_page(self, problem: Problem, cause_page: Page) -> bool:
+        """Whether an alarm was paged by itself after ``cause_page``, and joins in time for that page to cover it."""
+        was_paged_since = problem.progress is not None and cause_page.at < problem.progress.step_at < problem.joined_at
+        has_just_joined = problem.changed_at == problem.joined_at and self._now < problem.joined_at + DUPLICATE_WINDOW
+        return was_paged_since and has_just_joined and cause_page.covers_joining(problem.joined_at)
 
     def _flapping_occasion(self, page: Page) -> Occasion | None:
         """Return why a flapping alarm needs another page (it stayed down, or its group grew a lot), or None."""

@@ -430,7 +430,18 @@ class _Transition:
         else:
             reason, until = "recovering", inf
         until = min(until, self._wait_limit)
-        return Verdict(reason, until=until) if self._now < until and not self._is_paged_by_other_rules() else None
+        if self._now >= until or self._is_paged_by_other_rules() or self._has_paged_follower():
+            return None
+        return Verdict(reason, until=until)
+
+    def _has_paged_follower(self) -> bool:
+        """Whether an unmuted alarm in the group has had its first page, for example before a snooze that has ended."""
+        pages = {each.name: each.page for each in self._notice.recipients if each.page and not each.page.is_past}
+        for problem in (each for each in self._followers if pages and each.muting is Muting.NONE):
+            names = self._situation.directory.audience(self._rule.rule.to, problem.owners, self._now).destinations
+            if names and all(name in pages and problem.joined_at <= pages[name].at for name in names):
+                return True
+        return False
 
     def _is_paged_by_other_rules(self) -> bool:
         """Whether, for some alarm in the group, other rules have already paged all of this rule's first recipients."""
@@ -603,11 +614,26 @@ class _Transition:
             escalates=escalates,
             muted_at=self._muted_at,
             started_at=now,
-            step_at=now,
+            step_at=self._first_step_at(owners),
             reminded_at=now,
         )
         notice.runs.append(run)
         return run
+
+    def _first_step_at(self, owners: Owners) -> float:
+        """Return the time from which a new escalation counts the delay of its next step.
+
+        That is now, unless nobody was on call when the alarm began to wait for its cause. Without that wait it would
+        have escalated at once, so a shift that has begun since does not start the clock again.
+        """
+        notice, due_at = self._notice, self._due_at
+        if due_at is None or not notice.was_due or notice.recipients:
+            return self._now
+        has_waited_for_cause = due_at < notice.regrouped and self._now <= due_at + MAX_CAUSE_WAIT
+        if not has_waited_for_cause or (notice.unmuted_at or 0.0) > due_at or self._rule.schedule.at(due_at) is None:
+            return self._now
+        on_call = self._situation.directory.audience(self._rule.rule.to, owners, due_at)
+        return self._now if on_call.destinations else due_at
 
 
 def _awaits_return(run: EscalationRun, demand: _Demand) -> bool:
