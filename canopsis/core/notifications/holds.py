@@ -28,6 +28,11 @@ def is_muted(alert: Alert) -> bool:
     return any(map(alert.get, _MUTING_FIELDS))
 
 
+def last_mute_time(alarm: Alarm) -> float | None:
+    """Return when somebody last acknowledged, snoozed or cancelled the alarm, or None if none of these is in effect."""
+    return max((mark.t for mark in (alarm.ack, alarm.snooze, alarm.cancel) if mark is not None), default=None)
+
+
 def check_maintenance(alert: Alert) -> Verdict | None:
     window = alert.get("maintenance")
     return None if window is None else Verdict("maintenance", window["window"], window["until"])

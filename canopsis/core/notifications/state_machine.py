@@ -166,7 +166,7 @@ def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situa
                 notice.waited = max(notice.waited, situation.now - run.unreached_since)
     # A mute of the group has ended its escalation.
     for cause in situation.former_causes:
-        muted_at = inf if cause.maintenance is not None else _last_mute_time(cause)
+        muted_at = inf if cause.maintenance is not None else holds.last_mute_time(cause)
         if notice.problem is not None and muted_at is not None and notice.problem.changed_at <= muted_at:
             notice.progress = None
 
@@ -176,7 +176,7 @@ def _is_muted_by_cause(notice: Notice, situation: Situation) -> bool:
     cause = situation.cause
     if cause is None:
         return False
-    muted_at = _last_mute_time(cause)
+    muted_at = holds.last_mute_time(cause)
     changed_at = max(situation.joined_at(notice), notice.worsened_at)
     was_in_group_then = muted_at is not None and changed_at <= muted_at <= (situation.alarm.resolved or inf)
     return was_in_group_then or cause.maintenance is not None
@@ -303,7 +303,7 @@ class _Transition:
     @property
     def _muted_at(self) -> float | None:
         """When the alarm was acknowledged, snoozed or cancelled. None if it was not, or is grouped under another."""
-        return _last_mute_time(self._alarm) if self._alarm.cause is None else None
+        return holds.last_mute_time(self._alarm) if self._alarm.cause is None else None
 
     def _has_mute_changed(self, run: EscalationRun) -> bool:
         """Whether the alarm was acknowledged or snoozed since the escalation last advanced, or a mute has ended."""
@@ -491,7 +491,7 @@ class _Transition:
         elif own_hold.reason in holds.MUTES:
             demands[self._relevant_owners(own.owners)] = _Demand()
 
-        muted_at = _last_mute_time(self._alarm)
+        muted_at = holds.last_mute_time(self._alarm)
         for problem in self._followers if include_followers else ():
             demand = demands.setdefault(self._relevant_owners(problem.owners), _Demand())
             was_in_group_then = muted_at is not None and problem.changed_at <= muted_at
@@ -602,7 +602,7 @@ class _Transition:
     def _start_run(self, owners: Owners, *, escalates: bool) -> EscalationRun:
         notice, now = self._notice, self._now
         occasion: Occasion = "problem"
-        if escalates and self._followers and _last_mute_time(self._alarm) is not None:
+        if escalates and self._followers and holds.last_mute_time(self._alarm) is not None:
             occasion = "new_followers"
         elif self._was_follower:
             occasion = "left_group"
@@ -639,8 +639,3 @@ class _Transition:
 def _awaits_return(run: EscalationRun, demand: _Demand) -> bool:
     """Whether an escalation has no active alarms because they recovered, and not because somebody muted them."""
     return run.escalates and (demand.cause_may_return or demand.follower_muted_at <= run.follower_muted_at)
-
-
-def _last_mute_time(alarm: Alarm) -> float | None:
-    """Return when somebody last acknowledged, snoozed or cancelled the alarm, or None if none of these is in effect."""
-    return max((mark.t for mark in (alarm.ack, alarm.snooze, alarm.cancel) if mark is not None), default=None)
