@@ -70,6 +70,7 @@ REGRESSIONS = {
     "the fallback follows when a crash loop stays down and its page fails": 402079,
     "the past problem of a follower is reported to its own team": 300234,
     "a shift that begins during the wait for a cause does not delay the next step": 214329,
+    "a follower that returns to the state in which its group was muted stays muted": 520006,
 }
 
 

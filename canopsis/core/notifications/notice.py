@@ -265,6 +265,8 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         break_at: When the alarm turned OK or stopped matching. None once the problem is back.
         observed_at: The time up to which ``since`` and ``break_at`` account for the alarm's changes.
         severity: The rank of the alarm's state when it was last seen. Higher is worse.
+        group_muted_at: When its cause was muted, if the alarm has improved since without becoming OK.
+        group_muted_severity: Its severity before that improvement. A return to it does not count as getting worse.
         matched_state: The state in which the alarm last matched the rule.
         worst_state: The worst state of the problem.
         unmuted_at: When the alarm's last mute ended. None while it is muted.
@@ -307,6 +309,8 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     observed_at: float = 0.0
     severity: int = 0
     worsened_at: float = 0.0
+    group_muted_at: float | None = None
+    group_muted_severity: int = 0
     matched_state: int = 0
     worst_state: int = 0
     unmuted_at: float | None = 0.0

@@ -28,17 +28,28 @@ def update_clock(notice: Notice, rule: ActiveRule, situation: Situation) -> None
     """Update the timer that a rule's delay is compared with: how long the alarm has been failing and matching."""
     if notice.is_failing and not notice.matched_state:  # Earlier releases did not store it.
         notice.matched_state = notice.worst_state = WEIGHTS.index(notice.severity)
+    muted_at = None if situation.cause is None else holds.last_mute_time(situation.cause)
+    if muted_at != notice.group_muted_at:
+        notice.group_muted_at, notice.group_muted_severity = None, 0
+
     severity = notice.severity
     for change in situation.changes:
         # If the sender was down, the alarm may have got worse and recovered since the last round.
         if change.state is not None:
-            if WEIGHTS[change.state] > severity > 0:
+            is_muted_with_group = muted_at is not None and notice.worsened_at <= muted_at < change.at
+            if not change.state:
+                notice.group_muted_at, notice.group_muted_severity = None, 0
+            elif severity and WEIGHTS[change.state] > max(severity, notice.group_muted_severity):
                 notice.worsened_at = max(notice.worsened_at, change.at)
+            elif is_muted_with_group and WEIGHTS[change.state] < severity:
+                notice.group_muted_at = muted_at
+                notice.group_muted_severity = max(notice.group_muted_severity, severity)
             severity = WEIGHTS[change.state]
         _apply_change(notice, rule, change)
 
     alarm = situation.alarm
-    if WEIGHTS[alarm.state] > notice.severity:
+    has_been_ok = not notice.severity
+    if WEIGHTS[alarm.state] > (0 if has_been_ok else max(notice.severity, notice.group_muted_severity)):
         notice.worsened_at = alarm.updated
     notice.severity = WEIGHTS[alarm.state]
 
