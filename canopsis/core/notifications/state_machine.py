@@ -166,7 +166,7 @@ def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situa
                 notice.waited = max(notice.waited, situation.now - run.unreached_since)
     # A mute of the group has ended its escalation.
     for cause in situation.former_causes:
-        muted_at = inf if cause.maintenance is not None else _last_mute_time(cause)
+        muted_at = inf if cause.maintenance is not None else holds.last_mute_time(cause)
         if notice.problem is not None and muted_at is not None and notice.problem.changed_at <= muted_at:
             notice.progress = None
 
@@ -176,7 +176,7 @@ def _is_muted_by_cause(notice: Notice, situation: Situation) -> bool:
     cause = situation.cause
     if cause is None:
         return False
-    muted_at = _last_mute_time(cause)
+    muted_at = holds.last_mute_time(cause)
     changed_at = max(situation.joined_at(notice), notice.worsened_at)
     was_in_group_then = muted_at is not None and changed_at <= muted_at <= (situation.alarm.resolved or inf)
     return was_in_group_then or cause.maintenance is not None
@@ -303,7 +303,7 @@ class _Transition:
     @property
     def _muted_at(self) -> float | None:
         """When the alarm was acknowledged, snoozed or cancelled. None if it was not, or is grouped under another."""
-        return _last_mute_time(self._alarm) if self._alarm.cause is None else None
+        return holds.last_mute_time(self._alarm) if self._alarm.cause is None else None
 
     def _has_mute_changed(self, run: EscalationRun) -> bool:
         """Whether the alarm was acknowledged or snoozed since the escalation last advanced, or a mute has ended."""
@@ -430,7 +430,18 @@ class _Transition:
         else:
             reason, until = "recovering", inf
         until = min(until, self._wait_limit)
-        return Verdict(reason, until=until) if self._now < until and not self._is_paged_by_other_rules() else None
+        if self._now >= until or self._is_paged_by_other_rules() or self._has_paged_follower():
+            return None
+        return Verdict(reason, until=until)
+
+    def _has_paged_follower(self) -> bool:
+        """Whether an unmuted alarm in the group has had its first page, for example before a snooze that has ended."""
+        pages = {each.name: each.page for each in self._notice.recipients if each.page and not each.page.is_past}
+        for problem in (each for each in self._followers if pages and each.muting is Muting.NONE):
+            names = self._situation.directory.audience(self._rule.rule.to, problem.owners, self._now).destinations
+            if names and all(name in pages and problem.joined_at <= pages[name].at for name in names):
+                return True
+        return False
 
     def _is_paged_by_other_rules(self) -> bool:
         """Whether, for some alarm in the group, other rules have already paged all of this rule's first recipients."""
@@ -480,7 +491,7 @@ class _Transition:
         elif own_hold.reason in holds.MUTES:
             demands[self._relevant_owners(own.owners)] = _Demand()
 
-        muted_at = _last_mute_time(self._alarm)
+        muted_at = holds.last_mute_time(self._alarm)
         for problem in self._followers if include_followers else ():
             demand = demands.setdefault(self._relevant_owners(problem.owners), _Demand())
             was_in_group_then = muted_at is not None and problem.changed_at <= muted_at
@@ -591,7 +602,7 @@ class _Transition:
     def _start_run(self, owners: Owners, *, escalates: bool) -> EscalationRun:
         notice, now = self._notice, self._now
         occasion: Occasion = "problem"
-        if escalates and self._followers and _last_mute_time(self._alarm) is not None:
+        if escalates and self._followers and holds.last_mute_time(self._alarm) is not None:
             occasion = "new_followers"
         elif self._was_follower:
             occasion = "left_group"
@@ -603,18 +614,28 @@ class _Transition:
             escalates=escalates,
             muted_at=self._muted_at,
             started_at=now,
-            step_at=now,
+            step_at=self._first_step_at(owners),
             reminded_at=now,
         )
         notice.runs.append(run)
         return run
 
+    def _first_step_at(self, owners: Owners) -> float:
+        """Return the time from which a new escalation counts the delay of its next step.
+
+        That is now, unless nobody was on call when the alarm began to wait for its cause. Without that wait it would
+        have escalated at once, so a shift that has begun since does not start the clock again.
+        """
+        notice, due_at = self._notice, self._due_at
+        if due_at is None or not notice.was_due or notice.recipients:
+            return self._now
+        has_waited_for_cause = due_at < notice.regrouped and self._now <= due_at + MAX_CAUSE_WAIT
+        if not has_waited_for_cause or (notice.unmuted_at or 0.0) > due_at or self._rule.schedule.at(due_at) is None:
+            return self._now
+        on_call = self._situation.directory.audience(self._rule.rule.to, owners, due_at)
+        return self._now if on_call.destinations else due_at
+
 
 def _awaits_return(run: EscalationRun, demand: _Demand) -> bool:
     """Whether an escalation has no active alarms because they recovered, and not because somebody muted them."""
     return run.escalates and (demand.cause_may_return or demand.follower_muted_at <= run.follower_muted_at)
-
-
-def _last_mute_time(alarm: Alarm) -> float | None:
-    """Return when somebody last acknowledged, snoozed or cancelled the alarm, or None if none of these is in effect."""
-    return max((mark.t for mark in (alarm.ack, alarm.snooze, alarm.cancel) if mark is not None), default=None)
