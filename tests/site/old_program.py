@@ -290,7 +290,7 @@ class Program:
         found = {}
         for query in filter(self.documented, (*LISTS, *old_program_features.LISTS, *old_program_services.LISTS)):
             path = query.partition("?")[0]
-            for each in self.call("GET", f"{query}&limit=1000"):
+            for each in self._list_all(f"{query}&limit=1000"):
                 if path == "metrics":
                     place = f"metrics/{quote(each['entity_id'], safe='')}/{quote(each['metric'], safe='')}"
                     found[place] = each | {"points": self.call("GET", f"{place}?from=-1d")}
@@ -302,6 +302,14 @@ class Program:
                     whole["steps"] = self._steps(place)
                 found[f"{place} {each.get('user', '')}"] = each | whole
         return found
+
+    def _list_all(self, query, cursor=""):
+        status, page, _ = self.ask("GET", query + cursor)
+        assert status == 200, (query, status, page)
+        # A search of the event log stops after a second, which on a busy host can be before its first match.
+        if query.startswith("events?") and page.get("next"):
+            return page["data"] + self._list_all(query, "&" + urlencode({"after": page["next"]}))
+        return page["data"]
 
     def _steps(self, alarm, query=""):
         part = self.ask("GET", f"{alarm}/steps{query}")[1]

@@ -57,8 +57,16 @@ FILTERS = [
 MOVING = (" last_used:", " last_login:", " counts ", " rev:", " written_by:", " wake_at:")
 """Fields that change when the site is used or an alarm gets a timer."""
 
-RECOMPUTED = (" computed-metrics/before  result at:", "computed-metrics%2Fbefore/value points:")
-"""Fields that change with each evaluation of a computed metric."""
+RECOMPUTED = (
+    " computed-metrics/before  result at:",
+    "computed-metrics%2Fbefore/value points:",
+    # If the broker restarts for more than a minute, that time has no data, and the state begins again.
+    " business-services/before  since:",
+)
+"""Fields that change when a computed metric or a business service is evaluated."""
+
+LIFTED_LIMITS = {"200.data.settings.$defs.SmsSettings.properties.to.minItems"}
+"""Constraints that the notifiers' schemas no longer have. An SMS receiver without numbers uses the contact's."""
 
 HOURS_LATER = """
 import pathlib, sys, time
@@ -260,7 +268,7 @@ def test_an_update_refuses_no_sender_and_keeps_every_document(old):
 def test_documented_api_calls_and_commands_lose_no_field_in_an_update(old):
     assert old.queries - old.program.queries() == set()
     now = old.program.use("after")
-    missing = {call: sorted(gone) for call, had in old.answers.items() if (gone := had - now[call])}
+    missing = {call: sorted(gone) for call, had in old.answers.items() if (gone := had - now[call] - LIFTED_LIMITS)}
     assert not missing, str(missing)
     if old.release == SECOND:
         now = Reader(old, "new", "web-new").read()
