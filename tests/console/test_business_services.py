@@ -154,7 +154,7 @@ def test_saving_the_form_keeps_every_field_and_a_cycle_is_explained(visitor, sit
     visitor.open("screen=business-services&item=shop")
     press(visitor, "Edit")
     dialog.get_by_role("combobox", name="Business service").select_option(label="Company")
-    expect(dialog.get_by_role("alert")).to_contain_text("shop > company > shop is a cycle")
+    expect(dialog.get_by_role("alert")).to_contain_text("would create the cycle shop > company > shop")
 
 
 def test_an_icinga_business_process_file_can_be_previewed_and_imported(visitor, site, canopsis, tmp_path):
