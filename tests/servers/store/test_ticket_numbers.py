@@ -13,6 +13,7 @@ from canopsis.engines.notification_sender import tickets
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.notifier import Notifier, notifier_of
 from canopsis.runtime.context import StoreContext
+from canopsis.runtime.failed_items import FailedItems
 from canopsis.store.mongo.client import Store
 from canopsis.store.notifications import Lane
 from canopsis.store.notifications.tickets import COLLECTION
@@ -37,7 +38,7 @@ def send(db: Store, hook: TicketHook, sent: Message, to: str = "desk", notifier:
 
 def beat(db: Store, *, dies: bool = False) -> list[dict[str, object]]:
     """Run the periodic task and return its events. With ``dies``, it stops right after publishing them."""
-    effects = ticket_numbers.events_for_new_tickets(NOW, StoreContext(db, NOW))
+    effects = ticket_numbers.events_for_new_tickets(NOW, StoreContext(db, NOW), FailedItems())
     for update in () if dies else effects.afterwards.get(COLLECTION, ()):
         db[COLLECTION].update_many(update.where, update.change)
     return [json.loads(each.body) for each in effects.publish]
