@@ -38,7 +38,7 @@ _ROUTINE_LOG_LINE = re.compile(r'^\S+ \S+ (INFO|DEBUG|\[info\]|\[debug\]) |"s":"
 def main(argv: Sequence[str] | None = None) -> int:
     parse = parser("canopsis status", "Show the services of this host, the state of the site, and problems.", EXAMPLES)
     parse.add_argument("--json", action="store_true", help="print JSON")
-    parse.add_argument("--ignore-deliveries", action="store_true", help="exit with 0 even if notifications fail")
+    parse.add_argument("--check-deliveries", action="store_true", help="also exit with 1 if notifications fail")
     args = parse.parse_args(argv)
     report = collect_report(own_prefix())
     if args.json:
@@ -47,7 +47,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         print_line(render(report))
     # Failed deliveries leave the site healthy, because deployments wait for that and may be needed to fix them.
     has_failed_deliveries = bool(report.api and report.api.get("failing_destinations"))
-    if report.healthy and has_failed_deliveries and not args.ignore_deliveries:
+    if report.healthy and has_failed_deliveries and args.check_deliveries:
         return 1
     return report.exit_code
 

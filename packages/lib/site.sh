@@ -229,8 +229,7 @@ wait_healthy() {
     local started
     started=$(clock)
     show_step "waiting until all is well"
-    # A receiver that rejects its messages is a warning, and must not fail an update.
-    "$PYTHON" "$HERE/packages/lib/until.py" 60 "$PREFIX/bin/canopsis" status --ignore-deliveries >>"$LOG" 2>"$(work_folder)/unhealthy" || {
+    "$PYTHON" "$HERE/packages/lib/until.py" 60 "$PREFIX/bin/canopsis" status >>"$LOG" 2>"$(work_folder)/unhealthy" || {
         clear_step
         warn "the site runs, but canopsis status reports problems:"
         tail -n 30 "$(work_folder)/unhealthy" >&2

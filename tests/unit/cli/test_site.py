@@ -192,8 +192,8 @@ class TestStatus:
         assert ["mongodb", "BLOCKED", "6.0.5", "127.0.0.1:1"] in [line.split() for line in out.splitlines()]
 
     @pytest.mark.usefixtures("programs")
-    @pytest.mark.parametrize(("arguments", "code"), [([], 1), (["--ignore-deliveries"], 0)])
-    def test_status_exits_with_1_while_mail_bounces(self, api, arguments, code):
+    @pytest.mark.parametrize(("arguments", "code"), [([], 0), (["--check-deliveries"], 1)])
+    def test_status_exits_with_1_for_bouncing_mail_only_on_request(self, api, arguments, code):
         bounce = {"severity": "warning", "where": "mail to ann@example.org", "what": "550 no such user"}
         api.answer([SITE | {"problems": [bounce], "failing_destinations": 1}])
         assert status.main(arguments) == code
