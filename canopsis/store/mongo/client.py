@@ -14,6 +14,7 @@ from pymongo.errors import (
     ConfigurationError,
     ConnectionFailure,
     ExecutionTimeout,
+    InvalidOperation,
     NetworkTimeout,
     OperationFailure,
     ServerSelectionTimeoutError,
@@ -130,6 +131,7 @@ _TRANSIENT_LABELS = (
 DUPLICATE_KEY = 11000
 
 _UNTRUSTED_CERTIFICATE = "CERTIFICATE_VERIFY_FAILED"
+_CLOSED_CLIENT = "after close"
 
 
 def connect(settings: StoreSettings) -> MongoClient[Document]:
@@ -191,6 +193,11 @@ def store_errors(what: str) -> Iterator[None]:
         if _can_be_retried(error):
             reason = rejection_reason(error) if isinstance(error, BulkWriteError) else bounded(str(error))
             raise StoreError(f"{what}: the database is temporarily unavailable: {reason}") from error
+        raise
+    except InvalidOperation as error:
+        # A stopping process does not wait for a long periodic task, which then finds the client closed.
+        if _CLOSED_CLIENT in str(error):
+            raise StoreError(f"{what}: the process has closed its database connection") from error
         raise
 
 

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 from hypothesis import given as forall
 from hypothesis import strategies as st
+from pymongo import MongoClient
 from pymongo.errors import (
     AutoReconnect,
     BulkWriteError,
@@ -216,6 +217,13 @@ def test_delete_during_server_shutdown_is_a_store_error():
 
     with pytest.raises(StoreError, match="going"):
         write._change_existing(Going(), "alarms", [], write.WriteCounts())
+
+
+def test_a_read_after_the_client_was_closed_is_a_store_error():
+    client = MongoClient("127.0.0.1:9", connect=False)
+    client.close()
+    with pytest.raises(StoreError, match="closed its database connection"), store_errors("reading alarms"):
+        client.canopsis.alarms.find_one()
 
 
 def test_non_transient_errors_propagate_unchanged():
