@@ -170,3 +170,12 @@ def test_saving_an_awx_job_tests_its_connection(site, visitor):
         awx.asks_limit = True
         press(visitor, "Test the connection")
         expect(visitor.status_message("The connection works.")).to_be_visible()
+
+
+def test_the_details_of_a_runbook_render_markdown_but_not_html(site, visitor):
+    runbook = {"id": "formatted", "pattern": {"tags": "linux"}, "steps": [{"text": "Look **first** at <i>logs</i>"}]}
+    assert site.web.post("/api/v1/runbooks", runbook, "admin").status == 201
+    visitor.open("screen=runbooks&item=formatted")
+    expect(visitor.page.locator(".runbook-outline")).to_have_text("Look first at <i>logs</i>")
+    expect(visitor.page.locator(".runbook-outline strong")).to_have_text("first")
+    visitor.take_picture("runbook-details")

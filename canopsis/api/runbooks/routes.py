@@ -15,6 +15,7 @@ from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.api.notifications.references import demand_stored
 from canopsis.api.rules.crud import crud_of, stored_rule
+from canopsis.api.runbooks.step_html import add_step_html
 from canopsis.core.runbooks import job
 from canopsis.core.runbooks.automation import Arming, Automation
 from canopsis.core.runbooks.runbook import KIND, Runbook
@@ -58,9 +59,13 @@ def _check_jobs(call: Call, sent: Runbook | None, _found: Document | None) -> No
 
 
 _STORE = RunbookStore(KIND.name)
+_BASE_CRUD = crud_of(KIND)
+_Html = Annotated[list[str], Meta(description="The text of each step, rendered from Markdown.")]
 
 RUNBOOKS = replace(
-    crud_of(KIND),
+    _BASE_CRUD,
+    answer=msgspec.defstruct("RunbookWithHtml", [("html", _Html)], bases=(_BASE_CRUD.answer,), kw_only=True),
+    shown=add_step_html,
     allow=_check_jobs,
     put=_STORE.put,
     put_all=_STORE.put_all,

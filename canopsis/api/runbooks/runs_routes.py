@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from functools import lru_cache, partial
+from functools import partial
 from typing import Annotated, Any
 
 import msgspec
@@ -14,6 +14,7 @@ from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many, one
+from canopsis.api.runbooks.step_html import add_step_html, render_markdown
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.runbooks import transitions
@@ -65,10 +66,6 @@ class RunWithHtml(Run, kw_only=True):
     html: list[str]
 
 
-def _add_html(_call: Call, run: Document) -> Document:
-    return run | {"html": [_render_markdown(step["text"]) for step in run["steps"]]}
-
-
 def _get_run(db: Store, key: str) -> Document | None:
     found: Document | None = msgspec.to_builtins(runs.get(db, key))
     return found
@@ -78,7 +75,7 @@ ALARM = ItemLookup("alarm", "alarm_id", alarms.get, entity="entity_id")
 RUN = ItemLookup("run", "run_id", _get_run, entity="entity_id")
 
 resource.listing("/runs", "List runs without their output, the newest first.", runs.listing, runs.RunQuery, answer=Run)
-resource.item("/runs/<run_id>", "Show a run with the output of its jobs.", RUN, _add_html, answer=RunWithHtml)
+resource.item("/runs/<run_id>", "Show a run with the output of its jobs.", RUN, add_step_html, answer=RunWithHtml)
 
 
 @resource.get(
@@ -114,17 +111,10 @@ def _describe(alarm: Alarm, runbook: Runbook | None, its_runs: Sequence[Run]) ->
         name=runbook.title if runbook else its_runs[-1].name,
         matches=runbook is not None,
         steps=steps,
-        html=[_render_markdown(step.text) for step in steps],
+        html=[render_markdown(step.text) for step in steps],
         run=latest,
         automatic_run=next((run for run in its_runs if run.is_automatic), None),
     )
-
-
-@lru_cache(maxsize=500)
-def _render_markdown(text: str) -> str:
-    from markdown_it import MarkdownIt  # noqa: PLC0415 - loaded on first use
-
-    return str(MarkdownIt("commonmark", {"html": False}).disable("image").render(text))
 
 
 _ACTION: dict[str, Any] = {"role": "operator", "verb": "act", "bounded": True, "answer": Run}

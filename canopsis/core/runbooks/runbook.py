@@ -105,5 +105,10 @@ class Runbook(Rule, kw_only=True):
 Runbooks = RuleSet[Runbook, None]
 
 KIND: RuleKind[Runbook, None] = RuleKind(
-    "runbook", Runbook, lambda _runbook, _tables: None, columns=("name", "automatic"), uses_tables=False
+    "runbook",
+    Runbook,
+    lambda _runbook, _tables: None,
+    columns=("name", "automatic"),
+    uses_tables=False,
+    computed=("html",),
 )

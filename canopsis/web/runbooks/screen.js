@@ -45,13 +45,18 @@ export function Runbooks({ screen }) {
     return html`${may(operation("POST", RUNBOOKS)) && html`<button class="main" onClick=${create}>${t("New")}</button>`}
       ${automation && html`<${Switch} automation=${automation} done=${reload} />`}`;
   };
-  return html`<${List} screen=${screen} cells=${cells} tools=${tools} about=${About} omit=${["steps", "counts"]} />`;
+  return html`<${List} screen=${screen} cells=${cells} tools=${tools} about=${About} omit=${["steps", "html", "counts"]} />`;
 }
 
 /** @param {{item: Item}} props */
-const About = ({ item }) =>
-  html`<ol class="runbook-outline">${item.steps.map((/** @type {Item} */ step) => html`<li>${step.text} <code>${step.job ?? step.link}</code></li>`)}</ol>
+function About({ item }) {
+  const steps = item.steps.map(
+    (/** @type {Item} */ step, /** @type {number} */ index) =>
+      html`<li><div dangerouslySetInnerHTML=${{ __html: item.html[index] ?? "" }} /><code>${step.job || step.link}</code></li>`,
+  );
+  return html`<ol class="runbook-outline">${steps}</ol>
     <p><a href=${link({ screen: "runs", runbook: item.id })} onClick=${follow}>${t("Its runs")}</a></p>`;
+}
 
 /** @param {{id: string, mode?: string, done: () => void}} props */
 function Mode({ id, mode, done }) {
