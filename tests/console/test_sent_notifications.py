@@ -59,6 +59,16 @@ def test_a_digest_and_its_messages_lead_to_each_other(browser, site, session, ro
         visitor.take_picture(f"digest-{language}")
 
 
+def test_only_a_failed_message_can_be_retried(browser, site, session, room):
+    sent = site.db.notifications.find_one({"receiver": room, "state": "sent"})
+    site.db.notifications.insert_one(sent | {"_id": f"{room}-failed", "state": "failed"})
+    with visiting(browser, site, storage_state=session) as visitor:
+        for message_id, buttons in ((sent["_id"], 0), (f"{room}-failed", 1)):
+            visitor.open(f"screen=notifications&item={message_id}")
+            expect(visitor.page.get_by_role("complementary")).to_contain_text(SUBJECT)
+            expect(visitor.page.get_by_role("button", name="Retry")).to_have_count(buttons)
+
+
 def test_a_scoped_user_sees_their_own_messages_but_no_digest(browser, site, room):
     role = {"id": room, "rights": ["alarms:read", "notifications:read"], "perimeter": [f"{room}-a"]}
     assert site.web.post("/api/v1/roles", role, "admin").status == 201

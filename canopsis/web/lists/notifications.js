@@ -32,7 +32,10 @@ const CELLS = {
 export const Notifications = ({ screen }) => html`<${List} screen=${screen} cells=${CELLS} details=${Details} about=${NotificationLinks} />`;
 
 /** @param {Item} props */
-const Details = (props) => html`<${Thing} ...${props} heading=${t("Notification")} />`;
+const Details = (props) => html`<${Thing} ...${props} heading=${t("Notification")} offersActions=${hasFailed} />`;
+
+/** @param {Item} notification */
+const hasFailed = (notification) => notification.state === "failed";
 
 /** @param {{item: Item}} props */
 function NotificationLinks({ item }) {

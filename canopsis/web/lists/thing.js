@@ -23,9 +23,9 @@ const ACTIONS = [{ name: "test", label: "Send a test" }, { name: "contact", labe
 /** @param {Item | undefined} item @param {string} id */
 const labelOf = (item, id) => item?.name || item?.full_name || item?.title || id;
 
-/** @param {{path: string, id: string, row: Item | undefined, heading?: string, about?: any, omit?: string[], cells?: import("./table.js").Cells, hasOwnActions?: boolean, done: () => void}} props
+/** @param {{path: string, id: string, row: Item | undefined, heading?: string, about?: any, omit?: string[], cells?: import("./table.js").Cells, hasOwnActions?: boolean, offersActions?: (item: Item) => boolean, done: () => void}} props
  *   `row` is how the list has it; with `hasOwnActions`, `about` offers the actions that only these items have */
-export function Thing({ path, id, row, heading, about, omit = [], cells = {}, hasOwnActions = false, done }) {
+export function Thing({ path, id, row, heading, about, omit = [], cells = {}, hasOwnActions = false, offersActions = () => true, done }) {
   const one = pathOfOne(path);
   const isRead = may(operation("GET", one));
   const [found, setFound] = useState(/** @type {{item: Item, etag: string} | null} */ (null));
@@ -46,8 +46,8 @@ export function Thing({ path, id, row, heading, about, omit = [], cells = {}, ha
     ${item?.unusable && html`<p class="error">${t("This release cannot use the rule. Change it or delete it.")}</p>`}
     ${item?.ambiguous && html`<p class="error">${t("The rule is in force, but one of its values is ambiguous. Edit the rule to correct it.")}</p>`}
     ${item && about && html`<${about} item=${item} />`}
-    ${item && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} hasOwnActions=${hasOwnActions} />
-      <${Facts} item=${whole(schema, item)} omit=${[...omit, ...unchanged]} cells=${cells} />`}
+    ${item && offersActions(item) && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} hasOwnActions=${hasOwnActions} />`}
+    ${item && html`<${Facts} item=${whole(schema, item)} omit=${[...omit, ...unchanged]} cells=${cells} />`}
   </aside>`;
 }
 
