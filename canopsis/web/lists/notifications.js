@@ -5,6 +5,7 @@ import { follow, link } from "../base/route.js";
 import { number, t } from "../base/text.js";
 import { destinationInWords } from "../on_call/directory.js";
 import { nameOf } from "../ui/format.js";
+import { BY_HAND } from "../why/findings.js";
 import { fieldInWords } from "./facts.js";
 import { List } from "./list.js";
 import { Thing } from "./thing.js";
@@ -23,6 +24,7 @@ const to = (state, text) => html`<a href=${link({ screen: "notifications", ...st
 /** @type {import("./table.js").Cells} */
 const CELLS = {
   state: (row) => (row.digest ? to({ digest: row.digest }, STATES.folded()) : STATES[row.state]()),
+  rule: (row) => (row.rule === BY_HAND ? t("by hand") : row.rule),
   receiver: (row) => row.receiver && to({ receiver: row.receiver }, destinationInWords(row.receiver)),
   // What waits for its first attempt has no words yet.
   subject: (row) => (row.folded ? to({ digest: row._id }, row.subject) : row.subject || `${nameOf(row.entity_id)}: ${fieldInWords("happened", row.happened)}`),

@@ -20,6 +20,9 @@ const PARTS = [
   ["sources", "Sources", "source accepted refused"],
 ];
 
+/** @type {import("./table.js").Cells} */
+const CELLS = { state: ({ state }) => ({ running: t("running"), stopped: t("stopped") })[String(state)] ?? state };
+
 /** @typedef {{host: string, kind: string, name: string, left: number | null, state: string}} Forecast */
 /** @type {Record<string, (name: string) => string>} */
 const LIMITS = {
@@ -45,7 +48,7 @@ export function Status() {
     ${site && html`<section class="list" tabindex="0" aria-label=${t("Status")}>
       ${(site.problems.length > 0 || !site.forecasts.some(isNear)) && html`<${Problems} problems=${site.problems} />`}
       ${site.forecasts.length > 0 && html`<${Forecasts} forecasts=${site.forecasts} />`}
-      ${PARTS.filter(([name]) => site[name].length).map(([name, title, columns]) => html`<h2>${t(title)}</h2><${Table} rows=${site[name]} columns=${columns} label=${t(title)} />`)}
+      ${PARTS.filter(([name]) => site[name].length).map(([name, title, columns]) => html`<h2>${t(title)}</h2><${Table} rows=${site[name]} columns=${columns} cells=${CELLS} label=${t(title)} />`)}
       <${Metrics} query=${RATES} of=${true} />
     </section>`}</main>`;
 }

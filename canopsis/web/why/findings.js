@@ -7,7 +7,7 @@ import { destinationInWords, personName } from "../on_call/directory.js";
 /** @typedef {{rule: string, t: number, reason: string, text: string, detail?: string, until?: number, happened?: string[], people?: string[], through?: string}} Finding */
 /** @typedef {{stage: string, passed: boolean, verdicts: Finding[]}} StageResult */
 
-const BY_HAND = "(by hand)";
+export const BY_HAND = "(by hand)";
 
 const REASONS = [
   { name: "maintenance", label: "the maintenance window {detail} covers the alarm" },
