@@ -4,6 +4,7 @@ import { t, title } from "../base/text.js";
 import { worded } from "../forms/control.js";
 import { repeatInWords } from "../forms/schedule.js";
 import { isObject } from "../forms/value.js";
+import { destinationInWords } from "../on_call/directory.js";
 import { conditionsInWords } from "../rules/conditions.js";
 import { shown } from "../ui/format.js";
 
@@ -29,6 +30,7 @@ const isEmpty = (value) =>
 export function fieldInWords(name, value) {
   if (isEmpty(value)) return "";
   if (PATTERNS.includes(name) && isObject(value)) return conditionsInWords(value);
+  if (name === "receiver" && typeof value === "string") return destinationInWords(value);
   if (name === "rrule") return repeatInWords(value);
   const words = [value].flat();
   if (WORDS.includes(name) && words.every((each) => typeof each === "string")) return words.map((each) => worded(name, each)).join(", ");
