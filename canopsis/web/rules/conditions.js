@@ -52,6 +52,7 @@ export function conditionsInWords(pattern) {
     if (field === "$and") return test.map(conditionsInWords).join(` ${t("and")} `);
     if (field === "$or") return `(${alternatives(test)})`;
     if (field === "$nor" || field === "$not") return t("not ({condition})", { condition: alternatives([test].flat()) });
+    if (field === "tags" && typeof test === "string") return t("Tags include {value}", { value: test });
     return `${fieldTitle(field)} ${testInWords(field, test)}`;
   });
   return words.join(` ${t("and")} `);
