@@ -26,7 +26,7 @@ ENGLISH = {
     "median_to_acknowledge": "Median time to acknowledge",
     "median_to_recover": "Median time to recover",
     "never_acknowledged": "Never acknowledged",
-    "healed_untouched": "Healed untouched",
+    "healed_untouched": "Alarms healed untouched",
     "pages": "Pages",
     "of": "{count} of {total}",
     "per_day": "Incidents per day",

@@ -83,7 +83,7 @@ function Tiles({ report: { current, previous, trends = {} }, alarms }) {
       { ...incidents, acked: "false" },
       trends.never_acknowledged,
     ],
-    [t("Healed untouched"), (each) => share(each.healed_untouched, each.alarms), alarms({ state: "0", acked: "false" })],
+    [t("Alarms healed untouched"), (each) => share(each.healed_untouched, each.alarms), alarms({ state: "0", acked: "false" })],
     [t("Pages"), (each) => count(each.pages), sent, trends.pages],
   ];
   return html`<div class="tiles">${tiles.map(

@@ -53,7 +53,7 @@ def test_the_summary_compares_the_main_figures_with_the_previous_period():
         f"Median time to acknowledge: 1 min 30 s (before: {UNKNOWN})",
         f"Median time to recover: 1 h (before: {UNKNOWN})",
         "Never acknowledged: 1 of 3 (before: 0 of 1,200)",
-        f"Healed untouched: 33% (before: {UNKNOWN})",
+        f"Alarms healed untouched: 33% (before: {UNKNOWN})",
         f"Pages: {UNKNOWN} (before: {UNKNOWN})",
         "",
         "Compared with May 2026. Days follow the time zone UTC.",
