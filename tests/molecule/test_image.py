@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.checkout import ROOT
+from tests.support.checkout import ROOT, extract_release
 from tests.support.servers import eventually
 
 pytestmark = [
@@ -24,6 +24,7 @@ hosts = importlib.util.module_from_spec(_spec)
 _spec.loader.exec_module(hosts)
 
 BASE, IMAGE, NAME = "localhost/canopsis-base:bookworm", "localhost/canopsis-test:latest", "canopsis-image-test"
+FIRST_RELEASE_WITH_IMAGE, OLD_IMAGE = "fa69a03d", "localhost/canopsis-test:old"
 RUN = ("run", "--hostname", "canopsis", "--stop-timeout", "120", "--volume", f"{NAME}:/opt/canopsis")
 
 
@@ -44,6 +45,16 @@ def build_base(folder):
     podman("import", folder / "base.tar", BASE)
 
 
+def build_image(tag, checkout, folder):
+    settings = hosts.pip_settings()
+    lines = (f"{name.removeprefix('PIP_').lower()} = {value}\n" for name, value in settings.items())
+    (folder / "pip.conf").write_text("[global]\n" + "".join(lines))
+    mounts = {path: path for path in hosts.paths_of(settings.values()) if not path.startswith("/etc/ssl")}
+    mounts[folder / "pip.conf"] = "/etc/pip.conf"
+    volumes = [f"--volume={source}:{target}:ro" for source, target in mounts.items()]
+    podman("build", "--format=docker", "--network=host", f"--build-arg=BASE={BASE}", *volumes, "--tag", tag, checkout)
+
+
 @pytest.fixture(scope="module", autouse=True)
 def image(tmp_path_factory):
     folder = tmp_path_factory.mktemp("image")
@@ -51,23 +62,16 @@ def image(tmp_path_factory):
     if not hosts.works(["podman", "image", "exists", BASE]):
         build_base(folder)
     hosts.fit_engine("podman", BASE)
-
-    settings = hosts.pip_settings()
-    lines = (f"{name.removeprefix('PIP_').lower()} = {value}\n" for name, value in settings.items())
-    (folder / "pip.conf").write_text("[global]\n" + "".join(lines))
-    mounts = {path: path for path in hosts.paths_of(settings.values()) if not path.startswith("/etc/ssl")}
-    mounts[folder / "pip.conf"] = "/etc/pip.conf"
-    volumes = [f"--volume={source}:{target}:ro" for source, target in mounts.items()]
-    podman("build", "--format=docker", "--network=host", f"--build-arg=BASE={BASE}", *volumes, "--tag", IMAGE, ROOT)
+    build_image(IMAGE, ROOT, folder)
     remove_container_and_volume()
     yield
     remove_container_and_volume()
-    podman("rmi", IMAGE)
+    podman("rmi", "--ignore", IMAGE, OLD_IMAGE)
 
 
-def start(*options):
+def start(*options, image=IMAGE):
     podman("rm", "--ignore", NAME)
-    podman(*RUN, "--detach", "--name", NAME, *options, IMAGE)
+    podman(*RUN, "--detach", "--name", NAME, *options, image)
     eventually(lambda: "Canopsis is ready" in logs() or not is_running(), 900)
     assert is_running(), logs()
     eventually(lambda: hosts.works(["podman", "healthcheck", "run", NAME]), 120)
@@ -128,3 +132,20 @@ def test_the_site_survives_a_killed_container():
     podman("wait", NAME)
     start()
     assert has_first_alarm()
+
+
+def test_the_image_continues_the_site_in_a_volume_of_an_earlier_release(tmp_path):
+    remove_container_and_volume()
+    extract_release(FIRST_RELEASE_WITH_IMAGE, tmp_path / "old")
+    build_image(OLD_IMAGE, tmp_path / "old", tmp_path)
+    start("--network=none", image=OLD_IMAGE)
+    inside("send-event --component first-look --state 2 --output down")
+    eventually(has_first_alarm)
+    assert "runbooks" not in inside("canopsis --help")
+    podman("stop", NAME)
+
+    start("--network=none")
+    assert "runbooks" in inside("canopsis --help")
+    assert has_first_alarm()
+    inside("send-event --component second-look --state 2 --output down")
+    eventually(lambda: "second-look" in inside("canopsis alarms"))

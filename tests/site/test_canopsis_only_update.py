@@ -4,7 +4,6 @@ The tests are one story, in the order of this file.
 """
 
 import shutil
-import subprocess
 
 import pytest
 
@@ -13,6 +12,7 @@ from canopsis.store.mongo.settings import DAY
 from tests.site.building import change_comment
 from tests.site.local_site import CHECKOUT, free_ports
 from tests.site.test_update import AS_USER, USER, OldSite
+from tests.support.checkout import extract_release
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
@@ -28,9 +28,7 @@ def single_host(scratch):
     home.mkdir(parents=True)
     if AS_USER:
         shutil.chown(home, USER)
-    (folder / "released").mkdir()
-    packed = subprocess.run(["git", "archive", LAST_RELEASE], cwd=CHECKOUT, capture_output=True, check=True)
-    subprocess.run(["tar", "-x", "-C", folder / "released"], input=packed.stdout, check=True)
+    extract_release(LAST_RELEASE, folder / "released")
     for name in ("new", "changed"):
         shutil.copytree(CHECKOUT, folder / name, ignore=shutil.ignore_patterns(".*", "log", "tests", "__pycache__"))
     for package in ("canopsis", "mongodb", "erlang", "rabbitmq-server", "collectd"):

@@ -20,6 +20,7 @@ from tests.site import old_program_services
 from tests.site.local_site import BUILD_SECONDS, CHECKOUT, LocalSite, eventually, free_ports, run
 from tests.site.old_manual import Reader
 from tests.site.old_program import PASSWORD, Program, check, lost
+from tests.support.checkout import extract_release
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
@@ -182,10 +183,7 @@ def checkouts(scratch):
     """A folder with the earlier releases and this checkout, which an ordinary user can read."""
     shutil.copytree(CHECKOUT, scratch / "new", ignore=shutil.ignore_patterns(".*", "log", "tests", "__pycache__"))
     for release in VARIABLES:
-        packed = subprocess.run(["git", "archive", release], cwd=CHECKOUT, capture_output=True, check=False)
-        assert packed.returncode == 0, f"this clone lacks the commit {release}: git fetch --unshallow"
-        (scratch / release).mkdir()
-        subprocess.run(["tar", "-x", "-C", scratch / release], input=packed.stdout, check=True)
+        extract_release(release, scratch / release)
     return scratch
 
 

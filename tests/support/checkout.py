@@ -17,6 +17,14 @@ def git(*arguments):
     return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False).stdout
 
 
+def extract_release(commit, folder):
+    """Write the files of an earlier commit into a new folder."""
+    packed = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=False)
+    assert packed.returncode == 0, f"this clone lacks the commit {commit}: git fetch --unshallow"
+    folder.mkdir()
+    subprocess.run(["tar", "-x", "-C", folder], input=packed.stdout, check=True)
+
+
 def files(*patterns):
     """Return the files that match one of ``patterns``, including untracked ones."""
     listed = git("ls-files", "--cached", "--others", "--exclude-standard", "-z", "--", *patterns)
