@@ -196,7 +196,10 @@ class Run:
             hops = pairwise(_CHAIN)
             return each and all(found[a]["forwarded"] == found[b]["in"] for a, b in hops)
 
-        return bool(wait.until(settled, DRAIN_SECONDS))
+        is_balanced = wait.until(settled, DRAIN_SECONDS)
+        if not is_balanced:
+            print(f"{self.case.title()}: the engines' counters do not add up: {self.site.counters(self.db)}")
+        return is_balanced
 
     def _cpu(self) -> dict[str, float]:
         return self.site.cpu(self.db) | {"load": cpu_seconds(["self"])}  # type: ignore[list-item]

@@ -129,7 +129,8 @@ def measure_rate(run: SiteRun) -> Row:
     # The site's own events, such as the states of business services, are stored too and must not raise the rate.
     share = min(1.0, found["sent"] / run.stored())
     is_right = found["lost"] == 0 and found["balanced"]
-    return {"events/s": found["events/s"] * share, "right": is_right} | run.meter.per_event(run.loaded_events * share)
+    row = {"events/s": found["events/s"] * share, "lost": found["lost"], "right": is_right}
+    return row | run.meter.per_event(run.loaded_events * share)
 
 
 def measure_empty(site: Site, zones: int, seconds: float) -> Row:
