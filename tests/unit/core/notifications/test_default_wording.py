@@ -11,6 +11,7 @@ import pytest
 from canopsis.core.notifications.context import index_person_names, with_names
 from canopsis.core.notifications.rule import DEFAULT_RULE
 from canopsis.core.on_call.contact import Contact
+from canopsis.core.recent_changes import build_changes
 from canopsis.notifiers.texts import tone_of
 from canopsis.notifiers.webhook import body_of
 from tests.support.messages import GROUP, LINK, PROBLEM, message
@@ -224,3 +225,47 @@ def test_terminal_escapes_in_an_output_are_shown_as_text():
     text = message(output="\x1b[2Jfull", long_output="\x1b]0;title\x07").text
     assert "\x1b" not in text
     assert "\\u001b[2Jfull" in text
+
+
+def test_the_closing_of_a_cancelled_alarm_names_who_cancelled_it():
+    assert message("resolve", cancel=ANN).content.reason.startswith("Ann cancelled this alarm")
+
+
+@pytest.mark.parametrize(
+    ("kind", "occasion", "in_subject", "in_body"),
+    [
+        ("page", "problem", "(paged by Ann)", "Ann paged you"),
+        ("escalate", "escalation", "(escalated by Ann)", "Ann escalated to you"),
+        ("page", "handover", "(paged by Ann)", "You are now on call. Ann paged the person before you"),
+        ("page", "fallback", "(fallback)", "You are the fallback recipient. Ann could not reach team:dba"),
+    ],
+)
+def test_a_page_by_hand_shows_its_author_and_note(kind, occasion, in_subject, in_body):
+    request = {"kind": kind, "to": ["team:dba"], "author": "Ann", "note": "Is this yours?", "at": CREATED}
+    sent = message(context={"occasion": occasion, "request": request})
+    assert in_subject in sent.subject
+    assert sent.content.reason == f'{in_body}: "Is this yours?"'
+
+
+def test_the_body_names_the_runbooks_of_the_alarm():
+    assert "What to do: Free disk space" in message(context={"runbooks": ["Free disk space"]}).details
+
+
+@pytest.mark.parametrize(("offset", "when"), [(-720, "12m before"), (120, "2m into")])
+def test_the_body_lists_three_recent_changes_and_counts_the_rest(offset, when):
+    hosts = {f"component:web{number}": f"web{number}" for number in range(5)}
+    changes = build_changes(hosts, t=CREATED + offset, summary="Deployed shop 4.2", author="Ann")
+    listed = [f"Changed: web{number}, {when} the alarm: Deployed shop 4.2 (Ann)" for number in range(3)]
+    assert replace(PROBLEM, changes=tuple(changes)).details[-4:] == [*listed, "More changes: 2"]
+
+
+@pytest.mark.parametrize(("happened", "status"), [("statedec", "OK"), ("reminder", "CRITICAL")])
+def test_a_business_service_that_is_still_down_is_left_out_only_at_the_moment_of_recovery(happened, status):
+    group = GROUP | {"alarms": 1, "burning": 1, "affected_count": 1, "affected": ["Shop"]}
+    assert message(happened, state=0, followers=group).subject.startswith(status)
+
+
+def test_the_report_of_a_problem_that_has_cleared_is_marked_as_past_and_asks_for_nothing():
+    sent = message(context={"past": {"state": 2, "seconds": 20}})
+    assert (sent.is_past, sent.needs_attention) == (True, False)
+    assert not PROBLEM.is_past
