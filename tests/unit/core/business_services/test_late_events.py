@@ -231,3 +231,12 @@ def test_an_edited_graph_equals_one_built_from_scratch():
 def test_an_outage_within_one_second_leaves_no_interval(evidence):
     report_outage(evidence, 10, 10)
     assert replayed(evidence) == {1: "up"}
+
+
+def test_a_maintenance_window_needs_a_replay_only_from_before_its_start(evidence):
+    graph = loaded_graph([service("shop", {"entity": "h0"})])
+    graph.settle()
+    evidence.journal.append(("own", "shop"), EXCUSED._replace(state=0), 30)
+    changes = ChangedInputs(graph, evidence, after=5)
+    assert changes.may_affect(graph.nodes["shop"], 29)
+    assert not changes.may_affect(graph.nodes["shop"], 30)

@@ -7,8 +7,9 @@ from canopsis.core.alarms.alarm import SYSTEM, Cause, Followers
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.ack import Ack
+from canopsis.core.event_types.alerts import NEW_ALERT
 from canopsis.core.event_types.group import Group, Ungroup
-from canopsis.core.event_types.regroup import GroupMembership, Regroup
+from canopsis.core.event_types.regroup import GroupMembership, Regroup, open_as_follower
 from canopsis.core.event_types.snooze import Snooze
 from tests.support.core_samples import NOW, act, alarm_after, apply, check
 
@@ -62,3 +63,16 @@ def test_operator_can_group_and_ungroup_an_alarm():
 def test_grouping_under_itself_or_the_same_cause_has_no_effect(cause):
     placed = alarm_after(act(Group, 1, "g", cause="other"), alarm=ALARM)
     assert apply(act(Group, 2, "h", cause=cause), placed) is None
+
+
+def test_an_alarm_that_opens_as_a_follower_joins_when_its_event_is_processed():
+    change = open_as_follower(apply(check(2, 0, "e1"), None), FOLLOWER.cause, NOW + 30)
+    assert (change.alarm.cause.alarm_id, change.alarm.cause.since) == ("sw", NOW + 30)
+    assert steps(change.alarm) == ["join sw"]
+    assert list(change.steps) == change.alarm.steps
+
+
+def test_a_new_alert_of_a_follower_appears_in_its_history():
+    follower = alarm_after(check(2, 0, "e1", alert_fingerprint="a"), regroup(1, "sw"))
+    change = apply(check(2, 5, "e2", "Disk full", alert_fingerprint="b"), follower)
+    assert [(step.type, step.message) for step in change.steps] == [(NEW_ALERT, "Disk full")]

@@ -523,3 +523,9 @@ def _without_type(item: PerfData) -> tuple[Any, ...]:
 def test_the_hint_for_a_bad_minimum_asks_for_a_number():
     _, [warning] = read("a=1;;;x")
     assert warning.endswith("use a number")
+
+
+@pytest.mark.parametrize("field", ["warn", "crit"])
+@pytest.mark.parametrize(("threshold", "is_valid"), [("10:20", True), ("@5", True), ("high", False), ("", False)])
+def test_only_a_nagios_range_is_accepted_unchanged_as_a_threshold(field, threshold, is_valid):
+    assert perfdata.is_normalised(PerfData("load", 1.0, **{field: threshold})) == is_valid

@@ -400,3 +400,12 @@ def test_removing_an_unknown_alarm_changes_nothing():
     scenario.set_state("web"), scenario.set_state("web/disk")
     scenario.causes.remove("db")
     assert (scenario.causes.settle(scenario.now), scenario.groups()) == (set(), {"web": ["web/disk"]})
+
+
+def test_a_business_service_that_stays_down_leaves_a_member_that_no_longer_causes_it():
+    scenario, shop = storm("db"), {"id": "shop", "name": "Shop"}
+    scenario.set_state("services/shop", business_service=shop | {"causes": [{"name": "db", "alarm_id": "db"}]})
+    scenario.set_state("db", 0)
+    assert scenario.groups() == {"db": ["services/shop"]}
+    scenario.set_state("services/shop", business_service=shop)
+    assert scenario.groups() == {}

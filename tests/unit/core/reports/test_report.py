@@ -143,3 +143,7 @@ def test_a_schedule_mails_the_last_period_that_has_ended_in_its_zone(every, name
 def test_changing_report_settings_invalidates_stored_summaries():
     by_city = ReportSettings(id="default", site_info="city")
     assert len({each.fingerprint for each in (DEFAULT_SETTINGS, PARIS, by_city)}) == 3
+
+
+def test_a_report_has_no_trends_before_anything_is_counted():
+    assert find_trends(report(counted_until=None)) == {}

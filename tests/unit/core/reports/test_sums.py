@@ -85,3 +85,18 @@ def test_trimming_the_per_check_counts_keeps_the_totals():
     sums = Sums(counts={"alarms": 6}, alarms_by_check={"noisy": 5, "quiet": 1}, pages_by_check={"quiet": 1})
     sums.drop_quieter_checks()
     assert sums == Sums(counts={"alarms": 6}, alarms_by_check={"noisy": 5})
+
+
+@pytest.mark.parametrize(
+    ("stored", "run", "expected"),
+    [
+        (alarm(), {"state": "succeeded", "saved_page": True}, [1, 1, 1]),
+        (alarm(), {"state": "succeeded"}, [1, 1, 0]),
+        (alarm(), {"state": "failed"}, [1, 0, 0]),
+        (alarm(state=2), {"state": "succeeded"}, [1, 0, 0]),
+        (alarm(step("ack", 5)), {"state": "succeeded"}, [1, 0, 0]),
+    ],
+)
+def test_a_repair_is_a_successful_automatic_run_whose_alarm_cleared_unacknowledged(stored, run, expected):
+    counts = summed(stored | {"automatic_run": run})[EVERYTHING].counts
+    assert [counts.get(name, 0) for name in ("automatic_runs", "repairs", "pages_saved")] == expected

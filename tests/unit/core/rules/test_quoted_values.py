@@ -8,6 +8,8 @@ import msgspec
 import pytest
 
 from canopsis.api.rules.crud import parse_submitted_rule
+from canopsis.core.alarms.flapping_rule import FlappingRule
+from canopsis.core.rules.ambiguities import describe_ambiguity, find_ambiguities
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import ConfigObject, parse
 from canopsis.errors import InputError
@@ -69,3 +71,10 @@ def test_a_pattern_that_can_never_match_is_rejected_on_save_but_not_on_load(patt
 
 def test_a_pattern_may_compare_status_with_arbitrary_text():
     assert flapping(pattern={"status": {"$ne": "firing"}}).pattern == {"status": {"$ne": "firing"}}
+
+
+def test_the_warning_about_a_stored_ambiguous_duration_says_what_to_write():
+    [error] = find_ambiguities(kinds()["flapping-rule"], parse(FlappingRule, FLAPPING | {"within": "1M"}))
+    problem, advice = describe_ambiguity(error).split("; write ")
+    assert problem == "within: '1M'"
+    assert "1m" in advice

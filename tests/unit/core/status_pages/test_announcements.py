@@ -5,8 +5,8 @@ from datetime import UTC, datetime
 import pytest
 
 from canopsis.core.schedules.schedule import Period
-from canopsis.core.status_pages.announcements import announce_update, compare_work
-from canopsis.core.status_pages.planned_work import PlannedWork, upcoming_work
+from canopsis.core.status_pages.announcements import announce_change, announce_update, compare_work
+from canopsis.core.status_pages.planned_work import PlannedWork, next_work, upcoming_work
 from canopsis.core.status_pages.status_page import AffectedService, IncidentUpdate, PublicService, StatusPage
 
 DAY = 86_400
@@ -56,3 +56,25 @@ def test_whoever_received_the_first_update_also_receives_the_last(first, recipie
 def test_services_with_the_same_name_are_told_apart_by_their_group():
     services = [PublicService(business_service=each, name="API", group=each.upper()) for each in ("eu", "us")]
     assert StatusPage(id="p", title="P", services=services).names_of(["us"]) == "API (US)"
+
+
+def test_postponed_work_is_announced_with_its_old_period():
+    [change], _ = compare_work([work(2)], [work(3)], now=0)
+    assert change.previous_period == work(2).period
+
+
+def test_work_that_moves_to_another_service_is_queued_once_for_the_subscribers_of_both():
+    on_wiki = PlannedWork(window="w", period=work(2).period, services=["wiki"])
+    [change], _ = compare_work([work(2)], [on_wiki], now=0)
+    first, after_crash = (announce_change(change, "p", now) for now in (0, 60))
+    assert (first.services, change.previous_period) == (["shop", "wiki"], None)
+    assert after_crash.id == first.id
+
+
+def test_work_that_is_postponed_by_a_month_leaves_the_page_but_is_not_announced_as_cancelled():
+    page = StatusPage(id="p", title="P", services=[PublicService(business_service="shop", name="Shop")])
+    start, stop = (datetime.fromtimestamp(each, UTC) for each in work(32).period)
+    windows = [{"id": "w", "start": start, "stop": stop, "business_services": ["shop", "internal"], "saved": 0}]
+    assert upcoming_work(page, windows, now=0) == []
+    [change], _ = compare_work([work(2)], next_work(page, windows, now=0), now=0)
+    assert (change.kind, change.work) == ("work_changed", work(32))

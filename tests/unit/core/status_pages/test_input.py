@@ -39,3 +39,11 @@ def test_an_invalid_address_is_rejected(address):
 def test_a_subscriber_can_follow_only_the_services_of_the_page():
     with pytest.raises(InputError, match="Use one of: shop"):
         parse_services(StatusPage(**PAGE), ["wiki"])
+
+
+@pytest.mark.parametrize(
+    ("field", "valid"), [("embed_in", "https://example.org"), ("subscriber_domains", "example.org")]
+)
+def test_an_error_in_a_list_names_the_invalid_item(field, valid):
+    with pytest.raises(InputError, match=rf"^{field}\[1\]"):
+        StatusPage(**PAGE, **{field: [valid, "example"]}).check()
