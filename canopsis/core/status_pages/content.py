@@ -99,13 +99,16 @@ def build_row(
     # Just after midnight, cached days lack the new one.
     cached = {each.day: each for each in days}
     by_date = {day: cached.get(day) or Day(day, "no_data", Totals()) for day in spans}
+    today = max(spans)
     reported: Condition = "operational"
     for incident in incidents:
         for period, state in incident.reported_states(service.business_service):
             if period.stop == inf:
                 reported = worst_of(reported, state)
             for day, span in spans.items():
-                if int(period.start) <= span.stop and span.start < period.stop:
+                # Today's span ends at the start of the current second, so a new update can be later than that.
+                has_begun = day == today or period.start < span.stop
+                if has_begun and span.start < period.stop:
                     by_date[day] = _with_incident(by_date[day], incident.latest.title, state)
     return ServiceRow(service, measured, reported, list(by_date.values()))
 

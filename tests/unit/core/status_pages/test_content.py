@@ -71,3 +71,9 @@ def test_groups_keep_their_order_and_show_their_worst_state():
 )
 def test_the_banner_is_never_green_while_an_incident_is_open(measured, phase, banner):
     assert overall_condition([shop_row(measured=measured)], incidents(update(1, phase))) == banner
+
+
+@pytest.mark.parametrize("published", [pytest.param(3, id="at midnight"), pytest.param(4, id="just now")])
+def test_an_incident_published_today_colours_only_today(published):
+    row = shop_row(update(published, shop="outage"))
+    assert [each.condition for each in row.days[-2:]] == ["operational", "outage"]
