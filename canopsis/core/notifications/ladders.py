@@ -118,6 +118,9 @@ class _LadderSender:
         if not delays:
             notice.record(self._now, Verdict("no_channel", person.name or person.id))
             delays = dict.fromkeys(defaults, 0.0)
+            if not defaults:
+                # Nothing is sent, so no delivery result will move the escalation on.
+                notice.wake_by(self._now + 1)
 
         started_at = self._now if page.is_first or recipient.ladder is None else recipient.ladder.started_at
         ladder = Ladder(

@@ -267,9 +267,8 @@ class _Round:
             and (recipient.page.result is not DeliveryResult.DELIVERED or recipient.ladder)
         ]
         outbox_ids = {name for _, recipient, _ in undelivered for name in recipient.undelivered()}
-        if not outbox_ids:
-            return
-        results = self._records.delivery_results(outbox_ids)
+        # A ladder without a usable channel has failed, although it has nothing in the outbox.
+        results = self._records.delivery_results(outbox_ids) if outbox_ids else {}
         for notice, recipient, page in undelivered:
             if recipient.ladder is None:
                 result = results.get(page.notification_id, page.result)
