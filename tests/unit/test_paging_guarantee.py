@@ -272,6 +272,13 @@ class TestNewEvidence:
         received = pages(*storm, Act(MINUTE, "sw", "cancel"), Report(20 * MINUTE, "db", CRITICAL))
         assert [each.minute for each in received[:2]] == [0, 20]
 
+    @pytest.mark.parametrize(("fails_at", "paged_at"), [(1, [0, 25]), (15 * MINUTE, [0, 15, 25, 30])])
+    def test_the_end_of_a_snooze_pages_only_for_followers_that_it_alone_muted(self, fails_at, paged_at):
+        mutes = (Act(MINUTE, "sw", "ack"), Act(20 * MINUTE, "sw", "snooze", duration=10 * MINUTE))
+        never_muted = Report(25 * MINUTE, "web", CRITICAL)
+        received = pages(Report(0, "sw", CRITICAL), Report(fails_at, "db", CRITICAL), *mutes, never_muted)
+        assert [each.minute for each in received if each.destination == ALICE] == paged_at
+
     def test_the_timeout_of_a_rule_for_followers_ends_the_acknowledgement_of_their_cause(self):
         rule = replace(ON_CALL, team="dba", ack_timeout=20 * MINUTE)
         received = pages(Report(0, "sw", CRITICAL), Report(1, "db", CRITICAL), Act(MINUTE, "sw", "ack"), rules=(rule,))

@@ -40,6 +40,7 @@ from canopsis.core.notifications.routing import is_relevant, route_change
 from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, KIND, NotificationRule
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.on_call.addresses import Address, address_of
+from canopsis.core.on_call.channels import Channel
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.rules.rule import parse
@@ -111,6 +112,7 @@ class Desk:
         self.records = MemoryRecords()
         self.alarms = self.records.alarm_by_id
         self.grouped_until: float | None = None
+        self.round_options: dict[str, Any] = {}
         self.messages: list[OutgoingMessage] = []
         self._marks = {}
 
@@ -142,7 +144,8 @@ class Desk:
         alert = snapshot_alert(alarm) | {"event_id": event_id, "steps": [{"type": word} for word in words.split()]}
         event = normalise(SOURCE | {"event_id": event_id, "state": alarm.state}, self.now)
         change = route_change(event, alert, self.rules, notified_by=(), now=self.now).change
-        self.change = structs.replace(change, to=to, alone=alone, from_message=from_message)
+        opened_on = alarm.entity_id if "opened" in words.split() else ""
+        self.change = structs.replace(change, opened_on=opened_on, to=to, alone=alone, from_message=from_message)
         return self.round(self.change)
 
     def ack(self, name: str = "a", **fields: Any) -> list[str]:
@@ -169,6 +172,7 @@ class Desk:
             woken=[*due, *woken],
             now=self.now,
             grouped_until=self.grouped_until,
+            **self.round_options,
         )
         self.records.encoded |= {name: msgspec.json.encode(notice) for name, notice in result.notices.items()}
         self.records.destination_of |= {message.id: message.destination for message in result.messages}
@@ -354,6 +358,13 @@ def test_first_message_waits_a_bounded_time_for_grouping():
     assert desk.open() + desk.wait(5) + desk.wait(29) == []
     assert desk.wait(1) == ["a opened > pager"]
     assert desk.why() == ["young", "told"]
+
+
+def test_first_message_waits_two_minutes_for_a_known_cause_to_be_stored():
+    desk = Desk(rule(after=0))
+    desk.grouped_until, desk.round_options = desk.now, {"joining": ["a"]}
+    assert desk.open() + desk.wait(2 * MINUTE - 1) == []
+    assert desk.wait(1) == ["a opened > pager"]
 
 
 def test_an_operator_sends_an_alarm_once_to_each_receiver():
@@ -910,6 +921,69 @@ def test_a_flapping_cause_is_paged_on_group_growth_without_waiting_for_the_rule_
     assert desk.wait(5) + desk.wait(2 * MINUTE) == ["sw opened flapping > pager"]
     desk.alarms["sw"] = structs.replace(desk.alarms["sw"], followers=Followers(9, 9, 9, 2, "parent", "sw"))
     assert desk.open(**following()) == ["sw reminder > pager"]
+
+
+def test_only_an_alarm_whose_cause_was_deleted_pages_for_itself():
+    desk = Desk(rule(after=0))
+    desk.round_options = {"ungroups_orphans": True}
+    assert desk.open("sw") + desk.open("a", **following("sw")) == ["sw opened > pager"]
+    assert desk.open("b", **following("deleted")) == ["b opened > pager"]
+
+
+def test_a_new_alert_on_a_follower_is_paged_although_its_cause_is_acknowledged():
+    desk = Desk(rule(after=0))
+    assert desk.open("sw") + desk.open(**following()) + desk.ack("sw") + desk.wait(HOUR) == ["sw opened > pager"]
+    assert desk.happen("newalert") == ["sw reminder > pager"]
+
+
+def test_the_page_of_a_cause_does_not_cover_a_short_failure_of_a_check_that_was_ok_since():
+    desk = Desk(rule(after=0))
+    desk.open("sw")
+    desk.wait(2 * MINUTE)
+    desk.grouped_until = desk.now
+    assert desk.open(last_ok=MONDAY + MINUTE) + desk.wait(20) == []
+    sent = desk.happen("statedec resolve", state=0, open=False, **following(since=desk.now))
+    assert sent == ["a opened resolve > pager"]
+
+
+def test_replaying_the_return_of_a_problem_after_a_crash_does_not_delay_its_escalation():
+    desk = Desk(rule(after=0, escalate=[{"after": "3m", "to": ["boss"]}, {"after": "2m", "to": ["room"]}]))
+    for name in ("first", "second"):
+        desk.open(name, entity_id="db")
+        desk.end(name)
+        desk.wait(90)
+    before_crash = desk.records.encoded["second/r"]
+    desk.open("third", entity_id="db")
+    assert desk.messages[-1].destination == "boss"
+    # The sender stores the notice of the new alarm first.
+    desk.records.encoded["second/r"] = before_crash
+    desk.now += MINUTE
+    assert desk.round(desk.change) == []
+    assert desk.wait(MINUTE) == ["third escalation > room"]
+
+
+def test_a_chat_room_in_both_the_rule_and_the_fallback_gets_one_message_that_nobody_was_reached():
+    desk = Desk(rule(after=0, to=["rota:ops/3", "pager", "room"]), fallback=["room"])
+    assert desk.open() == ["a opened > pager room"]
+    assert [each.context.occasion for each in desk.messages] == ["problem", "fallback"]
+
+
+def test_a_rule_that_names_nobody_does_not_remind_a_fallback_that_was_never_paged():
+    desk = Desk(rule(after=0), rule("owner", after=0, to=["alarm:owner"], repeat="5m"), fallback=["boss"])
+    assert desk.open() + desk.wait(5 * MINUTE) == ["a opened > pager"]
+
+
+def test_the_fallback_is_paged_again_when_a_flapping_alarm_stays_down():
+    desk = Desk(rule(after=0, to=["rota:ops/3"]), fallback=["boss"])
+    desk.open(unstable=UnstableMark(FLAPPING, "f", MONDAY + HOUR))
+    assert desk.wait(5 * MINUTE - 1) == []
+    assert desk.wait(1) == ["a reminder > boss"]
+
+
+def test_the_next_step_follows_at_once_if_no_channel_of_a_person_can_be_used():
+    without_phone = Contact(id="ann", to=["sms"], channels=[Channel(to="sms")])
+    desk = Desk(rule(after=0, to=["contact:ann"], **TO_BOSS), contacts={"ann": without_phone}, phone_receivers={"sms"})
+    assert desk.open() + desk.wait(1) == ["a escalation > boss"]
 
 
 def upgraded(*rules: dict[str, Any], last_messages=None, **stored: Any) -> Desk:

@@ -54,6 +54,8 @@ def test_templates_can_use_alert_and_entity_fields():
         ({"on": []}, "on", "length >= 1"),
         ({"subject": "{{"}, "subject", "a template"),
         ({"body": "{{"}, "body", "a template"),
+        ({"notifier": "", "to": ["chat"], "ack_timeout": "4m"}, "ack_timeout", "from 5m to 30d"),
+        ({"notifier": "", "to": ["chat"], "ack_timeout": "31d"}, "ack_timeout", "from 5m to 30d"),
     ],
 )
 def test_invalid_rule_is_rejected_with_the_allowed_values(fields, field, allowed):

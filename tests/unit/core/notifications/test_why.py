@@ -21,6 +21,7 @@ from canopsis.core.alarms.alarm import (
 )
 from canopsis.core.decoding.envelope import Decision
 from canopsis.core.lifecycle.circumstances import TimingRules
+from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.notice import LogEntry, Notice, Phase, Recipient
 from canopsis.core.notifications.verdicts import STAGES, Verdict
@@ -162,6 +163,14 @@ def test_the_escalation_forecast_is_bounded_and_does_not_modify_notification_sta
     found = forecast(Scenario({"r0": ready}, DIRECTORY, [alarm()], [notice]), alarm(), NOW)
     assert describe_plan(found) == ["0 opened chat", "60 escalation pager", "120 escalation pager"]
     assert msgspec.json.encode(notice) == before
+
+
+def test_the_forecast_for_an_alarm_that_has_just_opened_waits_for_the_full_delay():
+    (ready,) = rules({"to": ["chat"], "after": "2m"}).rules
+    opening = AlarmChange("a", "e", words=("opened",), triggered=("r0",), state=2, at=NOW, opened_on="x")
+    new = alarm(created=NOW, updated=NOW)
+    found = forecast(Scenario({"r0": ready}, DIRECTORY, [new]), new, NOW, changes=[opening])
+    assert describe_plan(found) == ["0 young", "120 opened chat"]
 
 
 def test_a_forecast_shows_a_handover_at_its_time_while_another_rule_still_escalates():
