@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import tempfile
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -15,6 +15,7 @@ from figures import cpu_seconds, listeners
 
 from canopsis.client.apiclient import Api
 from canopsis.engines.chain import default_chain
+from canopsis.engines.registry import registry
 from canopsis.ops import wait
 from canopsis.ops.config_files import files, settings
 from canopsis.ops.prefix import Prefix
@@ -25,7 +26,9 @@ from canopsis.store.history import event_log
 from canopsis.store.mongo import client
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.settings import StoreSettings
+from canopsis.transport.connection import connect
 from canopsis.transport.settings import AmqpSettings
+from canopsis.transport.topology import depth
 
 if TYPE_CHECKING:
     from tests.support.servers import MongoDB, RabbitMQ
@@ -127,6 +130,14 @@ def filled(site: Site, count: int) -> Site:
     return replace(site, kept=(event_log.COLLECTION, event_log.PROGRESS, metrics.HOURLY, metrics.NAMES))
 
 
+def purge_queues(site: Site, chain: ChainSettings) -> None:
+    """Drop the events that were between two engines when the last run stopped. They would unbalance the counters."""
+    with closing(connect(site.amqp, "benchmark")) as connection:
+        for queue in chain.topology(registry()).queues:
+            if depth(connection, queue.name) is not None:
+                connection.channel().queue_purge(queue.name)
+
+
 @contextmanager
 def own_engines(
     site: Site, chain: ChainSettings, prepare: Callable[[Store], object] | None = None, workers: int = 1
@@ -137,6 +148,7 @@ def own_engines(
     """
     from tests.support.chain_processes import Chain  # noqa: PLC0415 - only some runs need it
 
+    purge_queues(site, chain)
     with client.opened(site.store) as db:
         for name in {*db.list_collection_names()} - {*site.kept}:
             db.drop_collection(name)
