@@ -13,7 +13,10 @@ TESTS = (
     *("-m", "not long", "tests/unit/core", "tests/unit/engines", "tests/unit/sources", "tests/unit/notifiers"),
     *("tests/unit/api/http/test_parameters.py", "tests/unit/api/http/test_reading.py"),
     "tests/unit/api/auth/test_roles.py",
+    "tests/unit/api/status/test_routes.py",
+    "tests/unit/client/test_sending.py",
     "tests/unit/test_paging_guarantee.py",
+    "tests/unit/test_personal_paging.py",
     "tests/unit/test_paging_simulator.py::test_days_that_once_broke_the_guarantee_keep_it",
 )
 
