@@ -47,6 +47,15 @@ def spread(count: int, points: list[Point], chance: random.Random) -> list[Point
     return [points[int((part + chance.random()) * len(points) / count)] for part in range(count)]
 
 
+def find_differences(expected, found, path="") -> Iterator[str]:
+    """Yield a line for each field that differs. pytest would cut the comparison of such large documents short."""
+    if isinstance(expected, dict) and isinstance(found, dict):
+        for key in expected | found:
+            yield from find_differences(expected.get(key, "(missing)"), found.get(key, "(missing)"), f"{path}/{key}")
+    elif expected != found:
+        yield f"{path}: {found!r} instead of {expected!r}"
+
+
 @pytest.fixture(scope="module")
 def undisturbed_run(browser, server_pool, tmp_path_factory):
     """The final state of a run without kills, and the crash points that its engines passed."""
@@ -92,5 +101,6 @@ def test_the_final_state_is_the_same_when_every_engine_is_killed_fifty_times(
         sys.stdout.writelines(
             f"{count} killed in a {work}, {where}\n" for (work, where), count in sorted(fatal.items())
         )
-        assert telling.end() == end
+        differences = list(find_differences(end, telling.end()))
+        assert not differences, "\n".join(differences)
     assert {work for work, _ in fatal} == set(KILLS)
