@@ -21,6 +21,7 @@ from canopsis.core.decoding.envelope import Envelope, Suppression
 from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.check import Check
+from canopsis.core.event_types.noevents import NoEvents
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Action, Event
 from canopsis.core.lifecycle import ACTING, UNPUBLISHED_FIELDS, apply, can_skip_lifecycle, outcome_of
@@ -52,8 +53,14 @@ _MAX_DELAY = 3.2e7
 MAX_CACHED_ENTITIES = 1_000_000
 """The cache is cleared when it holds this many entities."""
 
+OK_SEARCH_PERIOD = 86_400.0
+"""Seconds of the event log in which a restarted worker searches for the check result before a failure."""
+
+MAX_OK_SEARCHES = 20
+"""A batch that needs more searches makes none, because they would slow down a storm."""
+
 ASSUMED_OK_BEFORE = 600.0
-"""A check whose history a restart has erased is assumed to have been OK this many seconds before it failed.
+"""A check whose last OK is still unknown is assumed to have been OK this many seconds before it failed.
 
 An old alarm of its host then cannot hide it, while the alarms of an outage that has just begun are still grouped.
 """
@@ -80,7 +87,8 @@ class _CachedEntity:
         since: ``newest`` may miss results received before this Unix time. 0 once they were read from the event log.
         unwritten: The number of check results received since the alarm was last written to the database.
         swings: The flapping history of its last resolved alarm, or UNSET until it is loaded.
-        last_ok: The timestamp of the newest OK check that this process has seen, or 0.
+        last_ok: The timestamp of the newest OK check that this process knows, or 0.
+        has_logged_checks: Whether the search for its last OK found any check result. None before that search.
         unrecovered: Its last alarm, if that was closed while its check still failed and no other has opened since.
         soft_since: The timestamp of its first soft failure. It is out of date unless it is later than ``last_ok``.
     """
@@ -91,6 +99,7 @@ class _CachedEntity:
     unwritten: int = 0
     swings: FlapHistory | UnsetType | None = UNSET
     last_ok: float = 0.0
+    has_logged_checks: bool | None = None
     unrecovered: Alarm | None = None
     soft_since: float = 0.0
 
@@ -100,6 +109,11 @@ class _CachedEntity:
             self.newest, self.since = None, inf
         if timestamp is not None and (self.newest is None or timestamp > self.newest):
             self.newest = min(timestamp, now)
+
+    @property
+    def needs_ok_search(self) -> bool:
+        is_failing = self.unrecovered is not None or (self.alarm is not None and self.alarm.state != 0)
+        return not is_failing and not self.last_ok and self.has_logged_checks is None
 
     def current(self, now: float) -> Alarm | None:
         """Return the alarm with current ``last_event`` and ``events_count``.
@@ -164,6 +178,7 @@ class AlarmEngine(Engine):
         rules = self._load_timing_rules(events, may_change, ctx)
         topics = self._topics.current(ctx) if may_change else []
         changing = [event for event in events if event.entity_id in may_change]
+        self._load_last_ok(changing, ctx)
         storm = self._storms.load(batch, changing, ctx)
         history = self._load_history(changing, may_change, ctx)
         if history is not None:
@@ -228,6 +243,27 @@ class AlarmEngine(Engine):
         followers = {cause_id: ctx.ask(alarms.open_followers, cause_id) for cause_id in cause_ids}
         return partial(find_ack_timeout, rules, followers=followers)
 
+    def _load_last_ok(self, events: Sequence[Event], ctx: Context) -> None:
+        """Read from the event log when the entities that fail now were last OK, if a restart has erased that."""
+        start = ctx.now - OK_SEARCH_PERIOD
+        if self._since < start:
+            return
+        failing = {event.entity_id for event in events if isinstance(event, (Check, NoEvents)) and event.state}
+        unknown = {entity: start for entity in failing if self._memory[entity].needs_ok_search}
+        if not 0 < len(unknown) <= MAX_OK_SEARCHES:
+            return
+        # A damaged part of the log must not keep an alarm from opening.
+        found = FailedItems().attempt(
+            "the search for the last OK checks", lambda: ctx.ask(event_log.recent_check_results, unknown, ctx.now)
+        )
+        if found is None:
+            return
+        for entity in unknown:
+            known, newest = self._memory[entity], found.get(entity)
+            known.has_logged_checks = newest is not None
+            if newest is not None and newest.state == 0:
+                known.last_ok = newest.timestamp
+
     def _load_history(
         self, events: Sequence[Event], may_change: Collection[str], ctx: Context
     ) -> ProcessedEvents | None:
@@ -265,7 +301,8 @@ class AlarmEngine(Engine):
         entity = work.envelope.entity(own.entity_id)
         last_ok = known.last_ok
         if not last_ok and known.unrecovered is None:
-            last_ok = min(self._since, own.timestamp - ASSUMED_OK_BEFORE)
+            ok_before = OK_SEARCH_PERIOD if known.has_logged_checks is False else ASSUMED_OK_BEFORE
+            last_ok = min(self._since, own.timestamp - ok_before)
         around = AlarmContext(work.rules, entity, known.swings or None, last_ok, known.unrecovered)
         change = apply(own, alarm, self._rules, now, known.newest, around=around)
         if type(own) is Check:

@@ -294,11 +294,14 @@ def test_a_page_still_queued_when_its_alarm_resolves_is_withdrawn(site):
     assert sorted(site.db["notifications"].distinct("state")) == ["sent", "withdrawn"]
 
 
-def test_a_stale_host_alarm_does_not_hide_a_service_after_a_restart(site):
+@pytest.mark.parametrize(("age", "fails_softly_first"), [(4 * MINUTE, False), (12 * MINUTE, True)])
+def test_a_stale_host_alarm_does_not_hide_a_service_after_a_restart(site, age, fails_softly_first):
     site.rule()
     site.check(2, "web")
-    site.run(12 * MINUTE, step=4 * MINUTE)
+    site.run(age, step=4 * MINUTE)
     site.check(0, "web/raid")
+    if fails_softly_first:
+        site.check(2, "web/raid", state_type=0)
     site.restart()
     site.check(2, "web/raid")
     assert site.run(10) == ["first web/raid opened"]

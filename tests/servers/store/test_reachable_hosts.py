@@ -84,10 +84,10 @@ def test_a_dead_switch_with_sixty_hosts_is_one_list_row_in_any_event_order(store
 
 
 def test_grouping_reads_the_event_log_only_when_a_parent_host_is_down(store, monkeypatch):
-    monkeypatch.setattr(event_log, "recent_check_results", lambda *_: pytest.fail("the event log was read"))
     site = Clockwork(store)
     site.check(0, "db", parents=["sw"])
     for name in ("db/sql", "web", "web/http"):
         site.check(2, name)
+    monkeypatch.setattr(event_log, "recent_check_results", lambda *_: pytest.fail("the event log was read"))
     site.wait(LOOKUP)
     assert cause_of(site, "web/http") == "web"

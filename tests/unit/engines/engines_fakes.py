@@ -38,6 +38,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
     alarm_steps.steps_of_events: "older_steps",
     event_log.contents: "stored_events",
     event_log.newest_checks: "newest_checks",
+    event_log.recent_check_results: "check_results",
     event_log.progress: "log_progress",
     event_log.values_after: "log_behind",
     event_log.segments_after: "log_behind",
@@ -144,6 +145,11 @@ class FakeContext:
         checks = [each for each in self.log if isinstance(each, Check) and each.timestamp <= self.now]
         checks = sorted((each for each in checks if each.entity_id in entity_ids), key=lambda each: each.timestamp)
         return {each.entity_id: each.timestamp for each in checks}
+
+    def check_results(self, entity_ids: Mapping[str, float], _now: float) -> dict[str, event_log.CheckResult]:
+        self._read("check_results", *sorted(entity_ids))
+        checks = (each for each in self.log if isinstance(each, Check) and each.entity_id in entity_ids)
+        return {each.entity_id: event_log.CheckResult(each.timestamp, each.state) for each in checks}
 
     def coverable_alarms(self, _patterns, _windows, _fields) -> list[Document]:
         return [msgspec.to_builtins(each) for each in self.alarms.values()]

@@ -386,6 +386,20 @@ def test_check_newer_than_engine_startup_needs_no_lateness_lookup():
     assert "newest_checks" not in [name for name, *_ in ctx.reads]
 
 
+@pytest.mark.parametrize(("uptime", "failures", "searches"), [(60, 20, True), (60, 21, False), (90_000, 1, False)])
+def test_last_ok_checks_are_searched_only_after_a_restart_and_outside_a_storm(uptime, failures, searches):
+    alarms, ctx = engine(), FakeContext(now=NOW - uptime)
+    alarms.process(Batch([check(0, 0, component="another")]), ctx)
+    ctx.now = NOW
+    alarms.process(Batch([check(2, 0, component=f"web{number}") for number in range(failures)]), ctx)
+    assert ("check_results" in [name for name, *_ in ctx.reads]) == searches
+
+
+def test_an_alarm_opens_although_the_search_for_its_last_ok_fails(monkeypatch):
+    monkeypatch.setattr(FakeContext, "check_results", lambda *_: 1 / 0)
+    assert len(writes(engine().process(Batch([check(2, 0)]), FakeContext()))) == 1
+
+
 def test_late_check_is_counted_even_without_a_state_change():
     alarms, ctx = engine(), FakeContext()
     effects = alarms.process(Batch([check(0, 600), check(0, 0)]), ctx)
@@ -551,6 +565,7 @@ def test_duplicates_are_looked_up_only_for_events_that_change_an_alarm():
     ctx = FakeContext()
     engine().process(Batch([check(0, 0, component="quiet"), check(2, 0, component="loud")]), ctx)
     assert [read for read in ctx.reads[1:] if read[0] != "rules"] == [
+        ("check_results", "component:loud"),
         ("stored_events", "loud-0"),
         ("alarms_of_ids", alarm_id("component:loud", "loud-0")),
         ("newest_checks", "component:loud"),

@@ -37,7 +37,7 @@ from canopsis.runtime.contract import Batch, Effects
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.history import segments
 from canopsis.store.mongo.operations import Guarded, Insert, Operation
-from tests.unit.engines.engines_fakes import ANSWERS, NOW
+from tests.unit.engines.engines_fakes import ANSWERS, NOW, FakeContext
 
 HOURS = 3 * 3600.0
 
@@ -131,6 +131,9 @@ class Database:
 
     def stored_events(self, named: Collection[tuple[str, float]]) -> dict[str, Content]:
         return {each: content_of(self.events[each]) for each, _ in named if each in self.events}
+
+    def check_results(self, since: Mapping[str, float], now: float):
+        return FakeContext(log=list(self.events.values())).check_results(since, now)
 
     def newest_checks(self, since: Mapping[str, float], _now: float) -> dict[str, float]:
         checks = [each for each in self.events.values() if isinstance(each, Check) and each.entity_id in since]
