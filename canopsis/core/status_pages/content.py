@@ -106,7 +106,7 @@ def build_row(
             if period.stop == inf:
                 reported = worst_of(reported, state)
             for day, span in spans.items():
-                # Today's span ends at the start of the current second, so a new update can be later than that.
+                # The end of today's span is rounded down to the second, so it can precede the newest update.
                 has_begun = day == today or period.start < span.stop
                 if has_begun and span.start < period.stop:
                     by_date[day] = _with_incident(by_date[day], incident.latest.title, state)

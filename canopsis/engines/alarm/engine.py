@@ -54,10 +54,10 @@ MAX_CACHED_ENTITIES = 1_000_000
 """The cache is cleared when it holds this many entities."""
 
 OK_SEARCH_PERIOD = 86_400.0
-"""Seconds of the event log in which a restarted worker searches for the check result before a failure."""
+"""How far back a restarted worker searches the event log for a failing entity's last OK check, in seconds."""
 
 MAX_OK_SEARCHES = 20
-"""A batch that needs more searches makes none, because they would slow down a storm."""
+"""That search is skipped if more than this many entities of a batch need it, because it would slow down a storm."""
 
 ASSUMED_OK_BEFORE = 600.0
 """A check whose last OK is still unknown is assumed to have been OK this many seconds before it failed.
@@ -244,7 +244,7 @@ class AlarmEngine(Engine):
         return partial(find_ack_timeout, rules, followers=followers)
 
     def _load_last_ok(self, events: Sequence[Event], ctx: Context) -> None:
-        """Read from the event log when the entities that fail now were last OK, if a restart has erased that."""
+        """After a restart, look up the last OK check of each newly failing entity in the event log."""
         start = ctx.now - OK_SEARCH_PERIOD
         if self._since < start:
             return
