@@ -38,7 +38,7 @@ _MAX_COMBINED_KEYS = 10_000
 """Entities are looked up together only if they have at most this many index keys in all."""
 
 _SEARCH_DEPTHS = (3, 100)
-"""How many of an entity's newest segments to search for its last check: first a few, then more if none had one."""
+"""How many of an entity's newest segments to search for its last check: first a few, then more if needed."""
 
 _CLOCK_SKEW = 60.0
 """Seconds by which the time of a check may be ahead of the clock of the worker that stores it."""
@@ -275,8 +275,9 @@ def recent_check_results(db: Store, since: Mapping[str, float], now: float) -> d
 
 def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_segment: int) -> dict[str, CheckResult]:
     found: dict[str, CheckResult] = {}
+    finished: set[str] = set()
     for depth in _SEARCH_DEPTHS:
-        left = {entity: moment for entity, moment in since.items() if entity not in found}
+        left = {entity: moment for entity, moment in since.items() if entity not in finished}
         for segment in _newest_of(db, left, now, depth=depth, first_segment=first_segment) if left else ():
             for head in segments.heads(segment):
                 if head.event_type == "check" and head.entity_id in left and head.timestamp <= now:
@@ -284,6 +285,9 @@ def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_
                     # Of two checks with the same time, the one that was received later counts.
                     if known is None or head.timestamp >= known.timestamp:
                         found[head.entity_id] = CheckResult(head.timestamp, head.state)
+                    # A late check means that a newer one was logged before it.
+                    if not head.late:
+                        finished.add(head.entity_id)
     return found
 
 

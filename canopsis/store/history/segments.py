@@ -362,6 +362,8 @@ class Head(msgspec.Struct):
     outcome: str = ""
     state: Any = 0
     """Not ``int``: an event type of an extension may have a ``state`` of another type."""
+    late: Any = False
+    """Whether a check arrived after a newer one. Not ``bool``, for the same reason."""
 
 
 class HeadGroup(msgspec.Struct):

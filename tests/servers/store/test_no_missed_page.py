@@ -294,6 +294,20 @@ def test_a_page_still_queued_when_its_alarm_resolves_is_withdrawn(site):
     assert sorted(site.db["notifications"].distinct("state")) == ["sent", "withdrawn"]
 
 
+def test_late_results_do_not_hide_a_services_last_ok_after_a_restart(site):
+    site.rule()
+    before_the_host_failed = site.now - 10 * MINUTE
+    site.check(2, "web")
+    site.run(4 * MINUTE, step=4 * MINUTE)
+    site.check(0, "web/raid")
+    for number in range(5):
+        site.now += 1
+        site.check(0, "web/raid", timestamp=before_the_host_failed + number)
+    site.restart()
+    site.check(2, "web/raid")
+    assert site.run(10) == ["first web/raid opened"]
+
+
 @pytest.mark.parametrize(("age", "fails_softly_first"), [(4 * MINUTE, False), (12 * MINUTE, True)])
 def test_a_stale_host_alarm_does_not_hide_a_service_after_a_restart(site, age, fails_softly_first):
     site.rule()
