@@ -17,11 +17,11 @@ def git(*arguments):
     return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True, check=False).stdout
 
 
-def extract_release(commit, folder):
-    """Write the files of an earlier commit into a new folder."""
-    packed = subprocess.run(["git", "archive", commit], cwd=ROOT, capture_output=True, check=False)
+def extract_release(commit, folder, *paths):
+    """Write the files of an earlier commit into a folder: all of them, or only those under ``paths``."""
+    packed = subprocess.run(["git", "archive", commit, *paths], cwd=ROOT, capture_output=True, check=False)
     assert packed.returncode == 0, f"this clone lacks the commit {commit}: git fetch --unshallow"
-    folder.mkdir()
+    folder.mkdir(exist_ok=True)
     subprocess.run(["tar", "-x", "-C", folder], input=packed.stdout, check=True)
 
 

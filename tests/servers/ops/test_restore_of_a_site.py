@@ -2,7 +2,6 @@
 
 import json
 import shutil
-import subprocess
 import tempfile
 from contextlib import closing, contextmanager
 from dataclasses import dataclass
@@ -25,13 +24,12 @@ from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
 from tests.servers.ops.full_site import DATABASE, KEY, prepare, write_site_files
 from tests.servers.ops.scratch_host import SUPERVISORD, Host
-from tests.support.checkout import ROOT
+from tests.support.checkout import ROOT, extract_release
 from tests.support.servers import HOST, eventually, replica_set, with_long_timeout
 
 pytestmark = pytest.mark.long
 
 RELEASE = "5e6e166"
-CHECKOUT = ROOT
 ALARMS = 200
 SETTINGS = {
     "tables/owners": {"rows": {"web1": {"team": "équipe.web"}}},
@@ -119,9 +117,7 @@ def fill(site, db, rabbitmq):
 def old_backup(rabbitmq, mongodb, tmp_path_factory):
     """A backup that the earlier release made of its filled site, which keeps events for 60 days."""
     checkout, archives = tmp_path_factory.mktemp("release"), tmp_path_factory.mktemp("archives")
-    exported = subprocess.run(["git", "archive", RELEASE, "canopsis"], cwd=CHECKOUT, capture_output=True, check=False)
-    assert exported.returncode == 0, f"this clone lacks the commit {RELEASE}: git fetch --unshallow"
-    subprocess.run(["tar", "-x", "-C", checkout], input=exported.stdout, check=True)
+    extract_release(RELEASE, checkout, "canopsis")
 
     with site_of(checkout, rabbitmq, mongodb) as site, database_of(mongodb) as db:
         with site.host.prefix.etc("storage.conf").open("a") as storage_conf:
@@ -146,7 +142,7 @@ def primary(request, mongodb, tmp_path):
 
 
 def test_a_backup_of_an_earlier_release_restores_on_a_blank_site_with_every_document(old_backup, rabbitmq, primary):
-    with site_of(CHECKOUT, rabbitmq, primary) as site, database_of(primary) as db:
+    with site_of(ROOT, rabbitmq, primary) as site, database_of(primary) as db:
         # Without engines, only the restore can change a document.
         shutil.rmtree(site.host.prefix.etc("engines"))
 
@@ -167,7 +163,7 @@ def test_an_interrupted_restore_is_reported_and_senders_retry_until_it_is_run_ag
     def findings():
         return site.json("main", "doctor", fine=(3,))["findings"]
 
-    with site_of(CHECKOUT, rabbitmq, mongodb) as site:
+    with site_of(ROOT, rabbitmq, mongodb) as site:
         prepare(site)
         archive = site.json("main", "backup")["archive"]
         with monkeypatch.context() as patch:

@@ -15,7 +15,7 @@ import pytest
 from canopsis.store import migrations
 from tests.servers.store import paging_site
 from tests.servers.store.paging_site import MINUTE, PagingSite
-from tests.support.checkout import ROOT
+from tests.support.checkout import extract_release
 
 pytestmark = pytest.mark.long
 
@@ -61,12 +61,8 @@ with client.opened(msgspec.json.decode(sys.argv[1], type=StoreSettings)) as db:
 
 def run_old_release(release: str, folder: Path, database_settings: str) -> float:
     """Run the script with the code of the release, and return the time on its clock at the end."""
-    packed = subprocess.run(["git", "archive", release], cwd=ROOT, capture_output=True, check=False)
-    assert packed.returncode == 0, f"this clone lacks the commit {release}: git fetch --unshallow"
     helpers = [] if release == "5e6e166" else ["tests/support/outbox.py"]
-    subprocess.run(
-        ["tar", "-x", "canopsis", "tests/servers/store", *helpers], cwd=folder, input=packed.stdout, check=True
-    )
+    extract_release(release, folder, "canopsis", "tests/servers/store", *helpers)
     shutil.copy(paging_site.__file__, folder / "tests/servers/store")
     if not helpers:
         # paging_site needs this helper, but today's version of it calls a function that the release lacks.
