@@ -26,6 +26,7 @@ from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.outbox import CLAIM_SECONDS, BatchedOutbox, TurnProgress, TurnRequest
 from canopsis.engines.notification_sender.recent_changes import ChangeLookup
+from canopsis.engines.notification_sender.resolving_alarms import ResolvingAlarms
 from canopsis.errors import CanopsisError, DeliveryError, InputError, RuleFailure, StoreError, bounded
 from canopsis.notifiers.notifier import Notifier, Settings, notifier_of
 from canopsis.outbound.timers import call_later
@@ -62,6 +63,7 @@ class SenderSnapshot:
     teams: Mapping[str, Team]
     links: LinkBuilder
     outbox: BatchedOutbox
+    resolving: ResolvingAlarms
     changes: ChangeLookup
     _made: float = field(default_factory=time.monotonic)
 
@@ -283,13 +285,14 @@ class DeliveryTurn:
         digest.
         """
         now = self._snapshot.now
+        resolving = self._snapshot.resolving.held_back(self.lane, now)
         digest = self._digests.claim(inf if self._has_recovered else now, now + CLAIM_SECONDS)
-        if digest is None and allowance is not None and self._digests.fold(allowance, now):
+        if digest is None and allowance is not None and self._digests.fold(allowance, now, without=resolving):
             digest = self._digests.claim(now, self._snapshot.now + CLAIM_SECONDS)
         if digest is not None:
             self._blocked.clear()
             return digest
-        self._blocked |= self._digests.held_back()
+        self._blocked |= self._digests.held_back() | resolving
         return self._ask(notifications.claim, self.lane, now, CLAIM_SECONDS, self._blocked)
 
     def _attempt(

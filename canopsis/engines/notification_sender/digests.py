@@ -58,11 +58,12 @@ class Digests:
             earlier |= each.alarms
         return None
 
-    def fold(self, allowance: int, now: float) -> bool:
+    def fold(self, allowance: int, now: float, *, without: set[str]) -> bool:
         """Combine the receiver's pending messages into one digest, and return whether one was created.
 
         All of them are combined if they exceed ``allowance``, the number that the rate limit still permits. After an
-        on-call handover, the messages about the alarms that are handed over get a digest of their own.
+        on-call handover, the messages about the alarms that are handed over get a digest of their own. Messages about
+        the alarms in ``without`` stay in the queue.
         """
         # A count reads up to ``allowance`` index keys, so this keeps its cost per message constant.
         self._calls_until_count -= 1
@@ -70,7 +71,7 @@ class Digests:
             return False
         self._calls_until_count = int(allowance * _RECOUNT_SHARE)
 
-        held_back = self.held_back()
+        held_back = self.held_back() | without
         is_crowded = self._ctx.ask(digests.is_crowded, self._lane, allowance)
         if not is_crowded and not self._ctx.ask(digests.has_several_handovers, self._lane):
             return False

@@ -55,8 +55,12 @@ class Dispatcher:
         self._undecided: set[str] = set()
         """The alarms whose last round failed."""
 
-    def beat(self, now: float, ctx: Context) -> Effects:
-        """Process pending alarm changes, timers and delivery results, and return the writes. Raises StoreError."""
+    def read_changes(self, now: float, ctx: Context) -> alarm_changes.UnreadChanges:
+        """Return the next alarm changes. They stay queued until they are dispatched. Raises StoreError."""
+        return ctx.ask(alarm_changes.read_next, MAX_INPUTS, now, self._failed.attempt)
+
+    def dispatch(self, unread: alarm_changes.UnreadChanges, now: float, ctx: Context) -> Effects:
+        """Process these alarm changes, due timers and delivery results, and return the writes. Raises StoreError."""
         if self._skips_next_beat:
             self._skips_next_beat = False
             return Effects()
@@ -67,7 +71,6 @@ class Dispatcher:
             edits.more = True
             return edits
 
-        unread = ctx.ask(alarm_changes.read_next, MAX_INPUTS, now, self._failed.attempt)
         changes = [each for each in unread.changes if each is not alarm_changes.UNREADABLE]
         due = ctx.ask(notices.find_due, now, MAX_INPUTS)
         settled = ctx.ask(results.find_unreported, MAX_INPUTS)

@@ -18,6 +18,7 @@ from canopsis.engines.notification_sender.manifest import MANIFEST as MANIFEST  
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.outbox import BatchedOutbox
 from canopsis.engines.notification_sender.recent_changes import ChangeLookup
+from canopsis.engines.notification_sender.resolving_alarms import ResolvingAlarms
 from canopsis.engines.notification_sender.subscribers import SubscriberMailer
 from canopsis.engines.notification_sender.threads import DeliveryPool
 from canopsis.runtime.contract import Context, Effects, Engine
@@ -35,12 +36,19 @@ class NotificationSender(Engine):
         self._rules = LiveRules(KIND)
         self._directory = LiveDeclared(directory.KINDS)
         self._changes = ChangeLookup()
+        self._resolving = ResolvingAlarms()
         self._dispatcher = Dispatcher(self._rules, self._directory, self.failed_items)
 
     def beat(self, now: float, ctx: Context) -> Effects:
         """Start due deliveries and queue new messages. This works while the broker is down. Raises StoreError."""
-        self._start_turns(now, ctx)
-        return self._dispatcher.beat(now, ctx)
+        began = time.monotonic()
+        try:
+            unread = self._dispatcher.read_changes(now, ctx)
+            self._resolving.update(unread.changes, now)
+        finally:
+            # Queued messages go out even if the changes cannot be read.
+            self._start_turns(now, ctx, beat_began=began)
+        return self._dispatcher.dispatch(unread, now, ctx)
 
     def close(self) -> None:
         """Wait for running deliveries to record their results, so that the next sender does not repeat them."""
@@ -51,16 +59,15 @@ class NotificationSender(Engine):
     def is_idle(self) -> bool:
         return self._threads.is_idle and self._subscribers.is_idle
 
-    def _start_turns(self, now: float, ctx: Context) -> None:
-        before = time.monotonic()
+    def _start_turns(self, now: float, ctx: Context, *, beat_began: float) -> None:
         due = ctx.ask(notifications.due_lanes, now)
         # Refresh the caches, or a newly created rule or receiver would be mistaken for a deleted one.
         rules = {each.rule.id: each.act for each in self._rules.current(ctx, fresh=bool(due)).rules}
         declared = self._directory.current(ctx, fresh=bool(due))
         settings = declared[notification_settings.KIND.name].get(notification_settings.DEFAULT)
         links = LinkBuilder(self._options, settings or notification_settings.NO_SETTINGS, ctx)
-        # Account for the queries above. With a stale time, attempts would leave the rate limit window too early.
-        now += time.monotonic() - before
+        # Account for the queries so far. With a stale time, attempts would leave the rate limit window too early.
+        now += time.monotonic() - beat_began
         snapshot = SenderSnapshot(
             ctx=ctx,
             began=now,
@@ -70,7 +77,8 @@ class NotificationSender(Engine):
             contacts=declared[contact.KIND.name],
             teams=declared[team.KIND.name],
             links=links,
-            outbox=BatchedOutbox(ctx),
+            outbox=BatchedOutbox(ctx, self._resolving),
+            resolving=self._resolving,
             changes=self._changes,
         )
         self._threads.offer(due, snapshot)

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from canopsis.call_batcher import BatchedFunction
+from canopsis.engines.notification_sender.resolving_alarms import ResolvingAlarms
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications
 from canopsis.store.mongo.operations import Document
@@ -59,12 +60,12 @@ class BatchedOutbox:
         record: Records a delivery or releases a lock. Returns False if another sender has claimed the message since.
     """
 
-    def __init__(self, ctx: Context) -> None:
-        self.start = BatchedFunction(partial(_start_turns, ctx))
+    def __init__(self, ctx: Context, resolving: ResolvingAlarms) -> None:
+        self.start = BatchedFunction(partial(_start_turns, ctx, resolving))
         self.record = BatchedFunction(partial(_record_progress, ctx))
 
 
-def _start_turns(ctx: Context, requests: Sequence[TurnRequest]) -> list[TurnStart | None]:
+def _start_turns(ctx: Context, resolving: ResolvingAlarms, requests: Sequence[TurnRequest]) -> list[TurnStart | None]:
     now = max(request.now for request in requests)
     locks = ctx.ask(lanes.take, [request.lane for request in requests], ctx.new_id(), now, CLAIM_SECONDS)
     starts = {lane: TurnStart(lock) for lane, lock in locks.items()}
@@ -75,6 +76,7 @@ def _start_turns(ctx: Context, requests: Sequence[TurnRequest]) -> list[TurnStar
         if request.lane in locks and (request.per_minute is None or locks[request.lane].spent(now) < request.per_minute)
     ]
     due = [row for row in ctx.ask(notifications.only_pending, may_send) if row["wake_at"] <= now]
+    due = [row for row in due if row["alarm_id"] not in resolving.held_back(Lane.of(row), now)]
     for row in ctx.ask(notifications.claim_rows, due, now + CLAIM_SECONDS):
         starts[Lane.of(row)].only_message = row
     return [starts.get(request.lane) for request in requests]

@@ -14,6 +14,7 @@ from canopsis.core.rules.notification import BY_HAND, Filed, Message
 from canopsis.engines.notification_sender import delivery, outbox, subscribers, threads
 from canopsis.engines.notification_sender.engine import MANIFEST, NotificationSender
 from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.engines.notification_sender.resolving_alarms import ResolvingAlarms
 from canopsis.errors import ConfigError, DeliveryError, TransportError
 from canopsis.notifiers.mail import MailSettings
 from canopsis.notifiers.notifier import Notifier
@@ -348,7 +349,8 @@ def test_a_batch_claims_only_messages_that_are_alone_in_an_unlocked_receiver_que
     lanes.take(out.db, [Lane("receiver", "spent")], "dead", NOW - 15, 15)
     wanted = [*(Lane("receiver", name) for name in ("alone", "busy", "locked", "later", "spent")), Lane("rule", "r")]
 
-    starts = outbox._start_turns(StoreContext(out.db, NOW), [outbox.TurnRequest(lane, 1, NOW) for lane in wanted])
+    requests = [outbox.TurnRequest(lane, 1, NOW) for lane in wanted]
+    starts = outbox._start_turns(StoreContext(out.db, NOW), ResolvingAlarms(), requests)
 
     outcomes = [start and start.only_message is not None for start in starts]
     assert outcomes == [True, False, None, False, False, True]
