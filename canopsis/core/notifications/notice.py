@@ -298,6 +298,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         events: The ids of the last events reported, to recognise a change that arrives twice.
         log: The rule's decisions, for ``canopsis why``.
         sending: Copies of new outgoing messages, so that they can still be queued after a crash.
+        withdrawing: The ids of outdated messages, so that they can still be withdrawn after a crash.
     """
 
     id: str = msgspec.field(name="_id")
@@ -349,6 +350,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     events: list[str] = msgspec.field(default_factory=list)
     log: list[LogEntry] = msgspec.field(default_factory=list)
     sending: list[dict[str, Any]] = msgspec.field(default_factory=list)
+    withdrawing: tuple[str, ...] = ()
 
     @property
     def is_failing(self) -> bool:

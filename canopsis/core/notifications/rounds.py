@@ -455,5 +455,5 @@ class _Round:
                 stored = self._stored.get(notice.id)
                 if stored is None:
                     self._result.new_notice_ids.add(notice.id)
-                if notice != stored or notice.sending:
+                if notice != stored or notice.sending or notice.withdrawing:
                     self._result.notices[notice.id] = notice

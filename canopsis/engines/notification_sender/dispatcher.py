@@ -1,8 +1,8 @@
 """Periodically decides which notifications to send, and adds them to the outbox.
 
 It uses no transaction, because MongoDB keeps the locks of a killed process for a minute. A notice (the notification
-state of an alarm under one rule) is first written with its new messages inside, then the outbox, then the notice
-without them. The inputs are deleted last. The next round completes whatever a crash leaves unfinished.
+state of an alarm under one rule) is first written with its new messages and withdrawals inside, then the outbox, then
+the notice without them. The inputs are deleted last. The next round completes whatever a crash leaves unfinished.
 """
 
 from __future__ import annotations
@@ -169,20 +169,26 @@ def _effects_of(result: RoundResult, now: float, ctx: Context) -> Effects:
     for notice_id, entry in _outbox_entries(result, now, ctx):
         new_entries.setdefault(notice_id, []).append(entry)
 
+    withdrawn_by_entity = ctx.ask(notifications.group_by_entity, result.withdrawn) if result.withdrawn else {}
+    withdrawn = result.withdrawn.union(*(notice.withdrawing for notice in result.notices.values()))
+
     first: list[Operation] = []
-    outbox: list[Operation] = notifications.build_withdrawal(result.withdrawn) if result.withdrawn else []
+    outbox: list[Operation] = notifications.build_withdrawal(withdrawn) if withdrawn else []
     last: list[Operation] = []
     for notice in result.notices.values():
         is_new = notice.id in result.new_notice_ids
         sending = [*notice.sending, *new_entries.get(notice.id, ())]
-        notice.sending = []
-        if sending:
-            first.append(
-                notices.build_upsert(structs.replace(notice, sending=sending, wake_at=0.0), now, is_new=is_new)
-            )
+        withdrawing = notice.withdrawing
+        if withdrawn_by_entity and (alarm := result.alarms.get(notice.alarm_id)):
+            withdrawing += tuple(withdrawn_by_entity.get(alarm.entity_id, ()))
+        notice.sending, notice.withdrawing = [], ()
+        is_cause = notice.id in result.cause_notice_ids
+        if sending or (withdrawing and is_cause):
+            unfinished = structs.replace(notice, sending=sending, withdrawing=withdrawing, wake_at=0.0)
+            first.append(notices.build_upsert(unfinished, now, is_new=is_new))
             outbox += map(Insert, sending)
             last.append(notices.build_upsert(notice, now, is_new=False))
-        elif notice.id in result.cause_notice_ids:
+        elif is_cause:
             # A cause is written before its followers, because nothing wakes them once they are grouped.
             first.append(notices.build_upsert(notice, now, is_new=is_new))
         else:

@@ -50,7 +50,7 @@ def delivered(out):
     return [(message.alert["component"], message.happened) for *_, message in out.got]
 
 
-@pytest.mark.parametrize("writes_before_the_crash", [0])
+@pytest.mark.parametrize("writes_before_the_crash", range(5))
 def test_a_restarted_sender_only_reports_the_problem_as_past(out, writes_before_the_crash):
     for collection, operations in decide(out)[:writes_before_the_crash]:
         write.apply(out.db, {collection: operations})
