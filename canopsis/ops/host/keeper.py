@@ -76,7 +76,7 @@ def rotate_log(path: Path) -> None:
 def run_watchdog(prefix: Prefix, say: ProgressCallback, stop: threading.Event, pause: float = PAUSE) -> None:
     """Keep ``canopsis watchdog run`` running until ``stop`` is set. It exits with 0 when a new release is installed."""
     last_error = ""
-    while not stop.wait(pause):
+    while not stop.is_set():
         try:
             done = subprocess.run(
                 _child_command(prefix, *daemon.WATCHDOG_COMMAND),
@@ -91,6 +91,7 @@ def run_watchdog(prefix: Prefix, say: ProgressCallback, stop: threading.Event, p
         if why and why != last_error:
             say(f"the watchdog failed, and is restarted: {why}")
         last_error = why
+        stop.wait(pause)
 
 
 def _child_command(prefix: Prefix, *arguments: str) -> list[str]:

@@ -286,6 +286,18 @@ def test_a_frozen_engine_is_reported_and_restarted_at_most_three_times_an_hour(s
     assert "restarted it 3 times within an hour" in site.text(-2)
 
 
+def test_the_keeper_starts_the_watchdog_without_waiting(host):
+    started, stop = host.prefix.path / "started", threading.Event()
+    host.write("bin/canopsis", f"#!/bin/sh\ntouch {started}\n").chmod(0o755)
+    thread = threading.Thread(target=keeper.run_watchdog, args=(host.prefix, host.say, stop), kwargs={"pause": 3600})
+    thread.start()
+    try:
+        eventually(started.exists)
+    finally:
+        stop.set()
+        thread.join()
+
+
 def test_the_keeper_restarts_the_watchdog_and_logs_a_failure_once(host):
     script = host.write("bin/canopsis", f'#!/bin/sh\necho "$@" >>{host.prefix.path}/runs\necho broken >&2\nexit 1\n')
     script.chmod(0o755)
