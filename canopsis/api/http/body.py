@@ -23,6 +23,9 @@ MAX_BODY = 16 << 20
 SMALL_BODY = 64 << 10
 """Default maximum size of any other request body, in bytes."""
 
+_SPARE_BYTES = 1024
+"""Added to a computed size limit, so that indented JSON fits, and the error for an unknown field can name it."""
+
 MAX_ELEMENTS = 600_000
 """Maximum number of values in a JSON body. Decoded values need more memory than their text, ``[]`` 50 times more."""
 
@@ -102,11 +105,11 @@ def body_of(
 
 
 def _bytes_of(kind: type[msgspec.Struct]) -> int:
-    """Return the largest possible size in bytes of a struct as JSON.
+    """Return the size limit in bytes for a struct as JSON, computed from the largest values of its fields.
 
     If a field is not a boolean, a float or a string with a maximum length, return the default body limit instead.
     """
-    size = 0
+    size = _SPARE_BYTES
     for each in inspect_struct(kind).fields:
         found = each.type.type if isinstance(each.type, msgspec.inspect.Metadata) else each.type
         if isinstance(found, msgspec.inspect.StrType) and found.max_length is not None:

@@ -119,6 +119,11 @@ class TestBodies:
         text = f'{{"username": "{smile * 128}", "password": "{smile * 1024}"}}'
         assert api.call("POST", "/api/v1/login", None, data=text, content_type="application/json").status_code == 401
 
+    def test_a_small_body_has_room_for_indentation_and_an_unknown_field_is_named(self, api):
+        text = '{\r\n    "stopped": true,\r\n    "reason": "The jobs restart the wrong hosts"\r\n}\r\n'
+        answer = api.call("PUT", "/api/v1/automation", "admin", data=text, content_type="application/json")
+        assert (answer.status_code, answer.json["field"]) == (400, "reason")
+
     def test_memory_budget_is_released_after_each_request(self, api):
         site = api.app.extensions["canopsis"]
         for text in (b"[1]", b"{", b"[" * 1000):
