@@ -150,6 +150,25 @@ def test_the_inventory_reports_and_incidents_show_names(visitor, site):
     expect(page.locator(".drawer")).to_contain_text("Claire Dubois (demo-claire-phone)")
 
 
+def test_the_details_of_a_notification_name_its_recipient(visitor, site):
+    notification = site.db.notifications.find_one({"receiver": "demo-claire-phone"})
+    visitor.open(f"screen=notifications&item={notification['_id']}")
+    expect(visitor.page.locator(".drawer")).to_contain_text("Claire Dubois (demo-claire-phone)")
+
+
+def test_a_condition_on_tags_says_that_they_include_the_value(visitor):
+    visitor.open("screen=maintenance&item=demo-patching")
+    expect(visitor.page.locator(".drawer")).to_contain_text("Tags include demo")
+
+
+def test_engine_states_and_pages_by_hand_are_labelled_in_french(browser, site, visitor):
+    with visiting(browser, site, storage_state=visitor.page.context.storage_state(), locale="fr-FR") as french:
+        french.open("screen=status")
+        expect(french.page.get_by_role("table", name="Moteurs")).to_contain_text("en marche")
+        french.open("screen=notifications&receiver=demo-claire-phone")
+        expect(french.page.get_by_role("cell", name="à la main").first).to_be_visible()
+
+
 def test_a_phone_reaches_the_incidents_from_the_alarms_and_shows_all_their_columns(browser, site, visitor):
     with visiting(browser, site, storage_state=visitor.page.context.storage_state(), **PHONE) as phone:
         phone.open()
