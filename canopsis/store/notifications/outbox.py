@@ -263,7 +263,7 @@ def group_by_entity(db: Store, notification_ids: Collection[str]) -> dict[str, l
     found: dict[str, list[str]] = {}
     with store_errors("reading notifications"):
         for row in db[COLLECTION].find({"_id": {"$in": sorted(notification_ids)}}, ["entity_id"]):
-            found.setdefault(row["entity_id"], []).append(row["_id"])
+            found.setdefault(row.get("entity_id", ""), []).append(row["_id"])
     return found
 
 

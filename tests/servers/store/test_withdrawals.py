@@ -80,3 +80,9 @@ def test_the_page_is_sent_after_ten_seconds_if_the_withdrawal_cannot_be_stored(o
     assert delivered(out) == []
     decide(out)
     assert delivered(out) == [("web", ("opened",))]
+
+
+def test_a_damaged_page_does_not_prevent_the_report_of_its_past_problem(out):
+    out.db["notifications"].update_many({}, {"$unset": {"entity_id": True}})
+    finish(out)
+    assert delivered(out) == [("web", PAST_PROBLEM)]
