@@ -293,7 +293,9 @@ class DeliveryTurn:
             self._blocked.clear()
             return digest
         self._blocked |= self._digests.held_back() | resolving
-        return self._ask(notifications.claim, self.lane, now, CLAIM_SECONDS, self._blocked)
+        claimed = self._ask(notifications.claim, self.lane, now, CLAIM_SECONDS, self._blocked)
+        self._blocked -= resolving  # Their hold may end before the next claim.
+        return claimed
 
     def _attempt(
         self, claimed: ClaimedNotification, held: LaneLock, channel: _Channel | DeliveryError, *, is_counted: bool

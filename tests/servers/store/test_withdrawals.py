@@ -86,3 +86,10 @@ def test_a_damaged_page_does_not_prevent_the_report_of_its_past_problem(out):
     out.db["notifications"].update_many({}, {"$unset": {"entity_id": True}})
     finish(out)
     assert delivered(out) == [("web", PAST_PROBLEM)]
+
+
+def test_a_held_page_is_released_while_its_receiver_is_busy_with_other_pages(out):
+    out.put("db", to="first")
+    out.before = lambda _settings: setattr(out, "now", out.now + 10)
+    decide(out)
+    assert delivered(out) == [("db", ("opened",)), ("web", ("opened",))]
