@@ -2,8 +2,10 @@
 
 import pytest
 
+from canopsis.errors import StoreError
 from canopsis.runtime.context import StoreContext
 from canopsis.store.mongo import write
+from canopsis.store.notifications import alarm_changes
 from tests.servers.store.paging_site import PagingSite
 from tests.servers.store.test_sender import Sending
 
@@ -93,3 +95,15 @@ def test_a_held_page_is_released_while_its_receiver_is_busy_with_other_pages(out
     out.before = lambda _settings: setattr(out, "now", out.now + 10)
     decide(out)
     assert delivered(out) == [("db", ("opened",)), ("web", ("opened",))]
+
+
+def test_queued_pages_are_sent_although_the_alarm_changes_cannot_be_read(out, monkeypatch):
+    def fail(*_):
+        raise StoreError("reading the change feed failed")
+
+    monkeypatch.setattr(alarm_changes, "read_next", fail)
+    out.put("db", to="second")
+    with pytest.raises(StoreError):
+        out.beat()
+    out.settle()
+    assert ("db", ("opened",)) in delivered(out)
