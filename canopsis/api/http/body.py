@@ -24,7 +24,7 @@ SMALL_BODY = 64 << 10
 """Default maximum size of any other request body, in bytes."""
 
 _SPARE_BYTES = 1024
-"""Added to a computed size limit, so that indented JSON fits, and the error for an unknown field can name it."""
+"""Extra room in a computed body limit: for indentation, and so that an unknown field gets a 400 instead of a 413."""
 
 MAX_ELEMENTS = 600_000
 """Maximum number of values in a JSON body. Decoded values need more memory than their text, ``[]`` 50 times more."""

@@ -66,7 +66,7 @@ class NotificationSender(Engine):
         declared = self._directory.current(ctx, fresh=bool(due))
         settings = declared[notification_settings.KIND.name].get(notification_settings.DEFAULT)
         links = LinkBuilder(self._options, settings or notification_settings.NO_SETTINGS, ctx)
-        # Account for the queries so far. With a stale time, attempts would leave the rate limit window too early.
+        # Add the time that the queries took. Otherwise the rate limit would count attempts as older than they are.
         now += time.monotonic() - beat_began
         snapshot = SenderSnapshot(
             ctx=ctx,

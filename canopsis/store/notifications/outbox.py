@@ -259,7 +259,7 @@ def build_withdrawal(notification_ids: Collection[str]) -> list[Operation]:
 
 
 def group_by_entity(db: Store, notification_ids: Collection[str]) -> dict[str, list[str]]:
-    """Return these notification ids by the id of the entity that each is about. Raises StoreError."""
+    """Group these notification ids by entity id. Raises StoreError."""
     found: dict[str, list[str]] = {}
     with store_errors("reading notifications"):
         for row in db[COLLECTION].find({"_id": {"$in": sorted(notification_ids)}}, ["entity_id"]):

@@ -53,7 +53,7 @@ def delivered(out):
 
 
 @pytest.mark.parametrize("writes_before_the_crash", range(5))
-def test_a_restarted_sender_only_reports_the_problem_as_past(out, writes_before_the_crash):
+def test_a_restarted_sender_sends_a_report_instead_of_the_page_for_a_resolved_alarm(out, writes_before_the_crash):
     for collection, operations in decide(out)[:writes_before_the_crash]:
         write.apply(out.db, {collection: operations})
     out.restart()
@@ -67,7 +67,7 @@ def test_pages_about_other_alarms_do_not_wait_for_the_withdrawal(out):
     assert delivered(out) == [("db", ("opened",))]
 
 
-def test_a_new_digest_leaves_out_the_page(out):
+def test_a_new_digest_leaves_out_the_page_of_a_resolved_alarm(out):
     out.receiver("first", per_minute=1)
     for host in ("db", "mail"):
         out.put(host, to="first")
