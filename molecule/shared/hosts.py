@@ -144,9 +144,10 @@ def trust() -> dict[str, str]:
 
 def pins(checkout: Path) -> str:
     """Return a digest of the files that determine a bundle's contents."""
-    files = [path for path in sorted((checkout / "packages").rglob("*")) if path.is_file()]
+    files = sorted((checkout / "packages").rglob("*"))
     files += [checkout / "requirements" / f"{name}.txt" for name in ("build", "deploy", "runner", "runtime")]
-    return hashlib.sha256(b"".join(path.read_bytes() for path in files)).hexdigest()[:12]
+    # An earlier release has no requirements for the runner.
+    return hashlib.sha256(b"".join(path.read_bytes() for path in files if path.is_file())).hexdigest()[:12]
 
 
 def make_bundle(engine: str, image: str, release: str, checkout: Path = ROOT, packages: Sequence[str] = ()) -> Path:
