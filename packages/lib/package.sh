@@ -23,6 +23,7 @@ known_package() {
 load_package() {
     CONTROL=$1 NAME='' VERSION='' REQUIRES='' DESCRIPTION='' IN_PLACE=''
     recipe_inputs() { :; }
+    version_to_build() { printf '%s' "$VERSION"; }
     # shellcheck disable=SC2329  # a control file need not override it
     fetch()   { :; }
     build()   { die "$NAME: its control file has no build function; add one"; }
@@ -94,6 +95,7 @@ build_package() {
     local started root in_use
     started=$(clock)
     read_sources
+    VERSION=$(version_to_build)
     in_use=$(installed_of "$NAME")
     if is_built_from_loaded_recipe "$in_use"; then RELEASE=$in_use; return 0; fi
     RELEASE=$VERSION-$(printf '%s %s' "$RECIPE" "$INPUTS" | digest_text | cut -c1-8)

@@ -20,6 +20,7 @@ from threading import Thread
 
 import pytest
 
+from canopsis import __version__
 from tests.site.building import CHECKOUT, Builder, change, change_comment, copy_checkout, leftovers, tree
 from tests.site.local_site import free_ports
 from tests.support.own_wheels import make_wheel
@@ -272,6 +273,13 @@ def test_changed_source_code_installs_a_new_canopsis_version(small):
     assert "CHANGED = True" in laid.read_text()
     assert "A component is counted up to this." in small.tool("bin/canopsis", "config", "explain", "engine:tally.most")
     assert "current   canopsis" in small.do("install", "canopsis")
+
+
+def test_canopsis_is_named_after_the_checkout_when_the_bundle_is_older(small):
+    module = small.checkout / "canopsis" / "__init__.py"
+    module.write_text(module.read_text().replace(__version__, "99.0.0"))
+    small.do("install", "canopsis")
+    assert small.current("canopsis").startswith("99.0.0-")
 
 
 def test_a_missing_file_is_repaired(small):
