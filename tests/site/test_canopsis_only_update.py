@@ -10,9 +10,9 @@ import pytest
 from canopsis.ops.prefix import Prefix
 from canopsis.store.mongo.settings import DAY
 from tests.site.building import change_comment
-from tests.site.local_site import CHECKOUT, free_ports
+from tests.site.local_site import free_ports
 from tests.site.test_update import AS_USER, USER, OldSite
-from tests.support.checkout import extract_release
+from tests.support.checkout import copy_product, extract_release
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
@@ -30,7 +30,7 @@ def single_host(scratch):
         shutil.chown(home, USER)
     extract_release(LAST_RELEASE, folder / "released")
     for name in ("new", "changed"):
-        shutil.copytree(CHECKOUT, folder / name, ignore=shutil.ignore_patterns(".*", "log", "tests", "__pycache__"))
+        copy_product(folder / name)
     for package in ("canopsis", "mongodb", "erlang", "rabbitmq-server", "collectd"):
         change_comment(folder / "changed", package)
 

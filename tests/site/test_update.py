@@ -17,10 +17,10 @@ import pytest
 
 from canopsis.ops.prefix import Prefix
 from tests.site import old_program_services
-from tests.site.local_site import BUILD_SECONDS, CHECKOUT, LocalSite, eventually, free_ports, run
+from tests.site.local_site import BUILD_SECONDS, LocalSite, eventually, free_ports, run
 from tests.site.old_manual import Reader
 from tests.site.old_program import PASSWORD, Program, check, lost
-from tests.support.checkout import extract_release
+from tests.support.checkout import copy_product, extract_release
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
@@ -181,7 +181,7 @@ class OldSite(LocalSite):
 @pytest.fixture(scope="module")
 def checkouts(scratch):
     """A folder with the earlier releases and this checkout, which an ordinary user can read."""
-    shutil.copytree(CHECKOUT, scratch / "new", ignore=shutil.ignore_patterns(".*", "log", "tests", "__pycache__"))
+    copy_product(scratch / "new")
     for release in VARIABLES:
         extract_release(release, scratch / release)
     return scratch

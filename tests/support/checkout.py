@@ -3,6 +3,7 @@
 import hashlib
 import os
 import re
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -23,6 +24,11 @@ def extract_release(commit, folder, *paths):
     assert packed.returncode == 0, f"this clone lacks the commit {commit}: git fetch --unshallow"
     folder.mkdir(exist_ok=True)
     subprocess.run(["tar", "-x", "-C", folder], input=packed.stdout, check=True)
+
+
+def copy_product(folder):
+    """Copy the checkout without its tests and their output, which changes while they run."""
+    shutil.copytree(ROOT, folder, ignore=shutil.ignore_patterns(".*", "log", "molecule", "tests", "__pycache__"))
 
 
 def files(*patterns):

@@ -25,6 +25,7 @@ from canopsis.core.events.warnings import Warnings
 from canopsis.core.lifecycle import apply
 from canopsis.core.lifecycle.alert import alert_body
 from canopsis.engines.chain import default_chain
+from tests.support import checkout
 from tests.support.checkout import ROOT
 
 CODE = ("canopsis", "plugins")
@@ -43,10 +44,10 @@ PIN = re.compile(r"^([A-Za-z0-9_.-]+)==([^\s;]+)")
 
 def files(*patterns: str, folders: tuple[str, ...] = TEXTS) -> Iterator[Path]:
     """Yield the files of ``folders`` and of the root that match one of ``patterns``."""
-    for pattern in patterns:
-        yield from (path for path in sorted(ROOT.glob(pattern)) if path.is_file())
-        for folder in folders:
-            yield from (path for path in sorted((ROOT / folder).rglob(pattern)) if "__pycache__" not in path.parts)
+    for path in map(Path, checkout.files()):
+        is_in_root = len(path.parts) == 1
+        if (is_in_root or any(map(path.is_relative_to, folders))) and any(map(path.match, patterns)):
+            yield ROOT / path
 
 
 def shown(path: Path, line: int = 0) -> str:
