@@ -244,7 +244,7 @@ def test_invalid_stream_view_parameters_return_400_with_the_field_name(server, q
         assert (stream.status, json.loads(stream.answer.read())["field"]) == (400, field)
 
 
-def test_one_user_cannot_exhaust_the_stream_slots(server, site_db):
+def test_one_user_cannot_exhaust_the_stream_slots(server, rabbitmq, mongodb, site_db):
     add_user(site_db, "greedy", "reader")
     with ExitStack() as stack:
 
@@ -257,6 +257,9 @@ def test_one_user_cannot_exhaust_the_stream_slots(server, site_db):
         eventually(lambda: opened("operator") == 503)
         assert server.get("/api/v1/healthz", None).status == 200
     eventually(lambda: opened_now(server, "reader") == 200)
+    # The other closed streams keep their slots for up to a second, and the next test needs them.
+    server.stop()
+    server.start(rabbitmq, mongodb)
 
 
 @pytest.mark.long
