@@ -26,7 +26,11 @@ from tests.support.chain_processes import with_options
 from tests.support.logged import log, logged, made
 from tests.support.servers import eventually
 
-NOW = time.time()
+
+@pytest.fixture
+def now():
+    """The start of the test. The time of the import can be hours ago, and alarms of that age resolve by themselves."""
+    return time.time()
 
 
 def restart_worker(site):
@@ -46,24 +50,24 @@ def alarms_of(site, component: str) -> list[dict[str, Any]]:
     return list(site.db["alarms"].find({"component": component}).sort("created"))
 
 
-def test_out_of_order_checks_are_ignored_even_after_a_restart(site, feed):
+def test_out_of_order_checks_are_ignored_even_after_a_restart(site, feed, now):
     site.start()
     # Three entities: a healthy one, one whose alarm was stored long before its latest check, and one that has
     # recovered.
-    feed.events([check("well", 0, timestamp=NOW), check("ill", 2, timestamp=NOW - 900)])
-    feed.events([check("ill", 2, timestamp=NOW), check("over", 2, timestamp=NOW - 900)])
-    feed.events([check("over", 0, timestamp=NOW - 800)])
+    feed.events([check("well", 0, timestamp=now), check("ill", 2, timestamp=now - 900)])
+    feed.events([check("ill", 2, timestamp=now), check("over", 2, timestamp=now - 900)])
+    feed.events([check("over", 0, timestamp=now - 800)])
     site.await_count(5, connector="test")
-    site.db["alarms"].update_one({"component": "over"}, {"$set": {"open": False, "resolved": NOW - 700}})
+    site.db["alarms"].update_one({"component": "over"}, {"$set": {"open": False, "resolved": now - 700}})
     restart_worker(site)
-    late = [check("well", 2, timestamp=NOW - 600), check("ill", 0, timestamp=NOW - 600)]
-    feed.events([*late, check("over", 2, timestamp=NOW - 850)], size=3)
+    late = [check("well", 2, timestamp=now - 600), check("ill", 0, timestamp=now - 600)]
+    feed.events([*late, check("over", 2, timestamp=now - 850)], size=3)
     site.await_count(8, connector="test")
     assert alarms_of(site, "well") == []
     assert [(alarm["open"], alarm["state"]) for alarm in alarms_of(site, "ill")] == [(True, 2)]
     assert [alarm["open"] for alarm in alarms_of(site, "over")] == [False]
     assert site.count(late=True) == 3
-    feed.events([check("well", 2, timestamp=NOW + 0.001), check("ill", 0, timestamp=NOW + 0.001)])
+    feed.events([check("well", 2, timestamp=now + 0.001), check("ill", 0, timestamp=now + 0.001)])
     eventually(lambda: [alarm["state"] for alarm in alarms_of(site, "ill")] == [0])
     eventually(lambda: [alarm["state"] for alarm in alarms_of(site, "well")] == [2])
 
@@ -84,10 +88,10 @@ def test_an_alarm_with_a_future_timestamp_still_accepts_the_next_check(site, fee
 
 
 @pytest.mark.parametrize("restarts", [False, True])
-def test_a_resent_check_is_ignored_but_a_different_check_with_the_same_id_is_applied(site, feed, alerts, restarts):
+def test_a_resent_check_is_ignored_but_a_different_check_with_the_same_id_is_applied(site, feed, alerts, now, restarts):
     site.start()
-    request = [check("web", 2, event_id="a", timestamp=NOW), check("web", 0, event_id="b", timestamp=NOW)]
-    feed.events([check("web", 2, event_id="x", timestamp=NOW)])
+    request = [check("web", 2, event_id="a", timestamp=now), check("web", 0, event_id="b", timestamp=now)]
+    feed.events([check("web", 2, event_id="x", timestamp=now)])
     # A kill repeats the alerts of the last batch: the opening must be in an earlier one.
     eventually(lambda: alerts.kinds("web"))
     feed.events(request, size=2)
@@ -97,12 +101,12 @@ def test_a_resent_check_is_ignored_but_a_different_check_with_the_same_id_is_app
     if restarts:
         restart_worker(site)
     feed.events(request, size=2)
-    feed.events([check("web", 1, event_id="b", timestamp=NOW + 1)])
+    feed.events([check("web", 1, event_id="b", timestamp=now + 1)])
     eventually(lambda: [alarm["state"] for alarm in alarms_of(site, "web")] == [1])
     (alarm,) = alarms_of(site, "web")
     steps = [(step["type"], step["value"]) for step in steps_of(site.db, alarm) if step["type"].startswith("state")]
     assert steps == [("stateinc", 2), ("statedec", 0), ("stateinc", 1)]
-    eventually(lambda: site.count(component="web") == 5)
+    site.await_count(5, component="web")
     [own] = logged(site.db, component="web", state=1)
     assert own["_id"].startswith("b.")
     assert "event_id" in own["warnings"][0]
@@ -129,7 +133,7 @@ class TestLongLived:
     CHANGES = 10_000
 
     @pytest.fixture
-    def old(self, site):
+    def old(self, site, now):
         """The alarm, after changes in batches of various sizes by several successive workers."""
         store, engine, begin, turn = (
             RetryingStore(site.db, threading.Event(), Health()),
@@ -139,7 +143,7 @@ class TestLongLived:
         )
         while begin < self.CHANGES:
             size = (1, 7, 160, 1000)[turn % 4]
-            self.change(site.db, store, engine, begin, min(size, self.CHANGES - begin))
+            self.change(site.db, store, engine, range(begin, min(begin + size, self.CHANGES)), now)
             begin, turn = begin + size, turn + 1
             engine = engine if turn % 3 else AlarmEngine(AlarmOptions(), 4)
         store.close()
@@ -147,13 +151,13 @@ class TestLongLived:
         yield found
 
     @staticmethod
-    def change(db: Store, store: RetryingStore, engine: AlarmEngine, begin: int, count: int):
+    def change(db: Store, store: RetryingStore, engine: AlarmEngine, numbers: range, now: float):
         raws: list[Event] = [
-            check("old", at % 2 + 1, event_id=f"n{at}", timestamp=NOW - 90_000 + at, output="三" * 4096)
-            for at in range(begin, begin + count)
+            check("old", at % 2 + 1, event_id=f"n{at}", timestamp=now - 90_000 + at, output="三" * 4096)
+            for at in numbers
         ]
         ctx = StoreContext(db)
-        effects = engine.process(Batch([normalise(raw, NOW) for raw in raws]), ctx)
+        effects = engine.process(Batch([normalise(raw, now) for raw in raws]), ctx)
         writes = effects.write | EventStore().process(Batch(effects.forward), ctx).write
         assert store.write(writes, lambda: None) == []
 
@@ -168,15 +172,15 @@ class TestLongLived:
             steps
         ) - len(old["steps"][1:])
 
-    def test_an_oversized_alarm_has_its_steps_archived_at_its_next_change(self, site):
-        step = {"type": "stateinc", "t": NOW - 90_000, "author": "a", "message": "三" * 4096, "value": 2}
+    def test_an_oversized_alarm_has_its_steps_archived_at_its_next_change(self, site, now):
+        step = {"type": "stateinc", "t": now - 90_000, "author": "a", "message": "三" * 4096, "value": 2}
         engine = AlarmEngine(AlarmOptions(), 4)
         first = engine.process(
-            Batch([normalise(check("old", 2, event_id="e", timestamp=NOW - 90_000), NOW)]), StoreContext(site.db)
+            Batch([normalise(check("old", 2, event_id="e", timestamp=now - 90_000), now)]), StoreContext(site.db)
         )
         write.apply(site.db, first.write)
         site.db["alarms"].update_one({}, {"$set": {"steps": [step | {"e": f"o{at}"} for at in range(1200)]}})
-        feed_one = normalise(check("old", 1, event_id="next", timestamp=NOW), NOW)
+        feed_one = normalise(check("old", 1, event_id="next", timestamp=now), now)
         write.apply(site.db, AlarmEngine(AlarmOptions(), 4).process(Batch([feed_one]), StoreContext(site.db)).write)
         (found,) = alarms_of(site, "old")
         assert (found["state"], found["steps"][0]["type"], found["steps"][0]["value"]) == (1, "statecounter", 1200)
@@ -186,10 +190,10 @@ class TestLongLived:
         assert [step.e for step in archived[found["_id"]]] == ["o1099", "o1199"]
 
 
-def test_different_events_with_the_same_id_are_stored_under_distinct_ids(site):
-    raws = [check(name, 0, event_id="id", timestamp=NOW) for name in ("web", "db", "web")]
+def test_different_events_with_the_same_id_are_stored_under_distinct_ids(site, now):
+    raws = [check(name, 0, event_id="id", timestamp=now) for name in ("web", "db", "web")]
     for _ in range(2):
-        effects = EventStore().process(Batch([normalise(raw, NOW) for raw in raws]), StoreContext(site.db))
+        effects = EventStore().process(Batch([normalise(raw, now) for raw in raws]), StoreContext(site.db))
         write.apply(site.db, effects.write)
     found = {each["component"]: each for each in logged(site.db)}
     assert site.count() == 2
