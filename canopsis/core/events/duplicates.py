@@ -6,6 +6,8 @@ lost, so it gets a new, deterministic id.
 
 from __future__ import annotations
 
+import re
+from collections.abc import Iterable
 from hashlib import blake2b
 
 import msgspec
@@ -17,9 +19,13 @@ Content = tuple[object, ...]
 
 REUSED = "event_id: another event has this id, so this event got a new one; give each event its own id"
 
+UNKNOWN_CONTENT: Content = ("unknown",)
+"""Stands for the first event of a reused id when only later ones were found. It differs from every event."""
+
 _MAX_ID_PREFIX = 55
 """Characters of the original id that a derived id keeps, so that it fits the limit of 64."""
 
+_DERIVED_ID = re.compile(r".+\.[0-9a-f]{8}")
 _ENCODER = msgspec.json.Encoder()
 
 
@@ -33,3 +39,15 @@ def derived_id(event_id: str, content: Content) -> str:
     """Return a new id for an event that reused another event's id. The same content always gives the same id."""
     digest = blake2b(_ENCODER.encode([event_id, *content]), digest_size=4).hexdigest()
     return f"{event_id[:_MAX_ID_PREFIX]}.{digest}"
+
+
+def id_prefix(event_id: str) -> str:
+    """Return the part of an id that the ids derived from it keep. An id that is already derived is not shortened."""
+    if len(event_id) <= _MAX_ID_PREFIX or _DERIVED_ID.fullmatch(event_id):
+        return event_id
+    return event_id[:_MAX_ID_PREFIX]
+
+
+def reused_ids(events: Iterable[Event]) -> list[tuple[str, float]]:
+    """Return the prefix of the original id, and the timestamp, of each event that got a derived id."""
+    return [(event.event_id.rpartition(".")[0], event.timestamp) for event in events if REUSED in event.warnings]

@@ -6,7 +6,7 @@ only in the alarm: in one of its history entries (steps), or in its list of even
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from msgspec import structs
 
@@ -20,7 +20,11 @@ from canopsis.core.lifecycle import OPENING, steps_of_event
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms as stored_alarms
 from canopsis.store.alarms import steps as alarm_steps
-from canopsis.store.history import event_log
+from canopsis.store.history import event_log, segments
+from canopsis.store.history.event_log import EventRef
+
+_BACKLOG_HOURS = 24
+"""How far back to search for an id in ``written_by``, which has no times. After an outage, one batch can span hours."""
 
 
 class ProcessedEvents:
@@ -31,10 +35,40 @@ class ProcessedEvents:
     """
 
     def __init__(self, events: Sequence[Event], alarms: Mapping[str, Alarm | None], ctx: Context) -> None:
-        self.logged = _read_logged_content(events, ctx)
+        self._load(events, alarms, ctx)
+        if earlier_uses := self._earlier_uses(events, alarms):
+            self._load(events, alarms, ctx, earlier_uses)
+        self._steps = self._load_archived_steps(events, alarms, ctx)
+
+    def _load(
+        self,
+        events: Sequence[Event],
+        alarms: Mapping[str, Alarm | None],
+        ctx: Context,
+        earlier_uses: Collection[EventRef] = (),
+    ) -> None:
+        self.logged = _read_logged_content(events, earlier_uses, ctx)
         self._log = {each: content for each, content in self.logged.items() if content is not None}
         self._resolved_alarms = _resolved_alarms(events, alarms, self._log, ctx)
-        self._steps = self._load_archived_steps(events, alarms, ctx)
+
+    def _earlier_uses(self, events: Sequence[Event], alarms: Mapping[str, Alarm | None]) -> set[EventRef]:
+        """Return the ids that an alarm knows but the event log did not find, with the times at which to search again.
+
+        The log finds an id only in the hour of its event, unless the id contains a time. Without the earlier content,
+        a different event that reuses the id hours later would count as a duplicate.
+        """
+        uses: set[EventRef] = set()
+        for event in events:
+            event_id = event.event_id
+            if event_id in self._log or type(event) not in LOGGED_EVENTS or segments.time_in(event_id) is not None:
+                continue
+            for alarm in self._alarms(event, alarms[event.entity_id]):
+                if steps := steps_of_event(event_id, alarm):
+                    uses.add((event_id, steps[0].t))
+                elif event_id in alarm.written_by:
+                    newest = max(alarm.updated, alarm.last_event)
+                    uses.update((event_id, newest - hours * segments.HOUR) for hours in range(_BACKLOG_HOURS + 1))
+        return uses
 
     def identify(self, event: Event) -> tuple[Event, bool]:
         """Return the event and whether it is a duplicate. If a different event has used its id, it gets a new id."""
@@ -102,14 +136,16 @@ class ProcessedEvents:
         return [each for each in _ids(event, self._log) if each in self._log or each in alarm.written_by]
 
 
-def _read_logged_content(events: Sequence[Event], ctx: Context) -> dict[str, Content | None]:
+def _read_logged_content(
+    events: Sequence[Event], earlier_uses: Collection[EventRef], ctx: Context
+) -> dict[str, Content | None]:
     """Return the content that the event log holds under each event's id, or None for an id that is not logged.
 
     If two different events share an id, the later one is logged under a replacement id, which is looked up too.
     """
     events = [event for event in events if type(event) in LOGGED_EVENTS]
     named = [(event.event_id, event.timestamp) for event in events]
-    log = ctx.ask(event_log.contents, named) if named else {}
+    log = ctx.ask(event_log.contents, [*named, *earlier_uses]) if named else {}
     unlogged: dict[str, Content | None] = dict.fromkeys([event.event_id for event in events])
     all_ids_are_new = not log and len(unlogged) == len(events)
     if all_ids_are_new:

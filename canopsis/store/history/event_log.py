@@ -12,7 +12,7 @@ import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from canopsis.core.decoding.envelope import Decision
-from canopsis.core.events.duplicates import Content, content_of
+from canopsis.core.events.duplicates import UNKNOWN_CONTENT, Content, content_of, id_prefix, reused_ids
 from canopsis.core.events.event import Event, to_document
 from canopsis.store.history import segments
 from canopsis.store.history.segments import RawGroup
@@ -55,22 +55,29 @@ def inserts(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], re
 def contents(db: Store, named: Iterable[EventRef]) -> dict[str, Content]:
     """Look up (event id, timestamp) pairs in the log, to detect duplicates. Raises StoreError.
 
-    Returns the content of each event that is found, by event id.
+    Returns the content of each event that is found, by event id. An id has ``UNKNOWN_CONTENT`` if its event is not
+    found, but one that reused it is.
     """
-    wanted = dict(named)
+    refs = list(named)
+    wanted = dict(refs)
+    shortened = [(prefix, timestamp) for event_id, timestamp in refs if (prefix := id_prefix(event_id)) != event_id]
     found: dict[str, Content] = {}
-    for segment in _with_ids(db, _keys(wanted)):
+    reused: set[str] = set()
+    for segment in _with_ids(db, _keys(refs + shortened)):
         for group in segments.groups(segment):
+            reused.update(prefix for prefix, _ in reused_ids(group.events))
             for event in group.events:
                 if event.event_id in wanted:
                     found.setdefault(event.event_id, content_of(event))
-    return found
+    if not reused:
+        return found
+    return {each: UNKNOWN_CONTENT for each in wanted if id_prefix(each) in reused} | found
 
 
 def outcomes(db: Store, event_ids: Sequence[str], timestamp: float) -> dict[str, str]:
     """Return the logged outcome of each of these user actions, by event id. Raises StoreError."""
     wanted = dict.fromkeys(event_ids, timestamp)
-    heads = (head for segment in _with_ids(db, _keys(wanted)) for head in segments.heads(segment))
+    heads = (head for segment in _with_ids(db, _keys(wanted.items())) for head in segments.heads(segment))
     return {head.event_id: head.outcome for head in heads if head.event_id in wanted}
 
 
@@ -80,16 +87,16 @@ def trails(db: Store, entity_id: str, named: Iterable[EventRef]) -> dict[str, li
     needle = segments.needle("entity_id", entity_id)
     return {
         event.event_id: group.trail.get(event.event_id, [])
-        for segment in _with_ids(db, _keys(wanted))
+        for segment in _with_ids(db, _keys(wanted.items()))
         for group in segments.raw_groups(segment)
         for event in segments.events(group, needle)
         if event.event_id in wanted
     }
 
 
-def _keys(timestamps: Mapping[str, float]) -> set[int]:
-    """Return the values to look up in the event log's id index. ``timestamps`` maps event ids to their times."""
-    return {key for event_id, timestamp in timestamps.items() for key in segments.id_keys(event_id, timestamp)}
+def _keys(refs: Iterable[EventRef]) -> set[int]:
+    """Return the values to look up in the event log's id index. An id may come with several times."""
+    return {key for event_id, timestamp in refs for key in segments.id_keys(event_id, timestamp)}
 
 
 def _with_ids(db: Store, keys: Collection[int]) -> Iterator[Document]:

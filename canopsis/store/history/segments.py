@@ -2,7 +2,8 @@
 
 Fields:
     n, t0, t1, at: The number of events, their first and last timestamp, and when the last one was received.
-    ids, entities: The index keys of the event ids (``id_key``) and of the entities (``entity_keys``).
+    ids, entities: The index keys of the event ids (``id_key``) and of the entities (``entity_keys``). An event with a
+        derived id also has the key of the id that it reused.
     types, states: The event types and states that occur.
     z, v: The compressed events and metric values. After small segments are merged, ``z`` has several batches.
 """
@@ -20,6 +21,7 @@ import zstandard
 
 from canopsis.core.decoding.envelope import Decision
 from canopsis.core.event_types import AnyEvent
+from canopsis.core.events.duplicates import reused_ids
 from canopsis.core.events.event import Event, event_type
 from canopsis.store.mongo.operations import Document
 
@@ -203,13 +205,14 @@ def _payload(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], r
 def _document(segment_id: int, events: Sequence[Event], payload: bytes, received: float) -> Document:
     times = [event.timestamp for event in events]
     entities = {(_slot_of(event.timestamp), event.entity_id) for event in events}
+    reused = [id_keys(event_id, timestamp)[0] for event_id, timestamp in reused_ids(events)]
     return {
         "_id": segment_id,
         "n": len(events),
         "t0": min(times),
         "t1": max(times),
         "at": datetime.fromtimestamp(received, UTC),
-        "ids": [id_keys(each.event_id, each.timestamp)[0] for each in events],
+        "ids": [id_keys(each.event_id, each.timestamp)[0] for each in events] + reused,
         "entities": [_slot_key(part, entity) for part, entity in entities],
         "types": sorted({event_type(event) for event in events}),
         "states": sorted({getattr(event, "state", None) for event in events} - {None}),

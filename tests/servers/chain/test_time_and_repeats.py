@@ -200,3 +200,48 @@ def test_different_events_with_the_same_id_are_stored_under_distinct_ids(site, n
     assert found["web"]["_id"] == "id"
     assert found["db"]["_id"].startswith("id.")
     assert "event_id" in found["db"]["warnings"][0]
+
+
+class TestIdReusedInALaterHour:
+    """The event log indexes ids by hour, but an alarm remembers them for as long as it exists."""
+
+    @pytest.fixture
+    def deliver(self, site, now):
+        def process(*raws: Event):
+            ctx = StoreContext(site.db)
+            effects = AlarmEngine(AlarmOptions(), 4).process(Batch([normalise(raw, now) for raw in raws]), ctx)
+            stored = EventStore().process(Batch(effects.forward, envelope=effects.envelope), ctx)
+            write.apply(site.db, effects.write | stored.write)
+
+        return process
+
+    @pytest.mark.parametrize("batches", ["p r", "p r r p", "p r pr", "p pr", "pr pr", "pr r"])
+    def test_a_recovery_with_the_id_of_its_problem_counts_once(self, site, deliver, now, batches):
+        problem = check("web", 2, event_id="id", timestamp=now - 7200)
+        recovery = check("web", 0, event_id="id", timestamp=now)
+        for batch in batches.split():
+            deliver(*({"p": problem, "r": recovery}[letter] for letter in batch))
+        assert [alarm["state"] for alarm in alarms_of(site, "web")] == [0]
+        assert [event["state"] for event in logged(site.db)] == [2, 0]
+
+    @pytest.mark.parametrize("event_id", ["id", "f" * 64], ids=["short", "longest"])
+    def test_every_later_change_with_that_id_counts_once(self, site, deliver, now, event_id):
+        states = [1, 2, 0, 2, 1, 0]
+        for age, state in zip([30_000, 20_000, 19_990, 10_000, 10, 0], states, strict=True):
+            change = check("web", state, event_id=event_id, timestamp=now - age, output=f"{age} s ago")
+            deliver(change)
+            deliver(change)
+            assert [alarm["state"] for alarm in alarms_of(site, "web")] == [state]
+        assert [event["state"] for event in logged(site.db)] == states
+
+    def test_the_id_of_a_check_that_made_no_step_can_raise_the_state(self, site, deliver, now):
+        backlog = [check("web", 0, event_id="id", timestamp=now - 14_400), check("web", 1, event_id="x", timestamp=now)]
+        deliver(*backlog)
+        deliver(check("web", 2, event_id="id", timestamp=now))
+        assert [alarm["state"] for alarm in alarms_of(site, "web")] == [2]
+
+    def test_another_problem_with_the_id_of_a_resolved_alarm_opens_a_new_one(self, site, deliver, now):
+        deliver(check("web", 1, event_id="id", timestamp=now - 7200))
+        site.db["alarms"].update_one({}, {"$set": {"open": False, "resolved": now - 7000}})
+        deliver(check("web", 2, event_id="id", timestamp=now))
+        assert [(alarm["open"], alarm["state"]) for alarm in alarms_of(site, "web")] == [(False, 1), (True, 2)]

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
+from msgspec import structs
 
 from canopsis.core.decoding.normalise import normalise
+from canopsis.core.events.duplicates import REUSED
 from canopsis.core.events.event import Event, to_document
 from canopsis.engines.eventstore import EventStore
 from canopsis.engines.perfdata import Perfdata
@@ -344,6 +347,14 @@ def test_events_of_an_earlier_release_are_migrated_while_new_ones_arrive(store):
     assert sorted(walk(store, 10)) == sorted(["new", *(each.event_id for each in old)])
     assert [value for _, value in points(store)] == [4.0, 3.0, 2.0, 1.0, 0.0]
     assert [store[name].count_documents({}) for name in (legacy_log.EVENTS, legacy_log.METRICS)] == [0, 0]
+
+
+def test_an_event_is_migrated_after_the_newer_one_that_reused_its_id(store):
+    log(store, structs.replace(event("a.89abcdef", NOW), warnings=[REUSED]))
+    first = to_document(event("a", NOW - 1)) | {"received": datetime.fromtimestamp(NOW - 1, UTC)}
+    store[legacy_log.EVENTS].insert_one(first)
+    beat(store, EventStore(), NOW)
+    assert sorted(walk(store, 10)) == ["a", "a.89abcdef"]
 
 
 READS: dict[str, Callable[[Store], object]] = {

@@ -4,7 +4,7 @@ import msgspec
 import pytest
 
 from canopsis.core.event_types.check import Check
-from canopsis.core.events.duplicates import content_of, derived_id
+from canopsis.core.events.duplicates import REUSED, content_of, derived_id, id_prefix, reused_ids
 from canopsis.core.events.fields import event_id
 from canopsis.core.events.warnings import Warnings
 from tests.support.core_samples import TYPES, act, check
@@ -42,6 +42,14 @@ def test_derived_id_is_a_valid_stable_event_id():
         assert own != name
         assert own == derived_id(name, content)
     assert derived_id("x" * 64, content) != derived_id("x" * 63 + "y", content)
+
+
+@pytest.mark.parametrize("name", ["e1", "web.example.org", "x" * 64])
+def test_a_derived_id_marks_its_original_as_reused_but_not_itself(name):
+    first = check(2, 0, name)
+    later = msgspec.structs.replace(first, event_id=derived_id(name, content_of(first)), warnings=[REUSED])
+    assert reused_ids([first, later]) == [(id_prefix(name), later.timestamp)]
+    assert id_prefix(later.event_id) != id_prefix(name)
 
 
 def test_events_of_different_types_are_never_duplicates():
