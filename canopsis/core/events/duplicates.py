@@ -20,7 +20,7 @@ Content = tuple[object, ...]
 REUSED = "event_id: another event has this id, so this event got a new one; give each event its own id"
 
 UNKNOWN_CONTENT: Content = ("unknown",)
-"""Stands for the first event of a reused id when only later ones were found. It differs from every event."""
+"""Placeholder for an event id that is known to be in use, but whose event was not found. It equals no real content."""
 
 _MAX_ID_PREFIX = 55
 """Characters of the original id that a derived id keeps, so that it fits the limit of 64."""
@@ -42,12 +42,12 @@ def derived_id(event_id: str, content: Content) -> str:
 
 
 def id_prefix(event_id: str) -> str:
-    """Return the part of an id that the ids derived from it keep. An id that is already derived is not shortened."""
+    """Truncate an event id as ``derived_id`` does. An id that ``derived_id`` made is returned unchanged."""
     if len(event_id) <= _MAX_ID_PREFIX or _DERIVED_ID.fullmatch(event_id):
         return event_id
     return event_id[:_MAX_ID_PREFIX]
 
 
 def reused_ids(events: Iterable[Event]) -> list[tuple[str, float]]:
-    """Return the prefix of the original id, and the timestamp, of each event that got a derived id."""
+    """Return (truncated original id, timestamp) for each event that was renamed because its id was already in use."""
     return [(event.event_id.rpartition(".")[0], event.timestamp) for event in events if REUSED in event.warnings]

@@ -24,7 +24,7 @@ from canopsis.store.history import event_log, segments
 from canopsis.store.history.event_log import EventRef
 
 _BACKLOG_HOURS = 24
-"""How far back to search for an id in ``written_by``, which has no times. After an outage, one batch can span hours."""
+"""Hours of the event log to search for the events of an alarm's last batch. After an outage, a batch can span hours."""
 
 
 class ProcessedEvents:
@@ -52,7 +52,7 @@ class ProcessedEvents:
         self._resolved_alarms = _resolved_alarms(events, alarms, self._log, ctx)
 
     def _earlier_uses(self, events: Sequence[Event], alarms: Mapping[str, Alarm | None]) -> set[EventRef]:
-        """Return the ids that an alarm knows but the event log did not find, with the times at which to search again.
+        """Return (event id, time) pairs for a second event log lookup, for ids that were found only in an alarm.
 
         The log finds an id only in the hour of its event, unless the id contains a time. Without the earlier content,
         a different event that reuses the id hours later would count as a duplicate.

@@ -95,7 +95,7 @@ def trails(db: Store, entity_id: str, named: Iterable[EventRef]) -> dict[str, li
 
 
 def _keys(refs: Iterable[EventRef]) -> set[int]:
-    """Return the values to look up in the event log's id index. An id may come with several times."""
+    """Return the event log's index keys for (event id, timestamp) pairs. The same id may occur in several pairs."""
     return {key for event_id, timestamp in refs for key in segments.id_keys(event_id, timestamp)}
 
 

@@ -225,7 +225,7 @@ class TestIdReusedInALaterHour:
         assert [event["state"] for event in logged(site.db)] == [2, 0]
 
     @pytest.mark.parametrize("event_id", ["id", "f" * 64], ids=["short", "longest"])
-    def test_every_later_change_with_that_id_counts_once(self, site, deliver, now, event_id):
+    def test_state_changes_that_share_an_id_are_each_applied_once(self, site, deliver, now, event_id):
         states = [1, 2, 0, 2, 1, 0]
         for age, state in zip([30_000, 20_000, 19_990, 10_000, 10, 0], states, strict=True):
             change = check("web", state, event_id=event_id, timestamp=now - age, output=f"{age} s ago")
@@ -234,7 +234,7 @@ class TestIdReusedInALaterHour:
             assert [alarm["state"] for alarm in alarms_of(site, "web")] == [state]
         assert [event["state"] for event in logged(site.db)] == states
 
-    def test_the_id_of_a_check_that_made_no_step_can_raise_the_state(self, site, deliver, now):
+    def test_a_critical_check_that_reuses_the_id_of_an_earlier_ok_is_applied(self, site, deliver, now):
         backlog = [check("web", 0, event_id="id", timestamp=now - 14_400), check("web", 1, event_id="x", timestamp=now)]
         deliver(*backlog)
         deliver(check("web", 2, event_id="id", timestamp=now))

@@ -349,7 +349,7 @@ def test_events_of_an_earlier_release_are_migrated_while_new_ones_arrive(store):
     assert [store[name].count_documents({}) for name in (legacy_log.EVENTS, legacy_log.METRICS)] == [0, 0]
 
 
-def test_an_event_is_migrated_after_the_newer_one_that_reused_its_id(store):
+def test_migration_keeps_an_event_whose_id_a_newer_event_reused(store):
     log(store, structs.replace(event("a.89abcdef", NOW), warnings=[REUSED]))
     first = to_document(event("a", NOW - 1)) | {"received": datetime.fromtimestamp(NOW - 1, UTC)}
     store[legacy_log.EVENTS].insert_one(first)
