@@ -10,7 +10,7 @@ from urllib.parse import quote, urlencode
 from canopsis.ops.config_files import files
 from canopsis.transport.publisher import ConfirmingPublisher
 from canopsis.transport.topology import EVENTS
-from tests.site import old_program_features, old_program_services
+from tests.site import old_program_features, old_program_incidents, old_program_services
 from tests.site.local_site import HOST, eventually
 
 PASSWORD = "a password of then"
@@ -33,12 +33,16 @@ NEEDED_QUERIES = {
     "/api/v1/on-call-calendar": "rota={name}",
     "/api/v1/host-timeline": "host={name}",
     "/api/v1/what-if": "host={name}-shop",
+    "/nrdp": urlencode({"cmd": "submitcheck", "JSONDATA": '{"checkresults": []}'}),
 }
 LISTS = (
     *("alarms?show=all&connector=old", "alarms?connector=alertmanager", "events?connector=old"),
     *("entities?search=before", "metrics?search=before", "dead-letters?", "event-filters?", "tables?", "mappers?"),
     *("notification-rules?", "notifications?rule=before"),
     *("roles?", "users?", "keys?", "sessions?", "views?", "audit?"),
+    *old_program_features.LISTS,
+    *old_program_services.LISTS,
+    *old_program_incidents.LISTS,
 )
 
 
@@ -135,6 +139,8 @@ class Program:
             old_program_features.use_features(self, name)
         if "/api/v1/business-services" in self.paths:
             self.saved[name] = old_program_services.use_features(self, name)
+        if "/api/v1/incidents" in self.paths:
+            self.saved[name] |= old_program_incidents.use_features(self, name)
         for path, methods in self.paths.items():
             if "get" in methods and "{" not in path:
                 # The site's own events and entities would fill the page.
@@ -288,7 +294,7 @@ class Program:
     def documents(self):
         """Return what ``use("before")`` has stored, as the API shows it, by list and id."""
         found = {}
-        for query in filter(self.documented, (*LISTS, *old_program_features.LISTS, *old_program_services.LISTS)):
+        for query in filter(self.documented, LISTS):
             path = query.partition("?")[0]
             for each in self._list_all(f"{query}&limit=1000"):
                 if path == "metrics":

@@ -16,7 +16,7 @@ from http.client import HTTPException
 import pytest
 
 from canopsis.ops.prefix import Prefix
-from tests.site import old_program_services
+from tests.site import old_program_incidents, old_program_services
 from tests.site.local_site import BUILD_SECONDS, LocalSite, eventually, free_ports, run
 from tests.site.old_manual import Reader
 from tests.site.old_program import PASSWORD, Program, check, lost
@@ -24,7 +24,7 @@ from tests.support.checkout import copy_product, extract_release
 
 pytestmark = [pytest.mark.long, pytest.mark.timeout(1800)]
 
-FIRST, SECOND, THIRD, FOURTH = "82a1854", "7970308", "5e6e166", "fa69a03d"
+FIRST, SECOND, THIRD, FOURTH, FIFTH = "82a1854", "7970308", "5e6e166", "fa69a03d", "e276c288"
 USER = "nobody"
 AS_USER = ["setpriv", f"--reuid={USER}", "--regid=nogroup", "--clear-groups"] if os.geteuid() == 0 else []
 
@@ -49,6 +49,11 @@ VARIABLES = {
     SECOND: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
     THIRD: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
     FOURTH: {"environment_retention": {"events": "60d"}, "engines_settings": {"alarm": QUICK}},
+    FIFTH: {
+        "environment_retention": {"events": "60d", "resolved_alarms": "730d"},
+        "engines_settings": {"alarm": QUICK},
+        "engines_runner": True,
+    },
 }
 FILTERS = [
     {"_id": "règle", "priority": -5, "type": "pass", "pattern": {"resource": "noise-kept"}},
@@ -182,6 +187,9 @@ class OldSite(LocalSite):
 def checkouts(scratch):
     """A folder with the earlier releases and this checkout, which an ordinary user can read."""
     copy_product(scratch / "new")
+    # Just after a release, the code is that release's, and an update would have nothing to install.
+    with (scratch / "new/canopsis/__init__.py").open("a") as module:
+        module.write("# A later build.\n")
     for release in VARIABLES:
         extract_release(release, scratch / release)
     return scratch
@@ -271,7 +279,7 @@ def test_an_update_refuses_no_sender_and_keeps_every_document(old):
     assert {name for name, status in answered.items() if status == 202} <= stored
     old.program.log_in("before")
     old.program.act(old.program.first("alarms?component=before&resource=flips")["_id"], "ack")
-    if old.release == FOURTH:
+    if old.release in (FOURTH, FIFTH):
         # The next test revokes all links, and has the reports summed again.
         old_program_services.assert_report_totals_are_kept(old.program)
         old_program_services.assert_ack_link_works(old.program)
@@ -288,7 +296,14 @@ def test_documented_api_calls_and_commands_lose_no_field_in_an_update(old):
 
 
 def test_features_specific_to_the_old_release_survive_the_update(old):
-    {FIRST: _of_the_first, SECOND: _of_the_second, THIRD: _of_the_third, FOURTH: _of_the_fourth}[old.release](old)
+    checks = {
+        FIRST: _of_the_first,
+        SECOND: _of_the_second,
+        THIRD: _of_the_third,
+        FOURTH: _of_the_fourth,
+        FIFTH: _of_the_fifth,
+    }
+    checks[old.release](old)
 
 
 def _of_the_first(old):
@@ -334,3 +349,12 @@ def _of_the_fourth(old):
     old_program_services.assert_sla_history_is_kept(old.program)
     old_program_services.assert_definitions_still_apply(old.program)
     old_program_services.assert_alerts_close_by_key(old.program)
+
+
+def _of_the_fifth(old):
+    """Check that the fifth release's runs, major incidents, subscribers, devices and SLA proposals still apply."""
+    _of_the_fourth(old)
+    old_program_incidents.assert_runbooks_continue(old.program)
+    old_program_incidents.assert_incident_continues(old.program)
+    old_program_incidents.assert_devices_are_kept(old.program)
+    old_program_incidents.assert_open_proposal_is_kept(old.program)
