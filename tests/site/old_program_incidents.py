@@ -162,7 +162,7 @@ def declare_incident(program, name, alarm):
     unrelated = program.alarm(f"{name}-printer", "toner")
     program.call("POST", f"{incident}/alarms", {"alarms": [unrelated]})
     program.call("DELETE", f"{incident}/alarms/{unrelated}")
-    eventually(lambda: "4.2" in str(program.site.listed(f"{incident}/timeline")), 90, "the change is copied")
+    eventually(lambda: "Déployé" in str(program.site.listed(f"{incident}/timeline")), 90, "the change is copied")
     for path in (incident, f"{incident}/timeline", f"{incident}/review"):
         program.call("GET", path)
     return incident
