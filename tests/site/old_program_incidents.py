@@ -104,10 +104,10 @@ def new_subscription(program):
 
 
 def set_up_own_paging(program, name):
-    """Give a user a ladder and a device. Return their key, and what they then see."""
+    """Give a user paging channels and a device. Return their request headers, and the push key and device list."""
     program.call("PATCH", "notification-settings/default", {"push_services": [f"{HOST}:{program.site.port}"]})
     program.call("POST", "notification-settings/default/check")
-    # The administrator later reads every list, and has no contact without an address.
+    # Program.use calls GET me/contact as admin, which fails for a user without a mail address.
     program.call("PATCH", "users/admin", {"mail": "admin@example.org"})
     [key] = program.call("POST", "keys", {"id": "phone", "user": f"{name}-lead"})
     user, mail = {"X-Canopsis-Authkey": key["authkey"]}, f"{name}@example.org"
