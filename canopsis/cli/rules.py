@@ -13,7 +13,17 @@ from urllib.parse import quote
 import msgspec
 
 from canopsis.cli import config_client
-from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_error, print_line, show_json, table
+from canopsis.cli.common import (
+    DONE,
+    NOT_DONE,
+    command,
+    parser,
+    print_error,
+    print_line,
+    print_progress,
+    show_json,
+    table,
+)
 from canopsis.cli.maintenance import times
 from canopsis.cli.site_api import site_api
 from canopsis.cli.why.command import ALARM, alarm_named
@@ -142,6 +152,8 @@ def _list(api: Api, args: argparse.Namespace) -> int:
                 print_line(f"{each['id']} cannot be used: {each['unusable']}")
             if "ambiguous" in each:
                 print_line(f"{each['id']} stays in force, but check {each['ambiguous']}")
+            for warning in each.get("warnings", ()):
+                print_line(f"{each['id']} stays in force, but check {warning}")
     return DONE
 
 
@@ -193,6 +205,8 @@ def _apply(api: Api, args: argparse.Namespace) -> int:
         results |= {f"{each.item.kind} {each.item.id}": (True, "unchanged") for each in part}
         for change in config_client.send(api, "apply", part, {"partial": True}).changes:
             results[f"{change.kind} {change.id}"] = (not change.reason, change.reason or _DONE[change.action])
+            for warning in change.warnings:
+                print_progress(f"warning: {change.kind} {change.id}: {warning}")
     return _print_results(args, results)
 
 

@@ -30,6 +30,7 @@ from canopsis.core.parameters import flag, text, words
 from canopsis.core.rules.ambiguities import describe_ambiguity, first_ambiguity
 from canopsis.core.rules.kinds import kinds as known_kinds
 from canopsis.core.rules.rule import MAX_PRIORITY, SERVER_FIELDS, ConfigObject, Rule, document_of, parse
+from canopsis.core.rules.unknown_fields import find_field_warnings
 from canopsis.errors import InvalidRule
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Guarded, Insert, Operation, Upsert
@@ -113,6 +114,7 @@ class RuleUpdate:
     at: datetime = field(default_factory=lambda: datetime.now(UTC))
     ends: float | None = None
     ambiguous: str = ""
+    warnings: Sequence[str] = ()
 
 
 def read_if_changed(db: Store, kinds: Collection[str], known: Mapping[str, int], since: float = 0.0) -> Rules | None:
@@ -265,6 +267,7 @@ def _stored_document(change: RuleUpdate, old: Document | None) -> Document:
     rev = old["rev"] + 1 if old else 1
     facts |= {} if change.ends is None else {"ends": change.ends}
     facts |= {"ambiguous": change.ambiguous} if change.ambiguous else {}
+    facts |= {"warnings": list(change.warnings)} if change.warnings else {}
     facts |= {"since": change.at} if old and "ends" in old else {}
     facts |= {name: old[name] for name in ("origin", DELETED_USER) if name in old} if old else {}
     return facts | {"rule": change.document, "rev": rev, "author": change.author} | dates
@@ -336,7 +339,14 @@ def update_of(kind: str, rule: ConfigObject, author: str) -> RuleUpdate:
         document |= {"priority": rule.priority, "enabled": rule.enabled}
         ends = rule.schedule().end() if known is not None and known.expires else None
     ambiguity = first_ambiguity(known, rule) if known is not None else None
-    return RuleUpdate(kind, document, author, ends=ends, ambiguous=describe_ambiguity(ambiguity) if ambiguity else "")
+    return RuleUpdate(
+        kind,
+        document,
+        author,
+        ends=ends,
+        ambiguous=describe_ambiguity(ambiguity) if ambiguity else "",
+        warnings=find_field_warnings(known, document) if known is not None else (),
+    )
 
 
 def guarded_write(change: RuleUpdate, old: Document | None) -> Operation:
@@ -438,6 +448,12 @@ def mark_unusable(db: Store) -> list[str]:
                 mark = {"$set": {"ambiguous": ambiguity}}
                 db[COLLECTION].update_one({"_id": stored["_id"], "rev": stored["rev"]}, mark)
                 changes.append(f"{stored['_id']} stays in force, but check {ambiguity}")
+            warnings = [] if why else find_field_warnings(known_kinds()[stored["kind"]], stored["rule"])
+            if warnings != stored.get("warnings", []):
+                db[COLLECTION].update_one(
+                    {"_id": stored["_id"], "rev": stored["rev"]}, {"$set": {"warnings": warnings}}
+                )
+                changes += [f"{stored['_id']} stays in force, but check {warning}" for warning in warnings]
     return changes
 
 

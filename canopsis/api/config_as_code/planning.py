@@ -159,7 +159,7 @@ class Planner:
         crud.allow(self._authorize(section, "PUT"), parsed, shown)
         stored[item.id] = canonical_form(parsed)
         fields = _changed_fields(section, before, after) if before else _new_item_fields(section, item, after)
-        warnings = [describe_ambiguity(each) for each in crud.ambiguities(parsed)]
+        warnings = [*map(describe_ambiguity, crud.ambiguities(parsed)), *crud.warnings(parsed)]
         change = ItemChange(section.name, item.id, "change" if found else "create", fields, warnings=warnings)
         yield PlanStep(change, parsed, shown)
 

@@ -59,6 +59,7 @@ class Outcome(msgspec.Struct, omit_defaults=True):
     id: str
     outcome: Literal["made", "replaced", "refused"]
     reason: str = ""
+    warnings: list[str] = []
 
 
 def _allow_all(_call: Call, _sent: msgspec.Struct | None, _found: Document | None) -> None:
@@ -116,6 +117,7 @@ class Crud(Generic[S, Q]):
         normal: Normalizes an item for comparison and export, for example by removing nested default values.
         ambiguities: Finds the values of a valid item that may not mean what its author intended.
         depths: Returns, by id, how deeply items that contain each other are nested. They are planned in that order.
+        warnings: Describes the likely mistakes in an item that do not keep it from being saved.
     """
 
     path: str
@@ -146,6 +148,7 @@ class Crud(Generic[S, Q]):
     ambiguities: Callable[[S], Sequence[InputError]] = _no_ambiguities
     depths: Callable[[Sequence[Mapping[str, Any]]], Mapping[str, int]] = _no_depths
     requires_id: bool = False
+    warnings: Callable[[S], Sequence[str]] = lambda _sent: ()
 
     def declare(self, resource: Resource) -> None:
         """Register the list, read, create, update and delete endpoints on ``resource``."""
@@ -225,7 +228,10 @@ class Crud(Generic[S, Q]):
         refused = len(outcomes)
         pairs = call.ask(self.put_all, good, call.user) if self.put_all is not None else ()
         call.changes.update(before=[before for before, _ in pairs if before], after=[after for _, after in pairs])
-        outcomes += [Outcome(after[KEY], "replaced" if before else "made") for before, after in pairs]
+        outcomes += [
+            Outcome(after[KEY], "replaced" if before else "made", warnings=after.get("warnings", []))
+            for before, after in pairs
+        ]
         return partial_success(outcomes, refused) if refused else many(outcomes)
 
     def change(self, call: Call) -> Response:

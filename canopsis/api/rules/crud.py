@@ -14,7 +14,8 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Crud
 from canopsis.api.http.endpoints import ItemLookup
 from canopsis.core.rules.ambiguities import find_ambiguities, first_ambiguity
-from canopsis.core.rules.rule import MAX_SIZE, ConfigKind, ConfigObject, check_storable, parse
+from canopsis.core.rules.rule import MAX_SIZE, ConfigKind, ConfigObject, check_storable, document_of, parse
+from canopsis.core.rules.unknown_fields import find_field_warnings
 from canopsis.errors import InvalidRule
 from canopsis.notifiers.notifier import MASK
 from canopsis.store import rules
@@ -48,7 +49,8 @@ class RuleCounts(msgspec.Struct):
 
 _Unusable = Annotated[str, msgspec.Meta(description="The reason why this release cannot use the stored rule.")]
 _Ambiguous = Annotated[str, msgspec.Meta(description="A value of the stored rule that may not mean what was intended.")]
-_READ_ONLY_FIELDS = (
+_Warnings = Annotated[list[str], msgspec.Meta(description="The conditions that name a field which does not exist.")]
+_READ_ONLY_FIELDS: tuple[Any, ...] = (
     ("rev", int),
     ("author", str),
     ("created", datetime),
@@ -56,6 +58,7 @@ _READ_ONLY_FIELDS = (
     ("counts", RuleCounts),
     ("unusable", _Unusable, ""),
     ("ambiguous", _Ambiguous, ""),
+    ("warnings", _Warnings, msgspec.field(default_factory=list)),
 )
 
 
@@ -108,6 +111,7 @@ def crud_of(kind: ConfigKind[D], masked: MaskedRuleStore[D] | None = None) -> Cr
         written=without_metadata,
         parse=partial(parse_storable_rule, kind),
         ambiguities=partial(_ambiguities, kind),
+        warnings=lambda rule: find_field_warnings(kind, document_of(rule)),
         limit=MAX_RULE_BYTES,
         delete_all=stored.delete_all,
     )

@@ -102,6 +102,8 @@ def _add(api: Api, args: argparse.Namespace) -> int:
         advice = "Choose a time in the future"
         raise InputError("--until", window["stop"], allowed, problem="{value} is in the past", advice=advice)
     saved = None if args.dry_run else _one(_post(api, _WINDOWS, window))
+    for warning in (saved or {}).get("warnings", ()):
+        print_progress(f"warning: {warning}")
     if args.json:
         show_json({"window": saved or window, "preview": found})
     else:

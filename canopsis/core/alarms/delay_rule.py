@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, NamedTuple
 
+from canopsis.core.alarms.fields import ALARM_PATHS
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
@@ -37,7 +38,13 @@ def _compile(rule: DelayRule, _tables: Tables) -> Delays:
 
 
 KIND: RuleKind[DelayRule, Delays] = RuleKind(
-    "delay-rule", DelayRule, _compile, noun="delay rule", columns=("problem_delay", "resolve_delay"), uses_tables=False
+    "delay-rule",
+    DelayRule,
+    _compile,
+    noun="delay rule",
+    columns=("problem_delay", "resolve_delay"),
+    uses_tables=False,
+    pattern_fields={"pattern": ALARM_PATHS},
 )
 
 

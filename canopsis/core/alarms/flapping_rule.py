@@ -6,6 +6,7 @@ from typing import Annotated
 
 from msgspec import Meta
 
+from canopsis.core.alarms.fields import ALARM_PATHS
 from canopsis.core.alarms.flapping import MAX_CHANGES, FlapThresholds
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind
@@ -31,5 +32,11 @@ def _compile(rule: FlappingRule, _tables: Tables) -> FlapThresholds:
 
 
 KIND: RuleKind[FlappingRule, FlapThresholds] = RuleKind(
-    "flapping-rule", FlappingRule, _compile, noun="flapping rule", columns=("changes", "within"), uses_tables=False
+    "flapping-rule",
+    FlappingRule,
+    _compile,
+    noun="flapping rule",
+    columns=("changes", "within"),
+    uses_tables=False,
+    pattern_fields={"pattern": ALARM_PATHS},
 )

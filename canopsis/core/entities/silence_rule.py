@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal
 from msgspec import Meta
 
 from canopsis.core.entities.silence import SilenceTimeout
+from canopsis.core.facts import INFOS, KnownEntity, subject_of
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind
 from canopsis.core.rules.table import Tables
@@ -21,6 +22,7 @@ AlarmState = Annotated[
 ]
 
 _SOURCE_TYPES = {"source": "connector", "host": "component", "service": "resource"}
+_ENTITY_PATHS = frozenset({*subject_of("resource:HOST/SERVICE", KnownEntity()), f"{INFOS}.*"})
 _WATCH_DESCRIPTION = "What the rule watches. An event of a service also counts for its host."
 
 
@@ -51,5 +53,10 @@ def _compile(rule: SilenceRule, _tables: Tables) -> SilenceTimeout | None:
 
 
 KIND: RuleKind[SilenceRule, SilenceTimeout | None] = RuleKind(
-    "silence-rule", SilenceRule, _compile, noun="silence rule", columns=("watch", "after")
+    "silence-rule",
+    SilenceRule,
+    _compile,
+    noun="silence rule",
+    columns=("watch", "after"),
+    pattern_fields={"pattern": _ENTITY_PATHS},
 )

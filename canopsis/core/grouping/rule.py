@@ -9,6 +9,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import Meta
 
+from canopsis.core.alarms.fields import ALARM_PATHS
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching.pattern import Matcher, Reader
 from canopsis.core.rules.rule import Rule
@@ -121,5 +122,11 @@ def _compile(rule: GroupingRule, _tables: Tables) -> CompiledGroupingRule:
 
 
 KIND: RuleKind[GroupingRule, CompiledGroupingRule] = RuleKind(
-    "grouping-rule", GroupingRule, _compile, noun="grouping rule", columns=("by", "same"), uses_tables=False
+    "grouping-rule",
+    GroupingRule,
+    _compile,
+    noun="grouping rule",
+    columns=("by", "same"),
+    uses_tables=False,
+    pattern_fields={"pattern": ALARM_PATHS, "cause": ALARM_PATHS},
 )

@@ -9,6 +9,7 @@ from msgspec import defstruct, to_builtins
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change
+from canopsis.core.alarms.fields import ALARM_PATHS
 from canopsis.core.events.event import Event, event_type, routing_key
 from canopsis.core.lifecycle import kind_of
 
@@ -24,6 +25,11 @@ _published_values = attrgetter(*_PUBLISHED_FIELDS)
 _AlertBody = defstruct(
     "_AlertBody", ["kind", "alarm_id", "event_id", "event_type", "timestamp", *_PUBLISHED_FIELDS, "steps"]
 )
+
+PUBLISHED_PATHS = frozenset(_AlertBody.__struct_fields__).union(
+    path for path in ALARM_PATHS if path.partition(".")[0] in _AlertBody.__struct_fields__
+)
+"""The fields of these messages that the conditions of rules can name."""
 
 
 def alert_body(change: Change, event: Event) -> dict[str, Any]:

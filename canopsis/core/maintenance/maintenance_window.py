@@ -10,6 +10,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.alarms.alarm import Alarm, Maintenance, Mark
+from canopsis.core.alarms.fields import ALARM_PATHS
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.facts import BUSINESS_SERVICES
 from canopsis.core.matching.pattern import fields_in
@@ -116,6 +117,7 @@ KIND: RuleKind[MaintenanceWindow, None] = RuleKind(
     filled=("start", "requested_by", "comments", "matchers"),
     expires=True,
     uses_tables=False,
+    pattern_fields={"pattern": ALARM_PATHS},
 )
 
 Windows = RuleSet[MaintenanceWindow, None]

@@ -39,13 +39,18 @@ def compile(pattern: object, field: str = "pattern") -> Matcher:
 
 def fields_in(pattern: Mapping[str, Any]) -> set[str]:
     """Return the top-level fields that a valid pattern refers to: ``infos`` for ``infos.site``."""
-    found: set[str] = set()
+    return {path.partition(".")[0] for path in paths_in(pattern)}
+
+
+def paths_in(pattern: Mapping[str, Any]) -> set[str]:
+    """Return the fields that a valid pattern refers to, such as ``state`` and ``infos.site``."""
+    paths: set[str] = set()
     for key, value in pattern.items():
         if key[0] != "$":
-            found.add(key.partition(".")[0])
+            paths.add(key)
         else:
-            found.update(*map(fields_in, [value] if key == "$not" else value))
-    return found
+            paths.update(*map(paths_in, [value] if key == "$not" else value))
+    return paths
 
 
 def _pattern(pattern: object, path: str, depth: int) -> Matcher:

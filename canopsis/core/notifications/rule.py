@@ -12,6 +12,7 @@ import msgspec
 
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
+from canopsis.core.lifecycle.alert import PUBLISHED_PATHS
 from canopsis.core.notifications.context import CONTEXT_KEY
 from canopsis.core.notifications.directory import alarm_roles
 from canopsis.core.notifications.happenings import HAPPENINGS, PROBLEM_WORDS, RESOLVED, TEST, happened
@@ -266,4 +267,5 @@ KIND: RuleKind[NotificationRule, CompiledRule] = RuleKind(
     noun="notification rule",
     columns=("on", "to", "notifier"),
     secrets=("settings",),
+    pattern_fields={"pattern": PUBLISHED_PATHS},
 )

@@ -27,7 +27,7 @@ MAX_SIZE = 8 << 20
 MAX_INTEGER = (1 << 63) - 1
 
 SERVER_FIELDS = (
-    *("rev", "author", "created", "updated", "counts", "unusable", "ambiguous"),
+    *("rev", "author", "created", "updated", "counts", "unusable", "ambiguous", "warnings"),
     *("last_call", "overdue", "active", "next"),
 )
 """The fields that the store and the API add to a rule document. Users do not set them."""
@@ -126,6 +126,7 @@ class ConfigKind(Generic[D]):
         computed: Read-only fields that the API adds to responses, and ignores in requests.
         expires: Whether engines stop loading an object once its schedule has ended, because old ones accumulate.
         secrets: The fields that may hold a secret. In a file, they can refer to a variable or another file.
+        pattern_fields: For each field that holds a pattern, the paths that it can name. Others get a warning.
     """
 
     name: str
@@ -137,6 +138,7 @@ class ConfigKind(Generic[D]):
     computed: tuple[str, ...] = field(default=(), kw_only=True)
     expires: bool = field(default=False, kw_only=True)
     secrets: tuple[str, ...] = field(default=(), kw_only=True)
+    pattern_fields: Mapping[str, frozenset[str]] = field(default_factory=dict, kw_only=True, compare=False)
 
     def __post_init__(self) -> None:
         prepare(self.struct)

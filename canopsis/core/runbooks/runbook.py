@@ -9,6 +9,7 @@ from urllib.parse import quote
 import msgspec
 from msgspec import Meta
 
+from canopsis.core.lifecycle.alert import PUBLISHED_PATHS
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.rules.template import Template
@@ -110,5 +111,6 @@ KIND: RuleKind[Runbook, None] = RuleKind(
     lambda _runbook, _tables: None,
     columns=("name", "automatic"),
     uses_tables=False,
+    pattern_fields={"pattern": PUBLISHED_PATHS},
     computed=("html",),
 )

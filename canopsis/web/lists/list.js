@@ -7,6 +7,7 @@ import { change, filterBy, filterOf, route } from "../base/route.js";
 import { useStore } from "../base/store.js";
 import { number, t } from "../base/text.js";
 import { loadProgress } from "../setup/progress.js";
+import { reportWarnings } from "../rules/warnings.js";
 import { ask } from "../ui/dialog.js";
 import { useKeys } from "../ui/keys.js";
 import { Empty, Loading, NoMatch } from "../ui/placeholder.js";
@@ -94,6 +95,7 @@ export async function askForNew(path, title, done, value) {
   const make = async (/** @type {Record<string, any>} */ { sendsTest, ...given }) => {
     const { data } = await post(path, schema["x-complete"]?.(given) ?? given);
     if (data[0]?.authkey) say({ text: t("Copy this secret now. It will not be shown again: {secret}", { secret: data[0].authkey }), stays: true });
+    reportWarnings(data[0]);
     testSavedItem(path, data[0], sendsTest);
     done();
   };

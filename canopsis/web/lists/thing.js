@@ -7,6 +7,7 @@ import { change } from "../base/route.js";
 import { t, title } from "../base/text.js";
 import { recipientsInWords } from "../on_call/directory.js";
 import { REMOVALS } from "../on_call/removal.js";
+import { reportWarnings, RuleWarnings } from "../rules/warnings.js";
 import { ask, confirm } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 import { canCheckConnection, runTest, testSavedItem, withTestChoice } from "./connection_test.js";
@@ -45,9 +46,10 @@ export function Thing({ path, id, row, heading, about, omit = [], cells = {}, ha
     <header><h2>${heading ?? labelOf(item, id)}</h2></header>
     ${item?.unusable && html`<p class="error">${t("This release cannot use the rule. Change it or delete it.")}</p>`}
     ${item?.ambiguous && html`<p class="error">${t("The rule is in force, but one of its values is ambiguous. Edit the rule to correct it.")}</p>`}
+    ${item?.pattern && html`<${RuleWarnings} rule=${item} />`}
     ${item && about && html`<${about} item=${item} />`}
     ${item && offersActions(item) && html`<${Buttons} path=${path} one=${one} id=${id} item=${item} etag=${found?.etag ?? ""} after=${after} done=${done} hasOwnActions=${hasOwnActions} />`}
-    ${item && html`<${Facts} item=${whole(schema, item)} omit=${[...omit, ...unchanged]} cells=${cells} />`}
+    ${item && html`<${Facts} item=${whole(schema, item)} omit=${[...omit, ...unchanged, ...(item.pattern ? ["warnings"] : [])]} cells=${cells} />`}
   </aside>`;
 }
 
@@ -56,8 +58,9 @@ function Buttons({ path, one, id, item, etag, after, done, hasOwnActions }) {
   const put = operation("PUT", one);
   const place = placeOf(one, id);
   const save = async (/** @type {Item} */ { sendsTest, ...given }) => {
-    await call("PUT", place, { body: given, headers: etag ? { "If-Match": etag } : {} });
+    const { data } = await call("PUT", place, { body: given, headers: etag ? { "If-Match": etag } : {} });
     after(t("{id} saved", { id }));
+    reportWarnings(data[0]);
     testSavedItem(path, { ...given, id }, sendsTest);
   };
   const edit = async () => {

@@ -8,6 +8,7 @@ import { brief, exact, t, title } from "../base/text.js";
 import { repeatInWords } from "../forms/schedule.js";
 import { personName } from "../on_call/directory.js";
 import { conditionsInWords } from "../rules/conditions.js";
+import { RuleWarnings } from "../rules/warnings.js";
 import { ask, confirm } from "../ui/dialog.js";
 import { nameOf as entityName, shown } from "../ui/format.js";
 import { complain } from "../ui/toast.js";
@@ -43,6 +44,7 @@ export function Details({ id, done }) {
     <button class="quiet close" aria-label=${t("Close")} onClick=${() => change({ item: "" })}>✕</button>
     ${found && html`<header><h2>${nameOf(found.window)}</h2><p><b>${stageOf(found.window)}</b> ${periodOf(found.window)}</p></header>
       ${found.window.unusable && html`<p class="error">${found.window.unusable}</p>`}
+      <${RuleWarnings} rule=${found.window} />
       <${Buttons} ...${found} changed=${() => (done(), read())} deleted=${() => (change({ item: "" }), done())} />
       <${Facts} window=${found.window} />
       <${Comments} comments=${found.window.comments ?? []} />

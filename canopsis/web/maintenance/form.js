@@ -4,6 +4,7 @@ import { operation, pathOfOne, placeOf } from "../base/document.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { scheduleOf } from "../forms/schedule.js";
+import { reportWarnings } from "../rules/warnings.js";
 import { ask } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 import { dayNamed } from "./days.js";
@@ -45,6 +46,7 @@ export async function create(window, changed = () => {}) {
   const [made] = (await post(WINDOWS, window)).data;
   const undo = () => void call("DELETE", placeOfWindow(made.id)).then(changed, complain);
   say({ text: t("Maintenance saved: {name}", { name: nameOf(made) }), undo: may(operation("DELETE", pathOfOne(WINDOWS))) ? undo : undefined });
+  reportWarnings(made);
   changed();
 }
 
@@ -61,7 +63,8 @@ export async function plan(day, changed, covers = {}) {
 /** @param {Window} window @param {string} etag @param {() => void} changed */
 export async function edit(window, etag, changed) {
   const save = async (/** @type {Window} */ given) => {
-    await call("PUT", placeOfWindow(window.id), { body: given, headers: { "If-Match": etag } });
+    const { data } = await call("PUT", placeOfWindow(window.id), { body: given, headers: { "If-Match": etag } });
+    reportWarnings(data[0]);
     changed();
   };
   const schema = await windowForm([...USUAL, ...RARE].filter((name) => name !== "id"));

@@ -283,3 +283,16 @@ def test_a_dry_run_shows_every_stage_now_or_at_another_time(site, run, tmp_path)
     assert run(*attempt, "--at", "2050-01-01")[0] == 1
     assert run("rules", "try", "--alarm", "web/disk") == (0, "web/disk: No notification rule matches this alarm.\n")
     assert site.notified_changes() == []
+
+
+def test_a_rule_on_a_field_that_no_alarm_has_is_saved_with_a_warning(site, run, tmp_path, monkeypatch):
+    monkeypatch.setattr(rules, "site_api", lambda: Api(ClientSettings(("http://site",), key_of("admin"))))
+    file = tmp_path / "rule.yml"
+    file.write_text("{kind: notification-rule, id: ops, pattern: {severity: critical}, to: [chat]}")
+    code, text = run("rules", "apply", str(file))
+    (warning,) = site.web.call("GET", "/notification-rules/ops").json["data"][0]["warnings"]
+    assert (code, text.splitlines()[-1]) == (0, f"warning: notification-rule ops: {warning}")
+
+    file.write_text(file.read_text().replace("severity", "tags"))
+    assert "warning" not in run("rules", "apply", str(file))[1]
+    assert "warnings" not in site.web.call("GET", "/notification-rules/ops").json["data"][0]
