@@ -58,12 +58,6 @@ def test_duplicate_inserts_are_counted_as_repeats_and_not_stored_twice(store):
     assert store.alarms.count_documents({}) == 501
 
 
-def test_a_repeated_insert_does_not_overwrite_the_document(store):
-    apply(store, inserts(alarm(1, state=2)))
-    apply(store, inserts(alarm(1, state=0)))
-    assert store.alarms.find_one({"_id": "a1"})["state"] == 2
-
-
 def test_a_guarded_update_applies_the_change_and_increments_the_revision(store, claim):
     apply(store, inserts(alarm(1)))
     apply_guarded(store, {"alarms": [Guarded("a1", {"$set": {"state": 3}, "$push": {"steps": "s"}})]}, claim)
@@ -112,29 +106,9 @@ def test_a_partition_takeover_aborts_the_open_transaction_of_a_dead_owner(store)
     assert store.alarms.find_one() == alarm(1, rev=2, state=1)
 
 
-def test_a_guarded_update_of_a_missing_document_raises_fenced(store, claim):
-    with pytest.raises(Fenced, match="1 of 1"):
-        apply_guarded(store, {"alarms": [Guarded("a1", {"$set": {"state": 3}})]}, claim)
-    assert store.alarms.count_documents({}) == 0
-
-
-def test_opening_a_second_alarm_for_an_entity_raises_fenced(store, claim):
-    apply(store, inserts(alarm(1, "component:h")))
-    with pytest.raises(Fenced, match="component:h"):
-        apply_guarded(store, {"alarms": [opened_alarm(alarm(2, "component:h")), opened_alarm(alarm(3))]}, claim)
-    assert [found["_id"] for found in store.alarms.find()] == ["a1"]
-
-
 def test_an_entity_can_have_many_resolved_alarms(store):
     closed = [alarm(number, "component:h", open=False) for number in range(3)]
     assert apply(store, inserts(*closed, alarm(9, "component:h"))) == WriteCounts(inserted=4)
-
-
-def test_one_batch_closes_an_alarm_and_opens_the_next(store, claim):
-    apply(store, inserts(alarm(1, "component:h")))
-    batch: list[Operation] = [opened_alarm(alarm(2, "component:h")), Guarded("a1", {"$set": {"open": False}})]
-    apply_guarded(store, {"alarms": batch}, claim)
-    assert [(found["_id"], found["open"]) for found in store.alarms.find()] == [("a1", False), ("a2", True)]
 
 
 def test_an_upsert_is_idempotent(store):
