@@ -14,7 +14,7 @@ from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import Change, alarm_id
 from canopsis.core.event_types import LOGGED_EVENTS
 from canopsis.core.event_types.resolve import Resolve
-from canopsis.core.events.duplicates import REUSED, Content, content_of, derived_id
+from canopsis.core.events.duplicates import REUSED, UNKNOWN_CONTENT, Content, content_of, derived_id
 from canopsis.core.events.event import Event
 from canopsis.core.lifecycle import OPENING, steps_of_event
 from canopsis.runtime.contract import Context
@@ -75,6 +75,9 @@ class ProcessedEvents:
         if not event.event_id:
             return event, False
         content = content_of(event)
+        for alarm in self._resolved_alarms.get(event.entity_id, ()):
+            if alarm.id == alarm_id(event.entity_id, event.event_id) and event.timestamp != alarm.created:
+                self._log.setdefault(event.event_id, UNKNOWN_CONTENT)
         known = self._log.setdefault(event.event_id, content)
         if known is content:
             return event, False
