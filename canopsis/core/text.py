@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import unicodedata
+from hashlib import blake2b
 from typing import Literal, TypeGuard
 
 Language = Literal["en", "fr"]
@@ -15,6 +16,9 @@ NAMES = f"a text of 1 to {MAX_NAME} visible characters, without control characte
 
 _MAX_INPUT_LENGTH = 4 * MAX_NAME
 """Longer input is rejected before Unicode normalisation, whose cost grows faster than linearly."""
+
+_KEPT_OF_LONG_NAME = 100
+"""The characters that a shortened name keeps before its digest."""
 
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 # C0 and C1 controls, and the characters that reorder or break a line. Tabs and line ends are left alone.
@@ -39,6 +43,11 @@ def replace_surrogates(text: str) -> str:
 
 def has_control(text: str) -> bool:
     return _CONTROL.search(text) is not None
+
+
+def replace_controls(text: str) -> str:
+    """Replace each control character, such as a line break, with a space."""
+    return _CONTROL.sub(" ", text)
 
 
 def escape_controls(text: str) -> str:
@@ -73,6 +82,15 @@ def name_of(text: str) -> str:
         return ""
     found = unicodedata.normalize("NFC", replace_surrogates(text))
     return found if len(found) <= MAX_NAME else ""
+
+
+def shorten_name(text: str) -> str:
+    """Shorten a text that is too long for a name. A digest of the full text keeps different names apart."""
+    text = text.strip()
+    if len(text) <= MAX_NAME and len(unicodedata.normalize("NFC", text)) <= MAX_NAME:
+        return text
+    digest = blake2b(text.encode(errors="surrogatepass"), digest_size=8).hexdigest()
+    return f"{text[:_KEPT_OF_LONG_NAME]}…{digest}"
 
 
 def _trim(text: str) -> str:

@@ -20,7 +20,7 @@ from canopsis.core.event_types import SENT_BY_SOURCES
 from canopsis.core.event_types.downtime import Downtime
 from canopsis.core.event_types.page import Escalate, PageSomebody
 from canopsis.core.events import json_body
-from canopsis.core.events.event import Event, event_type, routing_key
+from canopsis.core.events.event import Event, event_type, routing_key, truncate_routing_key
 from canopsis.core.parameters import flag, scale
 from canopsis.errors import InputError, InvalidEvent, RequestError, TransportError
 from canopsis.transport.codec import pack
@@ -190,7 +190,7 @@ def common_key(events: Iterable[Event]) -> str:
     """Return the routing key for a batch of events, with ``_`` in each segment where the events differ."""
     columns = zip(*map(_routing_segments, events), strict=True)
     common = [column[0] if len(set(column)) == 1 else _MIXED_SEGMENT for column in columns]
-    return ".".join(common if common[-1] else common[:-1])
+    return truncate_routing_key(".".join(common if common[-1] else common[:-1]))
 
 
 def _routing_segments(event: Event) -> tuple[str, ...]:

@@ -24,9 +24,8 @@ REF = "#/components/schemas/{name}"
 _NAME: Schema = {
     "type": "string",
     "minLength": 1,
-    "maxLength": 4 * MAX_NAME,
     "pattern": r"^[^\u0000-\u001f\u007f-\u009f]*[^\s\u0000-\u001f\u007f-\u009f][^\u0000-\u001f\u007f-\u009f]*$",
-    "description": f"1 to {MAX_NAME} characters after trimming spaces; no control characters.",
+    "description": f"No control characters. It is trimmed, and shortened if it has more than {MAX_NAME} characters.",
 }
 _COMPUTED = ("entity_id", "extra", "warnings", "sent_timestamp", "late")
 _RESOURCE: Schema = {"anyOf": [_NAME, {"const": ""}, {"type": "null"}]}

@@ -14,7 +14,7 @@ from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES, SENT_BY_SOURCES
 from canopsis.core.event_types.declaration import EventType
 from canopsis.core.events import extra_fields, fields, perfdata
-from canopsis.core.events.event import Action, Event, routing_key
+from canopsis.core.events.event import Action, Event
 from canopsis.core.events.fields import FieldCheck
 from canopsis.core.events.json_body import loads
 from canopsis.core.events.perfdata import PerfData
@@ -23,9 +23,6 @@ from canopsis.core.structs import advice_for
 from canopsis.errors import InvalidEvent
 
 _T = TypeVar("_T")
-
-MAX_ROUTING_KEY = 255
-"""The AMQP limit for a routing key, in bytes of UTF-8."""
 
 _COMMON: dict[str, FieldCheck] = {
     **{name: fields.name_check(name) for name in subject.REQUIRED},
@@ -76,8 +73,10 @@ def normalise(raw: dict[str, Any], now: float) -> Event:
     if type(raw) is not dict:
         raise InvalidEvent("event", raw, "an object")
     schema = _schema_for(raw)
-    event = plain_check(raw, now) if schema is _CHECK else None
-    return _with_entity_id(event or _validate_fields(raw, schema, now))
+    checked = plain_check(raw, now) if schema is _CHECK else None
+    event = checked or _validate_fields(raw, schema, now)
+    event.entity_id = id_of(event.component, event.resource)
+    return event
 
 
 def _validate_fields(raw: dict[str, Any], schema: _EventSchema, now: float) -> Event:
@@ -99,13 +98,6 @@ def _validate_fields(raw: dict[str, Any], schema: _EventSchema, now: float) -> E
     _resolve_related_fields(known, raw, unknown, warnings)
     at, sent = fields.timestamp(raw.get("timestamp"), now, warnings)
     return schema.struct(timestamp=at, sent_timestamp=sent, warnings=warnings.texts(), **known)
-
-
-def _with_entity_id(event: Event) -> Event:
-    """Set the event's ``entity_id`` and return the event. Raise InvalidEvent if its routing key is too long."""
-    event.entity_id = id_of(event.component, event.resource)
-    _check_routing_key(event)
-    return event
 
 
 def _schema_for(raw: dict[str, Any]) -> _EventSchema:
@@ -163,16 +155,6 @@ def _merge_extra(given: object, unknown: dict[str, Any], warnings: Warnings) -> 
         warnings.add("extra", given, "is left out", "an object")
         return unknown
     return given | unknown
-
-
-def _check_routing_key(event: Event) -> None:
-    key = routing_key(event)
-    size = len(key) if key.isascii() else len(key.encode())
-    if size > MAX_ROUTING_KEY:
-        allowed = f"at most {MAX_ROUTING_KEY} bytes; shorten one of {', '.join(subject.NAMES)}"
-        problem = f"{{value}} is too long ({size} bytes)"
-        advice = f"Use {allowed}"
-        raise InvalidEvent("routing_key", key, f"{allowed}; this key has {size}", problem=problem, advice=advice)
 
 
 def decode(body: bytes) -> list[dict[str, Any]]:

@@ -15,6 +15,9 @@ from canopsis.core.subject import SourceType
 COMPUTED = frozenset({"entity_id", "warnings", "sent_timestamp", "moved_by"})
 """The event fields that only Canopsis sets, never a source."""
 
+MAX_ROUTING_KEY = 255
+"""The AMQP limit for a routing key, in bytes of UTF-8."""
+
 
 class Event(msgspec.Struct, kw_only=True, omit_defaults=True, tag_field="event_type", gc=False):
     """The fields common to all events. ``timestamp`` is in seconds since the epoch, UTC.
@@ -61,10 +64,16 @@ def event_type(event: Event) -> str:
 
 
 def routing_key(event: Event) -> str:
-    """Return ``connector.connector_name.event_type.source_type.component[.resource]``."""
+    """Return ``connector.connector_name.event_type.source_type.component[.resource]``, cut to AMQP's limit."""
     kind = event.__struct_config__.tag
     head = f"{event.connector}.{event.connector_name}.{kind}.{event.source_type}.{event.component}"
-    return head if event.resource is None else f"{head}.{event.resource}"
+    return truncate_routing_key(head if event.resource is None else f"{head}.{event.resource}")
+
+
+def truncate_routing_key(key: str) -> str:
+    if len(key) <= MAX_ROUTING_KEY and key.isascii():
+        return key
+    return key.encode()[:MAX_ROUTING_KEY].decode(errors="ignore")
 
 
 def to_document(event: Event) -> dict[str, Any]:

@@ -18,7 +18,7 @@ from canopsis.core.events.warnings import Warnings
 from canopsis.core.schedules.durations import parse_duration
 from canopsis.core.status import STATES
 from canopsis.core.subject import SOURCE_TYPES
-from canopsis.core.text import MAX_NAME, NAMES, is_name, name_of
+from canopsis.core.text import MAX_NAME, NAMES, is_name, name_of, shorten_name
 from canopsis.errors import InvalidEvent, shorten
 
 FieldCheck = Callable[[Any, Warnings], Any]
@@ -64,7 +64,7 @@ MISSING = _Missing()
 
 
 def name_check(field: str) -> FieldCheck:
-    """Return a validator for a name field. It trims and Unicode-normalises the name, and accepts integers."""
+    """Return a validator for a name field. It trims, normalises and shortens the name, and accepts integers."""
 
     def check(value: object, warnings: Warnings) -> str:
         return value if is_name(value) else _name(field, value, warnings)
@@ -75,6 +75,8 @@ def name_check(field: str) -> FieldCheck:
 def _name(field: str, value: object, warnings: Warnings) -> str:
     text = _as_text(field, value, warnings) if type(value) is int else value
     kept = name_of(text) if type(text) is str else ""
+    if not kept and type(text) is str and (kept := name_of(shorten_name(text))):
+        warnings.add(field, text, "is shortened", NAMES)
     if not kept:
         raise InvalidEvent(field, value, NAMES)
     fix_unicode_or_warn(field, str(text), warnings)
@@ -129,6 +131,9 @@ def _label(field: str, value: object, warnings: Warnings) -> str:
     kept = name_of(text)
     if kept or not text.strip():
         return kept
+    if field == "alert_fingerprint":
+        # Two keys that were cut to the same text would be one alert.
+        text = shorten_name(text)
     printable = "".join(char if char.isprintable() else " " for char in text[:MAX_NAME])
     kept = name_of(printable if len(text) <= MAX_NAME else printable[:-1] + "…")
     warnings.add(field, text, "is corrected" if kept else "is left out", NAMES)

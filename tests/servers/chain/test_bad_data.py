@@ -111,8 +111,6 @@ BAD: dict[str, tuple[bytes, str]] = {
     "empty component": (bad(component=""), "component"),
     "NUL in a name": (bad(component="a\0b"), "component"),
     "control character in a name": (bad(component="a\nb"), "component"),
-    "300 bytes of key": (bad(component="c" * 300), "component"),
-    "keys too long together": (bad(component="c" * 120, connector="d" * 120, connector_name="e" * 120), "routing_key"),
     "unknown event type": (bad(event_type="party"), "event_type"),
     "list for an event type": (bad(event_type=[1]), "event_type"),
     "resource without one": (bad(source_type="resource"), "resource"),

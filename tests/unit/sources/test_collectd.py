@@ -251,8 +251,6 @@ REFUSED: dict[str, tuple[bytes, str]] = {
     "an open quote": (b'PUTVAL "h/users/users N:5', "PUTVAL"),
     "bad UTF-8": (b"PUTVAL h\xff/users/users N:5", "PUTVAL"),
     "NUL in the host": (b"PUTVAL h\0/users/users N:5", "component"),
-    "a host too long": (b"PUTVAL " + b"h" * 300 + b"/users/users N:5", "component"),
-    "a key too long": (b"PUTVAL " + b"h" * 200 + b"/" + b"p" * 100 + b"/users N:5", "routing_key"),
     "a metric too long": (b"PUTVAL h/users/users-" + b"m" * 300 + b" N:5", "perf_data_array[0].metric"),
     "half of a JSON": (b'[{"values":', "body"),
     "JSON with bad UTF-8": (b'[{"host":"\xff"}]', "body"),

@@ -165,7 +165,6 @@ REFUSED: list[dict[str, Any]] = [
     {"connector": ""},
     {"connector_name": "  "},
     {"component": "a\x00b"},
-    {"component": "x" * 1021},
     {"component": 5.5},
     {"connector": None},
     {"state": 7},

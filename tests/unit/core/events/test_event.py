@@ -296,15 +296,18 @@ def test_names_may_contain_any_printable_character():
     assert event.entity_id == "resource:srv 1%2Fß/C:\\ 50%25 µ\u00a0used"
 
 
-def test_routing_key_is_limited_to_255_bytes():
-    fixed = len(routing_key(good(resource="r"))) - 1
-    assert len(routing_key(good(resource="r" * (255 - fixed)))) == 255
-    with pytest.raises(InvalidEvent) as caught:
-        good(resource="r" * (256 - fixed))
-    assert caught.value.field == "routing_key"
-    assert "this key has 256" in caught.value.allowed
-    with pytest.raises(InvalidEvent, match="routing_key"):
-        good(resource="é" * 120)
+@pytest.mark.parametrize("resource", ["r" * 255, "é" * 120, "r" + "é" * 120])
+def test_long_names_are_kept_and_their_routing_key_is_cut_to_255_bytes(resource):
+    event = good(resource=resource)
+    assert (event.resource, len(routing_key(event).encode()) in (254, 255)) == (resource, True)
+
+
+@pytest.mark.parametrize("field", ["component", "resource", "alert_fingerprint"])
+@pytest.mark.parametrize("start", ["a" * 255, "é" * 5000, "\u0958" * 200], ids=len)
+def test_an_overlong_name_is_shortened_and_stays_unique(field, start):
+    first, again, other = (getattr(good(**{field: start + end}), field) for end in "112")
+    assert first == again != other
+    assert len(first) <= 255
 
 
 @pytest.mark.parametrize("body", [b'{"a":1}', b' {"a":1}\n', b'[{"a":1}]', b'{"a":2,"a":1}'])

@@ -57,8 +57,6 @@ def test_names_may_contain_spaces_punctuation_and_unicode_up_to_255_characters(n
         "a\x1b[1m",
         "a\x7fb",
         "a\x85b",
-        "x" * 256,
-        "x" * 2000,
         None,
         1.5,
         True,
@@ -69,10 +67,9 @@ def test_names_may_contain_spaces_punctuation_and_unicode_up_to_255_characters(n
         "\ufeff",
         "\u3164",
         "\u2800 \u200d",
-        "\u0958" * 200,
     ],
 )
-def test_blank_overlong_and_control_character_names_are_rejected(name):
+def test_blank_and_control_character_names_are_rejected(name):
     assert not is_name(name)
     with pytest.raises(InvalidEvent) as caught:
         CHECKS["name"](name, Warnings())
