@@ -136,6 +136,9 @@ def _check_of(heartbeat: Heartbeat, report: PingQuery, body: bytes) -> dict[str,
         "output": (first.strip() or default_output) + (f" (exit code {report.exit})" if report.exit else ""),
         "long_output": more,
     }
+    if state:
+        # An acknowledgement of the previous run must not hide this one.
+        event["alert_new"] = True
     # The first ping can report a failure before the context engine has assigned the team to the entity.
     if heartbeat.team:
         event["team"] = heartbeat.team

@@ -72,13 +72,15 @@ class KeyedAlerts:
             self._change(alert_id, KeyedAlert(None, is_open=False), None)
 
     def act(self, alert_id: str, event_type: str, **fields: object) -> None:
-        """Add an event that acts on an alert's alarm, such as an acknowledgement.
+        """Add an event that acts on one alert, such as an acknowledgement.
 
         A closed alert is skipped, because its host or service may by now have a different alarm.
         """
         if check := self.open_check(alert_id):
             names = {name: check[name] for name in ("connector", "connector_name", "component", "resource")}
-            self._changes.append(_Change(names | fields | {"event_type": event_type}, {}))
+            self._changes.append(
+                _Change(names | fields | {"event_type": event_type, "alert_fingerprint": alert_id}, {})
+            )
 
     def _change(self, alert_id: str, alert: KeyedAlert, event: Raw | None) -> None:
         self._known[alert_id] = alert

@@ -5,7 +5,7 @@ from __future__ import annotations
 from canopsis.core.text import name_of
 
 _MAX_NAME_BYTES = 80
-"""A routing key holds the component, the resource and the source in 255 bytes."""
+"""Changing this would rename existing entities. Alerts whose names are cut alike still differ in their keys."""
 
 
 def name_from(*candidates: str | None) -> str | None:

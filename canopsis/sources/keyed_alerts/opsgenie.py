@@ -9,6 +9,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import Meta
 
+from canopsis.core.notifications.message_content import is_web_url
 from canopsis.sources.keyed_alerts import name_from, tags_from
 from canopsis.sources.webhook import Raw
 
@@ -62,12 +63,27 @@ def _zabbix_host(alert: OpsgenieAlert) -> str | None:
     return found[1] if found else None
 
 
+def _team_of(alert: OpsgenieAlert) -> object:
+    """Return the first team among the responders, or else the team that the details or a tag name."""
+    teams = [
+        responder.get("name") or responder.get("id")
+        for responder in alert.responders or ()
+        if responder.get("type", "team") == "team"
+    ]
+    teams.append((alert.details or {}).get("team"))
+    teams += [tag.removeprefix("team:") for tag in alert.tags or () if tag.startswith("team:")]
+    return next(filter(None, teams), None)
+
+
 def check_of(alert: OpsgenieAlert) -> Raw:
     responders = [each.get("name") or each.get("username") or each.get("id") for each in alert.responders or ()]
     return {
         "component": name_from(alert.entity, _zabbix_host(alert), alert.source, "opsgenie"),
         "resource": name_from(alert.message),
         "state": _state_of(alert.priority),
+        "alert_priority": alert.priority or "P3",
+        "alert_team": _team_of(alert),
+        "alert_url": alert.source if is_web_url(alert.source) else None,
         "output": alert.message,
         "long_output": alert.description,
         "tags": tags_from(*(f"responder:{each}" for each in responders if each), *alert.tags or ()),
@@ -77,7 +93,7 @@ def check_of(alert: OpsgenieAlert) -> Raw:
 
 def update_check(check: Raw, update: OpsgenieUpdate) -> Raw:
     """Return a copy of an alert's check event with the updated message, description or priority."""
-    fields: Raw = {"output": update.message, "long_output": update.description}
+    fields: Raw = {"output": update.message, "long_output": update.description, "alert_priority": update.priority}
     if update.priority:
         fields |= {"state": _state_of(update.priority), "extra": check["extra"] | {"priority": update.priority}}
     return check | {name: value for name, value in fields.items() if value is not None}

@@ -14,6 +14,7 @@ from canopsis.sources.keyed_alerts import name_from, tags_from
 from canopsis.sources.webhook import Raw
 
 _STATES = {"critical": 2, "error": 2, "warning": 1, "info": 1}
+_PRIORITIES = {"critical": "P1", "error": "P2", "warning": "P4", "info": "P5"}
 
 
 class PagerDutyPayload(msgspec.Struct, kw_only=True):
@@ -70,9 +71,13 @@ def check_of(event: PagerDutyEvent) -> Raw:
         "class": payload.kind,
     }
     fields["extra"] |= {"dedup_key": event.dedup_key, "client": event.client, "client_url": event.client_url}
+    details = payload.custom_details if isinstance(payload.custom_details, dict) else {}
     return fields | {
         "resource": name_from(payload.summary),
         "state": _STATES.get(payload.severity.lower(), 2),
+        "alert_priority": details.get("priority") or _PRIORITIES.get(payload.severity.lower()),
+        "alert_team": details.get("team"),
+        "alert_url": event.client_url if is_web_url(event.client_url) else link_of(event) or None,
         "tags": tags_from(*(f"{name}:{value}" for name, value in labels.items() if value)),
     }
 
@@ -93,6 +98,6 @@ def time_of(change: PagerDutyChange, now: float) -> float:
 
 
 def link_of(change: PagerDutyChange) -> str:
-    """Return the first web link of a change, or an empty text."""
+    """Return the first web link of an event, or an empty text."""
     urls = (each.get("href", "") for each in change.links or () if isinstance(each, dict))
     return next(filter(is_web_url, urls), "")

@@ -12,6 +12,7 @@ from canopsis.sources.keyed_alerts import name_from, tags_from
 from canopsis.sources.webhook import Raw
 
 SEVERITIES = ("not classified", "information", "warning", "average", "high", "disaster")
+_PRIORITIES = {"disaster": "P1", "high": "P2", "average": "P3", "warning": "P4", "information": "P5"}
 _LEAST_CRITICAL = SEVERITIES.index("high")
 
 
@@ -80,6 +81,9 @@ def check_of(problem: ZabbixEvent) -> Raw:
         "component": name_from(*hosts, "zabbix"),
         "resource": name_from(problem.name),
         "state": 2 if problem.severity >= _LEAST_CRITICAL else 1,
+        "alert_starts": problem.clock or None,
+        "alert_priority": _PRIORITIES.get(severity),
+        "alert_team": next((tag.value for tag in problem.tags if tag.tag.lower() == "team"), None),
         "output": problem.name,
         "tags": tags_from(f"severity:{severity}", *(f"group:{each}" for each in problem.groups), *tags),
         "extra": {"eventid": str(problem.eventid), "clock": str(problem.clock), "hosts": hosts, "infos": infos},

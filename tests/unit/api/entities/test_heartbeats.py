@@ -92,3 +92,7 @@ def test_the_ping_url_accepts_get_and_post(api, method):
 
 def test_a_read_only_user_cannot_ping_a_heartbeat(api):
     assert (api.call("GET", f"{PATH}/ping", "reader").status_code, api.broker.events) == (403, [])
+
+
+def test_each_failed_run_is_a_new_failure(api):
+    assert [call_heartbeat(api, query).get("alert_new") for query in ("?exit=1", "?exit=0")] == [True, None]
