@@ -10,6 +10,8 @@ from collections.abc import Mapping, Sequence
 from hashlib import blake2b
 from ipaddress import ip_address
 
+from canopsis.core.alarms.labels import REPLICA_LABELS
+
 Labels = Mapping[str, str]
 
 _HOSTS = ("host", "hostname", "node", "nodename")
@@ -30,7 +32,10 @@ _POD_LABELS = {"container", "namespace", "pod"}
 """Labels that describe the exporter's own pod when the container equals the job, as with a node exporter."""
 
 MAX_RESOURCE_BYTES = 128
-"""Maximum bytes of a resource name, which must fit in a routing key together with the component."""
+"""Maximum bytes of a resource name. Changing it would rename existing entities."""
+
+_KUBE_STATE_METRICS = "kube-state-metrics"
+_NODE_EXPORTER = re.compile(r"node[-_]exporter")
 
 _PORT = re.compile(r"(?:\[([0-9A-Fa-f:.]+)\]|([^:/\s]+)):[0-9]{1,5}")
 
@@ -60,6 +65,51 @@ def resource_of(labels: Labels, wanted: Sequence[str] = ()) -> str:
         return resource
     digest = fingerprint_of({each: labels[each] for each in others})
     return f"{resource.encode()[: MAX_RESOURCE_BYTES - len(digest) - 2].decode(errors='ignore')}…{digest}"
+
+
+def target_names(labels: Labels, wanted: Sequence[str] = ()) -> tuple[str, str]:
+    """Return the component and the resource of mapping 2, which names the monitored object instead of its exporter.
+
+    ``wanted`` are the labels that the user prefers for the component. The component is empty if no label names one.
+    """
+    target = _without_exporter(without_replica(labels))
+    component = component_of(target, wanted) or component_of(target) or target.get("cluster", "")
+    identifying = [name for name in sorted(target) if name not in _NON_IDENTIFYING and not name.startswith("__")]
+    values = [target.get(name, "") for name in (*identifying, "unit", "service")]
+    if target.get("job") not in values:
+        values.append(target.get("job", ""))
+    instance = target.get("instance", "")
+    port = instance.rpartition(":")[2] if _PORT.fullmatch(instance) and instance != component else ""
+    details = [value for value in values if _host_of(value) != component]
+    return component, _join_parts(target.get("alertname", ""), *details, port)
+
+
+def _without_exporter(labels: Labels) -> Labels:
+    """Remove the labels that Kubernetes service discovery adds about an exporter's own pod."""
+    job, pod = labels.get("job", ""), labels.get("pod", "")
+    left_out: set[str] = set()
+    if _KUBE_STATE_METRICS in job or _KUBE_STATE_METRICS in labels.get("service", ""):
+        left_out = {"instance", "job", "service"}
+        if _KUBE_STATE_METRICS in pod:
+            left_out |= {"pod", "container"}
+        if labels.get("container") in (_KUBE_STATE_METRICS, "kube-rbac-proxy-main"):
+            left_out.add("container")
+    elif "exporter" in pod and job != "kubelet":
+        # The kubelet reports on other pods, so there the exporter is what has failed.
+        left_out = {"pod", "container"}
+        # A node exporter has the address of its node, and a probe that of its target.
+        if _NODE_EXPORTER.search(pod) or "blackbox" in pod:
+            left_out |= {"namespace", "service"}
+    kept = {name: value for name, value in labels.items() if name not in left_out}
+    # Prometheus renames a metric's own label if the exporter has one of the same name.
+    for name in (*_POD_LABELS, "node", "instance", "job", "service"):
+        if exported := kept.pop(f"exported_{name}", ""):
+            kept[name] = exported
+    return kept
+
+
+def without_replica(labels: Labels) -> Labels:
+    return {name: value for name, value in labels.items() if name not in REPLICA_LABELS}
 
 
 def _join_parts(*parts: str) -> str:

@@ -10,6 +10,7 @@ from typing import Any
 from canopsis import extensions
 from canopsis.core.events.json_body import loads
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
+from canopsis.core.text import name_of, replace_controls, shorten_name
 from canopsis.errors import InputError, InvalidEvent
 
 GROUP = "canopsis.sources"
@@ -29,6 +30,7 @@ class WebhookRequest:
         name: The last segment of the URL path.
         rules: The active user-written rules that convert the payload, if this webhook source uses any.
         component: The labels that can name the component (host), in order of preference. Empty means the default.
+        mapping: The version of the conversion. A URL that names none gets 1, so that its entities keep their names.
     """
 
     now: float
@@ -36,6 +38,7 @@ class WebhookRequest:
     name: str = ""
     rules: RuleSet[Any, Any] = field(default_factory=RuleSet)
     component: tuple[str, ...] = ()
+    mapping: int = 1
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +80,24 @@ def sources() -> extensions.LoadedExtensions[Source]:
     """Return the built-in and third-party webhook sources, by name."""
     own = {each.kind: each for each in extensions.in_package("canopsis.sources.webhooks", "SOURCE", Source)}
     return extensions.load_entry_points(GROUP, Source, own, "kind")
+
+
+def with_valid_names(event: Raw, source_name: str) -> Raw:
+    """Repair the names for which a converted event would be rejected. Without a host, it belongs to its source."""
+    repaired = dict(event)
+    for field_name, default in (("component", source_name), ("resource", None)):
+        name = event.get(field_name)
+        if isinstance(name, str) and not name_of(name):
+            name = name_of(shorten_name(replace_controls(name))) or None
+        repaired[field_name] = default if name is None else name
+    if repaired["resource"] is None:
+        del repaired["resource"]
+        repaired.pop("source_type", None)
+    return repaired
+
+
+def without_empty(fields: Raw) -> Raw:
+    return {name: value for name, value in fields.items() if value}
 
 
 def object_of(found: object, name: str) -> Mapping[str, Any]:

@@ -1,13 +1,14 @@
 """Stores the last check event of each alert that its sender identifies by a key, such as PagerDuty's ``dedup_key``.
 
 A request to close the alert has only that key and may reach any web server, which looks up the host and service here.
+The collection also holds the reports by which the web servers recognise a Prometheus with a slow clock.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, TypeVar
 
 import msgspec
 from pymongo import ASCENDING, IndexModel, ReplaceOne
@@ -20,6 +21,10 @@ INDEXES = (IndexModel([("expires", ASCENDING)], name="expiry", expireAfterSecond
 
 KEPT_OPEN, KEPT_CLOSED = 400 * 86_400, 7 * 86_400
 """The seconds for which an alert is remembered after its last change."""
+
+KEPT_REPORTS = 86_400
+
+_T = TypeVar("_T")
 
 
 class KeyedAlert(msgspec.Struct, frozen=True):
@@ -43,3 +48,19 @@ def put_all(db: Store, alerts: Mapping[str, KeyedAlert], now: float) -> None:
 
     with store_errors("storing alerts"):
         db[COLLECTION].bulk_write([replacement(*each) for each in alerts.items()], ordered=False)
+
+
+def get_reports(db: Store, source: str, keys: Collection[str], struct: type[_T]) -> dict[str, _T]:
+    with store_errors("reading alerts"):
+        documents = list(db[COLLECTION].find({"_id": {"$in": [{"source": source, "key": key} for key in keys]}}))
+    return {document["_id"]["key"]: msgspec.convert(document["report"], struct) for document in documents}
+
+
+def put_reports(db: Store, source: str, reports: Mapping[str, msgspec.Struct], now: float) -> None:
+    expires = datetime.fromtimestamp(now + KEPT_REPORTS, UTC)
+    writes = []
+    for key, report in reports.items():
+        document = {"report": msgspec.to_builtins(report), "expires": expires}
+        writes.append(ReplaceOne({"_id": {"source": source, "key": key}}, document, upsert=True))
+    with store_errors("storing alerts"):
+        db[COLLECTION].bulk_write(writes, ordered=False)

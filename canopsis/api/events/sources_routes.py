@@ -11,6 +11,7 @@ from typing import Annotated, Any
 import msgspec
 from flask import Response
 
+from canopsis.api.backend.background_call import BackgroundCall
 from canopsis.api.events import intake as event_intake
 from canopsis.api.events.intake import ValidatedBatch
 from canopsis.api.events.routes import INTAKE_RESPONSES, EventResult, intake_response
@@ -19,10 +20,13 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many
 from canopsis.core.event_types.check import Check
-from canopsis.core.parameters import text
+from canopsis.core.parameters import integer, text
 from canopsis.core.rules.rule_set import RuleSet
-from canopsis.errors import InvalidEvent, RequestError, bounded
-from canopsis.sources.webhook import RuleOutput, Source, WebhookRequest, sources
+from canopsis.errors import InvalidEvent, RequestError, StoreError, bounded
+from canopsis.sources import slow_clock
+from canopsis.sources.webhook import RuleOutput, Source, WebhookRequest, sources, with_valid_names
+from canopsis.sources.webhooks import alertmanager
+from canopsis.store import keyed_alerts
 from canopsis.store.rules import Counts, RuleCount
 
 _LOG = logging.getLogger(__name__)
@@ -47,6 +51,7 @@ class SourceQuery(msgspec.Struct, frozen=True):
     component: Annotated[
         str | None, text("Comma-separated labels that may name the component; the first one present is used unchanged.")
     ] = None
+    mapping: Annotated[int, integer("2 gives Prometheus and Grafana alerts better names and severities.", 1, 2)] = 1
     state_type: Annotated[str | None, text("`soft` or `hard`, for events that have no `state_type`.")] = None
     timestamp: Annotated[str | None, text("Seconds since the epoch, for events that have no `timestamp`.")] = None
 
@@ -67,7 +72,7 @@ def _all_sources() -> list[Source]:
     return list(sources().things.values())
 
 
-def _receive_payload(call: Call) -> Response:
+def _receive_payload(call: Call, mapping: int) -> Response:
     found = sources().things.get(call.path["kind"])
     if found is None:
         detail = f"there is no source {call.path['kind']}; available: {', '.join(sorted(sources().things))}"
@@ -75,7 +80,11 @@ def _receive_payload(call: Call) -> Response:
     name = call.path["name"]
     labels, component = _split_names(call.query.labels), _split_names(call.query.component)
     rules = call.rules(found.rules) if found.rules is not None else RuleSet()
-    mapped = found.map(found.decode(call.content.data), WebhookRequest(call.now, labels, name, rules, component))
+    payload = found.decode(call.content.data)
+    if found is alertmanager.SOURCE:
+        _correct_slow_clock(call, payload)
+    arrival = WebhookRequest(call.now, labels=labels, name=name, rules=rules, component=component, mapping=mapping)
+    mapped = found.map(payload, arrival)
     connector_fields: dict[str, Any] = {"connector": found.kind, "connector_name": name}
     defaults = {field: value for field in ("state_type", "timestamp") if (value := getattr(call.query, field))}
     # Stop just past the limit, because a short payload can expand to more events than fit in memory.
@@ -84,7 +93,9 @@ def _receive_payload(call: Call) -> Response:
         for each in islice(mapped, event_intake.MAX_EVENTS + 1)
     ]
     raws = [
-        each.found if isinstance(each.found, InvalidEvent) else defaults | each.found | connector_fields
+        each.found
+        if isinstance(each.found, InvalidEvent)
+        else defaults | with_valid_names(each.found, name) | connector_fields
         for each in items
     ]
     if not raws:
@@ -94,6 +105,22 @@ def _receive_payload(call: Call) -> Response:
     if found.rules is not None:
         call.count(rule_counts(found.rules.name, items, validated, call.now))
     return intake_response(event_intake.send(validated, call.backend))
+
+
+def _correct_slow_clock(call: Call, payload: object) -> None:
+    """Correct the end times in the payload of a Prometheus whose clock is slow."""
+    now, source, database = call.now, f"{call.user}/{call.path['name']}", call.backend.database
+    doubtful = slow_clock.find_doubtful_alerts(payload, now)
+    if not 0 < len(doubtful) <= event_intake.MAX_EVENTS:
+        return
+    keys = [*doubtful, slow_clock.SOURCE_KEY]
+    try:
+        reading = BackgroundCall(lambda: database.ask(keyed_alerts.get_reports, source, keys, slow_clock.Report))
+        if reports := slow_clock.correct_end_times(doubtful, reading.result(), now):
+            BackgroundCall(lambda: database.ask(keyed_alerts.put_reports, source, reports, now)).result()
+    except (StoreError, TimeoutError):
+        # Alerts must be accepted without the database too.
+        _LOG.warning("the clock of the source %s is not checked, because the database does not respond", source)
 
 
 def _split_names(given: str | None) -> tuple[str, ...]:
@@ -127,9 +154,9 @@ def rule_counts(kind: str, items: Sequence[RuleOutput], validated: ValidatedBatc
 
 def _declare(suffix: str) -> None:
     def take(call: Call) -> Response:
-        return _receive_payload(call)
+        return _receive_payload(call, 2 if suffix == alertmanager.MAPPING_2_PATH else call.query.mapping)
 
-    take.__name__ = f"take{suffix.replace('/', '_')}"
+    take.__name__ = f"take{suffix.replace('/', '_').replace('-', '_')}"
     resource.post(
         f"/sources/<kind>/<name>{suffix}",
         "Send a payload in the tool's own format."

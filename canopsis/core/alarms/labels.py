@@ -19,6 +19,11 @@ SENT_LABELS = "alert_labels"
 MAX_LENGTH = 8192
 """Maximum characters of one alert's labels. An alarm stores up to a hundred alerts in one document."""
 
+REPLICA_LABELS = frozenset(
+    {"prometheus_replica", "__replica__", "thanos_ruler_replica", "ruler_replica", "rule_replica", "vmalert_replica"}
+)
+"""The labels that name the replica which sent an alert. ``replica`` is not one: it can also name a database."""
+
 
 def sent_labels(extra: Mapping[str, object]) -> tuple[str, ...]:
     """Return a check's alert labels as ``name=value`` strings, or () if their total length exceeds ``MAX_LENGTH``."""

@@ -5,6 +5,7 @@ The fields are described in Alertmanager's documentation, under "Webhook receive
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
@@ -12,13 +13,31 @@ from canopsis.core.alarms.labels import SENT_LABELS
 from canopsis.core.events.fields import MAX_TAGS
 from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.notifications.message_content import RUNBOOK_INFO, is_web_url
-from canopsis.sources.alert_labels import component_of, fingerprint_of, resource_of
-from canopsis.sources.webhook import Raw, Source, WebhookRequest, list_of, object_of
+from canopsis.sources.alert_labels import (
+    Labels,
+    component_of,
+    fingerprint_of,
+    resource_of,
+    target_names,
+    without_replica,
+)
+from canopsis.sources.webhook import Raw, Source, WebhookRequest, list_of, object_of, without_empty
 
 CRITICAL, WARNING = 2, 1
-_SEVERITIES = {"warning": WARNING, "warn": WARNING, "minor": WARNING, "info": WARNING, "informational": WARNING} | {
-    "none": WARNING
-}
+_LOW_SEVERITIES = frozenset({"warning", "warn", "minor", "info", "informational", "none"})
+_MORE_LOW_SEVERITIES = re.compile(
+    r"low|lowest|medium|moderate|average|ticket|notice|notify|information|debug|trace|trivial|(?:p|s|sev)[-_ ]?[45]"
+)
+"""The further severities that are warnings in mapping 2."""
+
+_PRIORITY = re.compile(r"[Pp][1-5]")
+
+_HELPER_ALERTS = ("Watchdog", "DeadMansSwitch", "InfoInhibitor")
+"""Alerts of kube-prometheus that fire while nothing is wrong."""
+
+DIRECT_PATH = "/api/v2/alerts"
+MAPPING_2_PATH = f"/mapping-2{DIRECT_PATH}"
+"""Stands for ``?mapping=2``, because the ``path_prefix`` of Prometheus cannot hold a query."""
 
 
 def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN401 - JSON is anything
@@ -42,13 +61,14 @@ def event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival:
     The event uses the time of receipt, because an alert that fires again can still carry its original start time.
     """
     labels, annotations = _texts(alert.get("labels")), _texts(alert.get("annotations"))
+    component, resource = _names_of(labels, arrival)
     event: Raw = {
         "event_type": "check",
         "source_type": "resource",
-        "component": component_of(labels, arrival.component) or None,
-        "resource": resource_of(labels, arrival.labels) or None,
-        "alert_fingerprint": alert.get("fingerprint") or fingerprint_of(labels),
-        "state": state_of(alert, labels, arrival.now),
+        "component": component,
+        "resource": resource or None,
+        "alert_fingerprint": _key_of(alert, labels),
+        "state": 0 if is_resolved(alert, arrival.now) else _firing_state(labels, arrival.mapping),
         "output": annotations.get("summary") or annotations.get("description") or labels.get("alertname", ""),
         "long_output": annotations.get("description", ""),
         "tags": [f"{name}:{value}" for name, value in sorted(labels.items()) if name != "alertname"][:MAX_TAGS],
@@ -56,7 +76,38 @@ def event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival:
     }
     # Prometheus sends no status. It resends firing alerts, each with an expiry time.
     ends = parse_iso_timestamp(alert.get("endsAt")) if event["state"] and "status" not in alert else None
-    return event if ends is None else event | {"alert_ends": ends}
+    return event | without_empty(
+        {
+            "alert_starts": parse_iso_timestamp(alert.get("startsAt")),
+            "alert_ends": ends,
+            "alert_priority": _priority_of(labels),
+            "alert_team": labels.get("team"),
+            "alert_url": alert["generatorURL"] if is_web_url(alert.get("generatorURL")) else None,
+        }
+    )
+
+
+def _names_of(labels: Labels, arrival: WebhookRequest) -> tuple[str, str]:
+    """Return an alert's component and resource. Without a host, it belongs to its cluster, or else to its source."""
+    folder = labels.get("grafana_folder", "")
+    if arrival.mapping == 1 and (component := component_of(labels, arrival.component) or folder):
+        return component, resource_of(labels, arrival.labels)
+    # Mapping 1 used to reject the remaining alerts, so they have no names to keep.
+    component, resource = target_names(labels, arrival.component)
+    return component or folder or arrival.name, resource_of(labels, arrival.labels) if arrival.labels else resource
+
+
+def _key_of(alert: Mapping[str, Any], labels: Labels) -> object:
+    shared_labels = without_replica(labels)
+    # The sender's fingerprint covers all labels, so it would differ between replicas.
+    if alert.get("fingerprint") and shared_labels == labels:
+        return alert["fingerprint"]
+    return fingerprint_of(shared_labels)
+
+
+def _priority_of(labels: Labels) -> str | None:
+    candidate = labels.get("priority") or labels.get("severity", "")
+    return candidate.upper() if _PRIORITY.fullmatch(candidate) else labels.get("priority")
 
 
 def is_resolved(alert: Mapping[str, Any], now: float) -> bool:
@@ -67,11 +118,15 @@ def is_resolved(alert: Mapping[str, Any], now: float) -> bool:
     return ends is not None and ends <= now
 
 
-def state_of(alert: Mapping[str, Any], labels: Mapping[str, str], now: float) -> int:
-    """Return an alert's state: OK if resolved, warning for a low ``severity`` label, and critical otherwise."""
-    if is_resolved(alert, now):
+def _firing_state(labels: Labels, mapping: int) -> int:
+    """Return the state of a firing alert. A severity that is not known to be low is critical."""
+    severity = labels.get("severity", "").lower()
+    # An alert of the same name about a host, such as a hardware watchdog, is a real problem.
+    claims_no_problem = severity == "none" or not (severity or component_of(labels))
+    if labels.get("alertname") in _HELPER_ALERTS and claims_no_problem:
         return 0
-    return _SEVERITIES.get(labels.get("severity", "").lower(), CRITICAL)
+    is_low = severity in _LOW_SEVERITIES or (mapping > 1 and _MORE_LOW_SEVERITIES.fullmatch(severity))
+    return WARNING if is_low else CRITICAL
 
 
 def _extra(
@@ -92,7 +147,7 @@ def _extra(
         # The number of alerts that the sender omitted from this payload.
         "truncated_alerts": notification.get("truncatedAlerts"),
     }
-    return {name: value for name, value in found.items() if value}
+    return without_empty(found)
 
 
 def _texts(found: object) -> dict[str, str]:
@@ -100,5 +155,8 @@ def _texts(found: object) -> dict[str, str]:
 
 
 SOURCE = Source(
-    "alertmanager", "Prometheus Alertmanager (webhook), or Prometheus itself", _map, suffixes=("/api/v2/alerts",)
+    "alertmanager",
+    "Prometheus Alertmanager (webhook), or Prometheus itself",
+    _map,
+    suffixes=(DIRECT_PATH, MAPPING_2_PATH),
 )

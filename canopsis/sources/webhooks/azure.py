@@ -9,11 +9,13 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from canopsis.core.events.timestamps import parse_iso_timestamp
+from canopsis.core.notifications.message_content import is_web_url
 from canopsis.errors import InputError
-from canopsis.sources.webhook import Raw, Source, WebhookRequest, object_of
+from canopsis.sources.webhook import Raw, Source, WebhookRequest, object_of, without_empty
 
 CRITICAL, WARNING = 2, 1
 _CRITICAL = ("Sev0", "Sev1")
+_PRIORITIES = {"Sev0": "P1", "Sev1": "P2", "Sev2": "P3", "Sev3": "P4", "Sev4": "P5"}
 _SCHEMA = "azureMonitorCommonAlertSchema"
 _ALLOWED = f"{_SCHEMA}: turn on the common alert schema in the action of the action group"
 
@@ -28,6 +30,12 @@ def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN40
         raise InputError("schemaId", body.get("schemaId"), _ALLOWED)
     alert, context = data["essentials"], _object(data.get("alertContext"))
     is_resolved = _is_resolved(alert, context)
+    custom_properties = _object(data.get("customProperties"))
+    alert_fields = _identity_fields(alert, context, arrival.now) | {
+        "alert_priority": _PRIORITIES.get(str(alert.get("severity"))),
+        "alert_team": custom_properties.get("team"),
+        "alert_url": alert["investigationLink"] if is_web_url(alert.get("investigationLink")) else None,
+    }
     yield {
         "event_type": "check",
         "source_type": "resource",
@@ -39,7 +47,7 @@ def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN40
         "tags": [f"{name}:{alert[name]}" for name in _TAGS if alert.get(name)],
         "perf_data_array": list(_values(context)),
         "extra": {name: alert[key] for name, key in _EXTRA.items() if alert.get(key)},
-    } | _identity_fields(alert, context, arrival.now)
+    } | without_empty(alert_fields)
 
 
 _TAGS = ("monitoringService", "severity", "signalType")
@@ -61,18 +69,20 @@ def _is_resolved(alert: Mapping[str, Any], context: Mapping[str, Any]) -> bool:
 
 
 def _identity_fields(alert: Mapping[str, Any], context: Mapping[str, Any], now: float) -> Raw:
-    """Return the event fields for an Azure alert's fingerprint and expiry.
+    """Return the event fields for an Azure alert's fingerprint, start and expiry.
 
-    Health alerts get neither. Azure sends each of their updates as a new alert, and distinct fingerprints would keep
+    Health alerts get none. Azure sends each of their updates as a new alert, and distinct fingerprints would keep
     the newest from replacing the earlier ones.
     """
     about = _object(context.get("properties"))
     if about.get("currentHealthStatus") or about.get("incidentType"):
         return {}
     reports_resolution = alert.get("signalType") not in ("Activity Log", None)
-    return {"alert_fingerprint": alert.get("alertId")} | (
-        {} if reports_resolution else {"alert_ends": now + DEFAULT_EXPIRY}
-    )
+    return {
+        "alert_fingerprint": alert.get("alertId"),
+        "alert_starts": parse_iso_timestamp(alert.get("firedDateTime")),
+        "alert_ends": None if reports_resolution else now + DEFAULT_EXPIRY,
+    }
 
 
 def _resource(alert: Mapping[str, Any], context: Mapping[str, Any]) -> str | None:

@@ -24,14 +24,19 @@ def _map(payload: Any, arrival: WebhookRequest) -> Iterator[Raw]:  # noqa: ANN40
 
 def _event_of(alert: Mapping[str, Any], notification: Mapping[str, Any], arrival: WebhookRequest) -> Raw:
     labels = dict(alert["labels"]) if isinstance(alert.get("labels"), dict) else {}
-    is_unknown = labels.get("alertname") in _EVALUATION_FAILURES
+    sent_name = labels.get("alertname")
+    is_unknown = sent_name in _EVALUATION_FAILURES
     if is_unknown and labels.get("rulename"):
         labels["alertname"] = labels["rulename"]
     event = alertmanager.event_of({**alert, "labels": labels}, notification, arrival)
     alertmanager.keep_sent_labels(event, alert)
     if is_unknown and event["state"]:
         event["state"] = UNKNOWN
-    event["component"] = event["component"] or labels.get("grafana_folder")
+        # The annotations are those of the rule, and describe a problem that Grafana has not seen.
+        error = event["extra"].get("annotations", {}).get("Error", "the query failed")
+        reason = "the query returned no data" if sent_name == "DatasourceNoData" else error
+        event["output"] = f"Grafana could not evaluate {labels.get('rulename') or 'a rule'}: {reason}"
+        event["long_output"] = ""
     event["perf_data_array"] = _values(alert.get("values"))
     event["extra"] |= {
         name: alert[key] for name, key in _EXTRA_FIELDS.items() if isinstance(alert.get(key), str) and alert[key]

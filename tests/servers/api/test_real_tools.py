@@ -251,7 +251,7 @@ def test_alertmanager_retries_until_a_busy_server_accepts_the_alert(busy, tap, t
     webhooks = f"webhook_configs: {json.dumps(receiver['webhook_configs'])}"
     with Alertmanager(tmp_path / "alertmanager", receiver=webhooks).running() as alertmanager:
         alertmanager.call("POST", "/api/v2/alerts", [alert()])
-        assert events_until(tap, bool)[0]["resource"] == "DiskFull"
+        assert events_until(tap, bool)[0]["resource"] == "DiskFull/9100"
 
 
 def test_prometheus_posts_directly(web, tap, tmp_path):
@@ -261,7 +261,7 @@ def test_prometheus_posts_directly(web, tap, tmp_path):
     options = ["--config.file=main.yml", "--storage.tsdb.path=data", f"--web.listen-address={HOST}:{free_port()}"]
     with running([locate("prometheus", "bin/prometheus"), *options, "--rules.alert.resend-delay=1s"], cwd=tmp_path):
         event = events_until(tap, bool)[0]
-    assert (event["connector_name"], event["component"], event["resource"]) == ("prom1", "db1", "DiskFull")
+    assert (event["connector_name"], event["component"], event["resource"]) == ("prom1", "db1", "DiskFull/9100")
 
 
 def test_collectd_sends_threshold_notifications(web, tap, tmp_path):

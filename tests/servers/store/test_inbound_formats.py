@@ -20,6 +20,7 @@ from tests.servers.store.clockwork import START, Clockwork
 from tests.support.clocked import Clocked
 from tests.support.web import key_of
 from tests.unit.sources.gateway.test_mail import HTML
+from tests.unit.sources.test_slow_clock import direct_alert
 
 KEY = key_of("operator")
 
@@ -90,6 +91,16 @@ def test_pagerduty_events_acknowledge_and_resolve_an_alarm_by_dedup_key(site):
     site.is_broker_down = False
     assert site.pagerduty("resolve", key).status_code == 202
     assert site.states() == {"db1/Disk is 95 % full": 0}
+
+
+def test_a_prometheus_that_is_five_minutes_slow_opens_and_ends_its_alarm(site):
+    states = []
+    for lifetime in (240, 240, 0):
+        site.now = site.web.now = site.now + 60
+        alert = direct_alert(START - 240, site.now - 300 + lifetime)
+        site.web.data("POST", "/sources/alertmanager/prom1/api/v2/alerts", [alert])
+        states.append(site.states())
+    assert states[1:] == [{"db1/Down": 2}, {"db1/Down": 0}]
 
 
 def test_the_pagerduty_endpoint_accepts_the_largest_event_of_alertmanager(site):

@@ -136,13 +136,6 @@ def test_a_payload_value_of_the_wrong_type_raises_only_validation_errors(kind, o
             assert normalise(mapped(kind, each)[0] | {"connector": kind, "connector_name": "one"}, NOW)
 
 
-def test_alert_without_a_component_is_rejected():
-    golden = json.loads((PAYLOADS / "alertmanager" / "nothing_that_names_it.json").read_text())
-    (raw,) = mapped("alertmanager", golden["payload"])
-    with pytest.raises(InvalidEvent, match="component"):
-        normalise(raw | {"connector": "alertmanager", "connector_name": "one"}, NOW)
-
-
 @pytest.mark.parametrize(("given", "found"), [("2026-11-30T10:00:00Z", 1796032800.0), ("0001-01-01T00:00:00Z", None)])
 def test_iso_timestamp_is_parsed_or_returns_none(given, found):
     assert parse_iso_timestamp(given) == found

@@ -1,6 +1,8 @@
-"""Warnings in the response to a webhook payload."""
+"""What the webhook routes add to the conversion of a payload."""
 
 from __future__ import annotations
+
+import pytest
 
 
 def alert(instance: str, team: str) -> dict[str, object]:
@@ -14,3 +16,23 @@ def test_alerts_that_map_to_the_same_alarm_produce_a_warning(api):
     warnings = [each.get("warnings", []) for each in answer.json["data"]]
     shared = "2 alerts are about resource:web1/DiskFull: they form one alarm with the worst state"
     assert warnings == [[shared], [shared], []]
+
+
+@pytest.mark.parametrize("suffix", ["?mapping=2", "/mapping-2/api/v2/alerts"])
+def test_the_url_chooses_the_mapping(api, suffix):
+    api.post(f"/api/v1/sources/alertmanager/am1{suffix}", [alert("web1:9100", "web")])
+    assert api.broker.events[-1]["resource"] == "DiskFull/9100"
+
+
+@pytest.mark.parametrize(
+    ("kind", "payload", "names"),
+    [
+        ("alertmanager", [{"labels": {"alertname": "Slow", "host": " ", "sql": "a\nb"}}], ("one", "Slow/a b")),
+        ("alertmanager", [{"labels": {"host": "db1"}}], ("db1", None)),
+        ("azure", {"data": {"essentials": {"alertRule": "Quota"}}}, ("one", "Quota")),
+    ],
+)
+def test_an_alert_is_not_rejected_for_its_names(api, kind, payload, names):
+    assert api.post(f"/api/v1/sources/{kind}/one", payload).status_code == 202
+    [event] = api.broker.events
+    assert (event["component"], event.get("resource")) == names
