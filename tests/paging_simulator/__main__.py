@@ -20,7 +20,7 @@ from tests.paging_simulator.runner import Summary, run_days, simulate
 from tests.paging_simulator.timeline import format_timeline
 
 ROOT = Path(__file__).resolve().parents[2]
-RELEASES = ("fa69a03d",)
+RELEASES = {"1.1.0": "4f1d65b1"}
 DAYS_PER_TASK = 250
 SEEDS_SHOWN = 8
 
@@ -45,9 +45,10 @@ def positive(text: str) -> int:
 
 def rerun_with_release(release: str) -> int:
     """Run this command again, with the release's code in place of the checkout's."""
-    archive = subprocess.run(["git", "archive", release, "canopsis"], cwd=ROOT, capture_output=True, check=False)
+    commit = RELEASES[release]
+    archive = subprocess.run(["git", "archive", commit, "canopsis"], cwd=ROOT, capture_output=True, check=False)
     if archive.returncode:
-        sys.exit(f"This clone lacks the commit {release}. Run: git fetch --unshallow")
+        sys.exit(f"This clone lacks the commit {commit}. Run: git fetch --unshallow")
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
         environment = os.environ | {"PYTHONPATH": os.pathsep.join([folder, str(ROOT)])}
@@ -92,7 +93,9 @@ def main() -> int:
     runs_checkout = Path(canopsis.__file__).resolve().parents[1] == ROOT
     if arguments.release and runs_checkout:
         return rerun_with_release(arguments.release)
-    pipeline = f"release_{arguments.release}" if arguments.release else "sabotaged" if arguments.sabotage else "current"
+    pipeline = "sabotaged" if arguments.sabotage else "current"
+    if arguments.release:
+        pipeline = f"release_{arguments.release.replace('.', '_')}"
     if arguments.days == 1 and not arguments.json:
         day = generate_day(arguments.seed)
         observations = simulate(day, pipeline)

@@ -6,9 +6,7 @@ from collections.abc import Iterable
 from datetime import UTC, datetime
 from functools import lru_cache
 
-from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.grouping import rule as grouping_rule
-from canopsis.core.lifecycle.circumstances import TimingRules
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota as StoredRota
 from canopsis.core.rules import rule_set
@@ -32,19 +30,18 @@ def compile_rules(kind, documents: list[dict]):
     return rules
 
 
-@lru_cache(maxsize=100)
-def compile_timing(flapping_limits: tuple[int, int] | None, delays: tuple[tuple[str, int], ...]) -> TimingRules:
-    flapping_rules = []
-    if flapping_limits is not None:
-        changes, within = flapping_limits
-        flapping_rules.append({"id": "flapping", "pattern": EVERYTHING, "changes": changes, "within": f"{within}s"})
-    delay_rules = [
+def flapping_documents(site: Site) -> list[dict]:
+    if site.flapping is None:
+        return []
+    changes, within = site.flapping
+    return [{"id": "flapping", "pattern": EVERYTHING, "changes": changes, "within": f"{within}s"}]
+
+
+def delay_documents(site: Site) -> list[dict]:
+    return [
         {"id": f"delay-{service}", "pattern": {"resource": service}, "problem_delay": f"{seconds}s"}
-        for service, seconds in delays
+        for service, seconds in site.delays.items()
     ]
-    return TimingRules(
-        flapping=compile_rules(flapping_rule.KIND, flapping_rules), delays=compile_rules(delay_rule.KIND, delay_rules)
-    )
 
 
 @lru_cache(maxsize=100)
@@ -59,12 +56,19 @@ def compile_grouping(database: str, groups_bursts: bool):
     return compile_rules(grouping_rule.KIND, rules)
 
 
+def label_pattern(label: str) -> dict:
+    name, _, value = label.partition(":")
+    return {"priority": value} if name == "priority" else {"tags": label}
+
+
 def rule_document(rule: Rule) -> dict:
     pattern = dict(EVERYTHING)
     if rule.states:
         pattern["state"] = {"$in": list(rule.states)}
     if rule.team:
         pattern["team"] = rule.team
+    if rule.label:
+        pattern |= label_pattern(rule.label)
     document = {"id": rule.id, "pattern": pattern}
     if rule.direct:
         return document | {"notifier": "webhook", "settings": {"url": "https://hooks.example.org/"}}
@@ -82,11 +86,17 @@ def rule_document(rule: Rule) -> dict:
     return document
 
 
+def window_target(window: Window) -> dict:
+    if window.label:
+        return {"pattern": label_pattern(window.label)}
+    return {"entities": [f"component:{window.host}"]} if window.host_only else {"hosts": [window.host]}
+
+
 def window_documents(windows: Iterable[Window]) -> list[dict]:
     return [
         {
             "id": f"window{number}",
-            **({"entities": [f"component:{window.host}"]} if window.host_only else {"hosts": [window.host]}),
+            **window_target(window),
             "start": timestamp(window.at),
             "stop": timestamp(window.until),
         }

@@ -1,4 +1,4 @@
-"""Plays a day on the product's own alarm, grouping and notification logic, in memory.
+"""Plays a day on the product's own converters, alarm engine, grouping and notification logic, in memory.
 
 Only the plumbing is modelled: the clock, the change feed, the database and the outbox. Times in this module, in
 the outbox and in the pipelines are seconds since the epoch, as in the product.
@@ -7,28 +7,26 @@ the outbox and in the pipelines are seconds since the epoch, as in the product.
 from __future__ import annotations
 
 import heapq
+from collections import defaultdict
 from collections.abc import Callable
+from dataclasses import replace
+from hashlib import blake2b
 from itertools import count
 from math import floor, inf
 
 import msgspec
 
-from canopsis.core import lifecycle
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.change import WITH_CAUSE, LifecycleRules
+from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.regroup import GroupMembership, Regroup
-from canopsis.core.event_types.wake import Wake
-from canopsis.core.facts import KnownEntity
 from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
 from canopsis.core.grouping.links import RECOVERY_GRACE
 from canopsis.core.grouping.node import BASE_FIELDS, fields_read, node_of
 from canopsis.core.lifecycle import timers
-from canopsis.core.lifecycle.circumstances import TimingRules
-from canopsis.core.maintenance import maintenance_window
 from canopsis.core.status import FLAPPING
-from tests.paging_simulator import documents, scenario
+from canopsis.ids import derived_id
+from tests.paging_simulator import documents, payloads, scenario
 from tests.paging_simulator.documents import MIDNIGHT
 from tests.paging_simulator.observations import (
     Action,
@@ -40,7 +38,9 @@ from tests.paging_simulator.observations import (
     Row,
 )
 from tests.paging_simulator.outbox import Outbox
-from tests.paging_simulator.scenario import CHECK_INTERVAL, DAY, HOUR, Day, host_of
+from tests.paging_simulator.scenario import CHECK_INTERVAL, DAY, Day
+from tests.paging_simulator.web_server import WebServer
+from tests.paging_simulator.worker import Worker
 
 GROUPING_BEAT = 1.0
 SENDER_BEAT = 2.0
@@ -59,13 +59,15 @@ class Simulation:
         self.now = MIDNIGHT
         self.observations = Observations()
         self._agenda: list[tuple] = []
-        self._sequence = count()
+        self._sequence, self._event_numbers = count(), count()
         self.rules = {rule.id: rule for rule in day.site.rules}
         self.overrides: list[scenario.Override] = []
         self.disabled: set[str] = set()
         self.repairs: dict[str, scenario.Repair] = {}
         """The automatic repairs that have begun, by alarm id."""
-        self.alarms = AlarmEngine(self)
+        self.web_server = WebServer(self)
+        self.worker = Worker(self)
+        self.alarms = AlarmList(self)
         self.grouping = Grouping(self)
         self.outbox = Outbox(self)
         self.sender = Sender(self)
@@ -77,6 +79,9 @@ class Simulation:
 
     def schedule(self, at: float, function: Callable, *arguments: object) -> None:
         heapq.heappush(self._agenda, (max(at, self.now), next(self._sequence), function, arguments))
+
+    def new_event_id(self) -> str:
+        return derived_id(self.now, blake2b(b"%d" % next(self._event_numbers)).digest())
 
     def next_beat(self, interval: float, not_before: float) -> float:
         return (floor(max(self.now, not_before - 0.001) / interval) + 1) * interval
@@ -99,14 +104,19 @@ class Simulation:
         match operation:
             case scenario.Report():
                 self.alarms.report(operation)
+            case scenario.SourceAck():
+                self.alarms.acknowledge_at_source(operation)
+            case scenario.WorkerRestart():
+                self.alarms.restart_worker()
             case scenario.Act():
                 self.alarms.act(operation)
             case scenario.PageByHand():
                 self.alarms.page_by_hand(operation)
             case scenario.Repair():
-                self.repairs[self.alarms.latest[operation.entity].id] = operation
+                if alarm := self.alarms.latest.get(operation.entity):
+                    self.repairs[alarm.id] = operation
             case scenario.Window():
-                self.alarms.add_window(operation)
+                self.alarms.sweep_windows()
             case scenario.Outage():
                 self.outbox.outages.append(operation)
             case scenario.GroupingLag():
@@ -128,6 +138,7 @@ class Simulation:
                 self.rules[operation.rule.id] = operation.rule
             case scenario.DeleteRule():
                 self.rules.pop(operation.rule_id, None)
+        self.worker.configure()
         self.pipeline.configure()
         self.sender.wake()
 
@@ -143,20 +154,20 @@ class Simulation:
         self.observations.explanations.append(Explanation(self.time_of_day, alarm.id, cited, tuple(predictions)))
 
 
-class AlarmEngine:
-    """Applies events to alarms, runs their timers, and records the alarm list."""
+class AlarmList:
+    """Sends the events of sources, operators and timers to the worker, and records the alarm list."""
 
     def __init__(self, simulation: Simulation) -> None:
         self._simulation = simulation
-        site = self._site = simulation.day.site
+        self._site = simulation.day.site
         self.by_id: dict[str, Alarm] = {}
         self.latest: dict[str, Alarm] = {}
-        self._last_reports: dict[tuple[str, str], scenario.Report] = {}
+        self.keys = {"": ""}
+        """The scenario's key for each fingerprint that the product has made."""
+        self.keys_by_text: dict[str, set[str]] = defaultdict(set)
+        self._firing: dict[str, list[scenario.Report]] = {}
         self._last_ok: dict[str, float] = {}
-        self._event_numbers = count()
-        self._windows: list[scenario.Window] = []
-        self._lifecycle = LifecycleRules(resolve_delay=site.resolve_delay, cancel_resolve_delay=HOUR)
-        self._timing = documents.compile_timing(site.flapping, tuple(site.delays.items()))
+        self._last_event = None
 
     def open_alarms(self) -> list[Alarm]:
         return [alarm for alarm in self.latest.values() if alarm.open]
@@ -165,12 +176,17 @@ class AlarmEngine:
         return [alarm for alarm in self.open_alarms() if alarm.cause and alarm.cause.alarm_id == cause_id]
 
     def report(self, report: scenario.Report) -> None:
-        self._last_reports[report.entity, report.key] = report
-        output = f"{report.entity} is {scenario.STATE_NAMES[report.state]}"
-        check = self._event(Check, report.entity, state=report.state, output=output, alert_fingerprint=report.key)
-        if report.entity in self._site.business_services:
-            check.connector_name, check.extra = "business-services", {"business_service": self._describe(report)}
-        self.apply(report.entity, check)
+        simulation = self._simulation
+        others = [other for other in self._firing.get(report.entity, ()) if other.key != report.key]
+        if not report.is_backlog:
+            firing = (other for other in (*others, report) if not report.ends(other))
+            self._firing[report.entity] = list(firing)
+        for check in simulation.worker.decode(simulation.web_server.report(report)):
+            self.keys[check.alert_fingerprint] = report.key
+            self.keys_by_text[check.output].add(report.key)
+            if report.entity in self._site.business_services:
+                check.connector_name, check.extra = "business-services", {"business_service": self._describe(report)}
+            self.apply(check)
         for name, members in self._site.business_services.items():
             if report.entity in members:
                 self._simulation.schedule(self._simulation.now + CAUSES_DELAY, self._repeat_checks, name)
@@ -196,10 +212,15 @@ class AlarmEngine:
             alarm = self.by_id[alarm.cause.alarm_id]
         if alarm is None or not alarm.open:
             return
+        if act.action == "resolve":
+            self._resolve(act, alarm)
+            return
         event_type, author = EVENT_TYPES[act.action], f"operator at {act.at}"
         fields = {"duration": act.duration} if act.duration else {}
         if act.until_ok:
             fields["until_ok"] = True
+        if act.action == "changestate":
+            fields["state"] = act.state
         # The API skips the followers that an action does not apply to, such as those that are acknowledged already.
         followers = self.followers_of(alarm.id) if act.with_followers else []
         for target in [alarm, *(each for each in followers if not event_type.objection(each))]:
@@ -211,8 +232,25 @@ class AlarmEngine:
             action = Action(
                 self._simulation.time_of_day, entity, act.action, with_cause, act.duration, act.until_ok, states
             )
-            if self.apply(entity, event):
-                self._simulation.observations.actions.append(action)
+            if self.apply(event):
+                self._simulation.observations.actions.append(replace(action, state=act.state))
+
+    def _resolve(self, act: scenario.Act, alarm: Alarm) -> None:
+        event_type = EVENT_TYPES["resolve"]
+        chosen = [alert.fingerprint for alert in alarm.alerts if act.key and self.keys[alert.fingerprint] == act.key]
+        is_offered = "alert_fingerprint" in event_type.struct.__struct_fields__  # Not in release 1.1.0.
+        if not is_offered or (act.key and not chosen):
+            return
+        fields = {"author": f"operator at {act.at}", "alert_fingerprint": chosen[0] if chosen else ""}
+        self.apply(self._event(event_type.struct, act.entity, alarm_id=alarm.id, **fields))
+        self._simulation.observations.actions.append(Action(act.at, act.entity, "resolve", key=act.key))
+        self._firing[act.entity] = [report for report in self._firing[act.entity] if act.key not in ("", report.key)]
+
+    def acknowledge_at_source(self, ack: scenario.SourceAck) -> None:
+        simulation = self._simulation
+        for event in simulation.worker.decode(simulation.web_server.acknowledge(ack)):
+            if self.apply(event):
+                simulation.observations.actions.append(Action(ack.at, ack.entity, "ack", key=ack.key))
 
     def page_by_hand(self, page: scenario.PageByHand) -> None:
         simulation, alarm = self._simulation, self.latest.get(page.entity)
@@ -221,53 +259,53 @@ class AlarmEngine:
         to = (page.to,) if page.to else simulation.pipeline.next_step(alarm)
         if to:
             struct, author = EVENT_TYPES["page" if page.to else "escalate"].struct, f"operator at {page.at:.2f}"
-            self.apply(page.entity, self._event(struct, page.entity, author=author, recipients=" ".join(to)))
+            self.apply(self._event(struct, page.entity, author=author, recipients=" ".join(to)))
             request = Request(simulation.time_of_day, page.entity, alarm.id, author, to, escalates=not page.to)
             simulation.observations.requests.append(request)
 
-    def add_window(self, window: scenario.Window) -> None:
-        self._windows.append(window)
-        windows = documents.compile_rules(maintenance_window.KIND, documents.window_documents(self._windows))
-        self._timing = TimingRules(windows, self._timing.flapping, self._timing.delays)
-        for alarm in self.open_alarms():
-            if alarm.component == window.host:
-                self.apply_own(Wake, alarm)
+    def sweep_windows(self) -> None:
+        for event in self._simulation.worker.sweep_windows():
+            self.apply(event)
+
+    def restart_worker(self) -> None:
+        self._simulation.worker.restart()
+        if self._last_event is not None:
+            self.apply(self._last_event)
 
     def apply_own(self, struct: type, alarm: Alarm, **fields: object) -> None:
         """Apply an event that the product sends to itself."""
-        entity = entity_of(alarm)
-        self.apply(entity, self._event(struct, entity, author="canopsis", **fields))
+        self.apply(self._event(struct, entity_of(alarm), author="canopsis", **fields))
 
-    def apply(self, entity: str, event) -> bool:
+    def apply(self, event) -> bool:
         """Apply an event, and return whether it changed the alarm."""
         simulation = self._simulation
-        event.event_id, event.entity_id = f"event{next(self._event_numbers)}", entity_id_of(entity)
-        latest = self.latest.get(entity)
-        before = latest if latest is not None and latest.open else None
-        host = self._site.hosts[host_of(entity)]
-        known = KnownEntity(team=host.team, parents=(host.parent,) if host.parent else ())
-        closed = latest if before is None else None
-        around = simulation.pipeline.alarm_context(self._timing, known, closed, self._last_ok.get(entity, 0.0))
-        change = lifecycle.apply(event, before, self._lifecycle, simulation.now, around=around)
-        if change is None or change.kind == "seen":
-            return False
-        alarm = change.alarm
+        if not event.event_id:
+            event.event_id, event.entity_id = simulation.new_event_id(), entity_id_of(entity_of(event))
+        self._last_event = event
+        result = simulation.worker.process(event)
+        if result.alarm is not None:
+            self._note_write(result.alarm)
+        if result.alert is not None:
+            simulation.pipeline.receive(result.alert, result.event)
+            simulation.sender.wake()
+        return result.alarm is not None
+
+    def _note_write(self, alarm: Alarm) -> None:
+        simulation, before = self._simulation, self.by_id.get(alarm.id)
+        # The sender writes this mark, and the worker leaves it alone.
+        alarm.unnotified = before and before.unnotified
         self.store(alarm)
         if alarm.wake_at is not None and (before is None or alarm.wake_at != before.wake_at):
             simulation.schedule(alarm.wake_at, self._run_timers, alarm.id)
-        if not REGROUPING_FIELDS.isdisjoint(change.fields):
+        if before is None or any(getattr(alarm, name) != getattr(before, name) for name in REGROUPING_FIELDS):
             simulation.grouping.note_change(alarm)
-        if change.steps or not lifecycle.UNPUBLISHED_FIELDS.issuperset(change.fields):
-            simulation.pipeline.receive(change, event)
-            simulation.sender.wake()
         if not alarm.open and alarm.state:
-            simulation.schedule(simulation.now + CHECK_INTERVAL, self._repeat_checks, entity)
-        return True
+            simulation.schedule(simulation.now + CHECK_INTERVAL, self._repeat_checks, entity_of(alarm))
 
     def _repeat_checks(self, entity: str) -> None:
         """Tools repeat their checks. That matters for a closed alarm that still fails, and for new causes."""
-        for report in [each for each in self._last_reports.values() if each.entity == entity and each.state]:
-            self.report(report)
+        for report in self._firing.get(entity, ()):
+            self.report(replace(report, at=self._simulation.time_of_day))
 
     def store(self, alarm: Alarm) -> None:
         now, entity = self._simulation.time_of_day, entity_of(alarm)
@@ -290,20 +328,11 @@ class AlarmEngine:
     def _run_timers(self, alarm_id: str) -> None:
         alarm, now = self.by_id[alarm_id], self._simulation.now
         if alarm.open and alarm.wake_at is not None and alarm.wake_at <= now:
-            for event in timers.wake_events(alarm, self._lifecycle, now):
-                self.apply(entity_of(alarm), event)
+            for event in timers.wake_events(alarm, self._simulation.worker.lifecycle_rules, now):
+                self.apply(event)
 
     def _event(self, struct: type, entity: str, **fields: object):
-        host, _, service = entity.partition("/")
-        return struct(
-            connector="simulator",
-            connector_name="site",
-            component=host,
-            resource=service or None,
-            source_type="resource" if service else "component",
-            timestamp=self._simulation.now,
-            **fields,
-        )
+        return struct(**payloads.event_names(entity), timestamp=self._simulation.now, **fields)
 
 
 def entity_of(alarm: Alarm) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
+from tests.paging_simulator.alerts import add_alerts
 from tests.paging_simulator.business_services import add_portal
 from tests.paging_simulator.personal_paging import add_personal_paging
 from tests.paging_simulator.repairs import add_repairs
@@ -66,8 +67,8 @@ OFFICE_HOURS = (8 * HOUR, 18 * HOUR)
 
 def generate_day(seed: int) -> Day:
     random = Random(seed)
-    site = generate_site(random)
-    return add_portal(add_repairs(add_personal_paging(DayBuilder(random, site).build(seed))))
+    builder = DayBuilder(random, generate_site(random))
+    return add_portal(add_repairs(add_personal_paging(add_alerts(builder.build(seed), builder))))
 
 
 def generate_site(random: Random) -> Site:
@@ -174,9 +175,12 @@ class DayBuilder:
             self.add_operators(entities, start, end)
             self.add_mishaps(entities, start, end)
         self.add_business_services()
-        operations = sorted((each for each in self.operations if 0 < each.at < DAY), key=lambda each: each.at)
         names = tuple(add_incident.__name__.removeprefix("add_") for add_incident in chosen)
-        return Day(seed, self.site, tuple(operations), names)
+        return Day(seed, self.site, self.sorted_operations(), names)
+
+    def sorted_operations(self) -> tuple[Operation, ...]:
+        in_day = (operation for operation in self.operations if 0 < operation.at < DAY)
+        return tuple(sorted(in_day, key=lambda operation: operation.at))
 
     def seconds(self, shortest: float, longest: float) -> float:
         return round(self.random.uniform(shortest, longest), 1)

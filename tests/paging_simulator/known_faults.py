@@ -1,82 +1,78 @@
-"""Recognises the faults that users found in release fa69a03d, among the violations of a day.
+"""Recognises the faults that users found in release 1.1.0, among the violations of a day.
 
 The oracle knows nothing of them. Each is recognised by the circumstances of a problem that went silent.
 """
 
 from __future__ import annotations
 
-from tests.paging_simulator.observations import Observations
+from tests.paging_simulator.observations import Action, Observations
 from tests.paging_simulator.oracle import Violation
 from tests.paging_simulator.oracle.facts import Facts
-from tests.paging_simulator.oracle.guarantee import COVERS_JOINERS_FOR
 from tests.paging_simulator.oracle.problems import Problem, find_problems
-from tests.paging_simulator.scenario import UNKNOWN, Day, DisableUser
+from tests.paging_simulator.scenario import CLUSTER, SENDER, Day, host_of
 
 
-def chat_stood_in_for_a_person(facts: Facts, problem: Problem, at: float) -> bool:
-    pages = [each for each in problem.check.messages if each.created <= at + 5]
-    reached = {each.destination for each in pages if each.delivered <= at + 5}
-    return reached == {"ops-chat"} and "ops-chat" in problem.rule.to and is_plain(facts, problem)
+def alarm_kept_its_first_tags(facts: Facts, problem: Problem, at: float) -> bool:
+    first_report = facts.alerts[problem.check.entity][0].reports[0]
+    turned_critical = first_report.labels.get("severity") == "warning" and problem.rule.label == "severity:critical"
+    has_paged = any(message.rule == problem.rule.id for message in facts.checks[problem.check.entity].messages)
+    return turned_critical and not has_paged and not actions_before(facts, problem, at)
 
 
-def stale_host_alarm_hid_a_service(_facts: Facts, problem: Problem, at: float) -> bool:
-    check = problem.check
-    return any(at in listed and at not in check.causes[name] for name, listed in check.listed_under.items())
+def alert_without_host_was_rejected(facts: Facts, problem: Problem, at: float) -> bool:
+    return host_of(problem.check.entity) in (CLUSTER, SENDER) and not has_alarm(facts, problem, at)
 
 
-def late_follower_got_no_message(facts: Facts, problem: Problem, at: float) -> bool:
-    for name, periods in problem.check.causes.items():
-        span = periods.span_at(at)
-        sent = [each.created for each in facts.checks[name].messages if each.created < at]
-        if span and sent and max(sent) + COVERS_JOINERS_FOR < span[0]:
-            return True
-    return False
+def second_alert_paged_nobody(facts: Facts, problem: Problem, at: float) -> bool:
+    earlier = [message for message in facts.checks[problem.check.entity].messages if message.created < at]
+    paged_for_another = earlier and earlier[-1].is_page and problem.check.key not in earlier[-1].alerts
+    return bool(paged_for_another) and is_plain(facts, problem) and not actions_before(facts, problem, at)
 
 
-def new_alarm_restarted_the_clocks(facts: Facts, problem: Problem, at: float) -> bool:
-    alarms = [each for each in facts.observations.alarms.values() if each.entity == problem.check.entity]
-    return any(problem.start < each.opened <= at for each in alarms) and is_plain(facts, problem)
+def source_acknowledged_another_alert(facts: Facts, problem: Problem, at: float) -> bool:
+    actions = actions_before(facts, problem, at)
+    is_for_another = all(action.key not in ("", problem.check.key) and action.at > problem.start for action in actions)
+    return bool(actions) and is_for_another and is_plain(facts, problem)
 
 
-def each_recovery_of_the_cause_restarted_the_wait(facts: Facts, problem: Problem, at: float) -> bool:
-    causes = [facts.checks[name] for name, periods in problem.check.causes.items() if at in periods]
-    return any(sum(problem.start < ok < at for ok in cause.reported_ok) >= 3 for cause in causes)
+def new_failure_stayed_acknowledged(facts: Facts, problem: Problem, at: float) -> bool:
+    earlier = (alert for alert in facts.alerts[problem.check.entity] if alert.key == problem.check.key)
+    ended_a_mute = any(problem.start in alert.failing.ends and problem.start - 1 in alert.muted for alert in earlier)
+    actions = {action.action for action in actions_before(facts, problem, at)}
+    return ended_a_mute and actions == {"ack"} and is_plain(facts, problem)
 
 
-def unknown_ended_the_escalation(facts: Facts, problem: Problem, at: float) -> bool:
-    is_unmatched = bool(problem.rule.states) and UNKNOWN not in problem.rule.states
-    return problem.check.state_at(at) == UNKNOWN and is_unmatched and is_plain(facts, problem)
+def slow_clock_opened_no_alarm(facts: Facts, problem: Problem, at: float) -> bool:
+    return bool(problem.check.clock_in_doubt) and not has_alarm(facts, problem, at)
 
 
-def cancellation_survived_a_recovery(facts: Facts, problem: Problem, at: float) -> bool:
-    return any(
-        moment < ok < at for moment in action_times(facts, problem, "cancel") for ok in problem.check.reported_ok
-    )
+def reused_id_hid_the_next_outage(facts: Facts, problem: Problem, at: float) -> bool:
+    return bool(problem.check.reports[0].event_id) and not has_alarm(facts, problem, at)
 
 
-def acknowledgement_covered_a_new_key(facts: Facts, problem: Problem, at: float) -> bool:
-    return at in problem.check.new_keys and any(moment < at for moment in action_times(facts, problem, "ack"))
+def actions_before(facts: Facts, problem: Problem, at: float) -> list[Action]:
+    return [action for action in facts.observations.actions if action.entity == problem.check.entity and action.at < at]
 
 
-def action_times(facts: Facts, problem: Problem, action: str) -> list[float]:
-    actions = facts.observations.actions
-    return [each.at for each in actions if (each.entity, each.action) == (problem.check.entity, action)]
+def has_alarm(facts: Facts, problem: Problem, at: float) -> bool:
+    alarms = facts.observations.alarms.values()
+    return any(alarm.entity == problem.check.entity and alarm.opened <= at < alarm.closed for alarm in alarms)
 
 
 def is_plain(facts: Facts, problem: Problem) -> bool:
-    """Whether no group, mute or disabled user could be the reason instead."""
-    return not problem.check.listed_under and not problem.check.muted and not facts.day.operations_of(DisableUser)
+    """Whether no group, label or team of the alert's own could be the reason instead."""
+    alert = problem.check
+    return not alert.listed_under and not problem.rule.label and alert.team == facts.checks[alert.entity].team
 
 
 KNOWN_FAULTS = (
-    chat_stood_in_for_a_person,
-    stale_host_alarm_hid_a_service,
-    late_follower_got_no_message,
-    new_alarm_restarted_the_clocks,
-    each_recovery_of_the_cause_restarted_the_wait,
-    unknown_ended_the_escalation,
-    cancellation_survived_a_recovery,
-    acknowledgement_covered_a_new_key,
+    alarm_kept_its_first_tags,
+    alert_without_host_was_rejected,
+    second_alert_paged_nobody,
+    source_acknowledged_another_alert,
+    new_failure_stayed_acknowledged,
+    slow_clock_opened_no_alarm,
+    reused_id_hid_the_next_outage,
 )
 
 
@@ -88,7 +84,8 @@ def classify(day: Day, observations: Observations, violations: list[Violation]) 
         fault.__name__
         for problem in find_problems(facts)
         for violation in silences
-        if (violation.entity, violation.rule) == (problem.check.entity, problem.rule.id)
+        if (violation.entity, violation.detail) == (problem.check.entity, problem.check.key)
+        and violation.rule == problem.rule.id
         and violation.at in problem.failing
         for fault in KNOWN_FAULTS
         if fault(facts, problem, violation.at)

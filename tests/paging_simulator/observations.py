@@ -35,15 +35,18 @@ class Action:
     """What an operator did to one alarm. `with_cause` is true if the alarm was only included as a follower.
 
     `states` are those that its line in the alarm list showed: its own, and the worst in its group.
+    `key` is set if the action was for one alert, as a source's acknowledgement is. `state` is one that was set by hand.
     """
 
     at: float
     entity: str
     action: str
-    with_cause: bool
-    duration: int
-    until_ok: bool
+    with_cause: bool = False
+    duration: int = 0
+    until_ok: bool = False
     states: tuple[int, ...] = ()
+    key: str = ""
+    state: int = 0
 
 
 @dataclass(frozen=True)
@@ -64,6 +67,9 @@ class Message:
 
     Attributes:
         state: The worst state that it reports, of the alarm or of its group.
+        alerts: The state of each firing alert that it names or counts, by key.
+        ended_alerts: The keys of the alerts that it reports as past.
+        is_summary: Whether it presents itself as the message about alerts that have joined the alarm.
         delivered: When the destination accepted it. Infinite if it never did.
         failed: When the outbox gave up on it, or withdrew it. Infinite if it never did.
         copy_of: The same for the copies of one message on the channels of a person.
@@ -80,6 +86,9 @@ class Message:
     state: int
     happened: tuple[str, ...]
     subject: str
+    alerts: dict[str, int] = field(default_factory=dict)
+    ended_alerts: frozenset[str] = frozenset()
+    is_summary: bool = False
     delivered: float = inf
     failed: float = inf
     copy_of: str = ""

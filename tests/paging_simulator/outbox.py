@@ -44,16 +44,22 @@ class Outbox:
     def add(self, rendered, *, rule: str, destination: str) -> None:
         """Queue a message that the product has rendered."""
         simulation, alert = self._simulation, rendered.alert
+        keys, entity = simulation.alarms.keys, "/".join(filter(None, (alert["component"], alert["resource"])))
+        named = {keys[firing.get("fingerprint", "")]: firing["state"] for firing in alert["alerts"]}
+        ended_texts = getattr(rendered.context, "ended_alerts", ())  # Release 1.1.0 has none.
         message = Message(
             id=rendered.id,
             created=simulation.time_of_day,
             rule=rule,
             destination=destination,
             alarm_id=alert["alarm_id"],
-            entity="/".join(filter(None, (alert["component"], alert["resource"]))),
+            entity=entity,
             state=worst_state(alert),
             happened=rendered.happened,
             subject=rendered.subject,
+            alerts=named or {"": alert["state"]},
+            ended_alerts=frozenset(key for text in ended_texts for key in simulation.alarms.keys_by_text[text]),
+            is_summary=rendered.context.occasion == "new_alerts",
         )
         simulation.observations.messages.append(message)
         entry = self.by_id[message.id] = OutboxEntry(message, simulation.now + DELIVERY_TIME)

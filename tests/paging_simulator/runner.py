@@ -24,7 +24,7 @@ class Summary:
     Attributes:
         operations: How often each kind of incident and operation was generated.
         violations: The seeds of the days that violate each invariant.
-        faults: The seeds of the days that show each known fault of release fa69a03d.
+        faults: The seeds of the days that show each known fault of release 1.1.0.
         lost: The seed of each critical alarm that sabotage has lost, by whether the safety check reported it.
     """
 

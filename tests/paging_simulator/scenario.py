@@ -12,6 +12,9 @@ DAY = 24 * HOUR
 CHECK_INTERVAL = 10.0
 """Seconds after which a tool repeats a failing check whose alarm was closed."""
 
+CLUSTER, SENDER = "cluster", "site"
+"""The names of the cluster and of the usual source. An alert without a host belongs to one of them."""
+
 OK, WARNING, CRITICAL, UNKNOWN = range(4)
 STATE_NAMES = ("ok", "warning", "critical", "unknown")
 SEVERITY = {OK: 0, WARNING: 1, UNKNOWN: 2, CRITICAL: 3}
@@ -58,6 +61,7 @@ class Rule:
     Attributes:
         states: The states that it matches. Empty for all.
         team: The team that it matches. Empty for all.
+        label: The label that it matches, such as `severity:critical` or `priority:P1`. Empty for all.
         hours: The part of the day in which it is in force.
         direct: It has a notifier of its own instead of `to`. Its destination is then the rule's id.
         terse: Its `on` has only `opened` and `resolve`, and no changes of state.
@@ -74,6 +78,7 @@ class Rule:
     direct: bool = False
     terse: bool = False
     ack_timeout: int | None = None
+    label: str = ""
 
 
 @dataclass(frozen=True)
@@ -96,7 +101,7 @@ class Site:
         pagers: The receivers that keep an incident open until they get its resolution.
         flapping: A flapping rule for all alarms: more than this many changes within this many seconds.
         delays: The `problem_delay` of delay rules, by the name of the service.
-        resolve_delay: How long an alarm stays open once it is OK.
+        resolve_delay: How long an alarm stays open once it is OK. None for the default of a real site.
         per_minute: The rate limit of every destination.
         database: A grouping rule names this entity as the cause of every `http` alarm.
         groups_bursts: A grouping rule groups the alarms of one service name that begin together.
@@ -113,7 +118,7 @@ class Site:
     fallback: tuple[str, ...]
     flapping: tuple[int, int] | None
     delays: dict[str, int]
-    resolve_delay: int
+    resolve_delay: int | None
     per_minute: int = 10
     database: str = ""
     groups_bursts: bool = False
@@ -128,11 +133,46 @@ class Operation:
 
 @dataclass(frozen=True)
 class Report(Operation):
-    """A monitoring tool reports the state of an entity. `key` tells several alerts of one entity apart."""
+    """A monitoring tool reports the state of an entity, or of one of its alerts.
+
+    Attributes:
+        key: Tells several alerts of one entity apart.
+        format: That of the payload. `alertmanager` is its webhook, and `prometheus` posts directly.
+        sender: The name of the source.
+        started: When the alert began, if the format has that.
+        expires: When the alert ends unless it is sent again.
+        lag: The times in the payload are this many seconds behind those given here.
+        event_id: The id of the event, if the source chooses it.
+        is_backlog: It is an old report that is sent again. The oracle has to tell that from the times.
+    """
 
     entity: str
     state: int
     key: str = ""
+    format: Literal["check", "alertmanager", "prometheus", "pagerduty", "opsgenie"] = "check"
+    sender: str = SENDER
+    replica: str = ""
+    team: str = ""
+    labels: dict[str, str] = field(default_factory=dict)
+    started: float | None = None
+    expires: float | None = None
+    lag: float = 0.0
+    event_id: str = ""
+    is_backlog: bool = False
+
+    def ends(self, other: Report) -> bool:
+        """Whether this is the recovery of another report of its entity. One without a key is for its whole source."""
+        is_same_source = (self.format, self.sender) == (other.format, other.sender)
+        return self.state == OK and (self.key == other.key or (not self.key and is_same_source))
+
+
+@dataclass(frozen=True)
+class SourceAck(Operation):
+    """A monitoring tool acknowledges one of its alerts."""
+
+    entity: str
+    key: str
+    format: Literal["pagerduty", "opsgenie"]
 
 
 @dataclass(frozen=True)
@@ -141,14 +181,18 @@ class Act(Operation):
 
     Attributes:
         on_cause: The operator acts on the line that the alarm list shows: the alarm's cause, if it has one.
+        state: The state that `changestate` sets.
+        key: The only alert that `resolve` ends. Empty for all.
     """
 
     entity: str
-    action: Literal["ack", "ackremove", "snooze", "cancel"]
+    action: Literal["ack", "ackremove", "snooze", "cancel", "changestate", "resolve"]
     on_cause: bool = False
     with_followers: bool = False
     duration: int = 0
     until_ok: bool = False
+    state: int = OK
+    key: str = ""
 
 
 @dataclass(frozen=True)
@@ -171,11 +215,12 @@ class Repair(Operation):
 
 @dataclass(frozen=True)
 class Window(Operation):
-    """A maintenance window covers a host and its services, or only the check of the host."""
+    """A maintenance window covers a host and its services, only the check of the host, or the alerts with a label."""
 
     until: float
     host: str
     host_only: bool = False
+    label: str = ""
 
 
 @dataclass(frozen=True)
@@ -227,6 +272,11 @@ class Restart(Operation):
     """The sender is down. It comes back with only its stored state, and gets its last batch of changes again."""
 
     until: float
+
+
+@dataclass(frozen=True)
+class WorkerRestart(Operation):
+    """The worker loses its memory, and the broker delivers its last event again."""
 
 
 @dataclass(frozen=True)

@@ -22,8 +22,12 @@ def format_timeline(day: Day, observations: Observations, violations: list[Viola
 
 def describe_fields(value: object, *, without: tuple[str, ...] = ()) -> str:
     """List the fields of a dataclass that are set."""
-    values = ((field.name, getattr(value, field.name)) for field in fields(value) if field.name not in without)
-    return " ".join(f"{name}={clock(each) if name == 'until' else each}" for name, each in values if each)
+    parts = []
+    for field in fields(value):
+        content = getattr(value, field.name)
+        if content and content != field.default and field.name not in without:
+            parts.append(f"{field.name}={clock(content) if field.name in ('until', 'started', 'expires') else content}")
+    return " ".join(parts)
 
 
 def describe_site(site: Site) -> Iterator[str]:
@@ -35,7 +39,8 @@ def describe_site(site: Site) -> Iterator[str]:
 
 def describe_operation(operation: Operation) -> str:
     if isinstance(operation, Report):
-        return f"{operation.entity} reports {STATE_NAMES[operation.state]} {operation.key}".rstrip()
+        details = describe_fields(operation, without=("at", "entity", "state"))
+        return f"{operation.entity} reports {STATE_NAMES[operation.state]} {details}".rstrip()
     if isinstance(operation, SaveRule):
         return f"SaveRule {describe_fields(operation.rule)}"
     return f"{type(operation).__name__} {describe_fields(operation, without=('at',))}"
@@ -58,7 +63,8 @@ def describe_observations(observations: Observations) -> Iterator[tuple[float, s
         if alarm.closed < inf:
             yield alarm.closed, f"    list: {alarm.entity} closed"
     for message in observations.messages:
-        what = f"{'+'.join(message.happened)} {message.subject!r}"
+        named = [*filter(None, message.alerts), *(f"ended:{key}" for key in sorted(message.ended_alerts))]
+        what = " ".join(["+".join(message.happened), repr(message.subject), *named])
         yield (
             message.created,
             f"    {message.id[:10]} [{message.rule}] to {message.destination}: {what}{outcome_of(message)}",

@@ -8,7 +8,7 @@ from math import inf
 
 import pytest
 
-from tests.paging_simulator import personal_paging, repairs, scenario
+from tests.paging_simulator import alerts, personal_paging, repairs, scenario
 from tests.paging_simulator.generator import generate_day
 from tests.paging_simulator.known_faults import KNOWN_FAULTS
 from tests.paging_simulator.observations import CitedMessage, Prediction
@@ -107,8 +107,8 @@ def test_simulated_days_without_personal_paging_have_no_violations(seed, monkeyp
 
 
 def test_generated_days_contain_every_incident_and_operation(summary):
-    # Only days with higher seeds have pages by hand and repairs.
-    operations = {kind.__name__ for kind in scenario.Operation.__subclasses__()} - {"Act", "PageByHand", "Repair"}
+    only_with_higher_seeds = {"PageByHand", "Repair", "SourceAck", "WorkerRestart"}
+    operations = {kind.__name__ for kind in scenario.Operation.__subclasses__()} - {"Act", *only_with_higher_seeds}
     assert set(summary.operations) == INCIDENTS | ACTIONS | operations
 
 
@@ -133,8 +133,9 @@ def test_the_simulator_prints_a_timeline_when_run_for_a_single_day():
 
 
 @pytest.mark.long
-def test_the_oracle_finds_the_known_faults_of_release_fa69a03d():
-    result = run_python("-m", "tests.paging_simulator", "--days", "3000", "--release", "fa69a03d", "--json")
+def test_the_oracle_finds_the_known_faults_of_release_1_1_0():
+    days = ("--days", "600", "--seed", str(alerts.FIRST_SEED))
+    result = run_python("-m", "tests.paging_simulator", *days, "--release", "1.1.0", "--json")
     assert result.returncode == 1, result.stderr
     assert set(json.loads(result.stdout)["faults"]) == {fault.__name__ for fault in KNOWN_FAULTS}
 

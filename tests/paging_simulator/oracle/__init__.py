@@ -1,6 +1,6 @@
 """Checks a simulated day against docs/paging-guarantee.md.
 
-The oracle imports nothing from Canopsis. It works from the events sent, the actions of people and the messages
+The oracle imports nothing from Canopsis. It works from what the sources said, the actions of people and the messages
 accepted. Of the alarm list it reads only what the guarantee refers to: the groups, the mark "nobody notified", whether
 an alarm flaps, and when it was closed.
 """
@@ -16,6 +16,7 @@ from tests.paging_simulator.oracle.manual_pages import check_manual_pages
 from tests.paging_simulator.oracle.people import merge_channels
 from tests.paging_simulator.oracle.problems import find_problems
 from tests.paging_simulator.oracle.recipients import check_recipients
+from tests.paging_simulator.oracle.shared_alarms import check_shared_acks
 from tests.paging_simulator.oracle.upper_bound import check_upper_bound
 from tests.paging_simulator.oracle.violation import VIOLATION_KINDS, Violation
 from tests.paging_simulator.scenario import Day
@@ -28,6 +29,7 @@ def check_day(day: Day, observations: Observations) -> list[Violation]:
     problems = find_problems(facts)
     return [
         *(violation for problem in problems for violation in check_guarantee(facts, problem, problems)),
+        *check_shared_acks(facts, problems),
         *check_upper_bound(facts, problems),
         *check_recipients(facts, problems),
         *check_ladders(facts, problems),

@@ -21,6 +21,9 @@ MAX_WAIT = 10 * MINUTE
 COVERS_JOINERS_FOR = 10 * MINUTE
 """A message about a cause covers the followers "that join in the next ten minutes"."""
 
+SUMMARY_INTERVAL = 5 * MINUTE
+"""The first alert "that joins after a page is named at once, and further ones share one summary every five minutes"."""
+
 ON_TIME = 30.0
 """What "on time" means: within this many seconds."""
 
@@ -37,6 +40,16 @@ def repair_periods(facts: Facts, problem: Problem) -> Periods:
         is_own = repair.entity == problem.check.entity
         spans += hold if is_own else hold & problem.check.causes.get(repair.entity, NEVER)
     return Periods(spans)
+
+
+def summary_periods(facts: Facts, problem: Problem) -> Periods:
+    """Return when an alert waits for the next summary, because its recipients have just had one about other alerts."""
+    check = problem.check
+    recipients = facts.staff.roster((*problem.addresses, *facts.site.fallback), check.team)
+    summaries = (message for message in facts.checks[check.entity].messages if message.is_summary)
+    sent_at = [message.created for message in summaries if message.destination in recipients]
+    due_at = (problem.lasted - check.muted).starts
+    return Periods((due, at + SUMMARY_INTERVAL) for at in sent_at for due in due_at if at <= due)
 
 
 def messages_about(facts: Facts, problem: Problem) -> list[tuple[Message, float]]:
@@ -90,7 +103,7 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
     if not due & problem.hours:
         return
     messages = messages_about(facts, problem)
-    about = {"entity": check.entity, "rule": problem.rule.id}
+    about = {"entity": check.entity, "rule": problem.rule.id, "detail": check.key}
     others = (each for each in problems if each.check is check and each is not problem)
     other_addresses = tuple(address for each in others for address in each.addresses)
 
@@ -115,6 +128,7 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
 
     retrying = Periods((each.created, min(each.delivered, each.failed)) for each, _ in messages)
     has_reason = union([retrying, facts.grouping_lag, repair_periods(facts, problem), *check.causes.values()])
+    has_reason |= summary_periods(facts, problem)
     for kind, waits in (("silence", silent), ("page_late", late - silent)):
         if unexplained := (waits - has_reason).longer_than(ON_TIME):
             yield Violation(kind, unexplained.starts[0], **about)
@@ -178,6 +192,9 @@ def is_unreported(facts: Facts, problem: Problem, messages: list[tuple[Message, 
     on_call = union(facts.staff.roster(addresses, check.team).values())
     if between(due_at, deadline) - on_call:
         return False  # There was nobody to report it to.
-    later = [each for name in (check.entity, *check.causes) for each in facts.checks[name].messages]
+    of_alarm = facts.checks[check.entity].messages
+    if any(check.key in message.ended_alerts and message.created >= due_at for message in of_alarm):
+        return False
+    later = [*check.messages, *(message for name in check.causes for message in facts.checks[name].messages)]
     reports = [each for each, _ in messages] + [each for each in later if each.created >= due_at]
     return not any(each.is_past or (each.delivered < inf and each.state) for each in reports)

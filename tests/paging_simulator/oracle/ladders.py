@@ -50,7 +50,7 @@ class LadderCheck:
         self.facts, self.page = facts, page
         self.pages = [each for each in same_person if each.asks_for_response]
         self.subject = facts.checks[page.entity]
-        self.group = [each for each in problems if each.check is self.subject or page.entity in each.check.listed_under]
+        self.group = [each for each in problems if page.entity in (each.check.entity, *each.check.listed_under)]
 
         person = page.destination.removeprefix("contact:")
         self.defaults = facts.site.contacts[person]
@@ -93,7 +93,7 @@ class LadderCheck:
         """Return when the person was first paged. A page by hand, and the end of a mute, start their ladder again."""
         if self.page.rule == BY_HAND:
             return self.page.created
-        is_alone = all(each.check is self.subject for each in self.group)
+        is_alone = all(each.check is self.facts.alerts[self.page.entity][0] for each in self.group)
         mutes = (self.subject.muted_alone - self.facts.downtime).longer_than(ON_TIME) if is_alone else NEVER
         since = max((start for start, end in mutes if end <= self.page.created), default=0.0)
         return min(each.created for each in self.pages if each.created >= since)
@@ -126,7 +126,7 @@ class LadderCheck:
         )
         requests = (each for each in self.facts.observations.requests if each.entity == self.page.entity)
         # A rule with a notifier has no problems here. It pages the fallback if its program got no message.
-        failing = Periods((start, end) for start, end, state in self.subject.spans() if state)
+        failing = self.subject.failing
         by_feed = failing - self.subject.muted_alone if self.page.rule in self.facts.feeds else NEVER
         return union([*by_rule, by_feed, *(followed_up(self.facts, each) for each in requests)])
 
@@ -141,12 +141,12 @@ class LadderCheck:
         subject = self.subject
         for request in self.facts.observations.requests if self.page.rule == BY_HAND else ():
             if request.entity == subject.entity and request.author in self.page.subject:
-                failing = Periods((start, end) for start, end, state in subject.spans() if state)
+                failing = subject.failing
                 yield followed_up(self.facts, request) & failing & self._on_call(request.to, subject.team)
         for problem in (each for each in self.group if each.rule.id == self.page.rule):
             check = problem.check
             active = (problem.lasted & problem.hours) - check.muted - union(subject.listed_under.values())
-            if check is not subject:
+            if check.entity != subject.entity:
                 # A follower that was paged before it joined can keep its own ladder, which is checked with its pages.
                 has_own_pages = any(problem.start <= each.created <= self.page.created for each in check.messages)
                 active &= NEVER if has_own_pages else check.causes[subject.entity]

@@ -28,7 +28,7 @@ def find_lost_alarms(day: Day, observations: Observations) -> Iterator[ListedAla
         named_at = min((each.delivered for each in naming if each.delivered >= alarm.opened - LOOK_BACK), default=inf)
 
         critical = Periods((start + CRITICAL_FOR, end) for start, end, state in check.spans() if state == CRITICAL)
-        due = union(each.lasted & each.hours for each in problems if each.check is check)
+        due = union(each.lasted & each.hours for each in problems if each.check.entity == check.entity)
         marked = union(facts.checks[name].marked for name in names)
         lost = (critical & due & between(alarm.opened, min(alarm.closed, named_at))) - check.muted - marked
         if (lost - facts.downtime).longer_than(REPORTED_WITHIN):

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cached_property
 from math import inf
 
-from tests.paging_simulator.oracle.facts import Check, Facts
-from tests.paging_simulator.oracle.periods import ALWAYS, Periods, between
+from tests.paging_simulator.oracle.checks import Check
+from tests.paging_simulator.oracle.facts import Facts
+from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, union
 from tests.paging_simulator.scenario import DAY, MINUTE, OK, SEVERITY, UNKNOWN, DeleteRule, Rule, SaveRule
 
 RECOVERY = 5 * MINUTE
-"""A problem "ends when the check has been OK, or better than the rule's pattern, for five minutes"."""
+"""A problem "ends when that alert has been OK, or in a better state than the rule's pattern, for five minutes"."""
 
 EDIT_DELAY = 2.0
 """Seconds within which a saved rule takes effect, as the manual says."""
@@ -19,17 +21,19 @@ EDIT_DELAY = 2.0
 
 @dataclass
 class Problem:
-    """One problem of one check under one rule.
+    """One problem of one alert and team under one rule.
 
     Attributes:
         in_force: From when to when the rule was saved in this form.
-        failing: When the check failed.
+        failing: When the alert failed.
+        escalating: The part of `failing` in which the escalation that it shares with its alarm's other alerts was due.
     """
 
     check: Check
     rule: Rule
     in_force: tuple[float, float]
     failing: Periods
+    escalating: Periods = NEVER
 
     @property
     def start(self) -> float:
@@ -39,10 +43,10 @@ class Problem:
     def end(self) -> float:
         return self.failing.ends[-1] + RECOVERY
 
-    @property
+    @cached_property
     def lasted(self) -> Periods:
         """When the check failed, once its failures had added up to the rule's `after`."""
-        return self.failing.after_total(self.rule.after)
+        return (self.failing - self.check.clock_in_doubt).after_total(self.rule.after)
 
     @property
     def hours(self) -> Periods:
@@ -59,13 +63,26 @@ class Problem:
 
 def find_problems(facts: Facts) -> list[Problem]:
     problems: list[Problem] = []
-    latest: dict[tuple[str, str], Problem] = {}
+    latest: dict[tuple[str, Check], Problem] = {}
     for rule, in_force in saved_rules(facts):
-        for check in (each for each in facts.checks.values() if rule.team in ("", each.team)):
-            for failing in failures_by_problem(check, rule, *in_force, earlier=latest.get((rule.id, check.entity))):
-                problems.append(Problem(check, rule, in_force, failing))
-                latest[rule.id, check.entity] = problems[-1]
+        for alerts in facts.alerts.values():
+            of_entity = []
+            for alert in (alert for alert in alerts if rule.team in ("", alert.team)):
+                for failing in failures_by_problem(alert, rule, *in_force, earlier=latest.get((rule.id, alert))):
+                    of_entity.append(Problem(alert, rule, in_force, failing))
+                    latest[rule.id, alert] = of_entity[-1]
+            share_escalation(of_entity)
+            problems += of_entity
     return problems
+
+
+def share_escalation(problems: list[Problem]) -> None:
+    """Set `escalating` for the problems of one entity under one rule."""
+    failing = union(problem.failing for problem in problems)
+    episodes = failing.shifted(ends_by=RECOVERY)
+    for problem in problems:
+        shared = failing & between(*episodes.span_at(problem.start))
+        problem.escalating = problem.failing & shared.after_total(problem.rule.after)
 
 
 def unknown_continues_until(earlier: Problem | None, rule: Rule) -> float:
@@ -96,7 +113,9 @@ def failures_by_problem(
 ) -> Iterator[Periods]:
     failures: list[tuple[float, float]] = []
     matched_severity, continues_until = inf, unknown_continues_until(earlier, rule)
-    for span_start, span_end, state in check.spans():
+    labelled = check.labelled(rule.label)
+    spans = [(*span, state) for start, end, state in check.spans() for span in between(start, end) & labelled]
+    for span_start, span_end, state in spans:
         start, end = max(span_start, saved), min(span_end, replaced)
         if start >= end or state == OK:
             continue

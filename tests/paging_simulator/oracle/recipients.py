@@ -42,7 +42,9 @@ def find_escalation_start(page: Message, group: list[Problem], of_rule: list[Pro
     """Return since when a page has been due. Followers bring their escalation along from their earlier groups."""
     causes = {page.entity}.union(*(each.check.listed_under for each in group))
     related = (each for each in of_rule if not causes.isdisjoint((each.check.entity, *each.check.listed_under)))
-    due = Periods(((each.lasted | (each.failing & each.check.flapping)).first_from(0), each.end) for each in related)
+    due = Periods(
+        ((each.escalating | (each.failing & each.check.flapping)).first_from(0), each.end) for each in related
+    )
     span = due.shifted(ends_by=ON_TIME).span_at(page.created)
     return page.created if span is None else span[0]
 

@@ -8,10 +8,12 @@ from itertools import pairwise
 from math import inf
 
 from tests.paging_simulator.observations import BY_HAND, Message
-from tests.paging_simulator.oracle.facts import Check, Facts
-from tests.paging_simulator.oracle.guarantee import COVERS_JOINERS_FOR, ON_TIME
+from tests.paging_simulator.oracle.checks import Check, is_more_urgent
+from tests.paging_simulator.oracle.facts import Facts
+from tests.paging_simulator.oracle.guarantee import COVERS_JOINERS_FOR, ON_TIME, SUMMARY_INTERVAL
 from tests.paging_simulator.oracle.periods import NEVER, Periods, between, union
 from tests.paging_simulator.oracle.problems import RECOVERY, Problem
+from tests.paging_simulator.oracle.shared_alarms import is_owed_after_ack
 from tests.paging_simulator.oracle.violation import Violation
 from tests.paging_simulator.scenario import CRITICAL, DAY, SEVERITY, UNKNOWN, Act, Outage, SaveRule, host_of
 
@@ -30,7 +32,7 @@ def check_upper_bound(facts: Facts, problems: list[Problem]) -> Iterator[Violati
             if rule_id in facts.feeds:
                 yield from check_fallback_of_feed(facts, sent)
                 continue
-            in_group = (each for each in problems if each.check is subject or subject.entity in each.check.listed_under)
+            in_group = (each for each in problems if subject.entity in (each.check.entity, *each.check.listed_under))
             group = [each for each in in_group if each.rule.id == rule_id]
             for kind, page in find_needless_pages(facts, subject, group, sent):
                 yield Violation(kind, page.created, subject.entity, rule_id, f"to {page.destination}")
@@ -59,11 +61,16 @@ def find_needless_pages(
 
     rule, news = group[0].rule, find_news(facts, subject, group, pages[0].destination)
     joins = [at for each in group for at in each.check.listed_under.get(subject.entity, NEVER).starts]
-    joins += [each.start for each in group if each.check is not subject]
-    steps_taken, reminded_at = 0, 0.0
+    joins += [each.start for each in group if each.check.entity != subject.entity]
+    steps_taken, reminded_at, summarized_at = 0, 0.0, 0.0
     for previous, page in pairwise(each for each in pages if each.delivered < inf):
-        if news.overlaps(previous.created, page.created) or SEVERITY[page.state] > SEVERITY[previous.state]:
-            steps_taken = 0
+        if news.overlaps(previous.created, page.created) or is_worse(page, previous):
+            steps_taken, summarized_at = 0, 0.0
+        elif page.is_summary:
+            is_too_soon = page.created - summarized_at < SUMMARY_INTERVAL - ON_TIME
+            if is_too_soon or not has_new_alert(group, page, previous):
+                yield "flood", page
+            summarized_at = page.created
         elif "escalation" in page.happened and steps_taken < len([*rule.escalate, "the fallback"]):
             steps_taken += 1
         elif any(previous.created + COVERS_JOINERS_FOR < at <= page.created for at in joins):
@@ -74,15 +81,28 @@ def find_needless_pages(
             yield "flood", page
 
 
+def is_worse(page: Message, previous: Message) -> bool:
+    states = [(state, previous.alerts[key]) for key, state in page.alerts.items() if key and key in previous.alerts]
+    return any(SEVERITY[now] > SEVERITY[before] for now, before in [(page.state, previous.state), *states])
+
+
+def has_new_alert(group: list[Problem], page: Message, previous: Message) -> bool:
+    """Whether an alert began, or fell due, between two pages. The report of a second replica is neither."""
+    starts = (at for problem in group for at in (*problem.failing.starts, *problem.lasted.starts))
+    return any(previous.created <= at <= page.created + ROUNDING for at in starts)
+
+
 def is_responsible(facts: Facts, problem: Problem, page: Message) -> bool:
     """Whether a problem was due and unmuted when a page was sent, and the page went to one of its recipients."""
     check = problem.check
-    due = problem.lasted | (problem.failing & check.flapping)
+    due = problem.escalating | (problem.failing & check.flapping)
     addresses = (*problem.addresses, *facts.site.fallback)
     on_call = facts.staff.roster(addresses, check.team).get(page.destination, NEVER)
+    if not is_owed_after_ack(facts, problem, page):
+        due -= check.muted_alone
     # Failures that add up to exactly `after` differ from it by a rounding error.
     until = page.created + ROUNDING
-    return all(each.overlaps(page.created - ON_TIME, until) for each in (due - check.muted_alone, on_call))
+    return all(each.overlaps(page.created - ON_TIME, until) for each in (due, on_call))
 
 
 def find_news(facts: Facts, subject: Check, group: list[Problem], destination: str) -> Periods:
@@ -94,7 +114,8 @@ def find_news(facts: Facts, subject: Check, group: list[Problem], destination: s
     moments += [*subject.muted.ends, *facts.downtime.ends, *union(subject.listed_under.values()).ends]
     for problem in group:
         check = problem.check
-        moments += [*check.muted.ends, *check.new_keys, *check.failure_starts() * bool(check.muted | subject.muted)]
+        moments += [*check.muted.ends, *check.failure_starts() * bool(check.muted | subject.muted)]
+        moments += [report.at for before, report in pairwise(check.reports) if is_more_urgent(report, before)]
         for step in (*problem.steps, facts.site.fallback):
             moments += facts.staff.roster(step, check.team).get(destination, NEVER).starts
     # The escalation of a team starts again when all its problems in the group had ended.
@@ -111,7 +132,8 @@ def find_news(facts: Facts, subject: Check, group: list[Problem], destination: s
 
 
 def in_group(problem: Problem, subject: Check) -> Periods:
-    return problem.lasted if problem.check is subject else problem.lasted & problem.check.listed_under[subject.entity]
+    is_own = problem.check.entity == subject.entity
+    return problem.lasted if is_own else problem.lasted & problem.check.listed_under[subject.entity]
 
 
 def had_cause_from_start(facts: Facts, check: Check, page: Message) -> bool:
@@ -131,11 +153,11 @@ def check_mark(facts: Facts, check: Check, problems: list[Problem]) -> Iterator[
     """An alarm is marked only while it fails, and some destination is unavailable or some address names nobody."""
     if not check.marked:
         return
-    failing = Periods((start, end) for start, end, state in check.spans() if state)
+    failing = check.failing
     troubled = Periods((each.at, DAY) for each in facts.day.operations_of(Outage))
-    for problem in (each for each in problems if each.check is check):
-        for step in problem.steps:
-            troubled |= union(between(0, DAY) - union(facts.staff.roster((to,), check.team).values()) for to in step)
+    for problem in (each for each in problems if each.check.entity == check.entity):
+        for address in problem.addresses:
+            troubled |= between(0, DAY) - union(facts.staff.roster((address,), problem.check.team).values())
     for request in (each for each in facts.observations.requests if each.entity == check.entity):
         troubled |= union(
             between(request.at, DAY) - union(facts.staff.roster((to,), check.team).values()) for to in request.to

@@ -8,6 +8,7 @@ VIOLATION_KINDS = {
     "waited_too_long": "The waits of one problem added up to more than ten minutes.",
     "fallback_missed": "A problem was not notified, and the fallback did not follow.",
     "past_unreported": "A problem was due for a page, ended before anybody was reached, and was never reported.",
+    "other_team_unpaged": "An acknowledgement kept the one page from people responsible only for another alert.",
     "flood": "A destination got a page that is not a first page, step, reminder, handover or summary.",
     "page_without_reason": "A page was sent while no problem was due and unmuted, or to somebody not responsible.",
     "step_too_early": "A step was taken before its delay had passed, although the step before it was reachable.",

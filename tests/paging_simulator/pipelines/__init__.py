@@ -4,8 +4,7 @@ Each module has a class `Pipeline`, which is made with the `Simulation` and has:
 
 - `max_attempts`: how often the outbox tries a message.
 - `configure()`: read the simulation's rules and rotas again.
-- `alarm_context(rules, known, swings, last_ok)`: what the alarm engine passes to the lifecycle.
-- `receive(change, event)`: what the notification engine does with a change of an alarm.
+- `receive(alert, event)`: what the notification engine does with a change of an alarm.
 - `dispatch()`: one round of the dispatcher. It returns when the next one is due, or None.
 - `note_outcome(entry)`: a message was delivered, or has failed for good.
 - `restart()`: lose all that is not stored, and get the last batch of changes again.

@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
-from dataclasses import replace
 from functools import partial
 
 import msgspec
 
 from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
-from canopsis.core.lifecycle.alert import alert_body, snapshot_alert
-from canopsis.core.lifecycle.circumstances import AlarmContext
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
+from canopsis.core.notifications.manual_pages import find_next_step
 from canopsis.core.notifications.notice import DeliveryResult, Notice, Phase, Problem
 from canopsis.core.notifications.outgoing import OutgoingMessage, notification_id
 from canopsis.core.notifications.rounds import RoundResult, run_round
@@ -24,6 +23,7 @@ from canopsis.core.notifications.why.summary import NotificationSummary, label_c
 from canopsis.engines.notification_sender.options import SenderOptions
 from tests.paging_simulator import documents
 from tests.paging_simulator.observations import Prediction
+from tests.paging_simulator.pipelines.repairs import find_holds
 from tests.paging_simulator.pipelines.why import deliveries_of, predictions_of
 
 RESULTS = {"waiting": DeliveryResult.PENDING, "sent": DeliveryResult.DELIVERED}
@@ -90,7 +90,7 @@ class Pipeline:
             rotas=simulation.rotas(),
             fallback=site.fallback,
             tracking=site.pagers,
-            **self._inactive_contacts(),
+            inactive=set(simulation.disabled),
         )
         self._is_edited = True
 
@@ -100,45 +100,21 @@ class Pipeline:
 
         return SafetyCheck(self._simulation, self._database)
 
-    def _inactive_contacts(self) -> dict:
-        return {"inactive": set(self._simulation.disabled)}
-
-    def _repair_finder(self) -> dict:
-        if not self._simulation.repairs:
-            return {}
-        from tests.paging_simulator.pipelines.repairs import find_holds  # noqa: PLC0415 - not in earlier releases
-
-        return {"find_repairs": partial(find_holds, self._simulation.repairs)}
-
-    def alarm_context(self, rules, known, closed: Alarm | None, last_ok: float) -> AlarmContext:
-        """`closed` is the entity's last alarm, if it has no open one."""
-        rules = replace(rules, ack_timeout=self._find_ack_timeout)
-        unrecovered = closed if closed and closed.state else None
-        return AlarmContext(rules, known, closed and closed.swings, last_ok, unrecovered)
-
-    def _find_ack_timeout(self, event, alarm: Alarm) -> float | None:
-        from canopsis.core.notifications.ack_timeout import find_ack_timeout  # noqa: PLC0415 - not in earlier releases
-
-        followers = {alarm.id: self._simulation.alarms.followers_of(alarm.id)}
-        return find_ack_timeout(self._rule_set, event, alarm, followers=followers)
-
     def next_step(self, alarm: Alarm) -> tuple[str, ...]:
-        from canopsis.core.notifications.manual_pages import find_next_step  # noqa: PLC0415 - not in earlier releases
-
         notices = self._database.notices([alarm.id, *([alarm.cause.alarm_id] if alarm.cause else [])])
         return tuple(find_next_step(alarm.id, notices, self._rules) or self._directory.fallback)
 
-    def receive(self, change, event) -> None:
+    def receive(self, alert: dict, event) -> None:
         if self._safety_check is not None:
-            self._safety_check.note_change(change.alarm)
-        alert = alert_body(change, event)
+            self._safety_check.note_change(self._simulation.alarms.by_id[alert["alarm_id"]])
         if not is_relevant(event, alert, self._rule_set):
             return
         senders = {entry.message.rule for entry in self._simulation.outbox.by_alarm.get(alert["alarm_id"], ())}
         routing = route_change(event, alert, self._rule_set, notified_by=senders, now=self._simulation.now)
         for rule in routing.send_now:
             message_id = notification_id(rule.rule.id, alert["alarm_id"], alert["event_id"])
-            self._send(message_id, rule.rule.id, alert, destination=rule.rule.id)
+            if message_id not in self._simulation.outbox.by_id:
+                self._send(message_id, rule.rule.id, alert, destination=rule.rule.id)
         self._watched.update(routing.change.queued.values())
         self._changes.append(routing.change)
 
@@ -157,7 +133,7 @@ class Pipeline:
             woken=woken,
             now=now,
             grouped_until=simulation.grouping.behind_since,
-            **self._repair_finder(),
+            find_repairs=partial(find_holds, simulation.repairs),
         )
         for notice in result.notices.values():
             self._database.save(notice)

@@ -1,0 +1,190 @@
+"""The states of each entity and of each of its alerts, from what the sources said and what people did."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from dataclasses import dataclass
+from itertools import pairwise
+from math import inf
+
+from tests.paging_simulator.observations import Action, Message
+from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, next_after
+from tests.paging_simulator.scenario import DAY, MINUTE, OK, SEVERITY, WARNING, Report
+
+REPLICA_SKEW = MINUTE
+"""Two replicas "report one alert, although their starts can differ by a minute"."""
+
+WRONG_CLOCK_AFTER = 2 * MINUTE
+"""If a source's clock is wrong, "after two minutes its events count by their time of receipt"."""
+
+
+class Check:
+    """The history of one alert for one responsible team, or of an entity with all its alerts.
+
+    Attributes:
+        key: That of the alert. The checks without a key are one alert together.
+        changes: Each new state with its time. That of an entity is the worst of its alerts.
+        reports: What its source said about an alert, except the reports that were late.
+        reported_ok: When an entity was reported OK.
+        new_alerts: When an alert began on an entity.
+        clock_in_doubt: When its reports were out of date, and the clock had not yet been wrong for two minutes.
+        listed_under: By entity, when the alarm list showed it in that entity's group.
+        causes: The part of `listed_under` in which the events confirm that cause.
+        marked: When the alarm list showed "nobody notified".
+        muted_alone: When a person had muted this check itself.
+        muted: The same, and when a person had muted it with its group.
+        muted_for_all: The part of `muted` that has another reason than a person's acknowledgement of its alarm.
+        messages: The messages about it, except those that a rule with a notifier feeds to a program.
+    """
+
+    def __init__(self, entity: str, team: str, key: str = "") -> None:
+        self.entity, self.team, self.key = entity, team, key
+        self.changes: list[tuple[float, int]] = [(0.0, OK)]
+        self.reports: list[Report] = []
+        self.reported_ok: list[float] = []
+        self.new_alerts: list[float] = []
+        self.listed_under: dict[str, Periods] = defaultdict(Periods)
+        self.causes: dict[str, Periods] = {}
+        self.marked = self.flapping = self.muted_alone = self.muted = self.muted_for_all = self.clock_in_doubt = NEVER
+        self.messages: list[Message] = []
+
+    def set_state(self, at: float, state: int) -> None:
+        if state != self.changes[-1][1]:
+            self.changes.append((at, state))
+
+    @property
+    def failing(self) -> Periods:
+        return Periods((start, end) for start, end, state in self.spans() if state)
+
+    def labelled(self, label: str) -> Periods:
+        """Return when an alert had a label. Every alert has the empty one."""
+        if not label:
+            return ALWAYS
+        name, _, value = label.partition(":")
+        values = [(report.at, report.labels.get(name)) for report in self.reports]
+        return Periods((start, end) for (start, own), (end, _) in pairwise([*values, (DAY, None)]) if own == value)
+
+    def spans(self) -> list[tuple[float, float, int]]:
+        return [(start, end, state) for (start, state), (end, _) in pairwise([*self.changes, (DAY, OK)])]
+
+    def state_at(self, moment: float) -> int:
+        return next(state for at, state in reversed(self.changes) if at <= moment)
+
+    def failure_starts(self) -> list[float]:
+        """Return when it began to fail: it left OK, or went from a warning to critical or unknown."""
+        return [at for (_, before), (at, state) in pairwise(self.changes) if state and before in (OK, WARNING)]
+
+    def can_follow(self, cause: Check) -> Periods:
+        """Return when this check "has not reported OK since that alarm began"."""
+        return Periods(
+            (start, min(end, next_after(self.reported_ok, start)))
+            for start, end in pairwise([*cause.failure_starts(), DAY])
+        )
+
+    def next_worsening(self, moment: float) -> float:
+        seen = SEVERITY[self.state_at(moment)]
+        worse = [at for at, state in self.changes if SEVERITY[state] > seen]
+        if earlier := [report for report in self.reports if report.at <= moment]:
+            worse += [report.at for report in self.reports if is_more_urgent(report, earlier[-1])]
+        return next_after(worse, moment)
+
+    def next_new_problem(self, moment: float) -> float:
+        """Return when the check next comes back after OK, or gets a new alert."""
+        returns = [at for (_, before), (at, _) in pairwise(self.changes) if before == OK]
+        return next_after([*returns, *self.new_alerts], moment)
+
+
+def is_more_urgent(report: Report, seen: Report) -> bool:
+    return report.labels.get("priority", "P5") < seen.labels.get("priority", "P5")
+
+
+@dataclass(frozen=True)
+class Expiry:
+    at: float
+    report: Report
+
+
+class EntityHistory:
+    """Replays the reports and actions of one entity.
+
+    Attributes:
+        check: The entity as a whole.
+        alerts: One check for each alert and responsible team. A key has several if it became a new alert.
+    """
+
+    def __init__(self, reports: list[Report], actions: list[Action], team: str) -> None:
+        self.check = Check(reports[0].entity, team)
+        self.alerts: list[Check] = []
+        self._reports = reports
+        self._by_key: dict[str, list[Check]] = {}
+        self._firing: dict[str, Report] = {}
+        self._newest: dict[str, float] = defaultdict(lambda: -inf)
+        self._state_by_hand: int | None = None
+        self._seen_by_person: dict[str, Report] = {}
+
+        expiries = [Expiry(report.expires, report) for report in reports if report.expires]
+        for event in sorted([*reports, *actions, *expiries], key=lambda event: event.at):
+            match event:
+                case Report():
+                    self._receive(event)
+                case Expiry(report=report) if self._firing.get(report.key) is report:
+                    del self._firing[report.key]
+                case Action(action="resolve"):
+                    for key in [event.key] if event.key else list(self._firing):
+                        self._retire(key, event.at)
+                case Action(action="changestate"):
+                    self._state_by_hand, self._seen_by_person = event.state, dict(self._firing)
+            self._record_states(event.at)
+
+    def _receive(self, report: Report) -> None:
+        is_late = report.at - report.lag < self._newest[report.key]
+        counts_from = self._wrong_clock_known_at(report) if report.lag else inf
+        if is_late and counts_from == inf:
+            return
+        self._newest[report.key] = max(self._newest[report.key], report.at - report.lag)
+        if report.state == OK:
+            self._firing = {key: firing for key, firing in self._firing.items() if not report.ends(firing)}
+            if not self._firing:
+                self.check.reported_ok.append(report.at)
+            return
+
+        self._fire(report)
+        has_expired = report.expires is not None and report.expires - report.lag <= report.at
+        for alert in self._by_key[report.key]:
+            alert.reports.append(report)
+            if is_late or has_expired:
+                alert.clock_in_doubt |= between(report.at, counts_from)
+
+    def _wrong_clock_known_at(self, report: Report) -> float:
+        """Return when the times of its source had stayed behind, but advanced with the clock, for long enough."""
+        times = [other.at for other in self._reports if (other.sender, other.lag) == (report.sender, report.lag)]
+        return next_after(times, times[0] + WRONG_CLOCK_AFTER)
+
+    def _fire(self, report: Report) -> None:
+        key, previous = report.key, self._firing.get(report.key)
+        if previous and report.started and report.started > max(previous.at, previous.started + REPLICA_SKEW):
+            self._retire(key, report.at)
+        if key not in self._by_key:
+            teams = sorted({report.team, self.check.team} - {""}) or [""]
+            self._by_key[key] = [Check(report.entity, team, key) for team in teams]
+            self.alerts += self._by_key[key]
+
+        is_new, seen = key not in self._firing, self._seen_by_person.get(key, report)
+        if is_new:
+            self.check.new_alerts.append(report.at)
+        if is_new or SEVERITY[report.state] > SEVERITY[seen.state] or is_more_urgent(report, seen):
+            self._state_by_hand = None
+        self._firing[key] = report
+
+    def _retire(self, key: str, at: float) -> None:
+        """End an alert for good. If its key is reported again, that is a new alert."""
+        self._firing.pop(key, None)
+        for alert in self._by_key.pop(key, ()):
+            alert.set_state(at, OK)
+
+    def _record_states(self, at: float) -> None:
+        states = {key: self._state_by_hand or report.state for key, report in self._firing.items()}
+        self.check.set_state(at, max(states.values(), key=SEVERITY.get, default=OK))
+        for key, alerts in self._by_key.items():
+            for alert in alerts:
+                alert.set_state(at, states.get(key, OK))

@@ -1,0 +1,61 @@
+"""A person's acknowledgement covers the firing alerts, but those responsible only for another still get one page."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from tests.paging_simulator.observations import Action, Message
+from tests.paging_simulator.oracle.facts import Facts
+from tests.paging_simulator.oracle.guarantee import MAX_WAIT, messages_about
+from tests.paging_simulator.oracle.periods import between
+from tests.paging_simulator.oracle.problems import Problem
+from tests.paging_simulator.oracle.violation import Violation
+
+
+def shared_acks(facts: Facts) -> Iterator[Action]:
+    """Yield the acknowledgements by people that covered several alerts, or an alert of several teams."""
+    for action in facts.observations.actions:
+        is_personal_ack = action.action == "ack" and not action.key
+        if is_personal_ack and sum(bool(alert.state_at(action.at)) for alert in facts.alerts[action.entity]) > 1:
+            yield action
+
+
+def is_owed_after_ack(facts: Facts, problem: Problem, page: Message) -> bool:
+    """Whether a page is the first that its destination gets about an alert that was acknowledged along with others."""
+    alert = problem.check
+    if not any(ack.entity == alert.entity and ack.at <= page.created for ack in shared_acks(facts)):
+        return False
+    earlier = (message for message in alert.messages if problem.start <= message.delivered < page.created)
+    return not any(message.is_page and message.destination == page.destination for message in earlier)
+
+
+def check_shared_acks(facts: Facts, problems: list[Problem]) -> Iterator[Violation]:
+    for ack in shared_acks(facts):
+        covered = [problem for problem in problems if problem.check.entity == ack.entity and ack.at in problem.failing]
+        paged = [
+            problem
+            for problem in covered
+            for message, _ in messages_about(facts, problem)
+            if message.delivered <= ack.at and message.destination in recipients_of(facts, problem)
+        ]
+        # Operators have no names here. One acts for an alert that has paged, or for any if none has.
+        firing = [alert for alert in facts.alerts[ack.entity] if alert.state_at(ack.at)]
+        keys = sorted({alert.key for alert in [problem.check for problem in paged] or firing})
+        yield from min((list(find_unpaged(facts, ack, covered, own_key=key)) for key in keys), key=len)
+
+
+def recipients_of(facts: Facts, problem: Problem) -> set[str]:
+    return set(facts.staff.roster(problem.addresses, problem.check.team))
+
+
+def find_unpaged(facts: Facts, ack: Action, covered: list[Problem], *, own_key: str) -> Iterator[Violation]:
+    own = {name for problem in covered if problem.check.key == own_key for name in recipients_of(facts, problem)}
+    for problem in covered:
+        alert = problem.check
+        due = (problem.lasted & problem.hours & between(ack.at, problem.end)) - alert.muted_for_all - facts.downtime
+        notified = {message.destination for message, _ in messages_about(facts, problem)}
+        roster = facts.staff.roster(problem.rule.to, alert.team)
+        if notified.isdisjoint(roster):
+            for name in roster.keys() - own:
+                if overdue := (due & roster[name]).longer_than(MAX_WAIT):
+                    yield Violation("other_team_unpaged", overdue.starts[0], alert.entity, problem.rule.id, alert.key)
