@@ -13,7 +13,8 @@ from tests.paging_simulator.generator import generate_day
 from tests.paging_simulator.known_faults import KNOWN_FAULTS
 from tests.paging_simulator.observations import CitedMessage, Prediction
 from tests.paging_simulator.oracle import check_day
-from tests.paging_simulator.runner import run_days, simulate
+from tests.paging_simulator.runner import run_days_without_keys as run_days
+from tests.paging_simulator.runner import simulate
 from tests.paging_simulator.scenario import CRITICAL, HOUR, MINUTE, OK, AskWhy, Day, Host, Report, Rota, Rule, Step
 from tests.support.checkout import ROOT
 
