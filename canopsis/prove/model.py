@@ -82,9 +82,11 @@ def _apply_check(entity: Entity, event: Fields) -> Entity:
 
 
 def _update_alarm(alarm: Alarm, event: Fields) -> Alarm:
-    """Apply a check event to an alarm. A state that an operator has set stays in force until a check is OK."""
-    state = alarm.state if event["state"] and alarm.lock else event["state"]
-    lock = alarm.lock if event["state"] else None
+    """Apply a check event to an alarm. A state that an operator has set stays until a check is OK or worse."""
+    rank = _BEST_TO_WORST.index
+    is_news = not event["state"] or rank(event["state"]) > max(rank(alarm.state), rank(alarm.marked_at.get("lock", 0)))
+    lock = None if is_news else alarm.lock
+    state = alarm.state if lock else event["state"]
     after = replace(alarm, output=event["output"], lock=lock)
     endings: list[tuple[str, str]] = []
     fails_again = state != 0 and alarm.state == 0

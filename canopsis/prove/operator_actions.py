@@ -52,7 +52,8 @@ def _comment(alarm: Alarm, event: Fields, t: float) -> Alarm | None:
 def _changestate(alarm: Alarm, event: Fields, t: float) -> Alarm | None:
     if not alarm.state or (alarm.lock and alarm.state == event["state"]):
         return None
-    return replace(alarm, state=event["state"], updated=t, lock=_mark(event, t))
+    noted = alarm if alarm.lock else _with_state_noted(alarm, "lock")
+    return replace(noted, state=event["state"], updated=t, lock=_mark(event, t))
 
 
 def _snooze(alarm: Alarm, event: Fields, t: float) -> Alarm | None:

@@ -56,8 +56,8 @@ def good(**changes: Any) -> Event:
 def check(state: int, at: float, event_id: str, output: str = "", **more: Any) -> Check:
     """Return a check of the entity ``component:srv1``, ``at`` seconds after the start of the test."""
     return Check(
-        connector="nagios",
-        connector_name="nag1",
+        connector=more.pop("connector", "nagios"),
+        connector_name=more.pop("connector_name", "nag1"),
         component="srv1",
         entity_id="component:srv1",
         state=state,

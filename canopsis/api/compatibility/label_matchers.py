@@ -14,8 +14,8 @@ import msgspec
 
 from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alerts import worst
 from canopsis.core.alarms.labels import SENT_LABELS, labels_by_name
-from canopsis.core.event_types.alerts import worst
 from canopsis.core.facts import INFOS
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching import regex

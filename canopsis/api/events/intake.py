@@ -16,7 +16,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.error_responses import members_of, publish_error
 from canopsis.core.decoding.normalise import elements_of, normalise
 from canopsis.core.entities.scope import Scope
-from canopsis.core.event_types import SENT_BY_SOURCES
+from canopsis.core.event_types import ACTIONS, SENT_BY_SOURCES
 from canopsis.core.event_types.downtime import Downtime
 from canopsis.core.event_types.page import Escalate, PageSomebody
 from canopsis.core.events import json_body
@@ -67,9 +67,12 @@ class SenderPermissions(NamedTuple):
     events: Scope | None
     downtimes: Scope | None
     pages: Scope | None = None
+    is_internal: bool = False
 
     def demand_allowed(self, event: Event) -> None:
         """Raise InvalidEvent if the event is outside this client's permissions."""
+        if (name := event_type(event)) not in SENT_BY_SOURCES and not (self.is_internal and name in ACTIONS):
+            raise InvalidEvent("event_type", name, f"{', '.join(SENT_BY_SOURCES)}: other types are internal")
         if self.events is not None and not self.events.holds(event.entity_id):
             raise InvalidEvent("component", event.entity_id, "entities in the sender's scope")
         if type(event) is Downtime and self.downtimes is not None and not self.downtimes.holds(event.entity_id):
@@ -88,7 +91,7 @@ def sender_of(call: Call) -> SenderPermissions:
 
 _PAGING_EVENTS = (PageSomebody, Escalate)
 _DOWNTIME_RIGHTS = ("maintenance_windows:create", "maintenance_windows:update")
-_INTERNAL_SENDER = SenderPermissions(None, NOTHING)
+_INTERNAL_SENDER = SenderPermissions(None, NOTHING, is_internal=True)
 _DEFAULT_OPTIONS = IntakeOptions()
 
 BodyValidator = Callable[[bytes], ValidatedBatch]
@@ -215,8 +218,6 @@ def _validate_event(raw: dict[str, Any], now: float, backend: Backend, options: 
     if options.state_scale is not None and raw.get("state_scale") is None:
         raw = raw | {"state_scale": options.state_scale}
     event = normalise(raw, now)
-    if event_type(event) not in SENT_BY_SOURCES:
-        raise InvalidEvent("event_type", event_type(event), f"{', '.join(SENT_BY_SOURCES)}: other types are internal")
     event_id = event.event_id or backend.new_id()
     return ValidEvent(event, event_id, raw | _receipt_fields(raw, event_id, now))
 

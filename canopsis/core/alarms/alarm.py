@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Any, Literal, get_args
 
 import msgspec
 
@@ -58,16 +58,6 @@ class Ticket(msgspec.Struct, frozen=True, omit_defaults=True):
     url: str = ""
 
 
-class Alert(msgspec.Struct, frozen=True, omit_defaults=True):
-    """One of several firing alerts on an entity. It expires at ``ends`` unless it is sent again."""
-
-    fingerprint: str
-    state: int
-    output: str = ""
-    ends: float | None = None
-    labels: tuple[str, ...] = ()
-
-
 class Maintenance(msgspec.Struct, frozen=True, omit_defaults=True):
     """The maintenance window that covers an alarm, and the person to ask about it. ``until`` is null for no end.
 
@@ -81,6 +71,95 @@ class Maintenance(msgspec.Struct, frozen=True, omit_defaults=True):
     until: float | None
     excuses_downtime: bool = True
     via_business_service: bool = False
+
+
+MutingMark = Literal["ack", "snooze", "cancel"]
+"""The fields of an alarm with which an operator stops its notifications."""
+
+MUTING_MARKS: tuple[MutingMark, ...] = get_args(MutingMark)
+
+
+class AlertMark(Mark, frozen=True, kw_only=True, omit_defaults=True):
+    """The acknowledgement, snooze or cancellation of one alert.
+
+    Attributes:
+        state, priority: What its author saw. Anything worse ends it, unless ``keep_if_worse`` is set.
+        until: When it ends by itself.
+        is_shared: Whether it was set on an alarm with several alerts, and not on this alert alone.
+    """
+
+    kind: MutingMark
+    state: int
+    priority: str = ""
+    until: float | None = None
+    keep_if_worse: bool = False
+    is_shared: bool = False
+
+
+class AlertOverflow(msgspec.Struct, frozen=True):
+    """Alerts that were merged because their alarm was full: a hash of each key, and what all of them have."""
+
+    keys: tuple[str, ...]
+    common_tags: tuple[str, ...]
+    common_labels: tuple[str, ...]
+
+
+class Alert(msgspec.Struct, frozen=True, omit_defaults=True):
+    """One firing alert on an entity. Alerts that earlier releases stored have only the first five fields.
+
+    Attributes:
+        fingerprint: The source's key. It is empty for the checks that have none, which are one alert together.
+        ends: When it expires unless it is sent again.
+        url: Its page in the source.
+        started: Its start according to the source, or else the time of its first event.
+        since: The time of its first event, or 0 if it fired before its alarm began to record that.
+        state_since: When it reached its present state.
+        last_seen: The time of its newest event.
+        occurrence: Goes up each time that the key starts again without a recovery.
+        marks: Its acknowledgement, snooze and cancellation. Those of the alarm apply too.
+        maintenance: The window that covers it.
+        pending_until: A delay rule holds it back until this time.
+        overflow: Set if this entry stands for several alerts.
+    """
+
+    fingerprint: str
+    state: int
+    output: str = ""
+    ends: float | None = None
+    labels: tuple[str, ...] = ()
+    connector: str = ""
+    connector_name: str = ""
+    tags: tuple[str, ...] = ()
+    priority: str = ""
+    team: str = ""
+    url: str = ""
+    started: float = 0.0
+    since: float = 0.0
+    state_since: float = 0.0
+    last_seen: float = 0.0
+    occurrence: int = 0
+    marks: tuple[AlertMark, ...] = ()
+    maintenance: Maintenance | None = None
+    pending_until: float | None = None
+    overflow: AlertOverflow | None = None
+
+    @property
+    def id(self) -> str:
+        """Identifies the alert within its alarm. Replicas can differ in ``connector_name``, so that is no part."""
+        return f"{self.connector}/{self.fingerprint}" if self.fingerprint else ""
+
+    @property
+    def count(self) -> int:
+        return 1 if self.overflow is None else len(self.overflow.keys)
+
+    def find_mark(self, kind: str) -> AlertMark | None:
+        return next((mark for mark in self.marks if mark.kind == kind), None)
+
+    def with_mark(self, mark: AlertMark) -> Alert:
+        return msgspec.structs.replace(self, marks=(*self.without_mark(mark.kind).marks, mark))
+
+    def without_mark(self, kind: str) -> Alert:
+        return msgspec.structs.replace(self, marks=tuple(mark for mark in self.marks if mark.kind != kind))
 
 
 class Silence(msgspec.Struct, frozen=True):
@@ -251,12 +330,13 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         last_ok: The time of the last OK check before the current failure, or 0 if that is not known.
         events_count: The number of checks as of the last change, without those lost or repeated in a crash.
         wake_at: When the next timer is due, such as the end of a snooze.
-        mark_states: The state at which ``ack``, ``snooze`` and ``cancel`` were each set. A worse state ends them.
+        mark_states: The state at which each mark and ``state_lock`` was set. A worse state ends them.
         ack_until_ok: The acknowledgement survives a worse state.
         ack_expires: When the acknowledgement ends by itself.
         paged_at: When an operator last paged somebody about it or escalated it, or 0.
-        state_lock: Set when an operator chose the state. Only an OK check changes it then.
-        alerts: The firing alerts, if the source distinguishes several. The worst one sets the state.
+        state_lock: Set when an operator chose the state. An OK check, a worse state or a new alert ends that.
+        alerts: The firing alerts, unless only plain checks fail. The worst one sets the state.
+        snoozed_alerts: The ids of the alerts that fired when the alarm was snoozed, if that is known.
         alert_labels: The combined labels of those alerts, for matching silences.
         needs: The parents that a service declares itself, as opposed to those of its host.
         business_services: The ids of the business services that contain its entity, at any depth.
@@ -307,6 +387,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     tickets: list[Ticket] = msgspec.field(default_factory=list)
     alerts: list[Alert] = msgspec.field(default_factory=list)
     alert_labels: list[str] | None = None
+    snoozed_alerts: list[str] | None = None
     tags: list[str] = msgspec.field(default_factory=list)
     entity_tags: list[str] = msgspec.field(default_factory=list)
     infos: dict[str, Any] = msgspec.field(default_factory=dict)
@@ -333,6 +414,10 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     steps: list[Step] = msgspec.field(default_factory=list)
     older: str = ""
     written_by: list[str] = msgspec.field(default_factory=list)
+
+    def has_mark(self, name: str) -> bool:
+        """Whether the alarm or one of its alerts has a mark such as ``ack``."""
+        return getattr(self, name) is not None or any(alert.find_mark(name) for alert in self.alerts)
 
     @property
     def is_paged_since_ack(self) -> bool:

@@ -15,8 +15,8 @@ from typing import Any, Literal
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, Mark, Step, status_of
-from canopsis.core.alarms.marks import MutingMark, marks_ended_by
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Alert, Mark, MutingMark, Step, status_of
+from canopsis.core.alarms.marks import keeps_manual_state, marks_ended_by
 from canopsis.core.events.event import Event
 
 MAX_MESSAGE = 1024
@@ -56,12 +56,16 @@ class Change:
     Two values of ``kind`` cause no database write:
         seen: A check changed nothing. The alarm is only cached, so that out-of-order checks can be detected.
         repeat: The event was already applied. The history steps that it added then are published again.
+
+    ``alerts`` has the alerts that rules must look at again, and with state 0 those that ended. It is None if the
+    change concerns neither alerts nor tags.
     """
 
     kind: ChangeType
     alarm: Alarm
     steps: tuple[Step, ...]
     fields: frozenset[str]
+    alerts: tuple[Alert, ...] | None = None
 
 
 def alarm_id(entity_id: str, event_id: str) -> str:
@@ -122,6 +126,8 @@ class Draft:
         for name, value in fields.items():
             if getattr(alarm, name) != value:
                 self.fields[name] = value
+            elif name in self.fields:
+                del self.fields[name]
 
     def mark(self, name: MutingMark, mark: Mark) -> None:
         """Acknowledge, snooze or cancel the alarm.
@@ -142,6 +148,7 @@ class Draft:
         )
         if name == "ack":
             self.set(ack_until_ok=False, ack_expires=None)
+        self.set(alerts=[alert.without_mark(name) for alert in self.now_has("alerts")])
         self.step(_REMOVAL_STEP_TYPES[name], author, self.now_has("state"), message)
 
     def put_right(self) -> None:
@@ -178,15 +185,14 @@ class Draft:
         is_cancelled, is_silent = get("cancel", alarm.cancel) is not None, get("silence", alarm.silence) is not None
         self.move("status", status_of(get("state", alarm.state), is_cancelled, is_silent, alarm.unstable))
 
-    def settle(self, said: int, *, new_alert: str | None = None) -> None:
-        """Apply the state that the source reported. A state set by an operator stays until the source reports OK.
+    def settle(self, state: int, *, ended: Mapping[MutingMark, str] | None = None) -> None:
+        """Apply the state that the source reported, unless a state that an operator set still holds.
 
-        ``new_alert`` is the output of an alert that has just begun to fire beside others.
+        ``ended`` has the marks that end whatever the state, each with its history message.
         """
         alarm = self.alarm
-        state = said
         if alarm.state_lock is not None:
-            if said:
+            if self.now_has("state_lock") is not None and keeps_manual_state(alarm, state):
                 state = alarm.state
             else:
                 self.set(state_lock=None)
@@ -194,7 +200,7 @@ class Draft:
         if alarm.ack is None and alarm.snooze is None and alarm.cancel is None:
             self.follow_status()
         else:
-            self.end_marks(marks_ended_by(state, alarm, new_alert=new_alert))
+            self.end_marks({**(ended or {}), **marks_ended_by(state, alarm)})
 
     def end_marks(self, reasons: Mapping[MutingMark, str]) -> None:
         """Remove acknowledgements, snoozes or cancellations. ``reasons`` maps each one to its history message."""
@@ -213,7 +219,7 @@ class Draft:
 
 def remove_mark(name: MarkName, event: Event, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
     """Return the change that removes a mark, such as an acknowledgement, or None if the alarm does not have it."""
-    if getattr(alarm, name) is None:
+    if not alarm.has_mark(name):
         return None
     draft = Draft(event, alarm, now)
     draft.unmark(name, speaker(event))

@@ -1,7 +1,7 @@
 """Stores the labels of Prometheus and Grafana alerts on an alarm, so that Alertmanager silences can match them.
 
-Several alerts can share one alarm, and a silence may mute the alarm only if it matches all of them. So the alarm has
-the labels of all its firing alerts, as a list of strings:
+Each alert is matched by its own labels. The alarm also has the labels of all its firing alerts, which stay after
+their recovery, as a list of strings:
 
 - ``name=value`` for each value of a label, where the value is empty for an alert that lacks the label;
 - ``name`` alone if the alerts differ in that label.
@@ -17,7 +17,7 @@ SENT_LABELS = "alert_labels"
 """The name of the field that holds alert labels, both in a check's extra fields and in an alarm."""
 
 MAX_LENGTH = 8192
-"""Maximum characters of one alert's labels. An alarm stores up to a hundred alerts in one document."""
+"""Maximum characters of one alert's labels. An alarm stores all its alerts in one document."""
 
 REPLICA_LABELS = frozenset(
     {"prometheus_replica", "__replica__", "thanos_ruler_replica", "ruler_replica", "rule_replica", "vmalert_replica"}

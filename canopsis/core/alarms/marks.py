@@ -5,13 +5,8 @@ A mark is a decision about the problem that the operator saw, so it does not cov
 
 from __future__ import annotations
 
-from typing import Literal
-
-from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm, MutingMark
 from canopsis.core.status import STATES, WEIGHTS
-
-MutingMark = Literal["ack", "snooze", "cancel"]
-"""The fields of an alarm with which an operator stops its notifications."""
 
 _PARTICIPLES: dict[MutingMark, str] = {"ack": "acknowledged", "snooze": "snoozed", "cancel": "cancelled"}
 
@@ -22,11 +17,8 @@ ACK_EXPIRED = "The acknowledgement expired."
 CAME_BACK = "The problem came back after a recovery."
 
 
-def marks_ended_by(state: int, alarm: Alarm, *, new_alert: str | None = None) -> dict[MutingMark, str]:
-    """Return the acknowledgement, snooze or cancellation that a check ends, each with its history message.
-
-    ``new_alert`` is the output of an alert that has just begun to fire beside others.
-    """
+def marks_ended_by(state: int, alarm: Alarm) -> dict[MutingMark, str]:
+    """Return the acknowledgement, snooze or cancellation that a check ends, each with its history message."""
     ended: dict[MutingMark, str] = {}
     for name, participle in _PARTICIPLES.items():
         if getattr(alarm, name) is None:
@@ -40,6 +32,13 @@ def marks_ended_by(state: int, alarm: Alarm, *, new_alert: str | None = None) ->
             ended[name] = CAME_BACK
         elif is_worse and not lasts_until_ok:
             ended[name] = f"The alarm was {participle} at {STATES[marked_state]} and is now {STATES[state]}."
-        elif new_alert is not None and name in ENDED_BY_NEW_PROBLEM:
-            ended[name] = f"A new alert fired: {new_alert}"
     return ended
+
+
+def keeps_manual_state(alarm: Alarm, reported: int) -> bool:
+    """Whether a state that an operator set outlasts a check: it is neither OK nor worse than what they saw."""
+    if alarm.state_lock is None or not reported:
+        return False
+    # Earlier releases did not record the state that the operator saw.
+    seen = alarm.mark_states.get("state_lock", reported)
+    return WEIGHTS[reported] <= max(WEIGHTS[seen], WEIGHTS[alarm.state])

@@ -3,19 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import partial
 from typing import Any
 
 from canopsis.core.alarms.alarm import Alarm, Mark
+from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import WITH_CAUSE, Change, Draft, LifecycleRules, remove_mark, speaker
+from canopsis.core.event_types.alerts import FINGERPRINT, AlertAction, find_target, leaves_other_alerts, mark_alert
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
-from canopsis.core.events.event import Action
 from canopsis.core.events.warnings import Warnings
 from canopsis.errors import InvalidEvent
 
 
-class Ack(Action, tag="ack"):
+class Ack(AlertAction, tag="ack"):
     """Acknowledges the entity's open alarm. A worse state ends the acknowledgement, unless ``until_ok`` is set.
 
     It also ends after ``duration`` seconds, unless that is 0.
@@ -25,11 +25,13 @@ class Ack(Action, tag="ack"):
     duration: float = 0.0
 
 
-class AckRemove(Action, tag="ackremove"):
+class AckRemove(AlertAction, tag="ackremove"):
     """Removes the acknowledgement of the entity's open alarm."""
 
 
 def _ack(event: Ack, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
+    if leaves_other_alerts(event, alarm):
+        return mark_alert(event, alarm, now, kind="ack", duration=event.duration, keep_if_worse=event.until_ok)
     if alarm.ack is not None and not _replaces(event, alarm, alarm.ack):
         return None
     draft = Draft(event, alarm, now)
@@ -37,6 +39,20 @@ def _ack(event: Ack, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change
     draft.mark("ack", mark)
     draft.set(ack_until_ok=event.until_ok, ack_expires=draft.t + event.duration if event.duration else None)
     draft.step("ack", mark.author, alarm.state)
+    return draft.change()
+
+
+def _remove_ack(event: AckRemove, alarm: Alarm, rules: LifecycleRules, now: float) -> Change | None:
+    if not leaves_other_alerts(event, alarm):
+        return remove_mark("ack", event, alarm, rules, now)
+    alerts = firing_alerts(alarm)
+    target = find_target(event, alerts)
+    if target is None or not target.find_mark("ack"):
+        return None
+    draft = Draft(event, alarm, now)
+    draft.unmark("ack", speaker(event), f"No longer acknowledged: {target.output}")
+    if "ack" not in alarm.with_cause:
+        draft.set(alerts=[alert.without_mark("ack") if alert is target else alert for alert in alerts])
     return draft.change()
 
 
@@ -69,7 +85,7 @@ def _why_not_acknowledge(alarm: Alarm) -> str:
 
 
 def _not_acknowledged(alarm: Alarm) -> str:
-    return "" if alarm.ack else "it is not acknowledged"
+    return "" if alarm.has_mark("ack") else "it is not acknowledged"
 
 
 def _check_duration(value: object, warnings: Warnings) -> float:
@@ -103,7 +119,7 @@ DECLARED = (
     EventType(
         Ack,
         "Acknowledge an alarm.",
-        {"until_ok": _UNTIL_OK, "duration": _DURATION},
+        {"until_ok": _UNTIL_OK, "duration": _DURATION, "alert_fingerprint": FINGERPRINT},
         act=_ack,
         objection=_why_not_acknowledge,
         overrides=_adds_to_present_ack,
@@ -111,7 +127,8 @@ DECLARED = (
     EventType(
         AckRemove,
         "Remove the acknowledgement of an alarm.",
-        act=partial(remove_mark, "ack"),
+        {"alert_fingerprint": FINGERPRINT},
+        act=_remove_ack,
         objection=_not_acknowledged,
     ),
 )

@@ -1,71 +1,89 @@
-"""Several alerts on one entity: the worst firing alert sets the state, which is OK when none fires."""
+"""The ``alertsend`` event, which ends the alerts that have expired, and what the actions on one alert share."""
 
 from __future__ import annotations
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm, Alert
-from canopsis.core.alarms.change import Change, Draft, LifecycleRules, truncate_message
-from canopsis.core.alarms.labels import combined_labels
-from canopsis.core.event_types.declaration import EventType
-from canopsis.core.events.event import Event
-from canopsis.core.status import WEIGHTS
+from canopsis.core.alarms.alarm import Alarm, Alert, AlertMark, MutingMark
+from canopsis.core.alarms.alert_updates import record_ended_alerts, show_worst_alert, store_alerts
+from canopsis.core.alarms.alerts import firing_alerts, worst
+from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
+from canopsis.core.event_types.declaration import EventType, Field
+from canopsis.core.events import fields
+from canopsis.core.events.event import Action, Event
 
-MAX_ALERTS = 100
-"""Maximum number of firing alerts tracked per entity. Beyond that, the oldest are dropped."""
+_EXPIRED = "the alert expired: its source did not send it again"
 
-
-NEW_ALERT = "newalert"
-"""The type of the history step for an alert that begins to fire beside others, while the alarm is in a group."""
+FINGERPRINT = Field(
+    fields.label_check("alert_fingerprint"),
+    {"type": "string", "description": "Identifies one of several alerts on an entity; the worst sets the state."},
+    "id of one of several alerts on an entity",
+)
 
 
 class AlertsEnd(Event, tag="alertsend"):
     """Internal event of the alarm engine: alerts expired because their source did not resend them."""
 
 
-def update_firing_alerts(alarm: Alarm | None, received: Alert) -> list[Alert]:
-    """Return the alarm's firing alerts after applying a newly received alert.
+class AlertAction(Action):
+    """Base class of the actions that apply to only one alert if ``alert_fingerprint`` is set."""
 
-    Stored alerts without a fingerprint are dropped. They come from an older release and may be duplicates.
-    """
-    known = [] if alarm is None else alarm.alerts
-    found = {each.fingerprint: each for each in known if each.fingerprint}
-    found[received.fingerprint] = structs.replace(received, output=truncate_message(received.output))
-    return [each for each in found.values() if each.state][-MAX_ALERTS:]
+    alert_fingerprint: str = ""
 
 
-def is_new_alert(alarm: Alarm, fingerprint: str) -> bool:
-    """Return whether an alarm is already failing and this fingerprint is not among its firing alerts yet."""
-    firing = {each.fingerprint for each in alarm.alerts}
-    # An older release stored alerts without their fingerprints, so it is unknown which of them fire.
-    return bool(alarm.state and fingerprint) and firing.isdisjoint(("", fingerprint))
+def find_target(event: AlertAction, alerts: list[Alert]) -> Alert | None:
+    """Return the alert that an action names. If two sources use its key, the name must be ``CONNECTOR/KEY``."""
+    key = event.alert_fingerprint
+    exact = [alert for alert in alerts if alert.id in (key, f"{event.connector}/{key}")]
+    named = exact or [alert for alert in alerts if alert.fingerprint == key]
+    return named[0] if len(named) == 1 else None
 
 
-def worst(alerts: list[Alert]) -> Alert | None:
-    """Return the alert with the worst state. In a tie the newest wins, because operators have not seen it yet."""
-    return max(reversed(alerts), key=lambda each: WEIGHTS[each.state], default=None)
+def leaves_other_alerts(event: AlertAction, alarm: Alarm) -> bool:
+    """Whether an action names an alert that is not the alarm's only one."""
+    return bool(event.alert_fingerprint) and (len(alarm.alerts) != 1 or not find_target(event, firing_alerts(alarm)))
+
+
+def mark_alert(
+    event: AlertAction, alarm: Alarm, now: float, *, kind: MutingMark, duration: float, keep_if_worse: bool
+) -> Change | None:
+    """Acknowledge or snooze the one alert that an action names. A ``duration`` of 0 has no end."""
+    alerts = firing_alerts(alarm)
+    target = find_target(event, alerts)
+    if target is None or target.find_mark(kind):
+        return None
+    draft = Draft(event, alarm, now)
+    mark = AlertMark(
+        kind=kind,
+        author=speaker(event),
+        message=event.output,
+        t=draft.t,
+        state=target.state,
+        priority=target.priority,
+        until=draft.t + duration if duration else None,
+        keep_if_worse=keep_if_worse,
+    )
+    # Pagers stop ringing on the step "ack", so only the mark of the last alert may add that.
+    verb = "Acknowledged" if kind == "ack" else "Snoozed"
+    draft.step("comment", mark.author, alarm.state, f"{verb} the alert: {target.output}")
+    store_alerts(draft, [alert.with_mark(mark) if alert is target else alert for alert in alerts])
+    return draft.change()
 
 
 def _next_expiry(alarm: Alarm, _rules: LifecycleRules) -> float | None:
-    return min((each.ends for each in alarm.alerts if each.ends is not None), default=None)
+    return min((alert.ends for alert in alarm.alerts if alert.ends is not None), default=None)
 
 
 def _end(event: AlertsEnd, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
-    at = min(event.timestamp, now)
-    left = [each for each in alarm.alerts if each.ends is None or each.ends > at]
-    if len(left) == len(alarm.alerts):
+    at, alerts = min(event.timestamp, now), firing_alerts(alarm)
+    left = [alert for alert in alerts if alert.ends is None or alert.ends > at]
+    if len(left) == len(alerts):
         return None
-    found = worst(left)
-    text = "the alert expired: its source did not send it again" if found is None else found.output
-    draft = Draft(structs.replace(event, output=text), alarm, now)
-    draft.set(alert_labels=combined_labels(left, alarm.alert_labels))
-    state = 0 if found is None else found.state
-    if alarm.silence is not None:
-        # The alerts expired because the source is silent, which is not a recovery.
-        draft.set(alerts=left, silence=structs.replace(alarm.silence, state=state, output=text))
-    else:
-        draft.set(alerts=left, output=text)
-        draft.settle(state)
+    shown = worst(left)
+    draft = Draft(structs.replace(event, output=_EXPIRED if shown is None else shown.output), alarm, now)
+    show_worst_alert(draft, left, ended_text=_EXPIRED)
+    record_ended_alerts(draft, left)
+    store_alerts(draft, left)
     return draft.change()
 
 

@@ -34,7 +34,7 @@ def _why_not_cancel(alarm: Alarm) -> str:
 
 
 def _not_cancelled(alarm: Alarm) -> str:
-    return "" if alarm.cancel else "it is not cancelled"
+    return "" if alarm.has_mark("cancel") else "it is not cancelled"
 
 
 DECLARED = (

@@ -1,4 +1,4 @@
-"""Change state: an operator sets the state of an alarm until the source reports OK."""
+"""Change state: an operator sets the state of an alarm until the source reports OK or something new."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from canopsis.core.events.event import Action
 
 
 class ChangeState(Action, tag="changestate"):
-    """Sets the state of the entity's open alarm. Checks do not change that state until one reports OK."""
+    """Sets the state of the entity's open alarm. It stays until an OK check, a worse state or a new alert."""
 
     state: int = 0
 
@@ -21,6 +21,8 @@ def _changestate(event: ChangeState, alarm: Alarm, _rules: LifecycleRules, now: 
         return None
     draft = Draft(event, alarm, now)
     draft.set(state=event.state, updated=draft.t, state_lock=Mark(speaker(event), event.output, draft.t))
+    if alarm.state_lock is None:
+        draft.set(mark_states=alarm.mark_states | {"state_lock": alarm.state})
     draft.step("changestate", speaker(event), event.state)
     draft.follow_status()
     return draft.change()
@@ -33,7 +35,7 @@ def _already_ok(alarm: Alarm) -> str:
 DECLARED = (
     EventType(
         ChangeState,
-        "Set the state of an alarm; it stays until a check is OK.",
+        "Set the state of an alarm; it stays until a check is OK, worse or a new alert.",
         {"state": STATE},
         required=("state",),
         act=_changestate,

@@ -5,6 +5,15 @@ from __future__ import annotations
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm, Alert
+from canopsis.core.alarms.alert_updates import (
+    NEW_ALERT,
+    AlertUpdate,
+    apply_report,
+    record_ended_alerts,
+    reported_alerts,
+    store_alerts,
+)
+from canopsis.core.alarms.alerts import source_tags, worst
 from canopsis.core.alarms.change import (
     Change,
     Draft,
@@ -15,8 +24,9 @@ from canopsis.core.alarms.change import (
     truncate_message,
 )
 from canopsis.core.alarms.labels import combined_labels, sent_labels
+from canopsis.core.alarms.marks import keeps_manual_state
 from canopsis.core.alarms.service_report import SERVICE_SOURCE, read_service_report
-from canopsis.core.event_types.alerts import NEW_ALERT, is_new_alert, update_firing_alerts, worst
+from canopsis.core.event_types.alerts import FINGERPRINT
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
 from canopsis.core.events.event import Event
@@ -29,6 +39,8 @@ class Check(Event, tag="check"):
         state_type: 0 for a soft (unconfirmed) state, 1 for a hard one.
         alert_fingerprint: Distinguishes several alerts on one entity.
         alert_ends: When the alert expires unless it is resent.
+        alert_starts: When this occurrence of the alert began, according to its source.
+        alert_new: Whether it is a new failure even if the alert already fires, such as another failed run of a job.
         late: Set by the alarm engine if the check is older than the entity's newest check.
     """
 
@@ -37,55 +49,68 @@ class Check(Event, tag="check"):
     alert_fingerprint: str = ""
     alert_ends: float | None = None
     late: bool = False
+    alert_starts: float | None = None
+    alert_priority: str = ""
+    alert_team: str = ""
+    alert_url: str = ""
+    alert_new: bool = False
+
+
+def _reports_alert(event: Check) -> bool:
+    """Whether a check has fields that only an entry in ``Alarm.alerts`` can hold."""
+    return bool(
+        event.alert_fingerprint
+        or event.alert_starts
+        or event.alert_priority
+        or event.alert_team
+        or event.alert_url
+        or event.alert_new
+    )
 
 
 def is_same(event: Check, alarm: Alarm) -> bool:
-    """Return whether a check leaves the alarm's state, output and firing alerts unchanged."""
+    """Return whether a check changes nothing but the time of the alarm's last event."""
     if alarm.silence is not None:
         return False
     if event.connector_name == SERVICE_SOURCE and read_service_report(event) != alarm.business_service:
         return False
-    if event.alert_fingerprint or alarm.alerts:
-        event, alerts = _merge_with_alerts(event, alarm)
-        if alerts != alarm.alerts:
-            return False
-    if alarm.state_lock is not None and not event.state:
-        # An OK check ends the lock, also if the operator had set the state to OK.
-        return False
+    if alarm.alerts or _reports_alert(event):
+        # A repeat changes the time at which its alert was last seen.
+        return not event.state and _apply_to_alerts(event, alarm, event.timestamp).alerts == reported_alerts(alarm)
+    has_same_state = event.state == alarm.state if alarm.state_lock is None else keeps_manual_state(alarm, event.state)
     return (
-        _resulting_state(event, alarm) == alarm.state
+        has_same_state
         and event.output == alarm.output
         and event.long_output == alarm.long_output
+        and not (event.tags and event.state and event.tags != source_tags(alarm))
     )
 
 
-def _resulting_state(event: Check, alarm: Alarm) -> int:
-    """Return the alarm's state after a check. A state that an operator set stays until a check is OK."""
-    return alarm.state if event.state and alarm.state_lock is not None else event.state
-
-
-def _merge_with_alerts(event: Check, alarm: Alarm | None) -> tuple[Check, list[Alert]]:
-    """Combine a check that reports one alert with the other alerts firing on the same entity.
-
-    Return the check, changed to the worst state among them, and the list of firing alerts. A check without an alert
-    fingerprint describes the whole entity, so it is returned unchanged with an empty list.
-    """
-    if not event.alert_fingerprint:
-        return event, []
-    received = Alert(event.alert_fingerprint, event.state, event.output, event.alert_ends, sent_labels(event.extra))
-    alerts = update_firing_alerts(alarm, received)
-    found = worst(alerts)
-    if found is None or found.fingerprint == event.alert_fingerprint:
-        return event, alerts
-    is_shown = alarm is not None and alarm.silence is None and worst(alarm.alerts) == found
-    output, more = (alarm.output, alarm.long_output) if alarm is not None and is_shown else (found.output, "")
-    return structs.replace(event, state=found.state, output=output, long_output=more), alerts
+def _apply_to_alerts(event: Check, alarm: Alarm | None, at: float) -> AlertUpdate:
+    report = Alert(
+        event.alert_fingerprint,
+        event.state,
+        truncate_message(event.output),
+        ends=event.alert_ends if event.alert_fingerprint else None,
+        labels=sent_labels(event.extra),
+        connector=event.connector,
+        connector_name=event.connector_name,
+        tags=tuple(event.tags),
+        priority=event.alert_priority,
+        team=event.alert_team,
+        url=event.alert_url,
+        started=event.alert_starts or at,
+        since=at,
+        state_since=at,
+        last_seen=at,
+    )
+    return apply_report(alarm, report, has_start=event.alert_starts is not None, is_new=event.alert_new)
 
 
 def open_alarm(event: Check, now: float) -> Change | None:
     if not event.state:
         return None
-    alerts = _merge_with_alerts(event, None)[1]
+    alerts = _apply_to_alerts(event, None, min(event.timestamp, now)).alerts if _reports_alert(event) else []
     return open_new_alarm(
         event,
         event.state,
@@ -98,31 +123,62 @@ def open_alarm(event: Check, now: float) -> Change | None:
 
 def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
     at = min(event.timestamp, now)
+    # Each alert has its own order, so a check can be older than that of another alert.
+    last_event = alarm.last_event if at < alarm.last_event <= now else at
     if is_same(event, alarm) and not has_future_timestamps(alarm, now):
-        return _seen(at, alarm)
-    merged, alerts = _merge_with_alerts(event, alarm)
-    draft = Draft(merged, alarm, now)
+        return _seen(last_event, alarm)
+    update = _apply_to_alerts(event, alarm, at) if alarm.alerts or _reports_alert(event) else None
+    shown = event if update is None else _with_text_of_worst(event, alarm, update.alerts)
+    draft = Draft(shown, alarm, now)
     draft.set(
-        output=merged.output,
-        long_output=merged.long_output,
-        alerts=alerts,
+        output=shown.output,
+        long_output=shown.long_output,
         silence=None,
-        last_event=at,
+        last_event=last_event,
         events_count=alarm.events_count + 1,
     )
     if event.connector_name == SERVICE_SOURCE:
         draft.set(business_service=read_service_report(event))
-    if alerts or alarm.alert_labels:
-        is_other_problem = event.state and not event.alert_fingerprint
-        draft.set(alert_labels=None if is_other_problem else combined_labels(alerts, alarm.alert_labels))
     draft.put_right()
-    is_new = event.state and is_new_alert(alarm, event.alert_fingerprint)
-    new_alert = truncate_message(event.output) if is_new else None
-    draft.settle(merged.state, new_alert=new_alert)
-    if is_new and alarm.cause is not None:
-        # The acknowledgement that this ends may be that of the cause, so notifications must learn of it.
-        draft.step(NEW_ALERT, speaker(event), event.state, new_alert)
+    if update is not None:
+        _store_update(draft, event, update)
+        return draft.change()
+
+    if event.state and (event.tags or alarm.alert_labels) and event.tags != source_tags(alarm):
+        # The entity's tags are added again with its other facts.
+        draft.set(tags=event.tags, entity_tags=[])
+    if event.state and alarm.alert_labels:
+        draft.set(alert_labels=None)
+    if alarm.snooze is not None and event.state and "" not in (alarm.snoozed_alerts or [""]):
+        draft.settle(event.state, ended={"snooze": f"A new alert fired: {truncate_message(event.output)}"})
+    else:
+        draft.settle(event.state)
     return draft.change()
+
+
+def _with_text_of_worst(event: Check, alarm: Alarm, alerts: list[Alert]) -> Check:
+    shown = worst(alerts)
+    if shown is None or (event.state == shown.state and truncate_message(event.output) == shown.output):
+        return event
+    if shown.output in (alarm.output, truncate_message(alarm.output)):
+        return structs.replace(event, output=alarm.output, long_output=alarm.long_output)
+    return structs.replace(event, output=shown.output, long_output="")
+
+
+def _store_update(draft: Draft, event: Check, update: AlertUpdate) -> None:
+    text = truncate_message(event.output)
+    if update.is_new:
+        reason = f"A new alert fired: {text}"
+    elif update.is_worse:
+        reason = f"An alert got worse: {text}"
+    else:
+        reason = f"The alert fired again: {text}"
+    if update.is_new or update.is_worse:
+        draft.set(state_lock=None)
+    record_ended_alerts(draft, update.alerts)
+    store_alerts(draft, update.alerts, reason=reason)
+    if update.is_new and draft.alarm.state:
+        draft.step(NEW_ALERT, speaker(event), event.state, text)
 
 
 def _seen(at: float, alarm: Alarm) -> Change:
@@ -144,22 +200,47 @@ STATE = Field(
 _STATE_TYPE = Field(
     fields.state_type, {"enum": [0, 1], "default": 1, "description": "0 soft, 1 hard."}, "0 soft, 1 hard"
 )
-_FINGERPRINT = Field(
-    fields.label_check("alert_fingerprint"),
-    {"type": "string", "description": "Identifies one of several alerts on an entity; the worst sets the state."},
-    "id of one of several alerts on an entity",
-)
 _ENDS = Field(
     fields.alert_ends,
     {"type": "number", "description": "The alert expires at this time unless it is resent; seconds since the epoch."},
     "time at which the alert expires unless it is resent",
 )
 
+_ALERT_FIELDS = {
+    "alert_fingerprint": FINGERPRINT,
+    "alert_ends": _ENDS,
+    "alert_starts": Field(
+        fields.time_check("alert_starts"),
+        {"type": "number", "description": "When this occurrence of the alert began; seconds since the epoch."},
+        "time at which the alert began",
+    ),
+    "alert_priority": Field(
+        fields.label_check("alert_priority"),
+        {"type": "string", "description": "The alert's priority, such as P1. Rules match it as priority."},
+        "priority of the alert, such as P1",
+    ),
+    "alert_team": Field(
+        fields.label_check("alert_team"),
+        {"type": "string", "description": "A team that is responsible for the alert, besides that of its entity."},
+        "team that is responsible for the alert",
+    ),
+    "alert_url": Field(
+        fields.alert_url,
+        {"type": "string", "description": "The alert's page in its source."},
+        "link to the alert in its source",
+    ),
+    "alert_new": Field(
+        fields.flag_check("alert_new"),
+        {"type": "boolean", "default": False, "description": "A new failure, even if the alert already fires."},
+        "count it as a new failure, even if the alert already fires",
+    ),
+}
+
 DECLARED = (
     EventType(
         Check,
         "The state of an entity.",
-        {"state": STATE, "state_type": _STATE_TYPE, "alert_fingerprint": _FINGERPRINT, "alert_ends": _ENDS},
+        {"state": STATE, "state_type": _STATE_TYPE, **_ALERT_FIELDS},
         required=("state",),
         act=_check,
         opens=open_alarm,

@@ -51,7 +51,7 @@ class EventType:
 
     Attributes:
         required: The required fields, in addition to connector, connector_name and component.
-        from_sources: Whether external sources may send it. Otherwise only engines publish it.
+        from_sources: Whether external sources may send it. Otherwise only Canopsis publishes it.
         kept: Whether it is stored in the event log.
         act: Returns the change that the event makes to the entity's open alarm.
         objection: Returns why the event cannot be applied to an alarm, if so. Setting it makes the type an operator

@@ -51,7 +51,7 @@ def _begin(draft: Draft, event: NoEvents) -> None:
     ended = marks_ended_by(state, alarm)
     # Missing events are a different problem from the one that was acknowledged or cancelled, at any state.
     for name in ("ack", "cancel"):
-        if getattr(alarm, name) is not None:
+        if alarm.has_mark(name):
             ended.setdefault(name, "")
     draft.end_marks(ended)
 

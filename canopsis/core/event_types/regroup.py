@@ -48,7 +48,7 @@ def open_as_follower(opening: Change, cause: Cause, now: float) -> Change:
     step = Step(JOIN, first.t, SYSTEM, cause.name, alarm.state, first.e, muted=first.muted)
     # An acknowledgement of the group must not cover an alarm whose event was still queued, so it joins only now.
     follower = structs.replace(alarm, cause=structs.replace(cause, since=now), steps=[*alarm.steps, step])
-    return Change(opening.kind, follower, (*opening.steps, step), opening.fields)
+    return Change(opening.kind, follower, (*opening.steps, step), opening.fields, opening.alerts)
 
 
 def _end_inherited_marks(draft: Draft) -> None:

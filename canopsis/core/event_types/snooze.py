@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, SnoozeMark
+from msgspec import structs
+
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, Alert, SnoozeMark
+from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, remove_mark, speaker
+from canopsis.core.event_types.alerts import FINGERPRINT, AlertAction, leaves_other_alerts, mark_alert
 from canopsis.core.event_types.declaration import EventType, Field
 from canopsis.core.events import fields
 from canopsis.core.events.event import Action
@@ -12,7 +16,7 @@ from canopsis.core.status import STATES
 DURATION = 300.0
 
 
-class Snooze(Action, tag="snooze"):
+class Snooze(AlertAction, tag="snooze"):
     """Mutes the entity's open alarm for ``duration`` seconds. A worse state ends that, unless ``keep_if_worse``."""
 
     duration: float = DURATION
@@ -26,13 +30,23 @@ class Unsnooze(Action, tag="unsnooze"):
 def _snooze(event: Snooze, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
     if alarm.snooze is not None:
         return None
+    if leaves_other_alerts(event, alarm):
+        return mark_alert(event, alarm, now, kind="snooze", duration=event.duration, keep_if_worse=event.keep_if_worse)
     draft = Draft(event, alarm, now)
     until = draft.t + event.duration
     draft.mark("snooze", SnoozeMark(speaker(event), event.output, draft.t, until))
+    draft.set(snoozed_alerts=[alert.id for alert in firing_alerts(alarm)] or None)
+    if event.keep_if_worse and alarm.alerts:
+        draft.set(alerts=[_keep_snooze_if_worse(alert) for alert in firing_alerts(draft.current())])
     if event.keep_if_worse:
         draft.set(mark_states=alarm.mark_states | {"snooze": STATES.index("critical")})
     draft.step("snooze", speaker(event), int(until))
     return draft.change()
+
+
+def _keep_snooze_if_worse(alert: Alert) -> Alert:
+    mark = alert.find_mark("snooze")
+    return alert if mark is None else alert.with_mark(structs.replace(mark, keep_if_worse=True))
 
 
 def _unsnooze(event: Unsnooze, alarm: Alarm, rules: LifecycleRules, now: float) -> Change | None:
@@ -50,7 +64,7 @@ def _why_not_snooze(alarm: Alarm) -> str:
 
 
 def _not_snoozed(alarm: Alarm) -> str:
-    return "" if alarm.snooze else "it is not snoozed"
+    return "" if alarm.has_mark("snooze") else "it is not snoozed"
 
 
 _DURATION = Field(
@@ -70,7 +84,7 @@ DECLARED = (
     EventType(
         Snooze,
         "Snooze an alarm for a while.",
-        {"duration": _DURATION, "keep_if_worse": _KEEP_IF_WORSE},
+        {"duration": _DURATION, "keep_if_worse": _KEEP_IF_WORSE, "alert_fingerprint": FINGERPRINT},
         act=_snooze,
         objection=_why_not_snooze,
     ),

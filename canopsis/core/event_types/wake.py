@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
-from canopsis.core.alarms.alarm import SYSTEM, Alarm
+from collections.abc import Iterator
+from math import inf
+
+from msgspec import structs
+
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, AlertMark
+from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules
 from canopsis.core.alarms.marks import ACK_EXPIRED
 from canopsis.core.event_types.declaration import EventType
@@ -13,16 +19,36 @@ class Wake(Event, tag="wake"):
     """Internal event that re-evaluates an alarm's maintenance, delays and timers, and ends an expired ack."""
 
 
-def _wake(event: Wake, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change:
+def _wake(event: Wake, alarm: Alarm, rules: LifecycleRules, now: float) -> Change:
+    draft = Draft(event, alarm, now)
     if alarm.ack is not None and alarm.ack_expires is not None and alarm.ack_expires <= now:
-        draft = Draft(event, alarm, now)
         draft.unmark("ack", SYSTEM, ACK_EXPIRED)
-        return draft.change()
-    return Change("changed", alarm, (), frozenset())
+    if alarm.alerts:
+        alerts = []
+        for alert in firing_alerts(alarm):
+            marks = tuple(mark for mark in alert.marks if now < _end_of(mark, rules))
+            alerts.append(structs.replace(alert, marks=marks))
+        draft.set(alerts=alerts)
+    return draft.change()
 
 
-def _next_timer(alarm: Alarm, _rules: LifecycleRules) -> float | None:
+def _end_of(mark: AlertMark, rules: LifecycleRules) -> float:
+    return mark.t + rules.cancel_resolve_delay if mark.kind == "cancel" else mark.until or inf
+
+
+def _alert_timers(alarm: Alarm, rules: LifecycleRules) -> Iterator[float]:
+    for alert in alarm.alerts:
+        yield alert.pending_until or inf
+        if alert.maintenance is not None:
+            yield alert.maintenance.until or inf
+        # A mark that the alarm has too ends by the alarm's timer.
+        yield from (_end_of(mark, rules) for mark in alert.marks if getattr(alarm, mark.kind) is None)
+
+
+def _next_timer(alarm: Alarm, rules: LifecycleRules) -> float | None:
     due = alarm.pending_until
+    if alarm.alerts and (first := min(_alert_timers(alarm, rules))) < (due or inf):
+        due = first
     if alarm.ack is not None and alarm.ack_expires is not None and (due is None or alarm.ack_expires < due):
         due = alarm.ack_expires
     for mark in (alarm.maintenance, alarm.unstable):

@@ -28,6 +28,7 @@ MAX_LONG_OUTPUT = 65536
 """Maximum characters. Longer text is truncated and ends with ``…``."""
 
 MAX_TAGS = 256
+MAX_URL = 4096
 
 MAX_DURATION = 366 * 86_400
 """The longest snooze, in seconds."""
@@ -40,6 +41,7 @@ MAX_CLOCK_SKEW = 60.0
 
 EVENT_ID = re.compile(r"[A-Za-z0-9_.:-]{1,64}")
 EVENT_IDS = "1 to 64 letters, digits or any of _ . : -"
+_WEB_URL = re.compile(rf"(?i)(?=https?://)\S{{8,{MAX_URL}}}")
 _DIGIT = re.compile(r"\s*([0-3])(?:\.0+)?\s*")
 _SECONDS = re.compile(r"[0-9]{1,12}(?:\.[0-9]{1,9})?")
 _TIMES = "seconds since the epoch (UTC), from 2000-01-01 to now"
@@ -285,13 +287,27 @@ def _report_implausible_time(seconds: float, now: float, warnings: Warnings) -> 
     return seconds
 
 
-def alert_ends(value: object, warnings: Warnings) -> float | None:
-    """Parse the expiry time of an alert, which may be in the future. An invalid value gives None."""
-    seconds = float(value) if type(value) is str and _SECONDS.fullmatch(value.strip()) else value
-    if (type(seconds) is int or type(seconds) is float) and EARLIEST <= seconds <= MAX_FLOAT:
-        return float(seconds)
-    warnings.add("alert_ends", value, "is left out", "seconds since the epoch (UTC)")
-    return None
+def time_check(field: str) -> FieldCheck:
+    """Return a validator for the start or expiry of an alert, which may be in the future. It gives None if invalid."""
+
+    def check(value: object, warnings: Warnings) -> float | None:
+        seconds = float(value) if type(value) is str and _SECONDS.fullmatch(value.strip()) else value
+        if (type(seconds) is int or type(seconds) is float) and EARLIEST <= seconds <= MAX_FLOAT:
+            return float(seconds)
+        warnings.add(field, value, "is left out", "seconds since the epoch (UTC)")
+        return None
+
+    return check
+
+
+alert_ends = time_check("alert_ends")
+
+
+def alert_url(value: object, warnings: Warnings) -> str:
+    if type(value) is str and (not value or (_WEB_URL.fullmatch(value) and value.isprintable())):
+        return value
+    warnings.add("alert_url", value, "is left out", f"an http or https address of at most {MAX_URL} characters")
+    return ""
 
 
 def tags(value: object, warnings: Warnings) -> list[str]:

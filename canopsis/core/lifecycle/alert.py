@@ -8,6 +8,7 @@ from typing import Any
 from msgspec import defstruct, to_builtins
 
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change
 from canopsis.core.alarms.fields import ALARM_PATHS
 from canopsis.core.events.event import Event, event_type, routing_key
@@ -15,7 +16,7 @@ from canopsis.core.lifecycle import kind_of
 
 _OMITTED = {"id", "rev", "last_event", "events_count", "initial_output", "steps", "older", "wake_at", "written_by"}
 _OMITTED |= {"entity_tags", "resolve_delay", "swings", "needs", "placed", "with_cause", "unnotified"}
-_OMITTED |= {"mark_states", "ack_until_ok", "paged_at", "alert_labels", "failed_at", "last_ok"}
+_OMITTED |= {"mark_states", "ack_until_ok", "paged_at", "alert_labels", "failed_at", "last_ok", "snoozed_alerts"}
 _PUBLISHED_FIELDS = tuple(name for name in Alarm.__struct_fields__ if name not in _OMITTED)
 _FIELD_BY_STEP_TYPE = {kind: name for (name, _), kind in TRANSITION_STEP_TYPES.items()}
 
@@ -42,6 +43,10 @@ def alert_body(change: Change, event: Event) -> dict[str, Any]:
     kind = kind_of(change.steps, alarm) if change.kind == "repeat" else change.kind
     header = kind, alarm.id, event.event_id, event_type(event), event.timestamp
     body: dict[str, Any] = to_builtins(_AlertBody(*header, *_published_values(alarm), list(change.steps)))
+    if alarm.alerts:
+        body |= _alert_fields(alarm)
+    if change.alerts is not None:
+        body["changed_alerts"] = to_builtins(list(change.alerts))
     if change.kind == "repeat":
         body |= _values_set_by_steps(change)
     return body
@@ -58,7 +63,13 @@ def _values_set_by_steps(change: Change) -> dict[str, Any]:
 
 def published_fields(alarm: Alarm) -> dict[str, Any]:
     found: dict[str, Any] = to_builtins(dict(zip(_PUBLISHED_FIELDS, _published_values(alarm), strict=True)))
-    return found
+    return found | _alert_fields(alarm) if alarm.alerts else found
+
+
+def _alert_fields(alarm: Alarm) -> dict[str, Any]:
+    """Return what is needed to match each alert of a published alarm by its own fields."""
+    is_complete = bool(alarm.alerts[0].connector)
+    return {"entity_tags": alarm.entity_tags} | ({} if is_complete else {"alerts": to_builtins(firing_alerts(alarm))})
 
 
 def snapshot_alert(alarm: Alarm) -> dict[str, Any]:

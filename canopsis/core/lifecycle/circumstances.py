@@ -14,6 +14,7 @@ from msgspec import structs
 
 from canopsis.core.alarms import flapping
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, FlapHistory, Maintenance, status_of
+from canopsis.core.alarms.alerts import combined_tags, firing_alerts, source_tags, subjects_by_team
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change, Draft, truncate_message
 from canopsis.core.alarms.delay_rule import DelayRule, Delays, delays_of
 from canopsis.core.alarms.flapping import FlapThresholds
@@ -22,7 +23,7 @@ from canopsis.core.alarms.muting import ENTER, LEAVE, UNEXCUSED, mute
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.events.event import Action, Event
 from canopsis.core.facts import UNKNOWN, KnownEntity, fields_of
-from canopsis.core.maintenance.maintenance_window import Windows, find_covering_window
+from canopsis.core.maintenance.maintenance_window import Windows, find_alert_window, find_covering_window, shared_window
 from canopsis.core.rules.rule_set import RuleSet
 
 _STATUS_STEPS = (TRANSITION_STEP_TYPES["status", True], TRANSITION_STEP_TYPES["status", False])
@@ -79,7 +80,10 @@ def apply_context(change: Change, before: Alarm | None, event: Event, around: Al
         subject = draft.current()
         _apply_timing_rules(draft, subject, 0 if before is None else before.state, around)
         _update_unstable_status(draft, 0 if before is None else before.status)
-        _apply_maintenance(draft, find_covering_window(around.rules.windows, subject, now))
+        if alarm.alerts:
+            _apply_rules_to_alerts(draft, before, around.rules)
+        else:
+            _apply_maintenance(draft, find_covering_window(around.rules.windows, subject, now))
         if type(event) is Ack and change.steps and around.rules.ack_timeout is not None:
             _limit_ack(draft, around.rules.ack_timeout(event, subject))
     mute(draft, draft.current(), before)
@@ -91,20 +95,59 @@ def _has_no_context(alarm: Alarm, around: AlarmContext) -> bool:
     rules = around.rules
     if around.known is not UNKNOWN or rules.windows.rules or rules.flapping.rules or rules.delays.rules:
         return False
+    if alarm.alerts and any(alert.maintenance or alert.pending_until for alert in alarm.alerts):
+        return False
     has_facts = alarm.infos or alarm.team or alarm.owner or alarm.parents or alarm.entity_tags or alarm.impact
     return not (has_facts or alarm.muted or alarm.unstable or alarm.swings or alarm.resolve_delay is not None)
 
 
 def _limit_ack(draft: Draft, timeout: float | None) -> None:
-    if timeout is not None:
-        draft.set(ack_expires=min(draft.t + timeout, draft.alarm.ack_expires or inf))
+    if timeout is None:
+        return
+    limit = draft.t + timeout
+    if draft.alarm.ack is not None:
+        draft.set(ack_expires=min(limit, draft.alarm.ack_expires or inf))
+    alerts = []
+    for alert in draft.now_has("alerts"):
+        mark = alert.find_mark("ack")
+        needs_limit = mark is not None and mark.t == draft.t and limit < (mark.until or inf)
+        alerts.append(alert.with_mark(structs.replace(mark, until=limit)) if needs_limit else alert)
+    draft.set(alerts=alerts)
+
+
+def _apply_rules_to_alerts(draft: Draft, before: Alarm | None, rules: TimingRules) -> None:
+    """Give each alert its own window and delay. The alarm is held back only while all its alerts are."""
+    alarm = structs.asdict(draft.current())
+    earlier_ids = set() if before is None else {alert.id for alert in firing_alerts(before)}
+    alerts = []
+    for alert in firing_alerts(draft.alarm):
+        pending = alert.pending_until
+        if alert.id not in earlier_ids and rules.delays.rules:
+            delays = (delays_of(rules.delays, subject, draft.now) for _, subject in subjects_by_team(alarm, alert))
+            began = draft.t if earlier_ids else draft.alarm.failed_at
+            pending = began + min((delay.problem for delay in delays if delay.problem is not None), default=0.0)
+        if pending is not None and pending <= draft.t:
+            pending = None
+        window = find_alert_window(rules.windows, alarm, alert, draft.now)
+        alerts.append(structs.replace(alert, maintenance=window, pending_until=pending))
+
+    has_counted = before is not None and before.state and before.pending_until is None
+    first_end = min(alert.pending_until or 0.0 for alert in alerts)
+    draft.set(alerts=alerts, pending_until=None if has_counted or not draft.alarm.state else first_end or None)
+    _apply_maintenance(draft, shared_window([alert.maintenance for alert in alerts]))
 
 
 def _copy_entity_facts(draft: Draft, known: KnownEntity) -> None:
     alarm = draft.alarm
-    own = [tag for tag in alarm.tags if tag not in alarm.entity_tags] if alarm.entity_tags else alarm.tags
-    added = [tag for tag in known.tags if tag not in own]
-    draft.set(**fields_of(known) | {"tags": own + added, "entity_tags": added, "needs": [*known.needs]})
+    if alarm.alerts:
+        alerts = firing_alerts(alarm)
+        added = [tag for tag in known.tags if not all(tag in alert.tags for alert in alerts)]
+        tags = list(dict.fromkeys((*combined_tags(alerts), *added)))
+    else:
+        own = source_tags(alarm)
+        added = [tag for tag in known.tags if tag not in own]
+        tags = own + added
+    draft.set(**fields_of(known) | {"tags": tags, "entity_tags": added, "needs": [*known.needs]})
     if known.business_impact or alarm.impact:
         draft.set(business_services=[*known.business_services] or None, impact=known.business_impact)
 

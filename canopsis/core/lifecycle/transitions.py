@@ -7,9 +7,12 @@ affect only open alarms.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
+from canopsis.core.alarms.alerts import changed_alerts
 from canopsis.core.alarms.change import Change, ChangeType, LifecycleRules, alarm_id, has_future_timestamps
 from canopsis.core.alarms.late_checks import is_late
 from canopsis.core.event_types import EVENT_TYPES
@@ -67,7 +70,17 @@ def apply(
         return change
     if change.alarm.state and (alarm is None or not alarm.state):
         change = with_failure_start(change, alarm, around)
-    return _with_next_wake(apply_context(change, alarm, event, around, now), rules, exactly=event.author == SYSTEM)
+    change = _with_next_wake(apply_context(change, alarm, event, around, now), rules, exactly=event.author == SYSTEM)
+    if change is None:
+        return None
+    if change.alarm.alerts or (alarm is not None and alarm.alerts):
+        concerns_all = not change.fields.isdisjoint(_SHARED_BY_ALERTS)
+        return replace(change, alerts=changed_alerts(alarm, change.alarm, include_all=concerns_all) or None)
+    return replace(change, alerts=()) if alarm is not None and "tags" in change.fields else change
+
+
+_SHARED_BY_ALERTS = frozenset({"state_lock", "silence", "team", "owner", "infos", "entity_tags", "assignee"})
+"""The fields of an alarm whose change can make a rule match any of its alerts."""
 
 
 def _with_next_wake(change: Change, rules: LifecycleRules, *, exactly: bool = False) -> Change | None:

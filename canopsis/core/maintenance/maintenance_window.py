@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from math import isfinite
+from collections.abc import Iterator, Mapping, Sequence
+from math import inf, isfinite
 from typing import Annotated, Any, Literal, get_args
 
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.alarms.alarm import Alarm, Maintenance, Mark
+from canopsis.core.alarms.alarm import Alarm, Alert, Maintenance, Mark
+from canopsis.core.alarms.alerts import subjects_of_alert
 from canopsis.core.alarms.fields import ALARM_PATHS
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.facts import BUSINESS_SERVICES
@@ -149,6 +150,24 @@ def find_covering_window(windows: Windows, subject: object, now: float) -> Maint
         excuses_downtime=excuses,
         via_business_service=is_indirect,
     )
+
+
+def find_alert_window(windows: Windows, alarm: Mapping[str, Any], alert: Alert, now: float) -> Maintenance | None:
+    """Return the maintenance that covers one alert of an alarm, judged by the alert's own fields."""
+    if not windows.rules:
+        return None
+    teams = {"team": list(filter(None, (alert.team, alarm.get("team")))) or None}
+    return shared_window(
+        [find_covering_window(windows, subject | teams, now) for subject in subjects_of_alert(alarm, alert)]
+    )
+
+
+def shared_window(of_alerts: Sequence[Maintenance | None]) -> Maintenance | None:
+    """Return an alarm's maintenance from that of its alerts. It has none unless all of them are covered."""
+    covering = [window for window in of_alerts if window is not None]
+    if len(covering) < len(of_alerts):
+        return None
+    return min(covering, key=lambda window: (window.excuses_downtime, window.until or inf), default=None)
 
 
 def _without_business_services(subject: object) -> object:

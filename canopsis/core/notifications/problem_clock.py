@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from math import inf
 
-from canopsis.core.event_types.alerts import NEW_ALERT
+from canopsis.core.alarms.alert_updates import NEW_ALERT
 from canopsis.core.event_types.regroup import JOIN, LEAVE
 from canopsis.core.notifications import holds
 from canopsis.core.notifications.changes import AlarmChange

@@ -337,7 +337,7 @@ def _record_change(change: Change, before: Alarm | None, event: Event, work: _Ba
     """Queue an alarm change to be stored and published. Return the updated alarm, or None if it is now resolved."""
     after = change.alarm
     if change.kind != "seen":
-        needs_alert = change.steps or not change.fields <= UNPUBLISHED_FIELDS
+        needs_alert = change.steps or change.alerts or not change.fields <= UNPUBLISHED_FIELDS
         if needs_alert:
             _publish_alert(change, event, work.effects)
         after = work.alarm_writes.add(before, change)

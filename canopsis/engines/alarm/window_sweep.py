@@ -11,10 +11,16 @@ from math import inf
 
 from msgspec import to_builtins
 
+from canopsis.core.alarms.alerts import read_alerts
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Event
 from canopsis.core.lifecycle.timers import internal_event
-from canopsis.core.maintenance.maintenance_window import MaintenanceWindow, Windows, find_covering_window
+from canopsis.core.maintenance.maintenance_window import (
+    MaintenanceWindow,
+    Windows,
+    find_alert_window,
+    find_covering_window,
+)
 from canopsis.core.schedules.schedule import Period
 from canopsis.engines.window_periods import next_periods
 from canopsis.runtime.contract import Context
@@ -101,6 +107,8 @@ class WindowSweep:
 
 
 def _is_current(alarm: Document, windows: Windows, now: float) -> bool:
+    if alarm.get("alerts"):
+        return all(find_alert_window(windows, alarm, alert, now) == alert.maintenance for alert in read_alerts(alarm))
     return bool(to_builtins(find_covering_window(windows, alarm, now)) == alarm.get("maintenance"))
 
 

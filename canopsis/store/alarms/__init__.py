@@ -17,6 +17,7 @@ from canopsis.store.alarms.api_reads import (
 )
 from canopsis.store.alarms.collection import COLLECTION, INDEXES, LEADING, RETIRED_INDEXES
 from canopsis.store.alarms.lookups import (
+    build_alarm_prefilter,
     by_ids,
     expire_renamed,
     find_due,
@@ -55,6 +56,7 @@ __all__ = [
     "ListedAlarm",
     "OpenAlarmCount",
     "Show",
+    "build_alarm_prefilter",
     "by_ids",
     "causes",
     "compile_immutable_matcher",

@@ -12,6 +12,7 @@ from pymongo import ASCENDING, DESCENDING
 
 from canopsis.core import subject
 from canopsis.core.alarms.alarm import Alarm, FlapHistory
+from canopsis.core.alarms.alerts import OWN_FIELDS, SUBJECT_FIELDS
 from canopsis.store.alarms.collection import (
     BATCH_SIZE,
     COLLECTION,
@@ -101,15 +102,18 @@ def find_for_windows(
     """Return the open alarms that maintenance windows may affect, with only some of their fields.
 
     An alarm is included if it may match one of ``patterns``, or is already under one of ``windows`` (None: any). Only
-    its entity's names, its ``maintenance`` field and the given ``fields`` are read. Raises StoreError.
+    its entity's names, its alerts, its maintenance and the given ``fields`` are read. Raises StoreError.
     """
-    choices = [build_prefilter(each, stored_field) for each in patterns]
-    choices.append({"maintenance.window": {"$gt": ""} if windows is None else {"$in": list(windows)}})
+    choices = [build_alarm_prefilter(pattern) for pattern in patterns]
+    under_window = {"$gt": ""} if windows is None else {"$in": list(windows)}
+    choices.append({"maintenance.window": under_window})
+    if windows is None or windows:
+        choices.append({"alerts.maintenance.window": under_window})
     # Repeating ``open`` in each branch of the ``$or`` lets each branch use its own index.
     wanted: Document = (
         {"$or": [{"$and": [{"open": True}, each]} for each in choices]} if all(choices) else {"open": True}
     )
-    shown = {*subject.NAMES, "maintenance", *(name for name in fields if name in Alarm.__struct_fields__)}
+    shown = {*subject.NAMES, *SUBJECT_FIELDS, *(name for name in fields if name in Alarm.__struct_fields__)}
     with store_errors("reading alarms"):
         return list(db[COLLECTION].find(wanted, sorted(shown), batch_size=BATCH_SIZE))
 
@@ -144,6 +148,13 @@ def open_followers(db: Store, cause_id: str) -> list[Alarm]:
         with suppress(msgspec.ValidationError):
             readable.append(msgspec.convert(document, Alarm))
     return readable
+
+
+def build_alarm_prefilter(pattern: Document) -> Document:
+    """Return a MongoDB filter for the alarms that may match a rule's pattern, themselves or by one of their alerts."""
+    of_alarm = build_prefilter(pattern, stored_field)
+    of_entity = build_prefilter(pattern, lambda name: None if name in OWN_FIELDS else stored_field(name))
+    return of_alarm if of_alarm == of_entity else {"$or": [of_alarm, of_entity | {"alerts.0": {"$exists": True}}]}
 
 
 def stored_field(name: str) -> str | None:

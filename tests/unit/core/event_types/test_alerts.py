@@ -1,7 +1,7 @@
 """Several alerts of one entity form one alarm, with the state of the worst firing alert."""
 
 from canopsis.core.alarms.alarm import Alert
-from canopsis.core.event_types.alerts import MAX_ALERTS
+from canopsis.core.alarms.alert_overflow import MAX_ALERTS
 from canopsis.core.lifecycle import UNPUBLISHED_FIELDS, can_skip_lifecycle
 from canopsis.core.lifecycle.timers import due_events
 from tests.support.core_samples import LATER, NOW, RULES, alarm_after, apply, check, steps_of
@@ -16,7 +16,10 @@ BOTH = alarm_after(alert("a", 2, 0, "e1"), alert("b", 1, 5, "e2"))
 
 def test_resolving_one_alert_leaves_the_other_active():
     assert (BOTH.state, BOTH.output) == (2, "a")
-    assert BOTH.alerts == [Alert("a", 2, "a"), Alert("b", 1, "b")]
+    assert [(firing.fingerprint, firing.state, firing.started) for firing in BOTH.alerts] == [
+        ("a", 2, NOW),
+        ("b", 1, NOW + 5),
+    ]
     less = alarm_after(alert("a", 0, 10, "e3", "a is over"), alarm=BOTH)
     assert (less.state, less.status, less.output, steps_of(less)[-1]) == (1, 1, "b", ("statedec", 1))
     over = alarm_after(alert("b", 0, 20, "e4", "b is over"), alarm=less)
@@ -28,22 +31,39 @@ def test_an_unknown_state_is_worse_than_a_warning():
     assert (found.state, found.output) == (3, "b")
 
 
-def test_added_alert_without_visible_effect_is_stored_but_not_published():
+def test_a_milder_alert_that_joins_is_recorded_and_published():
     change = apply(alert("c", 1, 10, "e3"), BOTH, RULES)
-    assert change.steps == ()
+    assert [(step.type, step.message) for step in change.steps] == [("newalert", "c")]
+    assert [changed.fingerprint for changed in change.alerts] == ["c"]
+
+
+def test_an_unchanged_repeat_of_an_alert_only_records_its_time():
+    change = apply(alert("b", 1, 10, "e3"), BOTH, RULES)
+    assert (change.steps, change.alerts, change.alarm.alerts[1].last_seen) == ((), None, NOW + 10)
     assert change.fields <= UNPUBLISHED_FIELDS
-    assert [each.fingerprint for each in change.alarm.alerts] == ["a", "b", "c"]
 
 
-def test_an_unchanged_repeat_of_an_alert_skips_full_alarm_processing():
-    assert can_skip_lifecycle(alert("b", 1, 10, "e3"), BOTH, RULES, LATER)
-    assert not can_skip_lifecycle(alert("b", 0, 10, "e3"), BOTH, RULES, LATER)
-    assert not can_skip_lifecycle(alert("c", 1, 10, "e3"), BOTH, RULES, LATER)
-
-
-def test_check_without_a_fingerprint_replaces_all_alerts():
+def test_an_ok_without_a_key_ends_only_the_alerts_of_its_own_source():
     assert alarm_after(check(0, 10, "e3"), alarm=BOTH).alerts == []
-    assert alarm_after(check(1, 10, "e3"), alarm=BOTH).state == 1
+    assert can_skip_lifecycle(check(0, 10, "e3", connector="ping"), BOTH, RULES, LATER)
+    assert alarm_after(check(0, 10, "e3", connector_name="other"), alarm=BOTH).alerts == BOTH.alerts
+
+
+def test_checks_without_a_key_are_one_more_alert():
+    assert alarm_after(check(1, 10, "e3"), alarm=BOTH).state == 2
+    mixed = alarm_after(check(2, 0, "e1", "no ping"), alert("a", 2, 5, "e2"), alert("a", 0, 6, "e3"))
+    assert (mixed.state, mixed.output) == (2, "no ping")
+    assert alarm_after(check(2, 0, "e1"), alert("never fired", 0, 5, "e2")).state == 2
+
+
+def test_another_tool_with_the_same_key_does_not_end_an_alert():
+    assert alarm_after(alert("a", 0, 10, "e3", connector="other"), alarm=BOTH).state == 2
+
+
+def test_an_alarm_has_the_tags_of_the_alerts_that_fire_now():
+    both = alarm_after(alert("a", 1, 0, "e1", tags=["mild"]), alert("b", 2, 5, "e2", tags=["bad"]))
+    assert both.tags == ["mild", "bad"]
+    assert alarm_after(alert("a", 0, 6, "e3"), alarm=both).tags == ["bad"]
 
 
 def test_alert_expires_unless_it_is_resent():
@@ -68,6 +88,11 @@ def test_alarm_stored_without_fingerprints_recovers_when_its_alert_resolves():
     assert alarm_after(alert("a", 0, 5, "e2"), alarm=old).state == 0
 
 
-def test_only_the_newest_alerts_are_kept_beyond_the_limit():
-    found = alarm_after(*(alert(f"a{number}", 1, number / 100, f"e{number}") for number in range(MAX_ALERTS + 5)))
-    assert [found.alerts[0].fingerprint, len(found.alerts)] == ["a5", MAX_ALERTS]
+def test_alerts_beyond_the_limit_are_counted_and_fire_until_their_own_recovery():
+    keys = [f"a{number}" for number in range(MAX_ALERTS + 5)]
+    full = alarm_after(*(alert(key, 1, 0, f"fire-{key}") for key in keys), alert(keys[-1], 1, 1, "repeat"))
+    assert (len(full.alerts), sum(firing.count for firing in full.alerts)) == (MAX_ALERTS + 1, len(keys))
+    last = keys.pop(-2)
+    one_left = alarm_after(*(alert(key, 0, 2, f"end-{key}") for key in keys), alarm=full)
+    assert one_left.state == 1
+    assert alarm_after(alert(last, 0, 3, "last"), alarm=one_left).state == 0

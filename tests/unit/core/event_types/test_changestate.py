@@ -20,9 +20,15 @@ def test_checks_do_not_change_a_locked_state():
 
 
 def test_setting_the_current_state_also_locks_it():
-    same = alarm_after(act(ChangeState, 5, "s1", state=1), check(3, 10, "e2"), alarm=ALARM)
-    assert steps_of(same) == [("stateinc", 1), ("statusinc", 1), ("changestate", 1)]
-    assert same.state == 1
+    same = alarm_after(check(2, 0, "e1"), act(ChangeState, 5, "s1", state=2), check(1, 10, "e2"))
+    assert steps_of(same) == [("stateinc", 2), ("statusinc", 1), ("changestate", 2)]
+    assert same.state == 2
+
+
+@pytest.mark.parametrize("chosen", [0, 1])
+def test_a_state_worse_than_the_operator_saw_unlocks_the_state(chosen):
+    worse = alarm_after(act(ChangeState, 5, "s1", state=chosen), check(2, 10, "e2"), alarm=ALARM)
+    assert (worse.state, worse.state_lock) == (2, None)
 
 
 def test_ok_check_unlocks_the_state():
@@ -38,7 +44,7 @@ def test_a_failing_check_skips_full_processing_while_the_state_is_manually_locke
 
 
 def test_state_set_to_ok_ignores_later_failing_checks():
-    over = alarm_after(act(ChangeState, 5, "s1", state=0), check(2, 10, "e2"), alarm=ALARM)
+    over = alarm_after(act(ChangeState, 5, "s1", state=0), check(1, 10, "e2"), alarm=ALARM)
     assert (over.state, over.status) == (0, 0)
     assert over.wake_at == NOW + 5 + RULES.resolve_delay
 

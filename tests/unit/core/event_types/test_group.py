@@ -4,10 +4,10 @@ import msgspec
 import pytest
 
 from canopsis.core.alarms.alarm import SYSTEM, Cause, Followers
+from canopsis.core.alarms.alert_updates import NEW_ALERT
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.ack import Ack
-from canopsis.core.event_types.alerts import NEW_ALERT
 from canopsis.core.event_types.group import Group, Ungroup
 from canopsis.core.event_types.regroup import GroupMembership, Regroup, open_as_follower
 from canopsis.core.event_types.snooze import Snooze

@@ -14,6 +14,7 @@ from canopsis.core.event_types.changestate import ChangeState
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.resolve import resolve_due
 from canopsis.core.events.event import Event
+from canopsis.core.status import WEIGHTS
 from tests.support.core_samples import NOW, TYPES, act, apply, check
 
 ACTIONS = [kind for kind in TYPES if kind is not Check]
@@ -110,6 +111,8 @@ class AlarmMachine(RuleBasedStateMachine):
         if type(event) is Check:
             assert event.timestamp >= before.last_event
             locked = before.state_lock is not None and event.state != 0
+            if locked:
+                locked = WEIGHTS[event.state] <= max(WEIGHTS[before.state], WEIGHTS[before.mark_states["state_lock"]])
             assert alarm.state == (before.state if locked else event.state)
         else:
             assert alarm.state == (event.state if isinstance(event, ChangeState) else before.state)

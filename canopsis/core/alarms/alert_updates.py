@@ -1,0 +1,196 @@
+"""Applies a source's report to the alerts of an alarm, and derives the alarm's state, tags and marks from them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from msgspec import structs
+
+from canopsis.core.alarms import alert_overflow
+from canopsis.core.alarms.alarm import MUTING_MARKS, Alarm, Alert, AlertMark, Mark, MutingMark, SnoozeMark
+from canopsis.core.alarms.alerts import combined_tags, firing_alerts, rank_priority, worst
+from canopsis.core.alarms.change import Draft, speaker, truncate_message
+from canopsis.core.alarms.labels import combined_labels
+from canopsis.core.status import WEIGHTS
+
+NEW_ALERT, ALERT_END = "newalert", "alertend"
+"""The types of the history steps for an alert that begins or ends while the alarm goes on."""
+
+REPLICA_TOLERANCE = 90.0
+"""Seconds by which two replicas of a source may disagree about the start of one alert."""
+
+
+class AlertUpdate(NamedTuple):
+    """The result of a source's report.
+
+    Attributes:
+        alerts: The alerts that fire afterwards.
+        is_new: Whether the report is a new alert.
+        is_worse: Whether it raises the state or the priority of a known alert.
+    """
+
+    alerts: list[Alert]
+    is_new: bool = False
+    is_worse: bool = False
+
+
+def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new: bool) -> AlertUpdate:
+    """Apply a check, given as the alert that it reports. ``has_start`` is whether its source sent the start."""
+    alerts = [] if alarm is None else reported_alerts(alarm)
+    known = next((alert for alert in alerts if _is_same_alert(alert, report)), None)
+    if entry := alert_overflow.find_entry(alerts, report):
+        is_new = is_new or (has_start and _has_started_again(entry, report, last_seen=entry.last_seen))
+        if report.state == entry.state and not is_new and not _is_worse(report, entry):
+            return AlertUpdate(_replace(alerts, entry, alert_overflow.extend_expiry(entry, report)))
+        alerts = _replace(alerts, entry, alert_overflow.remove_member(entry, report))
+
+    if not report.state:
+        return AlertUpdate([alert for alert in alerts if alert is not known and not _ends_with_source(alert, report)])
+    if alarm is None or known is None:
+        if report.fingerprint and not alert_overflow.has_room(alerts):
+            known, report = alert_overflow.add_member(alerts, report)
+        return AlertUpdate(_replace(alerts, known, report), is_new=True)
+
+    if is_new or (has_start and _has_started_again(known, report, last_seen=known.last_seen or alarm.last_event)):
+        renewed = structs.replace(
+            report,
+            occurrence=known.occurrence + 1,
+            state_since=_state_since(known, report),
+            marks=tuple(mark for mark in _remaining_marks(known, report) if mark.kind == "snooze"),
+            pending_until=known.pending_until,
+        )
+        return AlertUpdate([*(alert for alert in alerts if alert is not known), renewed], is_new=True)
+
+    repeated = structs.replace(
+        report,
+        tags=report.tags or known.tags,
+        started=report.started if has_start and not known.last_seen else known.started,
+        since=known.since,
+        state_since=_state_since(known, report),
+        occurrence=known.occurrence,
+        marks=_remaining_marks(known, report),
+        maintenance=known.maintenance,
+        pending_until=known.pending_until,
+    )
+    if report.fingerprint and not has_start and report.ends is None:
+        # Nothing shows that this trigger is still the false alarm that was cancelled.
+        repeated = repeated.without_mark("cancel")
+    return AlertUpdate(_replace(alerts, known, repeated), is_worse=_is_worse(report, known))
+
+
+def reported_alerts(alarm: Alarm) -> list[Alert]:
+    """Return the firing alerts as their sources left them. A lack of events is not one of them."""
+    if alarm.silence is not None:
+        alarm = structs.replace(alarm, state=alarm.silence.state, output=alarm.silence.output, state_lock=None)
+    return firing_alerts(alarm)
+
+
+def _is_same_alert(alert: Alert, report: Alert) -> bool:
+    if not alert.last_seen:
+        # Earlier releases stored no source with an alert, and the first of them no key either.
+        return alert.fingerprint in ("", report.fingerprint)
+    return alert.fingerprint == report.fingerprint and alert.id == report.id
+
+
+def _ends_with_source(alert: Alert, ok: Alert) -> bool:
+    has_same_source = (alert.connector, alert.connector_name) == (ok.connector, ok.connector_name)
+    return not ok.fingerprint and has_same_source and alert.last_seen <= ok.last_seen
+
+
+def _has_started_again(known: Alert, report: Alert, *, last_seen: float) -> bool:
+    # Some sources round the start down to the second.
+    return report.started >= int(last_seen) and report.started > known.started + REPLICA_TOLERANCE
+
+
+def _state_since(known: Alert, report: Alert) -> float:
+    return known.state_since if known.state == report.state else report.state_since
+
+
+def _is_worse(report: Alert, seen: Alert | AlertMark) -> bool:
+    is_more_urgent = 0 < rank_priority(seen.priority) < rank_priority(report.priority)
+    return is_more_urgent or WEIGHTS[report.state] > WEIGHTS[seen.state]
+
+
+def _remaining_marks(known: Alert, report: Alert) -> tuple[AlertMark, ...]:
+    if not _is_worse(report, known):
+        return known.marks
+    return tuple(mark for mark in known.marks if mark.keep_if_worse or not _is_worse(report, mark))
+
+
+def _replace(alerts: Sequence[Alert], old: Alert | None, new: Alert) -> list[Alert]:
+    if old is None:
+        return [*alerts, new]
+    return [new if alert is old else alert for alert in alerts if alert is not old or new.state]
+
+
+def store_alerts(draft: Draft, alerts: list[Alert], *, reason: str = "") -> None:
+    """Give an alarm these alerts, and the state, tags and marks that follow from them.
+
+    The alarm has a mark only while all its alerts do. ``reason`` is the history's text for a mark that it loses.
+    """
+    alarm, shown = draft.alarm, worst(alerts)
+    lacking = [kind for kind in MUTING_MARKS if getattr(alarm, kind) and not _covers_all(alarm, kind, alerts)]
+    if draft.now_has("silence") is None:
+        draft.settle(0 if shown is None else shown.state, ended=dict.fromkeys(lacking, reason))
+    else:
+        draft.end_marks(dict.fromkeys(lacking, reason))
+
+    for kind in MUTING_MARKS:
+        if getattr(alarm, kind) is None:
+            _raise_mark_to_alarm(draft, kind, alerts)
+        elif draft.now_has(kind) is None and (kind not in lacking or kind in alarm.with_cause):
+            alerts = [alert.without_mark(kind) for alert in alerts]
+    draft.set(alerts=alerts, alert_labels=combined_labels(alerts, alarm.alert_labels))
+    if alerts:
+        draft.set(tags=list(dict.fromkeys((*combined_tags(alerts), *alarm.entity_tags))))
+
+
+def show_worst_alert(draft: Draft, alerts: Sequence[Alert], *, ended_text: str) -> None:
+    """Set an alarm's output after alerts have expired or were resolved. ``ended_text`` is used if none is left."""
+    alarm, shown = draft.alarm, worst(alerts)
+    state, output = (0, ended_text) if shown is None else (shown.state, shown.output)
+    if (silence := draft.now_has("silence")) is not None:
+        draft.set(silence=structs.replace(silence, state=state, output=output))
+    elif output != truncate_message(alarm.output):
+        draft.set(output=output, long_output="")
+
+
+def record_ended_alerts(draft: Draft, alerts: Sequence[Alert]) -> None:
+    """Add a history step for each alert that has ended. The end of the last one is the alarm's own recovery."""
+    if 0 < len(alerts) < len(draft.alarm.alerts):
+        left = {alert.id for alert in alerts}
+        for alert in firing_alerts(draft.alarm):
+            if alert.id not in left:
+                draft.step(ALERT_END, speaker(draft.event), alert.state, alert.output)
+
+
+def _covers_all(alarm: Alarm, kind: MutingMark, alerts: Sequence[Alert]) -> bool:
+    unmarked = {alert.id for alert in alerts if alert.find_mark(kind) is None}
+    if kind == "snooze" and unmarked:
+        # The operator chose a time, so a snooze also covers the return of its alerts after OK.
+        returned = unmarked.difference(alert.id for alert in firing_alerts(alarm))
+        unmarked -= returned if alarm.snoozed_alerts is None else returned.intersection(alarm.snoozed_alerts)
+    return not unmarked
+
+
+def _raise_mark_to_alarm(draft: Draft, kind: MutingMark, alerts: Sequence[Alert]) -> None:
+    marks = [mark for alert in alerts if alert.marks and (mark := alert.find_mark(kind))]
+    if not alerts or len(marks) < len(alerts):
+        return
+    first = min(marks, key=lambda mark: mark.t)
+    until = min((mark.until for mark in marks if mark.until is not None), default=None)
+    state = max((mark.state for mark in marks), key=WEIGHTS.__getitem__)
+    draft.set(mark_states=draft.now_has("mark_states") | {kind: state})
+    value = draft.now_has("state")
+    if kind == "snooze":
+        snooze = SnoozeMark(first.author, first.message, first.t, until or draft.t)
+        draft.set(snooze=snooze, snoozed_alerts=[alert.id for alert in alerts])
+        value = int(snooze.until)
+    else:
+        draft.set(**{kind: Mark(first.author, first.message, first.t)})
+    if kind == "ack":
+        draft.set(ack_expires=until, ack_until_ok=all(mark.keep_if_worse for mark in marks))
+    draft.step(kind, first.author, value, "This now covers all firing alerts.")
+    if kind == "cancel":
+        draft.follow_status()
