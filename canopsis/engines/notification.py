@@ -119,9 +119,10 @@ def _queue_messages(routing: Routing, alert: Alert, effects: Effects, now: float
     for rule in routing.send_now:
         outbox = effects.write.setdefault(notifications.COLLECTION, [])
         queued_at = now + len(outbox) * notifications.ORDER_STEP
+        snapshot = routing.snapshots.get(rule.rule.id, alert)
         is_watched = rule.rule.id in routing.change.queued
         outbox.append(
-            notifications.build_insert(rule.rule.id, alert, rule.act.tells(alert), queued_at, watched=is_watched)
+            notifications.build_insert(rule.rule.id, snapshot, rule.act.tells(snapshot), queued_at, watched=is_watched)
         )
 
 

@@ -12,6 +12,7 @@ A change of an alarm passes through these modules, in this order:
 8. ``ladders`` sends the messages for a person over the channels that they have chosen.
 9. ``rendering`` builds the text of each message when it leaves the outbox.
 
+``alert_clock`` tracks each alert of an alarm, and ``alert_problems`` hands those that are due to step 3.
 ``manual_pages`` adds the pages that operators ask for.
 
 A *notice* is the stored state of one rule for one alarm. A *follower* is an alarm grouped under another, its *cause*.

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.message_status import worst_state
@@ -36,4 +37,4 @@ def _alerts_to_match(alarm: Alarm) -> Iterator[dict[str, Any]]:
     states = {alarm.state, worst_state(alert)}
     if STATES.index("unknown") in states:
         states.add(STATES.index("critical"))
-    return (alert | {"state": state} for state in states)
+    return ({**subject, "state": state} for subject in subjects_of(alert) for state in {*states, subject["state"]})

@@ -5,6 +5,32 @@ from __future__ import annotations
 import msgspec
 
 from canopsis.core.notifications.context import PageRequest
+from canopsis.core.notifications.verdicts import Verdict
+
+
+class AlertMatch(msgspec.Struct, frozen=True, array_like=True):
+    """One alert after a change, with the rules that match it. State 0 means that it has ended.
+
+    Attributes:
+        rules: The rules that match it with the team of its entity.
+        team_rules: Those that match it with its own ``team``.
+        since, occurrence, count: As in ``Alert``.
+        urgency: The rank of its priority.
+        is_resolved: Whether a person ended it.
+    """
+
+    id: str
+    state: int
+    rules: tuple[str, ...] = ()
+    team: str = ""
+    team_rules: tuple[str, ...] = ()
+    since: float = 0.0
+    occurrence: int = 0
+    urgency: int = 0
+    text: str = ""
+    mute: Verdict | None = None
+    count: int = 1
+    is_resolved: bool = False
 
 
 class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
@@ -23,6 +49,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
         is_muted: Whether a person, a window or a delay rule muted the alarm after this change.
         opened_on: The id of the alarm's entity, if this change opened the alarm.
         request: Whom an operator asked to notify with this change.
+        alerts: The alerts that began, changed or ended.
     """
 
     alarm_id: str
@@ -39,6 +66,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     is_muted: bool = False
     opened_on: str = ""
     request: PageRequest | None = None
+    alerts: tuple[AlertMatch, ...] = ()
 
     def matches(self, rule_id: str) -> bool:
         """Whether the alarm matched a rule's pattern after this change."""

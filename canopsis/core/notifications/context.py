@@ -29,6 +29,7 @@ Occasion = Literal[
     "reminder",  # The rule's `repeat` has passed.
     "resumed",  # An acknowledgement, a snooze or a window ended, or the problem came back.
     "new_followers",  # Alarms joined the group, or got worse, after the last message about it or its acknowledgement.
+    "new_alerts",  # Alerts joined the alarm, or got worse, after the recipient's last page.
     "left_group",  # The alarm is still active, although its cause no longer explains it.
     "stayed_down",  # A flapping alarm has stopped changing, and is not OK.
     "group_grew",  # The group under a flapping cause has grown several times larger.
@@ -75,6 +76,9 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
         new_followers: How many alarms joined the group, or got worse, after its root cause was acknowledged.
         former_cause: The name of the root-cause alarm that this alarm is no longer grouped under.
         late_followers: The names of the first few alarms that joined the group long after the last message about it.
+        alerts: The ids of the firing alerts that it pages for, the new ones first.
+        new_alerts: How many alerts are new or worse since the recipient's last page, including those that ended.
+        ended_alerts: The texts of the alerts that were due for a page, and ended before one named them.
         resumed_after: Why the rule had stopped paging, as a reason code such as ``snoozed`` or ``ok``.
         resumed_because: What ended an acknowledgement, a snooze or a cancellation, as the alarm's history has it.
         past: Set if the message reports a problem that is already over.
@@ -97,6 +101,9 @@ class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     new_followers: int = 0
     former_cause: str = ""
     late_followers: tuple[str, ...] = ()
+    alerts: tuple[str, ...] = ()
+    new_alerts: int = 0
+    ended_alerts: tuple[str, ...] = ()
     resumed_after: str = ""
     resumed_because: str = ""
     past: PastProblem | None = None

@@ -14,6 +14,7 @@ from msgspec import structs
 
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
+from canopsis.core.notifications.alert_problems import name_alerts
 from canopsis.core.notifications.context import CAME_BACK_AFTER, MessageContext, Occasion
 from canopsis.core.notifications.directory import Audience, Destination
 from canopsis.core.notifications.happenings import ESCALATED, REPEATED, STATE_WORDS
@@ -52,6 +53,9 @@ RECURRING_STAYED_DOWN_AFTER = 660.0
 
 This must be less than the 15 minutes after which the safety check reports a critical alarm without a recent page.
 """
+
+ALERT_SUMMARY_INTERVAL = 300.0
+"""Seconds between two pages to one destination about alerts that have joined an alarm."""
 
 MIN_GROUP_GROWTH = 5
 MIN_GROWTH_INTERVAL = 60.0
@@ -103,6 +107,9 @@ class Escalator:
         self._owners = run.owners or ()
         self._severity = max(problem.severity for problem in problems)
         self._last_joined_at = max(problem.joined_at for problem in problems)
+        self._news_times = {problem.news_at for problem in problems} if notice.alerts else {0.0}
+        self._news_at = max(self._news_times)
+        """When the newest alert joined or got worse."""
         is_alarm_due = any(problem.alarm_id == notice.alarm_id for problem in problems)
         self._began_at = notice.began_at if is_alarm_due else 0.0
         """When the alarm's own problem began. Followers can keep an escalation going from one problem to the next."""
@@ -141,8 +148,9 @@ class Escalator:
                 self.notice.wake_by(fallback.valid_until)
                 audiences.append(fallback)
                 for destination in fallback.destinations.values():
-                    if self._occasion_for(destination, step=0) == "stayed_down":
-                        self._page(destination, fallback, occasion="stayed_down")
+                    occasion = self._occasion_for(destination, step=0)
+                    if occasion is not None and occasion in ("stayed_down", "new_alerts"):
+                        self._page(destination, fallback, occasion=occasion)
 
         if self.run.escalates:
             self._send_reminders(audiences)
@@ -169,6 +177,7 @@ class Escalator:
         """Save the escalation's current recipients, and add details such as who is paged next to its new messages."""
         run = self.run
         run.audience = list(self._responsible)
+        run.bystanders = tuple(name for name in run.audience if name not in self._counting)
         if run.used_fallback:
             # They keep their pages, so that the next gap in the rota does not wake them again.
             fallback = self._resolve(self._situation.directory.fallback)
@@ -180,11 +189,6 @@ class Escalator:
         for message in self._messages:
             message.context = self._complete_context(message)
 
-    @property
-    def reports_worse(self) -> bool:
-        """Whether the rule pages again when the state gets worse."""
-        return _GOT_WORSE in self.rule.on
-
     def unreported_problems(self) -> list[Problem]:
         """Return the alarms that no delivered page covers, for example because they got worse after it was sent."""
         recipients = (self.notice.find_recipient(name) for name in self._counting)
@@ -194,7 +198,9 @@ class Escalator:
     def _covers(self, page: Page, problem: Problem) -> bool:
         if problem.alarm_id == self.notice.alarm_id and page.at < self._valid_from:
             return False
-        return problem.severity <= page.severity and page.covers_joining(problem.joined_at)
+        return (
+            problem.severity <= page.severity and problem.news_at <= page.at and page.covers_joining(problem.joined_at)
+        )
 
     # Who needs a page
 
@@ -239,16 +245,29 @@ class Escalator:
                 return "handover" if destination.via_rota else "problem"
             return "escalation" if step else self.run.occasion
         if not self.run.escalates:
-            return None
+            return "new_alerts" if self._is_summary_due(destination.name, page) else None
         if page.step < step:
             return "escalation"
-        if page.at < self._began_at or (page.severity < self._severity and self.reports_worse):
+        if page.at < self._began_at or (page.severity < self._severity and self.rule.reports_worse):
             return "worse"
         if not page.covers_joining(self._last_joined_at):
             return "new_followers"
+        if self._is_summary_due(destination.name, page):
+            return "new_alerts"
         if self._is_back_for_good and page.at < self._situation.alarm.created:
             return "stayed_down"
         return self._flapping_occasion(page) if self.run.flapping else None
+
+    def _is_summary_due(self, name: str, page: Page) -> bool:
+        """Whether to name the alerts that joined after a page. The first is named at once, and later ones together."""
+        if page.at >= self._news_at:
+            return False
+        named_at = max(recipient.alerts_named_at for recipient in self._situation.recipients_named(name))
+        # If another rule has named them, this one shares that page.
+        if named_at >= self._news_at or self._now >= named_at + ALERT_SUMMARY_INTERVAL:
+            return True
+        self.notice.wake_by(named_at + ALERT_SUMMARY_INTERVAL)
+        return False
 
     def _reuse_page(self, name: str, step: int) -> Page | None:
         """Adopt and return an earlier page about the cause, if it covers the followers that are newly due under it."""
@@ -341,7 +360,9 @@ class Escalator:
             # One message serves all the steps and runs that come due together.
             page = structs.replace(recipient.page, step=step)
             self._mark_as_fallback(page, occasion)
-        elif (other := self._page_of_other_rule(destination.name, is_first=not recipient.is_current)) is not None:
+        elif (
+            other := self._page_of_other_rule(destination.name, occasion, is_first=not recipient.is_current)
+        ) is not None:
             page = structs.replace(other, step=step, shared=True)
             if self.run.started_at == self._now:
                 self.run.reminded_at = min(self.run.reminded_at, page.at)
@@ -349,6 +370,8 @@ class Escalator:
             self.notice.record(self._now, Verdict("twice", destination.name))
         else:
             context = self._context_for(occasion, recipient)
+            if self.notice.alerts:
+                context = self._name_alerts(context, recipient)
             happened, event_id = self._words_for(context, recipient)
             message = self._situation.queue(
                 self.notice,
@@ -375,6 +398,14 @@ class Escalator:
         elif not recipient.is_current:
             recipient.delivered = None
         recipient.page, recipient.is_current = page, True
+
+    def _name_alerts(self, context: MessageContext, recipient: Recipient) -> MessageContext:
+        page = recipient.page
+        if page is not None and page.at < self._news_at and context.occasion in ("new_alerts", "worse"):
+            recipient.alerts_named_at = self._now
+        alert_ids = {problem.alert_id for problem in self.problems}
+        paged_at = 0.0 if recipient.delivered is None else recipient.delivered.at
+        return name_alerts(context, self._situation, alert_ids=alert_ids, paged_at=paged_at)
 
     def _mark_as_fallback(self, page: Page, occasion: Occasion) -> None:
         """If a newly queued page also goes to a fallback recipient, make it say that nobody else was reached."""
@@ -403,16 +434,18 @@ class Escalator:
         is_new = any(message.id == page.notification_id for message in self._situation.messages)
         return is_new and page.severity >= self._severity
 
-    def _page_of_other_rule(self, name: str, *, is_first: bool) -> Page | None:
+    def _page_of_other_rule(self, name: str, occasion: Occasion, *, is_first: bool) -> Page | None:
         """Return a page that another rule sent to the destination ``name``, if a new page would duplicate it."""
         for other in self._situation.notices:
             recipient = None if other is self.notice else other.find_recipient(name)
             page = None if recipient is None else recipient.page
             if recipient is None or page is None:
                 continue
-            if page.shared or page.is_past or page.result is DeliveryResult.FAILED:
+            if page.shared or page.is_past or page.result is DeliveryResult.FAILED or page.at < self._news_at:
                 continue
             if not self.run.escalates or self._was_paged_in_this_round(page):
+                return page
+            if occasion == "new_alerts" and page.severity >= self._severity:
                 return page
             is_recent = page.at >= self._valid_from and self._now < page.at + DUPLICATE_WINDOW
             if is_first and is_recent and recipient.is_current and page.severity >= self._severity:
@@ -487,7 +520,9 @@ class Escalator:
             if page is None:
                 continue
             delivered = self.notice.ensure_recipient(name).delivered
-            if delivered is not None and self._is_sufficient(delivered, step):
+            # Alerts that joined after the last page only wait for the next summary.
+            named_until = max((at for at in self._news_times if at <= page.at), default=0.0)
+            if delivered is not None and delivered.at >= named_until and self._is_sufficient(delivered, step):
                 return Reach.REACHED
             if self._is_in_flight(page):
                 reach = Reach.IN_FLIGHT
@@ -498,7 +533,7 @@ class Escalator:
             return True
         if delivered.at < self._valid_from:
             return False
-        reports_severity = delivered.severity >= self._severity or not self.reports_worse
+        reports_severity = delivered.severity >= self._severity or not self.rule.reports_worse
         return reports_severity and delivered.step >= step and delivered.covers_joining(self._last_joined_at)
 
     def _is_in_flight(self, page: Page) -> bool:
@@ -581,4 +616,6 @@ class Escalator:
         """The severity that a message reports: the worst among the alarm and the alarms grouped under it."""
         alarm = self._situation.alarm
         follower_state = 0 if alarm.followers is None else alarm.followers.state
-        return max(self._severity, WEIGHTS[alarm.state], WEIGHTS[follower_state])
+        # The alarm's state can be that of another team's alert.
+        own_state = 0 if len(alarm.alerts) > 1 and self.notice.alerts else alarm.state
+        return max(self._severity, WEIGHTS[own_state], WEIGHTS[follower_state])

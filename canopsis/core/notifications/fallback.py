@@ -71,21 +71,22 @@ def _uncovered_alarms(
     """
     if escalator.reach in by:
         return set()
-    alarm_ids = {problem.alarm_id for problem in escalator.unreported_problems()}
+    unreported = {(problem.alarm_id, problem.alert_id) for problem in escalator.unreported_problems()}
     if escalator.names_people:
-        return alarm_ids
+        return {alarm_id for alarm_id, _ in unreported}
 
-    alarm_ids -= situation.taken_over
     for other in escalators:
         # A rule with a notifier often feeds a program. It cannot stand in for a rule that pages people.
         # Nor can a page by hand, which may have gone to anybody.
         can_stand_in = other.rule.mode is Mode.PAGING or escalator.rule.mode is Mode.EVERY_CHANGE
         if other.reach in by and can_stand_in and other.run.request is None:
             # A rule that does not report a worse state has not reached anybody with it.
-            needs_present_state = escalator.reports_worse or escalator.notice.began_at > other.notice.began_at
-            is_outdated = other.reach is Reach.REACHED and needs_present_state and not other.reports_worse
+            needs_present_state = escalator.rule.reports_worse or escalator.notice.began_at > other.notice.began_at
+            is_outdated = other.reach is Reach.REACHED and needs_present_state and not other.rule.reports_worse
             outdated = other.unreported_problems() if is_outdated else ()
-            alarm_ids.difference_update(problem.alarm_id for problem in other.problems if problem not in outdated)
+            for problem in (problem for problem in other.problems if problem not in outdated):
+                unreported -= {(problem.alarm_id, problem.alert_id), (problem.alarm_id, None)}
+    alarm_ids = {alarm_id for alarm_id, _ in unreported} - situation.taken_over
 
     # If another rule pages for this alarm through its cause, the escalation of the cause decides.
     if any(each.problem is not None and each.problem.muting is Muting.NONE for each in situation.notices):

@@ -18,13 +18,13 @@ MANUAL_PAGE_LEAD = 420.0
 END_OF_HOURS_MARGIN = 15.0
 """Seconds before the end of a rule's hours at which a page stops waiting for a cause or a repair."""
 
-_OPERATOR_MARKS = {"cancel": "cancelled", "ack": "acknowledged", "snooze": "snoozed"}
+OPERATOR_MARKS = {"cancel": "cancelled", "ack": "acknowledged", "snooze": "snoozed"}
 
-MUTES = frozenset({"maintenance", "pending", *_OPERATOR_MARKS.values()})
+MUTES = frozenset({"maintenance", "pending", *OPERATOR_MARKS.values()})
 """The reason codes for deliberate muting: an operator's action, a maintenance window or a delay rule."""
 
 
-_MUTING_FIELDS = ("maintenance", "pending_until", *_OPERATOR_MARKS)
+_MUTING_FIELDS = ("maintenance", "pending_until", *OPERATOR_MARKS)
 
 
 def is_muted(alert: Alert) -> bool:
@@ -46,7 +46,7 @@ def check_handled(alert: Alert, *, ignore: Collection[str] = ()) -> Verdict | No
 
     ``ignore`` names the actions to disregard, such as ``ack``.
     """
-    for name, reason in _OPERATOR_MARKS.items():
+    for name, reason in OPERATOR_MARKS.items():
         mark = alert.get(name)
         if mark is not None and name not in ignore:
             return Verdict(reason, mark["author"], alert.get("ack_expires") if name == "ack" else mark.get("until"))

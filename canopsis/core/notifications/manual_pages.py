@@ -49,7 +49,7 @@ class ManualEscalator(Escalator):
     def _was_paged_in_this_round(self, page: Page) -> bool:
         return any(message.id == page.notification_id for message in self._messages)
 
-    def _page_of_other_rule(self, name: str, *, is_first: bool) -> None:  # noqa: ARG002
+    def _page_of_other_rule(self, name: str, occasion: Occasion, *, is_first: bool) -> None:  # noqa: ARG002
         return None
 
     def _flapping_occasion(self, page: Page) -> None:  # noqa: ARG002

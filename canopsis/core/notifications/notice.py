@@ -22,6 +22,12 @@ FIRST_LOG_ENTRIES = 10
 COVERS_JOINERS_FOR = 600.0
 """A page about a cause also covers the alarms that join its group within this many seconds."""
 
+RECOVERY_TIME = 300.0
+"""Seconds that a problem must be gone for its return to count as a new problem."""
+
+SINGLE_PAGE = "single-page:"
+"""Added to the owners of an escalation that only has to deliver one page, about ended or acknowledged alerts."""
+
 PRIVATE_RECEIVER = ""
 """The destination name used for a rule that has its own notifier instead of a named receiver."""
 
@@ -75,6 +81,9 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         muted_at: When the notification pipeline first saw it muted.
         progress: How far its escalation had come under an earlier alarm or cause.
         known_to: The destinations that were notified of it or of one of its causes, until it has an escalation.
+        alert_id: Set if the problem is one alert of the alarm that is paged.
+        news_at: Pages from before this time do not cover that alert.
+        other_teams: For a follower, the problems of those of its alerts that have other recipients.
     """
 
     alarm_id: str
@@ -88,6 +97,63 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     muted_at: float = 0.0
     progress: Progress | None = None
     known_to: tuple[str, ...] = ()
+    alert_id: str | None = None
+    news_at: float = 0.0
+    other_teams: tuple[Problem, ...] = ()
+
+
+class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):
+    """The state of one rule for one alert and one responsible team.
+
+    Attributes:
+        team: The alert's own team, or empty for that of its entity.
+        since, break_at, observed_at, matched_state, worst_state, was_due: As in ``Notice``.
+        occurrence, count: As in ``Alert``.
+        urgency: The highest rank that its priority has had.
+        joined_at: When it began to match, or started again.
+        changed_at: The same, or when it last came back, got worse or was unmuted.
+        news_at: Pages from before this time do not cover it.
+        muted_at: When ``mute`` began.
+        is_owed_page: Whether it needs one page despite that mute, which was chosen for several teams' alerts.
+        is_reported: Whether a page that covers it has reached somebody who counts.
+        paged: The destinations that have received a page about it.
+    """
+
+    id: str
+    team: str = ""
+    text: str = ""
+    state: int = 0
+    matched_state: int = 0
+    worst_state: int = 0
+    urgency: int = 0
+    occurrence: int = 0
+    count: int = 1
+    since: float
+    break_at: float | None = None
+    observed_at: float = 0.0
+    joined_at: float = 0.0
+    changed_at: float = 0.0
+    news_at: float = 0.0
+    mute: Verdict | None = None
+    muted_at: float = 0.0
+    is_owed_page: bool = False
+    was_due: bool = False
+    is_reported: bool = False
+    paged: tuple[str, ...] = ()
+
+    @property
+    def is_firing(self) -> bool:
+        return self.break_at is None
+
+    @property
+    def ends_at(self) -> float:
+        """When its recovery becomes final."""
+        return inf if self.break_at is None else self.break_at + RECOVERY_TIME
+
+    @property
+    def needs_report(self) -> bool:
+        """Whether it was due for a page, and ended before one reached anybody."""
+        return not self.is_firing and self.was_due and not self.is_reported
 
 
 class Page(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -166,6 +232,7 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
         page: The last page that it was sent.
         delivered: The last page that it is known to have received.
         is_current: Whether these pages belong to an escalation that is still going on and still includes it.
+        alerts_named_at: When it was last paged because alerts had joined.
         has_received: Whether it has ever received a page about the alarm.
         unconfirmed: Until then, the ids of the last messages to it. They are withdrawn if the problem ends first.
         incident: The id of an earlier alarm of the same problem, if the destination was first paged about that one.
@@ -181,6 +248,7 @@ class Recipient(msgspec.Struct, kw_only=True, omit_defaults=True):
     delivered: Page | None = None
     is_current: bool = False
     reminded_at: float = 0.0
+    alerts_named_at: float = 0.0
     has_received: bool = False
     unconfirmed: tuple[str, ...] = ()
     incident: str = ""
@@ -218,6 +286,7 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
         reminded_at: The time from which the next reminder is counted.
         paused_at: When its last alarm cleared. None while one is active.
         audience: The destinations that were responsible when the escalation was last processed.
+        bystanders: Those of them whose deliveries do not count, such as a chat room beside a person.
         obstacles: Why some of the responsible people had not been reached at that time.
         unreached_since: Since when the escalation has been trying to reach somebody without success.
         unnotified: Whether its alarms are marked "nobody notified".
@@ -236,12 +305,16 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
     reminded_at: float
     paused_at: float | None = None
     audience: list[str] = msgspec.field(default_factory=list)
+    bystanders: tuple[str, ...] = ()
     obstacles: tuple[Verdict, ...] = ()
     unreached_since: float | None = None
     used_fallback: bool = False
     unnotified: bool = False
     flapping: bool = False
     request: PageRequest | None = None
+
+    def serves(self, owners: tuple[str, ...]) -> bool:
+        return self.owners in (owners, (*owners, SINGLE_PAGE))
 
     @property
     def progress(self) -> Progress | None:
@@ -288,6 +361,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         problem: A summary of this alarm, used to decide whom to page about its group.
         last_cause_id: The id of its root cause when it was last processed, even if it was not due then.
         cause_name: The name of the root cause, kept so that a message can say which group the alarm has left.
+        alerts: The alerts that match the rule, and those that have ended recently or still need a report.
         runs: The active and paused escalations.
         announced: The team, owner and assignee of each escalation that has reached somebody.
         addresses: The addresses of all escalation steps reached so far. Updates go to whoever is on call for them.
@@ -338,6 +412,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     last_cause_id: str = ""
     cause_name: str = ""
 
+    alerts: list[TrackedAlert] = msgspec.field(default_factory=list)
     runs: list[EscalationRun] = msgspec.field(default_factory=list)
     recipients: list[Recipient] = msgspec.field(default_factory=list)
     announced: list[tuple[str, ...]] = msgspec.field(default_factory=list)
@@ -405,6 +480,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         replace = msgspec.structs.replace
         return replace(
             self,
+            alerts=[*map(replace, self.alerts)],
             runs=[replace(run, audience=list(run.audience)) for run in self.runs],
             recipients=[replace(recipient) for recipient in self.recipients],
             announced=list(self.announced),

@@ -9,6 +9,7 @@ from typing import Any
 from msgspec import structs, to_builtins
 
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
+from canopsis.core.alarms.alerts import firing_alerts, subjects_of_alert
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.context import NO_CONTEXT, MessageContext, with_context
@@ -63,7 +64,13 @@ class OutgoingMessage:
         else:
             kind = "changed"
         change = {"kind": kind, "event_id": self.event_id, "timestamp": now, "steps": to_builtins(steps)}
-        return with_context(snapshot_alert(alarm) | change | {"people": list(self.people)}, self.context)
+        snapshot = snapshot_alert(alarm)
+        for alert in firing_alerts(alarm) if self.context.alerts and len(alarm.alerts) > 1 else ():
+            if alert.id == self.context.alerts[0]:
+                # The alarm may show another team's alert, or one that the recipient already knows.
+                subject = subjects_of_alert(snapshot, alert)[0]
+                snapshot |= {name: subject[name] for name in ("output", "long_output")}
+        return with_context(snapshot | change | {"people": list(self.people)}, self.context)
 
 
 def notification_id(*parts: str) -> str:

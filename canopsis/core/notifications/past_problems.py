@@ -9,11 +9,12 @@ from collections.abc import Iterator, Sequence
 
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.muting import OPENED
+from canopsis.core.notifications.alert_problems import name_alerts
 from canopsis.core.notifications.context import MessageContext, PastProblem
-from canopsis.core.notifications.directory import Destination, owners_of
+from canopsis.core.notifications.directory import Destination
 from canopsis.core.notifications.escalation_and_handover import DELIVERY_TIMEOUT
 from canopsis.core.notifications.happenings import RESOLVED
-from canopsis.core.notifications.notice import DeliveryResult, Notice, Page, Phase, Recipient
+from canopsis.core.notifications.notice import DeliveryResult, Notice, Page, Phase, Recipient, TrackedAlert
 from canopsis.core.notifications.problem_clock import ends_at
 from canopsis.core.notifications.rule import CompiledRule
 from canopsis.core.notifications.situation import Situation
@@ -21,6 +22,8 @@ from canopsis.core.notifications.situation import Situation
 
 def note_if_reported(notice: Notice, situation: Situation) -> None:
     """Set ``notice.is_reported`` if a page about the alarm, or about its root cause, has been delivered."""
+    if notice.alerts and situation.cause_notices:
+        _note_alerts_covered_by_cause(notice, situation)
     if notice.since is None or notice.is_reported:
         return
     joined_at = situation.joined_at(notice) or (0.0 if notice.problem is None else notice.problem.joined_at)
@@ -29,6 +32,16 @@ def note_if_reported(notice: Notice, situation: Situation) -> None:
     about_cause = any(page.covers_joining(joined_at) for page in _delivered_pages(cause_notices))
     # A page about the cause does not cover a follower that had recovered without needing one.
     notice.is_reported = about_alarm or (about_cause and (notice.is_failing or notice.was_due))
+
+
+def _note_alerts_covered_by_cause(notice: Notice, situation: Situation) -> None:
+    for of_cause in (other for other in situation.cause_notices if other.rule == notice.rule):
+        pages = {recipient.name: recipient.delivered for recipient in of_cause.recipients if recipient.delivered}
+        for tracked in (tracked for tracked in notice.alerts if tracked.was_due and not tracked.is_reported):
+            owners, joined_at = set(situation.owners_of_alert(tracked)), max(tracked.joined_at, notice.regrouped)
+            audience = (name for run in of_cause.runs if owners.issuperset(run.owners or ()) for name in run.audience)
+            if paged := [name for name in audience if name in pages and pages[name].covers_joining(joined_at)]:
+                tracked.is_reported, tracked.paged = True, tuple(dict.fromkeys((*tracked.paged, *paged)))
 
 
 def _delivered_pages(notices: Sequence[Notice]) -> Iterator[Page]:
@@ -43,7 +56,8 @@ def begin_report(notice: Notice, situation: Situation) -> None:
     """Schedule an after-the-fact message if an alarm should have paged, but cleared before anybody was reached."""
     if notice.is_failing:
         notice.past = None
-    if notice.is_failing or notice.is_reported or not notice.was_due:
+    needs_report = notice.was_due and not notice.is_reported
+    if notice.is_failing or not (needs_report or (notice.past is None and _unreported_alerts(notice))):
         return
     if notice.phase is Phase.NOTIFYING:
         return  # The pages for its followers name it. A report would replace them, and they would be sent again.
@@ -54,6 +68,17 @@ def begin_report(notice: Notice, situation: Situation) -> None:
     notice.was_due = False
     if not _is_reported_with_cause(notice, situation):
         _begin(notice, past_problem_of(notice), situation)
+    else:
+        _finish_alerts(notice)
+
+
+def _unreported_alerts(notice: Notice) -> list[TrackedAlert]:
+    return [tracked for tracked in notice.alerts if tracked.needs_report]
+
+
+def _finish_alerts(notice: Notice) -> None:
+    for tracked in _unreported_alerts(notice):
+        tracked.was_due = False
 
 
 def _begin(notice: Notice, past: PastProblem, situation: Situation) -> None:
@@ -69,7 +94,7 @@ def _is_reported_with_cause(notice: Notice, situation: Situation) -> bool:
     if cause is None or of_cause is None:
         return False
     # The report must also go to the follower's own team.
-    new_owners = [owner for owner in owners_of(situation.alert) if owner not in of_cause.owners]
+    new_owners = [owner for owner in situation.find_owners(notice.alerts) if owner not in of_cause.owners]
     of_cause.owners += new_owners
     if of_cause.was_due and not of_cause.is_reported:
         return True
@@ -103,7 +128,9 @@ def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) ->
     if notice.past is None or notice.phase is Phase.NOTIFYING:
         return
     # A cause that the rule never matched is reported only to the teams of its followers.
-    owners = notice.owners if notice.since is None else [*owners_of(situation.alert), *notice.owners]
+    owners = notice.owners if notice.since is None else [*situation.find_owners(notice.alerts), *notice.owners]
+    if notice.is_reported and (unreported := _unreported_alerts(notice)):
+        owners = list(situation.find_owners(unreported))
     for addresses in (*(step.to for step in rule.steps), situation.directory.fallback):
         audience = situation.directory.audience(addresses, owners, situation.now)
         pages = {
@@ -119,6 +146,7 @@ def continue_report(notice: Notice, rule: CompiledRule, situation: Situation) ->
             notice.wake_by(deadline)
             return
     notice.past = None
+    _finish_alerts(notice)
 
 
 def cancel_report(notice: Notice) -> list[str]:
@@ -135,6 +163,8 @@ def send_report(notice: Notice, destination: Destination, past: PastProblem, sit
     if page is None:
         happened = (OPENED,) if situation.alarm.open else (OPENED, RESOLVED)
         context = MessageContext(occasion="problem", past=past)
+        if notice.alerts:
+            context = name_alerts(context, situation, alert_ids=(), paged_at=0.0)
         message = situation.queue(notice, destination, happened, context=context, is_page=True)
         page = Page(notification_id=message.id, at=situation.now, severity=0, is_past=True)
     recipient = notice.ensure_recipient(destination.name)

@@ -9,19 +9,16 @@ from __future__ import annotations
 from math import inf
 
 from canopsis.core.alarms.alert_updates import NEW_ALERT
+from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.event_types.regroup import JOIN, LEAVE
 from canopsis.core.notifications import holds
+from canopsis.core.notifications.alert_clock import AlertClocks, is_no_better
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.happenings import PROBLEM_WORDS
-from canopsis.core.notifications.notice import PRIVATE_RECEIVER, Notice, Page
+from canopsis.core.notifications.notice import PRIVATE_RECEIVER, RECOVERY_TIME, Notice, Page
 from canopsis.core.notifications.rule import ActiveRule, Mode
 from canopsis.core.notifications.situation import Situation
-from canopsis.core.status import STATES, WEIGHTS
-
-RECOVERY_TIME = 300.0
-"""Seconds that a problem must be gone for its return to count as a new problem."""
-
-_UNKNOWN = STATES.index("unknown")
+from canopsis.core.status import WEIGHTS
 
 
 def update_clock(notice: Notice, rule: ActiveRule, situation: Situation) -> None:
@@ -33,7 +30,9 @@ def update_clock(notice: Notice, rule: ActiveRule, situation: Situation) -> None
         notice.group_muted_at, notice.group_muted_severity = None, 0
 
     severity = notice.severity
-    for change in situation.changes:
+    has_alerts = situation.alarm.alerts or notice.alerts or any(change.alerts for change in situation.changes)
+    clocks = AlertClocks(notice, rule, situation) if has_alerts and rule.act.mode is Mode.PAGING else None
+    for change in situation.changes if clocks is None else map(clocks.apply_change, situation.changes):
         # If the sender was down, the alarm may have got worse and recovered since the last round.
         if change.state is not None:
             is_muted_with_group = muted_at is not None and notice.worsened_at <= muted_at < change.at
@@ -47,27 +46,28 @@ def update_clock(notice: Notice, rule: ActiveRule, situation: Situation) -> None
             severity = WEIGHTS[change.state]
         _apply_change(notice, rule, change)
 
-    alarm = situation.alarm
+    alarm, alert, now = situation.alarm, situation.alert, situation.now
+    state, are_alerts_muted = (alarm.state, False) if clocks is None else clocks.apply_present()
     has_been_ok = not notice.severity
-    if WEIGHTS[alarm.state] > (0 if has_been_ok else max(notice.severity, notice.group_muted_severity)):
+    if WEIGHTS[state] > (0 if has_been_ok else max(notice.severity, notice.group_muted_severity)):
         notice.worsened_at = alarm.updated
-    notice.severity = WEIGHTS[alarm.state]
+    notice.severity = WEIGHTS[state]
 
-    state, alert, now = alarm.state if alarm.open else 0, situation.alert, situation.now
-    matches = bool(state) and rule.matches(alert)
+    state = state if alarm.open else 0
+    matches = bool(state) and (clocks is not None or any(map(rule.matches, subjects_of(alert))))
     if matches and rule.act.pages_any_match:
         notice.armed = True
     if matches and notice.armed:
         notice.matched_state = state
     elif not (_continues(notice, state, now) and rule.matches({**alert, "state": notice.matched_state})):
         state = 0
-    _observe(notice, rule, failing_state=state, is_muted=holds.is_muted(alert), at=now)
+    _observe(notice, rule, failing_state=state, is_muted=are_alerts_muted or holds.is_muted(alert), at=now)
 
 
 def _apply_change(notice: Notice, rule: ActiveRule, change: AlarmChange) -> None:
     if JOIN in change.words or LEAVE in change.words:
         notice.regrouped = max(notice.regrouped, change.at)
-    if NEW_ALERT in change.words:
+    if NEW_ALERT in change.words and not change.alerts:  # As a worker of an earlier release reports it.
         notice.worsened_at = max(notice.worsened_at, change.at)
     if change.state is None:
         return
@@ -98,12 +98,11 @@ def ends_at(notice: Notice) -> float:
 
 def _continues(notice: Notice, state: int, at: float) -> bool:
     """Whether an alarm that no longer matches the rule still counts as failing, because it got worse or unknown."""
-    is_no_better = state == _UNKNOWN or WEIGHTS[state] > WEIGHTS[notice.matched_state]
-    return is_no_better and notice.matched_state not in (0, state) and at < ends_at(notice)
+    return is_no_better(state, notice.matched_state) and at < ends_at(notice)
 
 
 def _arms(rule: ActiveRule, change: AlarmChange) -> bool:
-    if rule.act.pages_any_match:
+    if rule.act.pages_any_match or (NEW_ALERT in change.words and rule.act.reports_worse):
         return True
     return not (PROBLEM_WORDS & rule.act.on).isdisjoint(change.words)
 

@@ -15,9 +15,17 @@ from canopsis.core.notifications import holds, ladders, manual_pages, past_probl
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.fallback import find_unnotified, page_fallback
-from canopsis.core.notifications.notice import DeliveryResult, Notice, Phase, Problem, alarm_id_of, new_notice
+from canopsis.core.notifications.notice import (
+    RECOVERY_TIME,
+    DeliveryResult,
+    Notice,
+    Phase,
+    Problem,
+    alarm_id_of,
+    new_notice,
+)
 from canopsis.core.notifications.outgoing import OutgoingMessage
-from canopsis.core.notifications.problem_clock import RECOVERY_TIME, ends_at, track_queued_message
+from canopsis.core.notifications.problem_clock import ends_at, track_queued_message
 from canopsis.core.notifications.recurrence import continue_problem, resolution_waits
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule, Mode
 from canopsis.core.notifications.situation import Situation
@@ -25,6 +33,7 @@ from canopsis.core.notifications.state_machine import (
     advance_notice,
     close_notice,
     keeps_own_escalation,
+    observe_alarm,
     release_recipients,
 )
 from canopsis.core.notifications.updates import Updater
@@ -382,10 +391,14 @@ class _Round:
         )
         updaters = [Updater(notice, self._rules.get(notice.rule), situation) for notice in notices]
 
+        # Each rule's decision can depend on the alerts that the other rules track.
+        for notice in notices:
+            self._update_repair(notice, repaired=cause or alarm)
+            observe_alarm(notice, self._rules.get(notice.rule), situation)
         escalators = []
         for notice in notices:
-            followers = self._followers.get(notice.id, {}).values()
-            self._update_repair(notice, repaired=cause or alarm)
+            followers = list(self._followers.get(notice.id, {}).values())
+            followers += [part for problem in followers if problem.other_teams for part in problem.other_teams]
             escalators += advance_notice(notice, self._rules.get(notice.rule), followers, situation)
             if self._repairs and notice.repair and notice.is_failing and self._now < notice.repair.until:
                 notice.wake_by(self._now + REPAIR_POLL_INTERVAL)

@@ -10,13 +10,17 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
 from canopsis.core.alarms.alarm import SYSTEM, TEST_TAG
+from canopsis.core.alarms.alert_updates import NEW_ALERT
+from canopsis.core.alarms.alerts import Subject, read_alerts, subjects_of
 from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.event_types.assign import Assign
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.page import Escalate, PageSomebody
+from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Action, Event, event_type
-from canopsis.core.notifications.changes import AlarmChange
+from canopsis.core.notifications.alert_matching import match_alert
+from canopsis.core.notifications.changes import AlarmChange, AlertMatch
 from canopsis.core.notifications.context import FROM_MESSAGE, PageRequest
 from canopsis.core.notifications.happenings import PROBLEM_WORDS, RESOLVED, happened
 from canopsis.core.notifications.holds import Alert, explain_silence, is_muted
@@ -40,12 +44,14 @@ class Routing:
         send_now: The rules that send directly, such as to a webhook. Their messages are queued immediately.
         triggered: The rules with recipients (``to``) that subscribe to this change.
         held: The rules that match, but send nothing, each with the reason.
+        snapshots: What a rule of ``send_now`` sends instead of the alarm's change, by rule id.
     """
 
     change: AlarmChange
     send_now: list[ActiveRule] = field(default_factory=list)
     triggered: list[ActiveRule] = field(default_factory=list)
     held: list[tuple[ActiveRule, Verdict]] = field(default_factory=list)
+    snapshots: dict[str, Alert] = field(default_factory=dict)
 
 
 def is_relevant(event: Event, alert: Alert, rules: Rules) -> bool:
@@ -53,7 +59,7 @@ def is_relevant(event: Event, alert: Alert, rules: Rules) -> bool:
     if TEST_TAG in alert["tags"]:
         return False
     # Many checks change their output every time. That matters only if a pattern reads it.
-    changes_only_output = type(event) is Check and not alert["steps"]
+    changes_only_output = type(event) is Check and not alert["steps"] and "changed_alerts" not in alert
     return not changes_only_output or not _SET_BY_CHECKS.isdisjoint(rules.fields)
 
 
@@ -67,7 +73,7 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
     if alert["kind"] == OPENED:
         words_and_muted.add(OPENED)
 
-    matching = list(rules.matching_ever(alert))
+    matching = _match_any_alert(alert, rules) if alert.get("alerts") else list(rules.matching_ever(alert))
     concerned = [rule for rule in matching if not rule.act.on.isdisjoint(words_and_muted)]
     triggered = [rule for rule in concerned if rule.rule.to and not rule.act.on.isdisjoint(words)]
 
@@ -87,6 +93,20 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
 
     is_problem = bool(alert["state"]) and alert["open"]
     reporting_problem = [rule for rule in send_now if is_problem and PROBLEM_WORDS & rule.act.on & set(words)]
+    matches = _match_changed_alerts(event, alert, rules) if "changed_alerts" in alert else ()
+    snapshots: dict[str, Alert] = {}
+    for rule in _find_newly_matching(alert, matches, rules) if NEW_ALERT in words else ():
+        if rule.act.mode is Mode.PAGING and rule not in triggered:
+            triggered.append(rule)
+        elif rule.act.mode is Mode.EVERY_CHANGE and rule not in send_now and rule.is_active(now):
+            send_now.append(rule)
+            reporting_problem.append(rule)
+            snapshots[rule.rule.id] = {
+                **alert,
+                "kind": OPENED,
+                "output": event.output,
+                "long_output": event.long_output,
+            }
     change = AlarmChange(
         alarm_id=alert["alarm_id"],
         event_id=event.event_id,
@@ -104,8 +124,49 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         is_muted=is_muted(alert),
         opened_on=alert["entity_id"] if alert["kind"] == OPENED else "",
         request=find_request(event, alert),
+        alerts=matches,
     )
-    return Routing(change, send_now, triggered, held)
+    return Routing(change, send_now, triggered, held, snapshots)
+
+
+def _match_any_alert(alert: Alert, rules: Rules) -> list[ActiveRule]:
+    places = set()
+    for subject in subjects_of(alert):
+        # Rules with a notifier know only the window of the whole alarm.
+        is_silenced_alone = subject["maintenance"] is not None and alert["maintenance"] is None
+        places |= {rule.place for rule in rules.matching_ever(subject) if rule.rule.to or not is_silenced_alone}
+    return [rules.rules[place] for place in sorted(places)]
+
+
+def _match_changed_alerts(event: Event, alert: Alert, rules: Rules) -> tuple[AlertMatch, ...]:
+    def find_rules(subject: Subject) -> list[str]:
+        return [rule.rule.id for rule in rules.matching_ever(subject)]
+
+    is_resolved = isinstance(event, Resolve) and event.is_manual
+    return tuple(
+        match_alert(alert, changed, find_rules) if changed.state else AlertMatch(changed.id, 0, is_resolved=is_resolved)
+        for changed in read_alerts({**alert, "alerts": alert["changed_alerts"]})
+    )
+
+
+def _find_newly_matching(alert: Alert, matches: Sequence[AlertMatch], rules: Rules) -> list[ActiveRule]:
+    """Return the rules for which the alarm begins with its newest alert, because they match none of the others."""
+    newest = max(reversed(matches), key=lambda match: match.since, default=None)
+    if newest is None or newest.mute is not None:
+        return []
+    rule_ids = {*newest.rules, *newest.team_rules}
+    candidates = [
+        rule
+        for rule in rules.rules
+        if rule.rule.id in rule_ids
+        and not rule.act.pages_any_match
+        and (OPENED in rule.act.on or rule.act.reports_worse)
+    ]
+    if not candidates:
+        return []
+    others = [other for other in read_alerts(alert) if other.id != newest.id and other.maintenance is None]
+    subjects = subjects_of({**alert, "alerts": others or alert["alerts"]})
+    return [rule for rule in candidates if not any(map(rule.matches, subjects))]
 
 
 def find_request(event: Event, alert: Alert) -> PageRequest | None:

@@ -183,6 +183,11 @@ class CompiledRule:
         return Receiver(id=rule.id, notifier=rule.notifier, settings=rule.settings) if rule.notifier else None
 
     @property
+    def reports_worse(self) -> bool:
+        """Whether the rule pages again when the state gets worse."""
+        return TRANSITION_STEP_TYPES["state", True] in self.on
+
+    @property
     def pages_any_match(self) -> bool:
         """Whether the rule pages whenever an active alarm matches it, and not only after particular changes."""
         return self.mode is Mode.PAGING and OPENED in self.on

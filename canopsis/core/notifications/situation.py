@@ -11,10 +11,11 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.context import MessageContext
-from canopsis.core.notifications.directory import Destination, Directory, is_ladder
+from canopsis.core.notifications.directory import Destination, Directory, is_ladder, owners_of
 from canopsis.core.notifications.happenings import RESOLVED
-from canopsis.core.notifications.notice import Notice, Recipient
+from canopsis.core.notifications.notice import Notice, Recipient, TrackedAlert
 from canopsis.core.notifications.outgoing import OutgoingMessage, notification_id
+from canopsis.core.notifications.rule import CompiledRule
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.status import FLAPPING
 
@@ -70,6 +71,23 @@ class Situation:
         """Return when the alarm was grouped under its root cause or, if later, began to fail. 0 if ungrouped."""
         cause = self.alarm.cause
         return 0.0 if cause is None else max(cause.since, notice.regrouped, notice.began_at)
+
+    def owners_of_alert(self, tracked: TrackedAlert) -> tuple[str, ...]:
+        return owners_of({**self.alert, "team": tracked.team} if tracked.team else self.alert)
+
+    def find_owners(self, alerts: Sequence[TrackedAlert]) -> tuple[str, ...]:
+        """Return the owners of all these alerts together, or those of the alarm if there are none."""
+        if not alerts:
+            return owners_of(self.alert)
+        return tuple(dict.fromkeys(owner for tracked in alerts for owner in self.owners_of_alert(tracked)))
+
+    def filter_owners(self, owners: tuple[str, ...], rule: CompiledRule) -> tuple[str, ...]:
+        """Filter a team, an owner and an assignee down to those that affect who is paged.
+
+        Grouped alarms and alerts for which this returns the same tuple share one escalation.
+        """
+        roles = rule.alarm_roles | self.directory.contact_roles
+        return tuple(owner for owner in owners if owner.partition(":")[0] in roles) if roles else ()
 
     def recipients_named(self, name: str) -> list[Recipient]:
         """Return the records of what the destination ``name`` was sent about this alarm, one for each rule."""

@@ -30,11 +30,22 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.muting import ENTER
 from canopsis.core.notifications import holds, past_problems
+from canopsis.core.notifications.alert_problems import AlertProblems
 from canopsis.core.notifications.context import Occasion
 from canopsis.core.notifications.directory import owners_of
 from canopsis.core.notifications.escalation_and_handover import Escalator
-from canopsis.core.notifications.notice import EscalationRun, Muting, Notice, Phase, Problem, Progress, notice_id
-from canopsis.core.notifications.problem_clock import RECOVERY_TIME, ends_at, update_clock
+from canopsis.core.notifications.notice import (
+    RECOVERY_TIME,
+    SINGLE_PAGE,
+    EscalationRun,
+    Muting,
+    Notice,
+    Phase,
+    Problem,
+    Progress,
+    notice_id,
+)
+from canopsis.core.notifications.problem_clock import ends_at, update_clock
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule, Mode
 from canopsis.core.notifications.situation import Situation
 from canopsis.core.notifications.verdicts import Verdict
@@ -83,16 +94,8 @@ class _Demand:
     cause_may_return: bool = False
 
 
-def advance_notice(
-    notice: Notice, rule: ActiveRule | None, followers: Collection[Problem], situation: Situation
-) -> list[Escalator]:
-    """Decide whether a rule pages for an alarm now, and return an ``Escalator`` for each active escalation.
-
-    ``notice`` is the rule's stored state for the alarm, and is updated in place. ``rule`` is None if the rule is gone.
-    ``followers`` are the alarms that are grouped under this alarm.
-    """
-    was_follower = bool(notice.under)
-    muted_since = 0.0 if notice.problem is None else notice.problem.muted_at
+def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation) -> None:
+    """Bring a notice's clocks up to date, and record which of its problems have been reported."""
     observed_before = notice.observed_at
     if rule is not None and rule.act.mode is not Mode.FORWARDING:
         _take_progress_from_cause(notice, rule, situation)
@@ -107,6 +110,20 @@ def advance_notice(
     has_just_failed = notice.is_failing or notice.observed_at != observed_before
     if has_just_failed and _is_muted_by_cause(notice, situation):
         notice.was_due, notice.progress = notice.was_due and _has_outlasted_cause(notice, situation), None
+        for tracked in notice.alerts:
+            tracked.was_due = tracked.was_due and notice.was_due
+
+
+def advance_notice(
+    notice: Notice, rule: ActiveRule | None, followers: Collection[Problem], situation: Situation
+) -> list[Escalator]:
+    """Decide whether a rule pages for an alarm now, and return an ``Escalator`` for each active escalation.
+
+    ``notice`` is the rule's stored state for the alarm, and is updated in place. ``rule`` is None if the rule is gone.
+    ``followers`` are the alarms that are grouped under this alarm.
+    """
+    was_follower = bool(notice.under)
+    muted_since = 0.0 if notice.problem is None else notice.problem.muted_at
     notice.under, notice.problem, notice.wake_at = "", None, None
 
     if not situation.alarm.open:
@@ -152,18 +169,9 @@ def _notified_destinations(notices: Iterable[Notice]) -> set[str]:
     return {each.name for each in recipients if each.page is None or not each.page.is_past}
 
 
-def _filter_owners(owners: Owners, rule: ActiveRule, situation: Situation) -> Owners:
-    """Filter an alarm's team, owner and assignee down to those that affect who is paged.
-
-    Grouped alarms for which this returns the same tuple share one escalation.
-    """
-    roles = rule.act.alarm_roles | situation.directory.contact_roles
-    return tuple(owner for owner in owners if owner.partition(":")[0] in roles) if roles else ()
-
-
 def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situation) -> None:
     """Copy the root cause's escalation step to a grouped alarm, which resumes from that step if it is ungrouped."""
-    owners = () if notice.problem is None else _filter_owners(notice.problem.owners, rule, situation)
+    owners = () if notice.problem is None else situation.filter_owners(notice.problem.owners, rule.act)
     for of_cause in (each for each in situation.cause_notices if each.id == notice.under):
         for run in (each for each in of_cause.runs if each.owners in (owners, None)):
             notice.progress = Progress.furthest([notice.progress, run.progress])
@@ -182,7 +190,7 @@ def _is_muted_by_cause(notice: Notice, situation: Situation) -> bool:
     if cause is None:
         return False
     muted_at = holds.last_mute_time(cause)
-    changed_at = max(situation.joined_at(notice), notice.worsened_at)
+    changed_at = max(situation.joined_at(notice), notice.worsened_at, *(alert.changed_at for alert in notice.alerts))
     was_in_group_then = muted_at is not None and changed_at <= muted_at <= (situation.alarm.resolved or inf)
     if was_in_group_then or cause.maintenance is None:
         return was_in_group_then
@@ -259,6 +267,8 @@ class _Transition:
         self._was_follower = was_follower
         self._muted_since = muted_since
         self._after = min(rule.act.after, FLAPPING_DELAY) if situation.is_flapping else rule.act.after
+        self._alerts = AlertProblems(notice, rule.act, situation, after=self._after) if notice.alerts else None
+        self._awaits_alert = self._alerts is not None and self._alerts.awaits_return
         self._interrupted: list[EscalationRun] = []
         """The escalations that ended in this round because a mute of the cause did."""
 
@@ -267,10 +277,39 @@ class _Transition:
         self._resume_returned_problem()
         _end_runs(notice, [run for run in notice.runs if self._has_expired(run)])
 
+        # The escalations for a single page go on whatever holds the others.
+        single_runs = [run for run in notice.runs if SINGLE_PAGE in (run.owners or ())]
+        notice.runs = [run for run in notice.runs if SINGLE_PAGE not in (run.owners or ())]
         if self._is_paged_through_cause():
             self._follow_cause()
-            return []
+            escalators = []
+        else:
+            escalators = self._escalate()
+        if self._alerts is not None:
+            self._alerts.set_timers()
+            escalators += self._deliver_single_pages(self._alerts, single_runs)
+        return escalators
 
+    def _deliver_single_pages(self, alerts: AlertProblems, runs: Collection[EscalationRun]) -> list[Escalator]:
+        """Escalate until one page has named the alerts that ended early, or that another team acknowledged."""
+        notice, now = self._notice, self._now
+        owed = alerts.find_acknowledged_by_others() if notice.armed and not self._alarm.with_cause else []
+        if owed and (off_hours := holds.check_schedule(self._rule, now)) and not runs:
+            notice.wake_by(off_hours.until or inf)
+            owed = []
+        own = structs.replace(self._own_problem(), joined_at=0.0)
+        escalators = []
+        for owners, group in alerts.group_by_owners([*owed, *alerts.find_ended()]).items():
+            run = next((run for run in runs if run.serves(owners)), None) or EscalationRun(
+                owners=(*owners, SINGLE_PAGE), escalates=False, started_at=now, step_at=now, reminded_at=now
+            )
+            notice.runs.append(run)
+            problems = [alerts.build_problem(tracked, own) for tracked in group]
+            escalators.append(Escalator(run, problems, notice=notice, rule=self._rule.act, situation=self._situation))
+        return escalators
+
+    def _escalate(self) -> list[Escalator]:
+        notice = self._notice
         outdated = [run for run in notice.runs if self._has_mute_changed(run)]
         # Followers that the mute never covered keep their place in the escalation when it ends.
         active = (run for run in outdated if run.escalates and run.paused_at is None)
@@ -320,7 +359,7 @@ class _Transition:
     @property
     def _muted_at(self) -> float | None:
         """When the alarm was acknowledged, snoozed or cancelled. None if it was not, or is grouped under another."""
-        return holds.last_mute_time(self._alarm) if self._alarm.cause is None else None
+        return holds.last_mute_time(self._alarm) if self._alarm.cause is None and not self._awaits_alert else None
 
     def _has_mute_changed(self, run: EscalationRun) -> bool:
         """Whether the alarm was acknowledged or snoozed since the escalation last advanced, or a mute has ended."""
@@ -337,10 +376,19 @@ class _Transition:
 
     def _resume_returned_problem(self) -> None:
         """Resume an escalation that was paused by a recovery, if the alarm has failed again since, even briefly."""
-        notice, owners = self._notice, self._relevant_owners(owners_of(self._alert))
+        notice = self._notice
+        observed_at = {self._relevant_owners(owners_of(self._alert)): notice.observed_at}
+        if self._alerts is not None:
+            groups = self._alerts.group_by_owners(tracked for tracked in notice.alerts if tracked.mute is None)
+            observed_at = {owners: max(tracked.observed_at for tracked in group) for owners, group in groups.items()}
         for run in notice.runs:
-            is_of_this_problem = run.owners == owners and run.started_at >= notice.began_at
-            if is_of_this_problem and run.paused_at is not None and run.paused_at < notice.observed_at:
+            if run.owners is None or run.paused_at is None or run.started_at < notice.began_at:
+                continue
+            # Other alerts can keep the notice's problem going after that of this escalation has ended.
+            is_in_time = self._alerts is None or any(
+                tracked.joined_at < run.paused_at + RECOVERY_TIME for tracked in groups.get(run.owners, ())
+            )
+            if is_in_time and run.paused_at < observed_at.get(run.owners, 0.0):
                 run.paused_at = None
 
     def _has_expired(self, run: EscalationRun) -> bool:
@@ -354,15 +402,20 @@ class _Transition:
     def _due_at(self) -> float | None:
         """When the alarm will have outlasted the rule's delay. None while it is OK or does not match the rule."""
         notice = self._notice
-        return None if notice.since is None or notice.break_at is not None else notice.since + self._after
+        if notice.since is None or notice.break_at is not None:
+            return None
+        return notice.since + self._after if self._alerts is None else self._alerts.due_at
 
     def _own_hold(self) -> Verdict | None:
+        if self._awaits_alert:
+            return Verdict("ok")
         # A mark that came with the cause is weighed by the cause's notice, which knows who has been notified.
         marks_of_group = self._alarm.with_cause if self._alarm.cause is not None and self._rule.rule.to else ()
         return (
             holds.check_maintenance(self._alert)
             or holds.check_handled(self._alert, ignore=marks_of_group)
             or holds.check_pending(self._alert)
+            or (None if self._alerts is None else self._alerts.mute)
             or holds.check_duration(self._alert, self._due_at, self._now)
             or holds.check_paged_by_hand(self._alarm, self._now)
             or self._schedule_hold()
@@ -431,6 +484,9 @@ class _Transition:
             # The cause's notice must be able to tell a follower that was muted from one that has recovered.
             notice.problem = self._own_problem(Muting.BY_ITSELF)
 
+        if notice.problem is not None and self._alerts is not None:
+            alerts = self._alerts.find_due() if hold is None else notice.alerts
+            notice.problem = self._alerts.summarise_for_cause(notice.problem, alerts)
         if notice.problem is not None:
             notice.under, notice.cause_name = notice_id(notice.rule, alarm.cause.alarm_id), alarm.cause.name
         self._hold(hold or Verdict("folded", alarm.cause.name))
@@ -507,7 +563,13 @@ class _Transition:
         demands: dict[Owners, _Demand] = {}
         # A page about the alarm itself covers it, whenever it joined a group.
         own = structs.replace(self._own_problem(), joined_at=0.0)
-        if own_hold is None:
+        if self._alerts is not None:
+            for owners, group in self._alerts.group_by_owners(self._notice.alerts).items():
+                last_mute = max((tracked.muted_at for tracked in group if tracked.mute), default=0.0)
+                demands[owners] = _Demand(follower_muted_at=last_mute)
+            for tracked in self._alerts.find_due() if own_hold is None else ():
+                demands[self._alerts.owners_of(tracked)].active.append(self._alerts.build_problem(tracked, own))
+        elif own_hold is None:
             demands[self._relevant_owners(own.owners)] = _Demand(active=[own])
         elif own_hold.reason in holds.MUTES:
             demands[self._relevant_owners(own.owners)] = _Demand()
@@ -536,7 +598,7 @@ class _Transition:
         return demands
 
     def _relevant_owners(self, owners: Owners) -> Owners:
-        return _filter_owners(owners, self._rule, self._situation)
+        return self._situation.filter_owners(owners, self._rule.act)
 
     def _update_runs(self, demands: dict[Owners, _Demand]) -> list[Escalator]:
         """Start, continue, pause or end the escalation for each combination of team, owner and assignee."""
@@ -607,7 +669,8 @@ class _Transition:
         if owners in self._notice.announced:
             return True
         # Whoever handles the cause before its first page has taken it over from the people responsible for it.
-        return self._due_at is not None and owners == self._relevant_owners(owners_of(self._alert))
+        own = self._situation.find_owners([tracked for tracked in self._notice.alerts if tracked.is_firing])
+        return self._due_at is not None and owners == self._relevant_owners(own)
 
     def _carry_over_runs(self, demands: dict[Owners, _Demand]) -> None:
         """Keep an escalation's current step and timers when the alarm's team, owner or assignee changes."""

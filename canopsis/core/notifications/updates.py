@@ -94,7 +94,8 @@ class Updater:
             notice.on_call = None
             return
 
-        audience = situation.directory.audience(rule.rule.to, owners_of(situation.alert), situation.now)
+        owners = situation.find_owners([tracked for tracked in notice.alerts if tracked.is_firing])
+        audience = situation.directory.audience(rule.rule.to, owners, situation.now)
         # A message would open an incident in a pager.
         on_call = {
             name: each
@@ -131,9 +132,12 @@ class Updater:
             return
 
         # A problem goes on when it turns unknown, although the rule's pattern may no longer match.
-        goes_on = self._pages and notice.is_failing and alarm.state != notice.matched_state
+        has_other_state = alarm.state != notice.matched_state or bool(notice.alerts)
+        goes_on = self._pages and notice.is_failing and has_other_state
         matches = notice.rule == BY_HAND or notice.rule in change.triggered or goes_on
         has_new_state = matches and alarm.state == change.state and alarm.state != notice.last_state
+        if notice.alerts and notice.severity != WEIGHTS[alarm.state]:
+            has_new_state = False  # It is the state of an alert that this rule does not match.
         words = [word for word in change.words if word in self._on and word != RESOLVED]
         if notice.is_recurring or notice.rule == BY_HAND:
             words = [word for word in words if word != OPENED]

@@ -10,6 +10,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.alarms.alarm import TEST_TAG
+from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.rule import ActiveRule, Rules
 from canopsis.runtime.contract import Context, Effects
@@ -83,7 +84,8 @@ def _match_open_alarms(edited: Sequence[ActiveRule], rules: Rules, now: float, c
     patterns = [rule.rule.selector() for rule in edited]
     changes = []
     for alarm in ctx.ask(alarms.find_for_windows, patterns, [], {*rules.fields, "state", "tags"}):
-        matching = tuple(rule.rule.id for rule in edited if rule.matches(alarm | {"alarm_id": alarm["_id"]}))
+        subjects = subjects_of(alarm | {"alarm_id": alarm["_id"]})
+        matching = tuple(rule.rule.id for rule in edited if any(map(rule.matches, subjects)))
         if matching and alarm["state"] and TEST_TAG not in alarm.get("tags", ()):
             changes.append(AlarmChange(alarm["_id"], event_id="", at=now, matching=matching))
 

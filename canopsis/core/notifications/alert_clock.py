@@ -1,0 +1,213 @@
+"""Tracks each alert that matches a paging rule: how long it has fired, and whether a delivered page has named it.
+
+The clocks run like that of a whole alarm in ``problem_clock.py``. For the rule, the alarm fails while one of its
+tracked alerts does. An alarm with only plain checks has no tracked alerts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from msgspec import structs
+
+from canopsis.core.alarms.alarm import Alert
+from canopsis.core.alarms.alerts import Subject, firing_alerts
+from canopsis.core.notifications.alert_matching import match_alert
+from canopsis.core.notifications.changes import AlarmChange, AlertMatch
+from canopsis.core.notifications.notice import RECOVERY_TIME, Notice, TrackedAlert
+from canopsis.core.notifications.rule import ActiveRule
+from canopsis.core.notifications.situation import Situation
+from canopsis.core.status import STATES, WEIGHTS
+
+MAX_ENDED_ALERTS = 500
+"""A notice keeps this many alerts that have ended. Older ones that still need a report are only counted."""
+
+_UNKNOWN = STATES.index("unknown")
+
+
+def is_no_better(state: int, matched_state: int) -> bool:
+    """Whether a problem goes on in a state that its rule does not match, because that is worse or unknown."""
+    return matched_state not in (0, state) and (state == _UNKNOWN or WEIGHTS[state] > WEIGHTS[matched_state])
+
+
+class AlertClocks:
+    """Updates the tracked alerts of one notice, first from the alarm's changes and then from its present state."""
+
+    def __init__(self, notice: Notice, rule: ActiveRule, situation: Situation) -> None:
+        self._notice, self._rule, self._situation = notice, rule, situation
+        self._by_id: dict[str, dict[str, TrackedAlert]] = {}
+        for tracked in notice.alerts:
+            self._by_id.setdefault(tracked.id, {})[tracked.team] = tracked
+        self._note_deliveries()
+
+    def apply_change(self, change: AlarmChange) -> AlarmChange:
+        """Record a change. Return it with the state and the mute of those alerts that the rule matches."""
+        if change.state is None or not (change.alerts or self._notice.alerts):
+            return change
+        self._observe_all(change.alerts, at=change.at, is_complete=not change.state)
+        state, is_muted = self._summarise()
+        matching = (self._notice.rule,) if state else ()
+        return structs.replace(change, state=state, matching=matching, is_muted=change.is_muted or is_muted)
+
+    def apply_present(self) -> tuple[int, bool]:
+        """Record the alarm as it is now. Return the worst state of its matching alerts, and whether all are muted."""
+        alarm, notice, now = self._situation.alarm, self._notice, self._situation.now
+        alerts = firing_alerts(alarm) if alarm.open else []
+        self._observe_all([self._match(alert) for alert in alerts], at=now, is_complete=True)
+        kept = [tracked for tracked in notice.alerts if now < tracked.ends_at or tracked.needs_report]
+        notice.alerts = _limit_ended_alerts(kept)
+        return self._summarise()
+
+    def _match(self, alert: Alert) -> AlertMatch:
+        def find_rules(subject: Subject) -> list[str]:
+            return [self._notice.rule] if self._rule.matches(subject) else []
+
+        return match_alert(self._situation.alert, alert, find_rules)
+
+    def _summarise(self) -> tuple[int, bool]:
+        firing = [tracked for tracked in self._notice.alerts if tracked.is_firing]
+        state = max((tracked.state for tracked in firing), key=WEIGHTS.__getitem__, default=0)
+        return state, bool(firing) and all(tracked.mute for tracked in firing)
+
+    def _note_deliveries(self) -> None:
+        notice, situation = self._notice, self._situation
+        pages = {recipient.name: recipient.delivered for recipient in notice.recipients if recipient.delivered}
+        for tracked in notice.alerts if pages else ():
+            owners = situation.filter_owners(situation.owners_of_alert(tracked), self._rule.act)
+            for run in (run for run in notice.runs if run.serves(owners)):
+                named = [name for name in run.audience if name in pages and pages[name].at >= tracked.news_at]
+                if tracked.is_firing or not tracked.is_reported:
+                    tracked.paged = tuple(dict.fromkeys((*tracked.paged, *named)))
+                tracked.is_reported = tracked.is_reported or any(name not in run.bystanders for name in named)
+
+    def _observe_all(self, matches: Collection[AlertMatch], *, at: float, is_complete: bool) -> None:
+        """Apply some matches. With ``is_complete``, all other alerts have ended."""
+        notice = self._notice
+        takes_over_clock = notice.is_failing and not notice.alerts
+        for match in matches:
+            by_team, teams = self._by_id.setdefault(match.id, {}), self._responsible_teams(match)
+            for team in dict.fromkeys((*teams, *by_team)):
+                tracked = by_team.get(team)
+                if tracked is None:
+                    is_known = takes_over_clock and match.since <= notice.began_at
+                    tracked = by_team[team] = self._adopt(match, team) if is_known else self._begin(match, team, at)
+                    notice.alerts.append(tracked)
+                # The last round may have read the alarm before this change reached the feed.
+                if at >= tracked.observed_at or at == self._situation.now:
+                    self._observe(tracked, match, matches_rule=team in teams, at=at)
+        for alert_id in self._by_id.keys() - {match.id for match in matches} if is_complete else ():
+            for tracked in self._by_id[alert_id].values():
+                if at >= tracked.observed_at or at == self._situation.now:
+                    self._observe(tracked, AlertMatch(alert_id, 0), matches_rule=False, at=at)
+
+    def _responsible_teams(self, match: AlertMatch) -> list[str]:
+        """Return the teams for which the rule pages an alert. The team of its entity has an empty name here."""
+        rule_id, situation = self._notice.rule, self._situation
+        if rule_id not in match.team_rules:
+            return [""] if rule_id in match.rules else []
+        if rule_id not in match.rules:
+            return [match.team]
+        exists = match.team in situation.directory.teams or match.team in situation.directory.contacts
+        if not exists or not situation.filter_owners((f"team:{match.team}",), self._rule.act):
+            return [""]
+        return ["", match.team] if situation.alarm.team else [match.team]
+
+    def _begin(self, match: AlertMatch, team: str, at: float) -> TrackedAlert:
+        since = at - self._inherited_seconds(team, at)
+        tracked = TrackedAlert(id=match.id, team=team, since=since, joined_at=at, occurrence=match.occurrence)
+        self._note_news(tracked, at)
+        return tracked
+
+    def _adopt(self, match: AlertMatch, team: str) -> TrackedAlert:
+        """Track an alert for which the notice was already paging: a plain check, or one from before an upgrade."""
+        notice = self._notice
+        return TrackedAlert(
+            id=match.id,
+            team=team,
+            since=notice.since or 0.0,
+            occurrence=match.occurrence,
+            worst_state=match.state,
+            urgency=match.urgency,
+            is_reported=notice.is_reported and not team,
+        )
+
+    def _inherited_seconds(self, team: str, at: float) -> float:
+        """Return how much of the rule's delay a new alert has already waited.
+
+        Some sources give each failure of a crash loop a new key, and these failures must still add up.
+        """
+        after, notice = self._rule.act.after, self._notice
+        seconds = [0.0]
+        for other in notice.alerts:
+            if other.team == team and at < other.ends_at and other.mute is None:
+                fired_for = (other.break_at or at) - other.since
+                if fired_for < after or not other.is_firing:
+                    seconds.append(fired_for)
+        return min(max(seconds), after)
+
+    def _observe(self, tracked: TrackedAlert, match: AlertMatch, *, matches_rule: bool, at: float) -> None:
+        tracked.was_due = tracked.was_due or self._was_due_before(tracked, at)
+        goes_on = is_no_better(match.state, tracked.matched_state) and at < tracked.ends_at
+        if not matches_rule and not goes_on:
+            if match.is_resolved:
+                # If the source reports it again, it is new.
+                tracked.break_at, tracked.observed_at, tracked.was_due = at - RECOVERY_TIME, at, False
+            elif tracked.is_firing:
+                tracked.break_at = tracked.observed_at = at
+            return
+
+        if tracked.break_at is not None:
+            self._resume(tracked, at, paused_for=at - tracked.break_at)
+        elif match.occurrence > tracked.occurrence:
+            tracked.joined_at = at
+            self._note_news(tracked, at)
+        is_worse = WEIGHTS[match.state] > WEIGHTS[tracked.worst_state] or 0 < tracked.urgency < match.urgency
+        if (is_worse and self._rule.act.reports_worse) or (tracked.mute is not None and match.mute is None):
+            self._note_news(tracked, at)
+        if match.mute is not None and tracked.mute is None:
+            tracked.muted_at = tracked.observed_at = at
+            tracked.was_due = tracked.is_owed_page = False
+
+        tracked.state, tracked.mute, tracked.count = match.state, match.mute, match.count
+        tracked.occurrence, tracked.urgency = match.occurrence, max(tracked.urgency, match.urgency)
+        tracked.worst_state = max(tracked.worst_state, match.state, key=WEIGHTS.__getitem__)
+        if matches_rule:
+            tracked.matched_state, tracked.text = match.state, match.text
+
+    def _resume(self, tracked: TrackedAlert, at: float, *, paused_for: float) -> None:
+        is_new_problem = at >= tracked.ends_at
+        if is_new_problem:
+            tracked.was_due = tracked.needs_report
+            tracked.since, tracked.joined_at = at - self._inherited_seconds(tracked.team, at), at
+            tracked.worst_state, tracked.urgency, tracked.paged = 0, 0, ()
+        else:
+            tracked.since += max(0.0, paused_for)
+        # A page that was sent during its break has not named it, unless it was due.
+        if is_new_problem or not tracked.was_due:
+            self._note_news(tracked, at)
+        tracked.break_at, tracked.observed_at, tracked.changed_at = None, at, at
+
+    def _note_news(self, tracked: TrackedAlert, at: float) -> None:
+        # A page from between ``at`` and this round can have been built before the change was stored.
+        tracked.news_at, tracked.is_reported = self._situation.now, False
+        tracked.changed_at = tracked.observed_at = at
+
+    def _was_due_before(self, tracked: TrackedAlert, at: float) -> bool:
+        if not tracked.is_firing or tracked.mute is not None or not self._notice.armed:
+            return False
+        due_at = tracked.since + self._rule.act.after
+        start = max(due_at, self._notice.held_for_repair_until(due_at), tracked.observed_at)
+        period = self._rule.schedule.next(start)
+        return period is not None and max(start, period.start) < at
+
+
+def _limit_ended_alerts(alerts: list[TrackedAlert]) -> list[TrackedAlert]:
+    ended = [tracked for tracked in alerts if not tracked.is_firing]
+    if len(ended) <= MAX_ENDED_ALERTS:
+        return alerts
+    counters: dict[str, TrackedAlert] = {}
+    for tracked in (tracked for tracked in ended[:-MAX_ENDED_ALERTS] if tracked.needs_report):
+        counter = counters.setdefault(tracked.team, structs.replace(tracked, count=0))
+        counter.count += tracked.count
+        counter.news_at = max(counter.news_at, tracked.news_at)
+    return [*counters.values(), *ended[-MAX_ENDED_ALERTS:], *(tracked for tracked in alerts if tracked.is_firing)]
