@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from canopsis.core.events.duplicates import UNKNOWN_CONTENT
 from canopsis.runtime.contract import Context, Effects, RejectedMessage
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import metrics
@@ -91,7 +90,7 @@ def _dead(document: Mapping[str, Any], why: str) -> RejectedMessage:
 
 def _move_events(documents: Sequence[Document], effects: Effects, ctx: Context) -> None:
     known = ctx.ask(event_log.contents, [(each["_id"], each.get("timestamp", 0.0)) for each in documents])
-    new = [each for each in documents if known.get(each["_id"]) in (None, UNKNOWN_CONTENT)]
+    new = [each for each in documents if each["_id"] not in known]
     read, unreadable = legacy_log.read(new)
     effects.write[event_log.COLLECTION] = [*legacy_log.inserts(read)]
     effects.write[legacy_log.EVENTS] = [Delete(each["_id"]) for each in documents]

@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from msgspec import structs
-
 from canopsis.core.event_types import LOGGED_EVENTS
-from canopsis.core.events.duplicates import REUSED, Content, content_of, derived_id
+from canopsis.core.events.duplicates import UsedIds
 from canopsis.core.events.event import Event
 from canopsis.engines import event_log_upkeep
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
@@ -42,44 +40,14 @@ class EventStore(Engine):
         return effects
 
 
-def _new_events(events: Sequence[Event], logged: Mapping[str, Content | None], ctx: Context) -> list[Event]:
-    """Return the events that are not in the log yet. An event that reuses a different event's id gets a new id.
-
-    ``logged`` maps the ids that were already looked up for this batch to their logged content, or to None.
-    """
-    stored = _stored(events, logged, ctx)
-    new: dict[str, Event] = {}
-    repeated: list[Event] = []
-    for event in events:
-        if event.event_id in stored or event.event_id in new:
-            repeated.append(event)
-        else:
-            new[event.event_id] = event
-    if repeated:
-        others = [_with_derived_id(event) for event in repeated if content_of(event) != _content(event, stored, new)]
-        known = _stored(others, logged, ctx)
-        for event in others:
-            if event.event_id not in known:
-                new.setdefault(event.event_id, event)
-    return [*new.values()]
-
-
-def _stored(events: Sequence[Event], logged: Mapping[str, Content | None], ctx: Context) -> dict[str, Content]:
-    named = [(event.event_id, event.timestamp) for event in events if event.event_id not in logged]
-    stored = ctx.ask(event_log.contents, named) if named else {}
-    if len(named) < len(events):
-        known = {event.event_id: logged.get(event.event_id) for event in events}
-        stored |= {one: content for one, content in known.items() if content is not None}
-    return stored
-
-
-def _content(event: Event, stored: dict[str, Content], new: dict[str, Event]) -> Content:
-    return stored[event.event_id] if event.event_id in stored else content_of(new[event.event_id])
-
-
-def _with_derived_id(event: Event) -> Event:
-    own = derived_id(event.event_id, content_of(event))
-    return structs.replace(event, event_id=own, warnings=[*event.warnings, REUSED])
+def _new_events(events: list[Event], logged: Mapping[str, Sequence[Event]], ctx: Context) -> list[Event]:
+    """Return the events that are not in the log yet. ``logged`` has the ids that were looked up for this batch."""
+    if refs := [(event.event_id, event.timestamp) for event in events if event.event_id not in logged]:
+        logged = {**logged, **ctx.ask(event_log.events_with_ids, refs)}
+    all_ids_are_new = not any(logged.values()) and len({event.event_id for event in events}) == len(events)
+    if all_ids_are_new:
+        return events
+    return [event for event, is_duplicate in map(UsedIds(logged).identify, events) if not is_duplicate]
 
 
 MANIFEST = Manifest(

@@ -348,7 +348,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         resolve_delay: The seconds from recovery to resolution, if a delay rule sets them.
         steps: The newest history entries.
         older: The id of the segment with the previous history entries, or empty.
-        written_by: The ids of all the entity's events that the last write processed, even those without effect.
+        written_by: The ids and digests of the entity's events that the last write processed, with or without effect.
     """
 
     id: str = msgspec.field(name="_id")

@@ -6,6 +6,7 @@ is sent with its own metadata, or alone if it has none.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -13,7 +14,6 @@ import msgspec
 
 from canopsis.core.decoding.normalise import decode_typed
 from canopsis.core.event_types import AnyEvent
-from canopsis.core.events.duplicates import Content
 from canopsis.core.events.event import Event
 from canopsis.core.facts import UNKNOWN, KnownEntity
 
@@ -55,7 +55,7 @@ class Envelope:
         suppressed: The reasons why notifications are suppressed, such as maintenance, by entity id.
         trail: What the engines decided about each event and why, by event id.
         alerts: The message that describes how each event changed its alarm, by event id.
-        logged: Cached lookups in the event log, by event id (None if not found). They could become stale, so they are
+        logged: Cached lookups in the event log, by event id (empty if unused). They could become stale, so they are
             not sent to other processes.
     """
 
@@ -63,7 +63,7 @@ class Envelope:
     suppressed: dict[str, tuple[Suppression, ...]] = field(default_factory=dict)
     trail: dict[str, tuple[Decision, ...]] = field(default_factory=dict)
     alerts: dict[str, dict[str, Any]] = field(default_factory=dict)
-    logged: dict[str, Content | None] = field(default_factory=dict)
+    logged: dict[str, Sequence[Event]] = field(default_factory=dict)
 
     def entity(self, entity_id: str) -> KnownEntity:
         """Return the attributes of an entity, or the defaults if the envelope has none."""

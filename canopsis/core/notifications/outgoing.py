@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from hashlib import blake2b
 from typing import Any
@@ -76,3 +77,9 @@ class OutgoingMessage:
 def notification_id(*parts: str) -> str:
     """Return the id of an outgoing message. The same ``parts`` give the same id, so a retry queues no duplicate."""
     return blake2b("\0".join(parts).encode(), digest_size=16).hexdigest()
+
+
+def change_id(alert: Mapping[str, Any]) -> str:
+    """Identify one change of an alarm. A source can use an event id again hours later, so the time counts too."""
+    event_id: str = alert["event_id"]
+    return f"{event_id} {alert['steps'][0]['t']}" if alert.get("event_type") == "check" and alert["steps"] else event_id

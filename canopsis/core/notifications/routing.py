@@ -24,7 +24,7 @@ from canopsis.core.notifications.changes import AlarmChange, AlertMatch
 from canopsis.core.notifications.context import FROM_MESSAGE, PageRequest
 from canopsis.core.notifications.happenings import PROBLEM_WORDS, RESOLVED, happened
 from canopsis.core.notifications.holds import Alert, explain_silence, is_muted
-from canopsis.core.notifications.outgoing import notification_id
+from canopsis.core.notifications.outgoing import change_id, notification_id
 from canopsis.core.notifications.rule import ActiveRule, Mode, Rules
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.notifications.write_back import needs_write_back
@@ -117,7 +117,7 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         alone=_is_action_on_one_alarm(event),
         matching=tuple(rule.rule.id for rule in matching if rule.act.mode is Mode.PAGING),
         queued={
-            rule.rule.id: notification_id(rule.rule.id, alert["alarm_id"], alert["event_id"])
+            rule.rule.id: notification_id(rule.rule.id, alert["alarm_id"], change_id(alert))
             for rule in reporting_problem
         },
         from_message=str(event.extra.get(FROM_MESSAGE, "")),

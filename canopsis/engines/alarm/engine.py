@@ -191,8 +191,7 @@ class AlarmEngine(Engine):
                 continue
             own = event if history is None else history.identify(event)[0]
             effects.forward[index] = _pass_through(own, memory[own.entity_id], effects, now)
-        forwarded = [effects.forward[index] for index in acting]
-        effects.write = work.alarm_writes.writes(events, forwarded, now, topics)
+        effects.write = work.alarm_writes.writes(now, topics)
         if checkpoints := find_checkpoints(events, self._partitions):
             effects.write |= states.checkpoints_update(checkpoints)
         return effects
@@ -289,7 +288,6 @@ class AlarmEngine(Engine):
         known, effects, now = self._memory[event.entity_id], work.effects, work.now
         alarm = known.current(now)
         own, is_duplicate = history.identify(event)
-        is_duplicate = is_duplicate or history.is_written(own, alarm)
         reuses_id = own is not event
         if is_duplicate or reuses_id:
             effects.count(source_of(event), "repeated")
@@ -311,6 +309,8 @@ class AlarmEngine(Engine):
             change = work.storm.group(change, now)
         if change is not None and work.has_business_services:
             _report_to_business_services(own, change, known=known, work=work)
+        if change is not None and change.kind != "seen":
+            history.record_write(change.alarm)
         if change is not None:
             known.alarm, known.unwritten = _record_change(change, alarm, own, work), 0
             known.swings = change.alarm.swings if known.alarm is None else None

@@ -1,208 +1,132 @@
 """Detects events that were already processed, so that a redelivery does not change an alarm twice.
 
-A processed event is normally in the event log. After a crash between the alarm write and the event log write, its id is
-only in the alarm: in one of its history entries (steps), or in its list of event ids, ``written_by``.
+A processed event is in the event log. Some types are not logged, and the event store may run in another process, so an
+alarm also has the ids and digests of the events of its last write, in ``written_by``.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
-
-from msgspec import structs
+from collections.abc import Mapping, Sequence
 
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import Change, alarm_id
 from canopsis.core.event_types import LOGGED_EVENTS
 from canopsis.core.event_types.resolve import Resolve
-from canopsis.core.events.duplicates import REUSED, UNKNOWN_CONTENT, Content, content_of, derived_id
+from canopsis.core.events.duplicates import UsedIds, digest_of, with_derived_id
 from canopsis.core.events.event import Event
 from canopsis.core.lifecycle import OPENING, steps_of_event
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms as stored_alarms
 from canopsis.store.alarms import steps as alarm_steps
-from canopsis.store.history import event_log, segments
-from canopsis.store.history.event_log import EventRef
-
-_BACKLOG_HOURS = 24
-"""Hours of the event log to search for the events of an alarm's last batch. After an outage, a batch can span hours."""
+from canopsis.store.history import event_log
 
 
 class ProcessedEvents:
-    """Recognises the redelivered events of one batch. Only the constructor queries the database (StoreError).
+    """Recognises the duplicates in one batch. Only the constructor queries the database (StoreError).
 
     Attributes:
-        logged: The content that the event log holds for each event id, or None if the id is not there.
+        logged: The events that the log holds under each id of the batch.
     """
 
-    def __init__(self, events: Sequence[Event], alarms: Mapping[str, Alarm | None], ctx: Context) -> None:
-        self._load(events, alarms, ctx)
-        if earlier_uses := self._earlier_uses(events, alarms):
-            self._load(events, alarms, ctx, earlier_uses)
-        self._steps = self._load_archived_steps(events, alarms, ctx)
-
-    def _load(
-        self,
-        events: Sequence[Event],
-        alarms: Mapping[str, Alarm | None],
-        ctx: Context,
-        earlier_uses: Collection[EventRef] = (),
-    ) -> None:
-        self.logged = _read_logged_content(events, earlier_uses, ctx)
-        self._log = {each: content for each, content in self.logged.items() if content is not None}
-        self._resolved_alarms = _resolved_alarms(events, alarms, self._log, ctx)
-
-    def _earlier_uses(self, events: Sequence[Event], alarms: Mapping[str, Alarm | None]) -> set[EventRef]:
-        """Return (event id, time) pairs for a second event log lookup, for ids that were found only in an alarm.
-
-        The log finds an id only in the hour of its event, unless the id contains a time. Without the earlier content,
-        a different event that reuses the id hours later would count as a duplicate.
-        """
-        uses: set[EventRef] = set()
-        for event in events:
-            event_id = event.event_id
-            if event_id in self._log or type(event) not in LOGGED_EVENTS or segments.time_in(event_id) is not None:
-                continue
-            for alarm in self._alarms(event, alarms[event.entity_id]):
-                if steps := steps_of_event(event_id, alarm):
-                    uses.add((event_id, steps[0].t))
-                elif event_id in alarm.written_by:
-                    newest = max(alarm.updated, alarm.last_event)
-                    uses.update((event_id, newest - hours * segments.HOUR) for hours in range(_BACKLOG_HOURS + 1))
-        return uses
+    def __init__(self, events: Sequence[Event], open_alarms: Mapping[str, Alarm | None], ctx: Context) -> None:
+        refs = [(event.event_id, event.timestamp) for event in events if type(event) in LOGGED_EVENTS]
+        self.logged = ctx.ask(event_log.events_with_ids, refs) if refs else {}
+        self._used_ids = UsedIds(self.logged)
+        self._open_alarms = open_alarms
+        self._written_by: dict[str, list[str]] = {entity: [] for entity in open_alarms}
+        self._alarms = {entity: [] if alarm is None else [alarm] for entity, alarm in open_alarms.items()}
+        for alarm in self._load_resolved_alarms(events, ctx):
+            self._alarms[alarm.entity_id].append(alarm)
+        self._archived_steps = self._load_archived_steps(events, ctx)
 
     def identify(self, event: Event) -> tuple[Event, bool]:
         """Return the event and whether it is a duplicate. If a different event has used its id, it gets a new id."""
         if not event.event_id:
             return event, False
-        content = content_of(event)
-        for alarm in self._resolved_alarms.get(event.entity_id, ()):
-            if alarm.id == alarm_id(event.entity_id, event.event_id) and event.timestamp != alarm.created:
-                self._log.setdefault(event.event_id, UNKNOWN_CONTENT)
-        known = self._log.setdefault(event.event_id, content)
-        if known is content:
-            return event, False
-        if known == content:
-            return event, True
-        own = structs.replace(event, event_id=derived_id(event.event_id, content), warnings=[*event.warnings, REUSED])
-        is_duplicate = own.event_id in self._log
-        self._log[own.event_id] = content
+        if event.entity_id not in self._alarms:
+            return self._used_ids.identify(event)
+        digest, resolved_at, is_taken = digest_of(event), 0.0, False
+        for alarm in self._alarms[event.entity_id]:
+            if own := self._find_in_alarm(event, digest, alarm):
+                self._used_ids.add(event.event_id, own)
+                is_duplicate = True
+                break
+            if alarm.resolved is not None:
+                resolved_at = max(resolved_at, alarm.resolved)
+            is_taken = is_taken or _has_id(alarm, event)
+        else:
+            own, is_duplicate = self._used_ids.identify(event, resolved_at=resolved_at, is_taken=is_taken)
+            if not is_duplicate:
+                self.logged.setdefault(own.event_id, ())
+        # Also if it has no effect: an acknowledgement from before the alarm must not apply when it is redelivered.
+        names = dict.fromkeys((event.event_id, own.event_id, digest))
+        self._written_by[event.entity_id] += names
+        if is_duplicate and (recovered := self._open_alarms[event.entity_id]) and not recovered.state:
+            # The resolution stores this, or a redelivery of the retry would then count as a new failure.
+            recovered.written_by += names
         return own, is_duplicate
 
-    def is_written(self, event: Event, alarm: Alarm | None) -> bool:
-        """Return whether this event was already applied to an alarm, judging by the event ids stored in the alarm."""
-        for each in self._alarms(event, alarm):
-            if event.event_id in each.written_by or self._steps_of(event, each):
-                return True
-        return False
+    def record_write(self, alarm: Alarm) -> None:
+        """Set ``written_by`` of a changed alarm. While it is open, the list grows with the rest of the batch."""
+        written_by = self._written_by[alarm.entity_id]
+        if alarm.open:
+            alarm.written_by = written_by
+        else:
+            alarm.written_by = list(dict.fromkeys([*alarm.written_by, *written_by]))
+            self._alarms[alarm.entity_id].append(alarm)
 
-    def repeat_change(self, event: Event, alarm: Alarm | None) -> Change | None:
-        """Rebuild the change that a redelivered event first caused, from the alarm's history. None if not found."""
-        for found in self._alarms(event, alarm):
-            made = self._steps_of(event, found)
-            if made:
-                return Change("repeat", found, made, frozenset())
+    def repeat_change(self, event: Event, open_alarm: Alarm | None) -> Change | None:
+        """Rebuild the change that a duplicate first caused, because a crash may have prevented its publication."""
+        for alarm in filter(None, (open_alarm, *reversed(self._alarms[event.entity_id]))):
+            archived = (step for step in self._archived_steps.get(alarm.id, ()) if step.e == event.event_id)
+            if steps := steps_of_event(event.event_id, alarm) or tuple(archived):
+                return Change("repeat", alarm, steps, frozenset())
         return None
 
-    def _alarms(self, event: Event, alarm: Alarm | None) -> list[Alarm]:
-        """Return the alarms that the event may have changed earlier: its entity's open alarm and resolved ones."""
-        ended = self._resolved_alarms.get(event.entity_id, [])
-        return ended if alarm is None else [alarm, *ended]
+    def _find_in_alarm(self, event: Event, digest: str, alarm: Alarm) -> Event | None:
+        """Return the event with the id under which it was applied, if the alarm shows that this very event was."""
+        if event.event_id in alarm.written_by and digest in alarm.written_by:
+            renamed = with_derived_id(event)
+            return renamed if renamed.event_id in alarm.written_by else event
+        if alarm.open or event.event_id in self._used_ids:
+            return None
+        # A resolved alarm outlives the log entry of the event that opened it.
+        is_opener = alarm.id == alarm_id(event.entity_id, event.event_id) and alarm.created == event.timestamp
+        return event if is_opener else None
 
-    def _steps_of(self, event: Event, alarm: Alarm) -> tuple[Step, ...]:
-        return steps_of_event(event.event_id, alarm) or tuple(self._steps.get((alarm.id, event.event_id), ()))
-
-    def _load_archived_steps(
-        self, events: Sequence[Event], alarms: Mapping[str, Alarm | None], ctx: Context
-    ) -> dict[tuple[str, str], list[Step]]:
-        """Load the archived history entries from an earlier delivery of these events, by (alarm id, event id)."""
-        known: dict[str, tuple[Alarm, set[str]]] = {}
+    def _load_resolved_alarms(self, events: Sequence[Event], ctx: Context) -> list[Alarm]:
+        """Load the resolved alarms that these events, or earlier events with their ids, may have changed."""
+        resolving = {event.entity_id for event in events if type(event) is Resolve}
+        alarm_ids: set[str] = set()
+        needs_latest: set[str] = set()
         for event in events:
-            for alarm in self._alarms(event, alarms[event.entity_id]):
-                was_processed = event.event_id in self._log or event.event_id in alarm.written_by
+            alarm, uses = self._open_alarms[event.entity_id], self.logged.get(event.event_id)
+            is_failure = type(event) in OPENING and getattr(event, "state", True)
+            if is_failure and (alarm is None or event.entity_id in resolving):
+                alarm_ids.add(alarm_id(event.entity_id, event.event_id))
+            may_have_resolved = type(event) is Resolve and (alarm is None or event.event_id in alarm.written_by)
+            if may_have_resolved or (uses and uses[0].timestamp != event.timestamp):
+                needs_latest.add(event.entity_id)
+        alarms = ctx.ask(stored_alarms.by_ids, sorted(alarm_ids)) if alarm_ids else []
+        if needs_latest:
+            alarms += ctx.ask(stored_alarms.latest, sorted(needs_latest))
+        return [alarm for alarm in alarms if not alarm.open]
+
+    def _load_archived_steps(self, events: Sequence[Event], ctx: Context) -> dict[str, list[Step]]:
+        """Load the archived history entries from an earlier delivery of these events, by alarm id."""
+        searches: dict[str, set[str]] = {}
+        for event in events:
+            uses = self.logged.get(event.event_id, ())
+            for alarm in self._alarms[event.entity_id]:
+                was_processed = uses or event.event_id in alarm.written_by
                 if alarm.older and was_processed:
-                    known.setdefault(alarm.id, (alarm, set()))[1].update(self._ids_of(event, alarm))
-        # A search stops at the first segment without a match, so include all events of the last write.
-        searches = {
-            alarm.older: ids.union(alarm.written_by)
-            for alarm, ids in known.values()
-            if not ids <= {step.e for step in alarm.steps}
-        }
-        archived = ctx.ask(alarm_steps.steps_of_events, searches) if searches else {}
-        found: dict[tuple[str, str], list[Step]] = {}
-        for owner, steps in archived.items():
-            for step in steps:
-                found.setdefault((owner, step.e), []).append(step)
-        return found
-
-    def _ids_of(self, event: Event, alarm: Alarm) -> list[str]:
-        """Return the ids under which the event was already processed. The list is empty for a new event."""
-        return [each for each in _ids(event, self._log) if each in self._log or each in alarm.written_by]
+                    # A search stops at the first segment without a match, so include all events of the last write.
+                    searches.setdefault(alarm.older, set(alarm.written_by)).update(use.event_id for use in uses)
+        return ctx.ask(alarm_steps.steps_of_events, searches) if searches else {}
 
 
-def _read_logged_content(
-    events: Sequence[Event], earlier_uses: Collection[EventRef], ctx: Context
-) -> dict[str, Content | None]:
-    """Return the content that the event log holds under each event's id, or None for an id that is not logged.
-
-    If two different events share an id, the later one is logged under a replacement id, which is looked up too.
-    """
-    events = [event for event in events if type(event) in LOGGED_EVENTS]
-    named = [(event.event_id, event.timestamp) for event in events]
-    log = ctx.ask(event_log.contents, [*named, *earlier_uses]) if named else {}
-    unlogged: dict[str, Content | None] = dict.fromkeys([event.event_id for event in events])
-    all_ids_are_new = not log and len(unlogged) == len(events)
-    if all_ids_are_new:
-        return unlogged
-
-    seen = dict(log)
-    derived: set[tuple[str, float]] = set()
-    for event in events:
-        content = content_of(event)
-        if seen.setdefault(event.event_id, content) != content:
-            derived.add((derived_id(event.event_id, content), event.timestamp))
-    if derived:
-        log |= ctx.ask(event_log.contents, derived)
-    return {each: log.get(each) for each, _ in (*named, *derived)}
-
-
-def _ids(event: Event, log: Mapping[str, Content]) -> tuple[str, ...]:
-    """Return the ids that an event may be logged under.
-
-    These are its own id and, if the log already has that id, the one that it gets when two different events share an
-    id.
-    """
-    if event.event_id not in log:
-        return (event.event_id,)
-    return event.event_id, derived_id(event.event_id, content_of(event))
-
-
-def _may_have_resolved(alarm: Alarm | None, event: Resolve) -> bool:
-    """Return whether this may be a redelivered ``resolve`` event, which closed an alarm on its first delivery."""
-    return alarm is None or event.event_id in alarm.written_by
-
-
-def _resolved_alarms(
-    events: Sequence[Event], alarms: Mapping[str, Alarm | None], log: Mapping[str, Content], ctx: Context
-) -> dict[str, list[Alarm]]:
-    """Load the resolved alarms that these events may have opened or resolved on an earlier delivery, by entity id.
-
-    They are needed to recognise a redelivered event that has expired from the event log, and to publish an alarm change
-    again if a crash may have prevented that.
-    """
-    resolving = [event for event in events if type(event) is Resolve]
-    resolved = {event.entity_id for event in resolving}
-    maybe_redelivered = {each.entity_id for each in resolving if _may_have_resolved(alarms[each.entity_id], each)}
-    without_alarm = {entity for entity, alarm in alarms.items() if alarm is None}
-    problems = [event for event in events if type(event) in OPENING and getattr(event, "state", True)]
-    opening = {
-        alarm_id(event.entity_id, each)
-        for event in problems
-        if event.entity_id in without_alarm or event.entity_id in resolved
-        for each in _ids(event, log)
-    }
-    found = ctx.ask(stored_alarms.by_ids, sorted(opening)) if opening else []
-    latest = ctx.ask(stored_alarms.latest, sorted(maybe_redelivered)) if maybe_redelivered else []
-    ended: dict[str, list[Alarm]] = {}
-    for alarm in {alarm.id: alarm for alarm in (*latest, *found) if not alarm.open}.values():
-        ended.setdefault(alarm.entity_id, []).append(alarm)
-    return ended
+def _has_id(alarm: Alarm, event: Event) -> bool:
+    """Return whether an event with this one's id has changed the alarm lately, or opened it and it is resolved."""
+    if event.event_id in alarm.written_by or steps_of_event(event.event_id, alarm):
+        return True
+    return not alarm.open and alarm.id == alarm_id(event.entity_id, event.event_id)

@@ -11,7 +11,6 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import Change
 from canopsis.core.alarms.steps import Segment, archive_old_steps
 from canopsis.core.business_services.member_changes import MemberChange
-from canopsis.core.events.event import Event
 from canopsis.engines.alarm.topics import FeedTopic
 from canopsis.store import alarms, change_feed
 from canopsis.store.alarms import steps as alarm_steps
@@ -90,18 +89,11 @@ class AlarmWrites:
         alarm.rev = work.rev
         return alarm
 
-    def writes(
-        self, events: Sequence[Event], after: Sequence[Event], now: float, topics: Sequence[FeedTopic]
-    ) -> Writes:
-        """Return the batch's database writes. Archived history entries come before the alarms that refer to them.
-
-        ``events`` are the events as this engine received them, and ``after`` as it forwards them, possibly with new
-        ids.
-        """
+    def writes(self, now: float, topics: Sequence[FeedTopic]) -> Writes:
+        """Return the batch's database writes. Archived history entries come before the alarms that refer to them."""
         works = list(self._pending.values())
         if not works:
             return {}
-        self._record_event_ids(events, after)
         for work in works:
             self._segments.archive(work.alarm, work.new_steps)
         segments = self._segments.inserts()
@@ -114,26 +106,6 @@ class AlarmWrites:
                     entry = change_feed.with_member_changes(entry, self.member_changes)
                 writes.setdefault(change_feed.COLLECTION, []).append(entry)
         return writes
-
-    def _record_event_ids(self, events: Sequence[Event], after: Sequence[Event]) -> None:
-        """Store in each changed alarm (``written_by``) the ids of its entity's events, to recognise a redelivery.
-
-        This includes events that had no effect. Otherwise an acknowledgement that arrived before the alarm opened would
-        be applied when it is redelivered. An event that was given a new id is stored under both ids, because a
-        redelivery has the original one.
-        """
-        works = self._pending.values()
-        ids: dict[str, dict[str, None]] = {work.alarm.entity_id: {} for work in works}
-        for event, own in zip(events, after, strict=True):
-            if (of_entity := ids.get(event.entity_id)) is not None:
-                of_entity[event.event_id] = of_entity[own.event_id] = None
-        for work in works:
-            work.alarm.written_by = _ids_until_resolved(work.alarm, list(ids[work.alarm.entity_id]))
-
-
-def _ids_until_resolved(alarm: Alarm, ids: list[str]) -> list[str]:
-    """Return the event ids up to the one that resolved the alarm. Later events belong to the entity's next alarm."""
-    return ids if alarm.open else ids[: ids.index(alarm.steps[-1].e) + 1]
 
 
 def _operation(work: _PendingWrite) -> Operation:

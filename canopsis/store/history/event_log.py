@@ -12,8 +12,9 @@ import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from canopsis.core.decoding.envelope import Decision
-from canopsis.core.events.duplicates import UNKNOWN_CONTENT, Content, content_of, id_prefix, reused_ids
+from canopsis.core.events.duplicates import Content, content_of, ids_of
 from canopsis.core.events.event import Event, to_document
+from canopsis.core.events.timestamps import time_in
 from canopsis.store.history import segments
 from canopsis.store.history.segments import RawGroup
 from canopsis.store.mongo.client import Store, store_errors
@@ -52,26 +53,22 @@ def inserts(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], re
     return [Insert(document, guarded=True) for document in segments.pack(events, trail, received)]
 
 
-def contents(db: Store, named: Iterable[EventRef]) -> dict[str, Content]:
-    """Look up (event id, timestamp) pairs in the log, to detect duplicates. Raises StoreError.
+def events_with_ids(db: Store, refs: Collection[EventRef]) -> dict[str, Sequence[Event]]:
+    """Return the events that have or reused each id in the hour of its timestamp, oldest first. Raises StoreError."""
+    wanted: dict[str, Sequence[Event]] = {event_id: () for event_id, _ in refs}
+    uses: dict[str, list[Event]] = {}
+    for segment in _with_ids(db, _keys(refs)):
+        for event in (event for group in segments.groups(segment) for event in group.events):
+            for event_id in wanted.keys() & ids_of(event):
+                uses.setdefault(event_id, []).append(event)
+    wanted.update(uses)
+    return wanted
 
-    Returns the content of each event that is found, by event id. An id has ``UNKNOWN_CONTENT`` if its event is not
-    found, but one that reused it is.
-    """
-    refs = list(named)
-    wanted = dict(refs)
-    shortened = [(prefix, timestamp) for event_id, timestamp in refs if (prefix := id_prefix(event_id)) != event_id]
-    found: dict[str, Content] = {}
-    reused: set[str] = set()
-    for segment in _with_ids(db, _keys(refs + shortened)):
-        for group in segments.groups(segment):
-            reused.update(prefix for prefix, _ in reused_ids(group.events))
-            for event in group.events:
-                if event.event_id in wanted:
-                    found.setdefault(event.event_id, content_of(event))
-    if not reused:
-        return found
-    return {each: UNKNOWN_CONTENT for each in wanted if id_prefix(each) in reused} | found
+
+def contents(db: Store, named: Iterable[EventRef]) -> dict[str, Content]:
+    """Return the content of the logged events with these ids and timestamps, by event id. Raises StoreError."""
+    logged = events_with_ids(db, list(named))
+    return {name: content_of(event) for name, events in logged.items() for event in events if event.event_id == name}
 
 
 def outcomes(db: Store, event_ids: Sequence[str], timestamp: float) -> dict[str, str]:
@@ -191,7 +188,7 @@ def values_after(db: Store, done: int, before: int, most: int) -> list[Document]
 
 def get(db: Store, event_id: str) -> Document | None:
     """Return an event by its id. Unless the id contains a time, all hours are searched. Raises StoreError."""
-    inside = segments.time_in(event_id)
+    inside = time_in(event_id)
     if inside is not None:
         return _get(db, event_id, [segments.hour_of(inside)])
     left = hours(db)[::-1]

@@ -21,8 +21,9 @@ import zstandard
 
 from canopsis.core.decoding.envelope import Decision
 from canopsis.core.event_types import AnyEvent
-from canopsis.core.events.duplicates import reused_ids
+from canopsis.core.events.duplicates import ids_of
 from canopsis.core.events.event import Event, event_type
+from canopsis.core.events.timestamps import time_in
 from canopsis.store.mongo.operations import Document
 
 MAX_SEGMENT_EVENTS = 1000
@@ -135,16 +136,6 @@ def hour_in(key: int) -> int:
     return key >> _HASH_BITS
 
 
-def time_in(event_id: str) -> float | None:
-    """Return the Unix time in an event id that is a hexadecimal UUIDv7, or None for any other id."""
-    if len(event_id) != 32 or event_id[12] != "7" or event_id[16] not in "89ab":
-        return None
-    try:
-        return int(event_id[:12], 16) / 1000
-    except ValueError:
-        return None
-
-
 @lru_cache(_CACHED_IDS)
 def id_keys(event_id: str, timestamp: float) -> tuple[int, ...]:
     """Return the index keys under which an event may be logged. A new event is stored under the first.
@@ -205,14 +196,16 @@ def _payload(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], r
 def _document(segment_id: int, events: Sequence[Event], payload: bytes, received: float) -> Document:
     times = [event.timestamp for event in events]
     entities = {(_slot_of(event.timestamp), event.entity_id) for event in events}
-    reused = [id_keys(event_id, timestamp)[0] for event_id, timestamp in reused_ids(events)]
+    id_index = [id_keys(event.event_id, event.timestamp)[0] for event in events]
+    # A duplicate is looked up as its source sent it. Canopsis changes no event without a warning.
+    as_sent = {id_keys(name, event.timestamp)[0] for event in events if event.warnings for name in ids_of(event)}
     return {
         "_id": segment_id,
         "n": len(events),
         "t0": min(times),
         "t1": max(times),
         "at": datetime.fromtimestamp(received, UTC),
-        "ids": [id_keys(each.event_id, each.timestamp)[0] for each in events] + reused,
+        "ids": id_index + sorted(as_sent.difference(id_index)),
         "entities": [_slot_key(part, entity) for part, entity in entities],
         "types": sorted({event_type(event) for event in events}),
         "states": sorted({getattr(event, "state", None) for event in events} - {None}),

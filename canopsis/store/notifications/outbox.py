@@ -19,7 +19,7 @@ import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel, UpdateOne
 
 from canopsis.core.notifications.message import Attachment, DigestItem
-from canopsis.core.notifications.outgoing import notification_id
+from canopsis.core.notifications.outgoing import change_id, notification_id
 from canopsis.core.parameters import choice, moment, text
 from canopsis.core.structs import prepare
 from canopsis.store.entities import members
@@ -235,7 +235,7 @@ def build_insert(
     empty, the destination configured in the rule is used. ``watched`` reports the delivery result to the dispatcher.
     """
     names = ("alarm_id", "entity_id", "event_id")
-    document: Document = {"_id": key_of(rule, alert["alarm_id"], alert["event_id"]), "rule": rule}
+    document: Document = {"_id": key_of(rule, alert["alarm_id"], change_id(alert)), "rule": rule}
     if receiver:
         document |= {"_id": key_of(rule, alert["alarm_id"], f"{alert['event_id']}\0{receiver}"), "receiver": receiver}
     document |= {name: alert[name] for name in names} | {"happened": list(happened)}

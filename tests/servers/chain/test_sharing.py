@@ -155,7 +155,7 @@ class TestReads:
             "component:a": (2, 1),
             "component:b": (2, 1),
         }
-        assert found["component:a"].written_by == ["id-a"]
+        assert "id-a" in found["component:a"].written_by
         assert [alarm.entity_id for alarm in ctx.ask(alarms.latest, ["component:a", "component:c"])] == ["component:a"]
 
     def test_a_new_engine_continues_from_the_stored_alarm_state(self, site):

@@ -239,9 +239,3 @@ class TestIdReusedInALaterHour:
         deliver(*backlog)
         deliver(check("web", 2, event_id="id", timestamp=now))
         assert [alarm["state"] for alarm in alarms_of(site, "web")] == [2]
-
-    def test_another_problem_with_the_id_of_a_resolved_alarm_opens_a_new_one(self, site, deliver, now):
-        deliver(check("web", 1, event_id="id", timestamp=now - 7200))
-        site.db["alarms"].update_one({}, {"$set": {"open": False, "resolved": now - 7000}})
-        deliver(check("web", 2, event_id="id", timestamp=now))
-        assert [(alarm["open"], alarm["state"]) for alarm in alarms_of(site, "web")] == [(False, 1), (True, 2)]

@@ -12,7 +12,7 @@ from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.steps import Segment
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.event_types.check import Check
-from canopsis.core.events.duplicates import Content, content_of
+from canopsis.core.events.duplicates import Content
 from canopsis.core.events.event import Event
 from canopsis.errors import StoreError
 from canopsis.runtime.contract import InternalMessage
@@ -23,6 +23,7 @@ from canopsis.store.history import event_log, legacy_log
 from canopsis.store.history.event_log import Progress
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import notices, tickets
+from tests.support.memory_store import MemoryStore
 
 NOW = 1_700_000_000.0
 
@@ -36,7 +37,8 @@ ANSWERS: dict[Callable[..., Any], str] = {
     alarms.last_swings: "last_swings",
     alarms.with_timers: "mistimed_alarms",
     alarm_steps.steps_of_events: "older_steps",
-    event_log.contents: "stored_events",
+    event_log.contents: "stored_contents",
+    event_log.events_with_ids: "stored_events",
     event_log.newest_checks: "newest_checks",
     event_log.recent_check_results: "check_results",
     event_log.progress: "log_progress",
@@ -121,10 +123,17 @@ class FakeContext:
             found, newest = own + found, segment.older if own else ""
         return found
 
-    def stored_events(self, named: Collection[tuple[str, float]]) -> dict[str, Content]:
-        ids = {event_id for event_id, _ in named}
-        self._read("stored_events", *sorted(ids))
-        return {each.event_id: content_of(each) for each in self.log if each.event_id in ids}
+    def stored_events(self, refs: Collection[tuple[str, float]]) -> dict[str, Sequence[Event]]:
+        self._read("stored_events", *sorted(dict(refs)))
+        return event_log.events_with_ids(self._log_store(), refs)
+
+    def stored_contents(self, refs: Collection[tuple[str, float]]) -> dict[str, Content]:
+        return event_log.contents(self._log_store(), refs)
+
+    def _log_store(self) -> Any:
+        store = MemoryStore()
+        store.apply({event_log.COLLECTION: [*event_log.inserts(self.log, {}, self.now)]})
+        return store
 
     def log_progress(self, work: str) -> Progress:
         self._read("progress", work)

@@ -7,12 +7,11 @@ any write. A reference model computes the expected result by reading each event 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from itertools import pairwise
 from typing import Any
 
-import msgspec
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
@@ -25,19 +24,18 @@ from hypothesis.stateful import (
 )
 
 from canopsis.core.alarms import steps as core_steps
-from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import alarm_id
 from canopsis.core.decoding.normalise import normalise
-from canopsis.core.event_types.check import Check
-from canopsis.core.events.duplicates import Content, content_of, derived_id
+from canopsis.core.events.duplicates import Content, content_of, with_derived_id
 from canopsis.core.events.event import Event
 from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.eventstore import EventStore
 from canopsis.runtime.contract import Batch, Effects
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.history import segments
-from canopsis.store.mongo.operations import Guarded, Insert, Operation
-from tests.unit.engines.engines_fakes import ANSWERS, NOW, FakeContext
+from canopsis.store.mongo.operations import Insert, Operation
+from tests.support.memory_store import MemoryStore
+from tests.unit.engines.engines_fakes import NOW
 
 HOURS = 3 * 3600.0
 
@@ -45,100 +43,23 @@ PublishedStep = tuple[str, int, str]
 """Type, value and event id of a step."""
 
 
-class Database:
-    """An in-memory database that also serves as the engine context."""
+class Database(MemoryStore):
+    @property
+    def alarms(self) -> dict[str, dict[str, Any]]:
+        return self["alarms"].documents
 
-    def __init__(self):
-        self.now = NOW
-        self.alarms: dict[str, dict[str, Any]] = {}
-        self.segments: dict[str, dict[str, Any]] = {}
-        self.events: dict[str, Event] = {}
-        self.ids = 0
-
-    def write(self, collection: str, operation: Operation):
-        """Take one write as MongoDB does, with its guards."""
-        if collection == "event_log":
-            assert isinstance(operation, Insert)
-            self.events |= {
-                each.event_id: each for group in segments.groups(operation.document) for each in group.events
-            }
-            return
-        if collection == "alarm_steps":
-            assert isinstance(operation, Insert)
-            for place, found in enumerate(json.loads(json.dumps(operation.document["segments"]))):
-                self.segments[alarm_steps.segment_id(operation.document["_id"], place)] = found
-            return
-        there = self.alarms
-        if isinstance(operation, Guarded):
-            self._update(there[operation.id], operation)
-            return
-        assert isinstance(operation, Insert)
-        document = operation.document
-        if document["open"] and document["_id"] not in there:
-            others = [each for each in there.values() if each["entity_id"] == document["entity_id"]]
-            assert not any(each["open"] for each in others), "one open alarm an entity"
-        plain = json.loads(json.dumps(document, default=str))
-        there.setdefault(plain["_id"], plain)
+    def logged_ids(self) -> list[str]:
+        return [head.event_id for segment in self["event_log"].find() for head in segments.heads(segment)]
 
     def steps(self, alarm: dict[str, Any]) -> list[dict[str, Any]]:
         """Return all steps of an alarm but counters, older ones too."""
-        found = [step for step in alarm["steps"] if step["type"] != "statecounter"]
-        older = alarm.get("older", "")
+        steps = [step for step in alarm["steps"] if step["type"] != "statecounter"]
+        older = alarm["older"]
         while older:
-            segment = self.segments[older]
+            segment = alarm_steps.get_many(self, [older])[older]
             assert segment["alarm_id"] == alarm["_id"]
-            found, older = segment["steps"] + found, segment["older"]
-        return found
-
-    @staticmethod
-    def _update(document: dict[str, Any], operation: Guarded):
-        document.update(json.loads(json.dumps(operation.change.get("$set", {}))))
-        document["rev"] += 1
-
-    def new_id(self) -> str:
-        self.ids += 1
-        return f"n{self.ids}"
-
-    def ask(self, read: Callable[..., Any], *args: Any) -> Any:
-        return getattr(self, ANSWERS[read])(*args)
-
-    def changed_rules(self, *_arguments: Any):
-        return None
-
-    def is_subscribed(self, _now: float) -> bool:
-        return False
-
-    def open_alarms(self, entity_ids: Sequence[str]) -> dict[str, Alarm]:
-        found = [each for each in self.alarms.values() if each["open"] and each["entity_id"] in entity_ids]
-        return {each["entity_id"]: msgspec.convert(each, Alarm) for each in found}
-
-    def alarms_of_ids(self, alarm_ids: Sequence[str]) -> list[Alarm]:
-        return [msgspec.convert(self.alarms[each], Alarm) for each in alarm_ids if each in self.alarms]
-
-    def latest_alarms(self, entity_ids: Sequence[str]) -> list[Alarm]:
-        found = sorted(self.alarms.values(), key=lambda each: -each["created"])
-        return [msgspec.convert(each, Alarm) for each in found if each["entity_id"] in entity_ids]
-
-    def older_steps(self, searches):
-        return {self.segments[newest]["alarm_id"]: self._steps_of(newest, ids) for newest, ids in searches.items()}
-
-    def _steps_of(self, newest: str, event_ids: Collection[str]) -> list[Step]:
-        found: list[dict[str, Any]] = []
-        while newest:
-            own = [step for step in self.segments[newest]["steps"] if step["e"] in event_ids]
-            found, newest = own + found, self.segments[newest]["older"] if own else ""
-        return msgspec.convert(found, list[Step])
-
-    def stored_events(self, named: Collection[tuple[str, float]]) -> dict[str, Content]:
-        return {each: content_of(self.events[each]) for each, _ in named if each in self.events}
-
-    def check_results(self, since: Mapping[str, float], now: float):
-        return FakeContext(log=list(self.events.values())).check_results(since, now)
-
-    def newest_checks(self, since: Mapping[str, float], _now: float) -> dict[str, float]:
-        checks = [each for each in self.events.values() if isinstance(each, Check) and each.entity_id in since]
-        found = sorted((each.timestamp, each.entity_id) for each in checks if each.timestamp <= self.now)
-        return {entity: timestamp for timestamp, entity in found}
+            steps, older = segment["steps"] + steps, segment["older"]
+        return steps
 
 
 @dataclass
@@ -175,7 +96,7 @@ class Model:
         """Apply an event to the model."""
         content = content_of(event)
         is_first = event.event_id not in self.seen or self.seen[event.event_id] == content
-        name = event.event_id if is_first else derived_id(event.event_id, content)
+        name = event.event_id if is_first else with_derived_id(event).event_id
         if name not in self.seen:
             self.seen[name] = content
             self._act(event, name, now)
@@ -264,7 +185,7 @@ class Worker(RuleBasedStateMachine):
 
     def __init__(self):
         super().__init__()
-        self.database, self.model = Database(), Model()
+        self.database, self.model = Database(NOW), Model()
         self.queue: list[Event] = []
         self.sent: list[list[dict[str, Any]]] = []
         self.published: set[tuple[str, PublishedStep]] = set()
@@ -305,14 +226,16 @@ class Worker(RuleBasedStateMachine):
     def a_request_is_sent_again(self, data, stamped_anew):
         """A client retries after getting no response. Events other than checks may get a new timestamp."""
         request = data.draw(st.sampled_from(self.sent[-6:]))
-        stamped_anew = stamped_anew and all(raw["event_type"] != "check" for raw in request)
+        stamped_anew = stamped_anew and request[0]["event_type"] != "check" and self._is_of_this_hour(request[0])
         self._send([raw | ({"timestamp": self.database.now} if stamped_anew else {}) for raw in request], again=True)
 
     @precondition(lambda self: self.sent)
     @rule(data=st.data(), entity=ENTITIES, state=st.sampled_from([0, 1, 2]))
     def a_known_id_is_given_to_another_check(self, data, entity, state):
         request = data.draw(st.sampled_from(self.sent[-6:]))
-        self._send([self._check(entity, state, "another", 0.0) | {"event_id": request[0]["event_id"]}])
+        if self._is_of_this_hour(request[0]):
+            check = self._check(entity, state, f"another {self.number}", 0.0)
+            self._send([check | {"event_id": request[0]["event_id"]}])
 
     @precondition(lambda self: self.database.now == self.latest)
     @rule(entity=ENTITIES)
@@ -356,6 +279,10 @@ class Worker(RuleBasedStateMachine):
     def the_queue_is_emptied(self):
         self._finish(len(self.queue))
 
+    def _is_of_this_hour(self, raw: dict[str, Any]) -> bool:
+        """Return whether the log still finds the event's id. ``test_reused_ids.py`` covers later hours."""
+        return raw["timestamp"] // 3600 == self.database.now // 3600
+
     def _finish(self, count: int):
         effects = self._process(count)
         self._write(self._writes(effects))
@@ -383,7 +310,7 @@ class Worker(RuleBasedStateMachine):
 
     def _write(self, writes: Any):
         for collection, operation in writes:
-            self.database.write(collection, operation)
+            self.database.apply({collection: [operation]})
 
     def _check(self, entity: str, state: int, output: str, late: float) -> dict[str, Any]:
         return self._raw(entity, "check", late) | {"state": state, "output": output}
@@ -421,7 +348,7 @@ class Worker(RuleBasedStateMachine):
     @invariant()
     def the_event_log_has_every_event_once_and_knows_the_late_ones(self):
         if not self.queue:
-            assert set(self.database.events) == set(self.model.seen), set(self.database.events) ^ set(self.model.seen)
+            assert sorted(self.database.logged_ids()) == sorted(self.model.seen)
 
     @invariant()
     def an_alarm_is_small_and_its_counter_right(self):
