@@ -179,6 +179,10 @@ class Fenced(StoreError):  # noqa: N818 - public name
     """
 
 
+class WriteConflict(Fenced):
+    """A transaction would insert a document that exists, or update one that does not. Nothing was written."""
+
+
 class LoginServerError(CanopsisError):
     """An authentication server is unreachable or sent an unusable response. The message contains no secrets.
 

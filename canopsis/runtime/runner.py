@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from itertools import chain
 
 from canopsis.core.health import THROTTLE_BACKLOG, THROTTLE_LAG
-from canopsis.errors import Fenced, StoreError, TransportError, reason_of
+from canopsis.errors import Fenced, StoreError, TransportError, WriteConflict, reason_of
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.manifest import Registry
 from canopsis.runtime.messages.backlog import BacklogEstimate, size_of
@@ -21,7 +21,15 @@ from canopsis.runtime.messages.dead_letters import dead_letter_writes, minimal_i
 from canopsis.runtime.messages.intake import OVERLAPPING_BATCHES, Intake, ReceivedBatch
 from canopsis.runtime.messages.outbox import Outbox
 from canopsis.runtime.messages.pacing import BatchPacer
-from canopsis.runtime.messages.poison_messages import MAX_CRASHES, clear_markers, groups, is_suspect, key_of
+from canopsis.runtime.messages.poison_messages import (
+    MAX_CRASHES,
+    as_plain_event,
+    clear_markers,
+    groups,
+    halves,
+    is_suspect,
+    key_of,
+)
 from canopsis.runtime.monitoring.counters import Counters, Tally
 from canopsis.runtime.monitoring.health import Health
 from canopsis.runtime.partitions.assignment import Lease
@@ -143,9 +151,33 @@ class Runner:
     ) -> list[ProcessedBatch]:
         """Run messages through the engines, then write and publish the results. The caller acknowledges them.
 
-        A backlog is split into batches that share no partition, so that one can be processed while the previous one is
-        being written. Raises Fenced, TransportError, StoppingError.
+        Raises Fenced, TransportError, StoppingError.
         """
+        try:
+            return self._handle_batches(deliveries, outbox, alive)
+        except WriteConflict as error:
+            _LOG.warning("a batch cannot be written, trying again with the stored state: %s", error)
+            self.forget()
+            return self._set_conflicts_aside(deliveries, outbox, alive)
+
+    def _set_conflicts_aside(
+        self, deliveries: Sequence[Delivery], outbox: Outbox, alive: Callable[[], object]
+    ) -> list[ProcessedBatch]:
+        """Handle messages in ever smaller parts. An event that cannot be written on its own becomes a dead letter."""
+        try:
+            return self._handle_batches(deliveries, outbox, alive)
+        except WriteConflict as error:
+            reason = f"the event cannot be stored: {error}"
+        self.forget()
+        parts = halves(deliveries)
+        if not parts and not self.store_dead_letter(as_plain_event(deliveries[0]), reason, alive):
+            raise StoppingError
+        return [batch for part in parts for batch in self._set_conflicts_aside(part, outbox, alive)]
+
+    def _handle_batches(
+        self, deliveries: Sequence[Delivery], outbox: Outbox, alive: Callable[[], object]
+    ) -> list[ProcessedBatch]:
+        """Split a backlog into batches that share no partition, and process each while the previous one is written."""
         parts = self.intake.split(deliveries) if self.overlaps_writes else [deliveries]
         batches: list[ProcessedBatch] = []
         unwritten: ProcessedBatch | None = None

@@ -70,7 +70,7 @@ class RetryingStore:
 
     def _guarded(self, writes: Writes, claim: Claim) -> Rejections:
         problem = _rejection_reason(partial(write.apply_guarded, self._db, writes, claim))
-        return one_by_one(self._db, writes, problem, claim) if problem else []
+        return _write_valid_documents(self._db, writes, problem, claim) if problem else []
 
     def _until_done(self, writes: Writes, alive: Callable[[], object]) -> Rejections | None:
         bad, left = [], [writes]
@@ -78,7 +78,7 @@ class RetryingStore:
             part = left.pop()
             try:
                 problem = _rejection_reason(partial(self._all, part))
-                bad += one_by_one(self._db, part, problem) if problem else []
+                bad += _write_valid_documents(self._db, part, problem) if problem else []
                 self._health.say("running")
             except StoreError as error:
                 # Split the writes: a slow database may never finish all of them within one timeout.
@@ -158,23 +158,29 @@ class BatchWriter:
 def apply_each(db: Store, writes: Writes) -> Rejections:
     """Apply writes without fencing. Return the documents that MongoDB rejects, as dead letters. Raises StoreError."""
     problem = _rejection_reason(partial(write.apply, db, writes))
-    return one_by_one(db, writes, problem) if problem else []
+    return _write_valid_documents(db, writes, problem) if problem else []
 
 
-def one_by_one(db: Store, writes: Writes, why: str, claim: Claim = UNFENCED) -> Rejections:
-    """Apply the writes one at a time, and return the rejected ones as dead letters. Raises Fenced, StoreError."""
+def _write_valid_documents(db: Store, writes: Writes, why: str, claim: Claim = UNFENCED) -> Rejections:
+    """Bisect rejected writes, and return those that fail alone as dead letters. Raises Fenced, StoreError."""
     _LOG.warning("one of the documents cannot be written: %s", why)
     if entries := writes.get(change_feed.COLLECTION):
         # A snapshot would show the change of an alarm even if the database rejects that change.
         writes = writes | {change_feed.COLLECTION: [*map(change_feed.without_snapshots, entries)]}
-    bad = []
-    for collection, operations in writes.items():
-        for operation in operations:
-            problem = _problem(db, collection, operation, claim)
-            if problem and collection == dead_letters.COLLECTION:
-                _write_minimal(db, operation, problem)
-            elif problem:
-                bad.append((collection, _dead_document(operation, problem)))
+    bad, parts = [], write.halves(writes)
+    while parts:
+        part = parts.pop()
+        if sum(map(len, part.values())) > 1:
+            if _rejection_reason(partial(write.apply, db, part, claim)):
+                parts += write.halves(part)
+            continue
+        collection = next(name for name, operations in part.items() if operations)
+        operation = part[collection][0]
+        problem = _problem(db, collection, operation, claim)
+        if problem and collection == dead_letters.COLLECTION:
+            _write_minimal(db, operation, problem)
+        elif problem:
+            bad.append((collection, _dead_document(operation, problem)))
     return bad
 
 

@@ -14,7 +14,7 @@ from typing import Any
 import bson
 from pymongo.errors import DocumentTooLarge
 
-from canopsis.errors import Fenced
+from canopsis.errors import WriteConflict
 from canopsis.store.mongo import write
 from canopsis.store.mongo.operations import Delete, Document, Guarded, Insert, Operation, Update, Upsert, Writes
 
@@ -74,10 +74,10 @@ class MemoryStore:
                 self._save(name, document)
             case Insert(document, guarded, may_exist):
                 if guarded and not may_exist:
-                    raise Fenced(f"{name} already has a document with this key: {document['_id']}")
+                    raise WriteConflict(f"{name} already has a document with this key: {document['_id']}")
             case Guarded(key, change):
                 if key not in collection.documents:
-                    raise Fenced(f"the document to update is missing from {name}: {key}")
+                    raise WriteConflict(f"the document to update is missing from {name}: {key}")
                 document = _updated(collection.documents[key], change)
                 self._save(name, document | {"rev": document.get("rev", 0) + 1})
             case Upsert(key, change, new=None, replaces=False):
@@ -95,7 +95,7 @@ class MemoryStore:
         if name == "alarms" and document["open"]:
             other_open = {"entity_id": document["entity_id"], "open": True, "_id": {"$ne": document["_id"]}}
             if self[name].find(other_open):
-                raise Fenced(f"alarms already has a document with this key: {document['entity_id']}")
+                raise WriteConflict(f"alarms already has a document with this key: {document['entity_id']}")
         self[name].put(document["_id"], _through_bson(document))
 
 

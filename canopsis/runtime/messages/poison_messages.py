@@ -8,8 +8,12 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterable, Iterator, Sequence
+from copy import copy
 from hashlib import blake2b
 
+import msgspec
+
+from canopsis.core.decoding.envelope import decode_batch
 from canopsis.errors import StoreError
 from canopsis.store.coordination import poison_messages
 from canopsis.store.mongo.client import Store
@@ -46,6 +50,34 @@ def groups(deliveries: Sequence[Delivery]) -> Iterator[list[Delivery]]:
         group = []
     if group:
         yield group
+
+
+def halves(deliveries: Sequence[Delivery]) -> list[Sequence[Delivery]]:
+    """Split messages in two, or else the events of the only message. Return nothing for a single event."""
+    if middle := len(deliveries) // 2:
+        return [deliveries[:middle], deliveries[middle:]]
+    events = _events_in(deliveries[0])
+    middle = len(events) // 2
+    return [[_with_body(deliveries[0], part)] for part in (events[:middle], events[middle:])] if middle else []
+
+
+def as_plain_event(delivery: Delivery) -> Delivery:
+    """Return a message of one event without its array and envelope, so that it can be replayed."""
+    is_from_an_engine = not delivery.exchange
+    return _with_body(delivery, decode_batch(delivery.body)[0]) if is_from_an_engine else delivery
+
+
+def _events_in(delivery: Delivery) -> list[msgspec.Raw]:
+    try:
+        return msgspec.json.decode(delivery.body, type=list[msgspec.Raw])
+    except msgspec.DecodeError:
+        return []
+
+
+def _with_body(delivery: Delivery, content: object) -> Delivery:
+    part = copy(delivery)
+    part.body = msgspec.json.encode(content)
+    return part
 
 
 def key_of(delivery: Delivery) -> str:

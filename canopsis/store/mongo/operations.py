@@ -13,7 +13,7 @@ class Insert:
     """Insert a document, which must have an ``_id``. Inserting the same ``_id`` again has no effect.
 
     With ``guarded``, the insert runs in the transaction that stores the results of a batch of events. A duplicate
-    ``_id`` then means that another process wrote first, and raises ``Fenced`` unless ``may_exist`` is set.
+    ``_id`` then raises ``WriteConflict``, unless ``may_exist`` is set.
     """
 
     document: Document

@@ -13,7 +13,7 @@ from pymongo import DeleteOne, ReplaceOne, UpdateMany, UpdateOne
 from pymongo.client_session import ClientSession
 from pymongo.errors import BulkWriteError
 
-from canopsis.errors import Fenced, InputError, StoreError
+from canopsis.errors import InputError, StoreError, WriteConflict
 from canopsis.store.mongo import fences
 from canopsis.store.mongo.client import DUPLICATE_KEY, Store, is_transient, store_errors
 from canopsis.store.mongo.fences import UNFENCED, Claim
@@ -74,7 +74,7 @@ def split(writes: Writes) -> tuple[Writes, Writes]:
 
 
 def halves(writes: Writes) -> list[Writes]:
-    """Split non-transactional writes in two, so that they can be retried in smaller parts. One write is not split.
+    """Split writes in two, so that they can be retried in smaller parts. One write is not split.
 
     The result is ``[second half, first half]``, for use as a stack.
     """
@@ -91,9 +91,8 @@ def apply_guarded(db: Store, writes: Writes, claim: Claim) -> None:
     """Run inserts and updates in one transaction, if this process still owns the queue partitions in ``claim``.
 
     In each collection, updates run before inserts: an entity's old alarm must close before its new one is inserted.
-    Raises Fenced if a partition was lost, an insert is a duplicate or an update finds no document; nothing is written.
-    Raises StoreError if the database is unavailable; the outcome is unknown. Any other exception is caused by one
-    invalid document; nothing is written.
+    Raises StoreError if the database is unavailable; the outcome is unknown. After any other exception nothing is
+    written: Fenced if a partition was lost, WriteConflict, or one that an invalid document causes.
     """
     what = f"writing {', '.join(writes)}"
     # Avoid with_transaction: it retries for two minutes, by which time another instance may own the partition.
@@ -118,7 +117,7 @@ def _write_in_transaction(db: Store, writes: Writes, claim: Claim, session: Clie
                     reason = (
                         f"{len(updates) - found} of {len(updates)} documents to update are missing from {collection}"
                     )
-                    raise Fenced(reason)
+                    raise WriteConflict(reason)
             if inserts:
                 db[collection].insert_many(inserts, session=session)
             if if_absent:
@@ -143,7 +142,7 @@ def _translate_error(collection: str, error: BulkWriteError) -> Exception:
     """Return the exception to raise for a bulk write that failed in a transaction, based on its first error."""
     failure: Document = next(iter((error.details or {}).get("writeErrors", ())), {})
     if failure.get("code") == DUPLICATE_KEY:
-        return Fenced(f"{collection} already has a document with this key: {failure.get('keyValue')}")
+        return WriteConflict(f"{collection} already has a document with this key: {failure.get('keyValue')}")
     if is_transient(failure.get("code")):
         return StoreError(f"writing {collection}: {failure.get('errmsg')}")
     return error

@@ -11,7 +11,7 @@ from canopsis.runtime.contract import Batch, Context, Effects
 from canopsis.runtime.manifest import Registry
 from canopsis.store import metrics
 from canopsis.store.history import event_log, events
-from canopsis.store.mongo.operations import Insert
+from canopsis.store.mongo.operations import Guarded, Insert
 from tests.servers.chain.feeding import check
 from tests.support.logged import logged
 from tests.support.servers import eventually
@@ -27,6 +27,8 @@ class FaultyEngine(Perfdata):
         for event in batch.events:
             if event.component == "unwritable":
                 effects.write.setdefault("metrics", []).append(Insert({"_id": event.event_id, "huge": 1 << 70}))
+            if event.component == "conflict":
+                effects.write.setdefault("alarms", []).append(Guarded("missing", {"$set": {"state": 0}}))
             if event.component == "refused":
                 effects.write.setdefault("metrics", []).append(Insert({"_id": [event.event_id]}))
         return effects
@@ -78,6 +80,17 @@ def test_an_unwritable_document_becomes_a_dead_letter_without_blocking_its_batch
     feed.events([check(name, 0) for name in ("first", "unwritable2", "last")], size=3)
     site.await_count(7, connector="test")
     assert site.db["alarms"].count_documents({"state": 2}) == 2
+
+
+def test_an_event_whose_write_conflicts_is_set_aside_and_holds_up_no_other(site, feed):
+    events = [check(f"good{number}", 2) for number in range(500)]
+    events[137] = check("conflict", 2)
+    feed.events(events, size=500)
+    start(site)
+    eventually(lambda: site.db["alarms"].count_documents({"connector": "test"}) == 499, 20)
+    eventually(lambda: site.db["dead_letters"].count_documents({}))
+    assert [json.loads(dead["body"])["component"] for dead in site.db["dead_letters"].find()] == ["conflict"]
+    assert site.count(connector="test") == 499
 
 
 def test_the_chain_runs_with_a_custom_partition_count(site, feed):

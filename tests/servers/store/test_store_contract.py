@@ -8,7 +8,7 @@ import pytest
 from bson.errors import InvalidDocument
 from pymongo.errors import PyMongoError
 
-from canopsis.errors import Fenced
+from canopsis.errors import WriteConflict
 from canopsis.store import alarms
 from canopsis.store.history import event_log
 from canopsis.store.mongo import write
@@ -38,10 +38,10 @@ def stored(database):
 @pytest.mark.parametrize(
     ("operation", "error"),
     [
-        pytest.param(Insert(alarm("closed", "db"), guarded=True), Fenced, id="id of a resolved alarm"),
-        pytest.param(Insert(alarm("second"), guarded=True), Fenced, id="second open alarm"),
-        pytest.param(Guarded("closed", {"$set": {"open": True}}), Fenced, id="reopened beside an open alarm"),
-        pytest.param(Guarded("missing", {"$set": {"state": 1}}), Fenced, id="missing alarm"),
+        pytest.param(Insert(alarm("closed", "db"), guarded=True), WriteConflict, id="id of a resolved alarm"),
+        pytest.param(Insert(alarm("second"), guarded=True), WriteConflict, id="second open alarm"),
+        pytest.param(Guarded("closed", {"$set": {"open": True}}), WriteConflict, id="reopened beside an open alarm"),
+        pytest.param(Guarded("missing", {"$set": {"state": 1}}), WriteConflict, id="missing alarm"),
         pytest.param(Guarded("closed", {"$set": {"x": 2**70}}), OverflowError, id="huge number"),
         pytest.param(Guarded("closed", {"$set": {"x": {1}}}), InvalidDocument, id="not BSON"),
     ],

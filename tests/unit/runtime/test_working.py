@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from canopsis.errors import Fenced, StoreError, TransportError
+from canopsis.errors import Fenced, StoreError, TransportError, WriteConflict
 from canopsis.runtime import process, runner
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Batch, Context, Effects, RejectedMessage, encode
@@ -181,6 +181,12 @@ class TestSafeStore:
         assert [where for where, _ in bad] == ["alarms"]
         assert servers.write.applied == [{"steps": [STEPS]}]
         assert servers.write.claims == [claim] * 3
+
+    def test_a_rejected_document_in_a_storm_costs_few_transactions(self, servers):
+        servers.write.refuse = lambda op: ValueError("code 121") if op.id == "777" else None
+        bad = safe_store().write({"alarms": [Guarded(str(number), {}) for number in range(2000)]}, nothing)
+        assert (len(bad), sum(len(part["alarms"]) for part in servers.write.applied)) == (1, 1999)
+        assert servers.write.tries < 30
 
     def test_database_outage_and_recovery_are_logged(self, servers, caplog):
         caplog.set_level(logging.INFO)
@@ -394,6 +400,14 @@ class TestRunner:
         with pytest.raises(Fenced):
             work.handle("a")
         assert work.publisher.sent == []
+
+    def test_a_conflict_from_an_outdated_cache_makes_no_dead_letter(self, servers):
+        servers.fail(FakeWrite(WriteConflict("the alarm was deleted")))
+        work = Work(
+            FakeEngine("context", lambda batch, _ctx: Effects(forward=list(batch.events), write={"alarms": [ALARM]}))
+        )
+        work.handle("a")
+        assert (work.engine.forgotten, servers.write.applied) == ([None], [{"alarms": [ALARM]}])
 
     def test_stop_during_a_database_outage_abandons_the_batch_unpublished(self, servers):
         servers.fail(FakeWrite(StoreError("away")))
