@@ -1,6 +1,6 @@
 """An in-memory database for tests of engines. The real read functions of ``canopsis.store`` run on it.
 
-It rejects the writes that MongoDB rejects, and raises NotImplementedError for what it cannot imitate.
+It rejects the writes that MongoDB rejects, and raises TypeError for what it cannot imitate.
 ``tests/servers/store/test_store_contract.py`` runs the same tests on both.
 """
 
@@ -89,7 +89,7 @@ class MemoryStore:
                 if key in collection.documents and _matches(collection.documents[key], where or {}):
                     collection.put(key, None)
             case _:
-                raise NotImplementedError(operation)
+                raise TypeError(f"the memory store does not support {operation}")
 
     def _save(self, name: str, document: Document):
         if name == "alarms" and document["open"]:
@@ -170,7 +170,7 @@ def _through_bson(document: Document) -> Document:
 
 def _updated(document: Document, change: Document) -> Document:
     if change.keys() - {"$set", "$unset"} or any("." in field for fields in change.values() for field in fields):
-        raise NotImplementedError(change)
+        raise TypeError(f"the memory store does not support {change}")
     kept = {field: value for field, value in document.items() if field not in change.get("$unset", ())}
     return kept | change.get("$set", {})
 
@@ -219,4 +219,4 @@ def _passes_operator(values: list[Any], name: str, operand: Any) -> bool:
         return not _passes(values, operand)
     if name == "$exists":
         return bool(values) == operand
-    raise NotImplementedError(name)
+    raise TypeError(f"the memory store does not support {name}")
