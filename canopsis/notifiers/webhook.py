@@ -70,14 +70,27 @@ def body_of(message: Message) -> bytes:
             "alarm_id": each.alarm_id,
             "subject": webhook_subject_of(each),
             "happened": each.happened,
+            **_alert_fields(each),
         }
         for each in message.folded
     ]
-    more = {"people": message.people, "folded": folded, "link": message.link, "changes": message.changes}
+    more: dict[str, object] = {
+        "people": message.people,
+        "folded": folded,
+        "link": message.link,
+        "changes": message.changes,
+    }
     context = message.context
     more |= {"runbooks": context.runbooks, "repair": context.repair, "repair_output": context.repair_output}
+    more |= {"paged_alerts": context.alerts, "new_alerts": context.new_alerts, "ended_alerts": context.ended_alerts}
     given = {name: value for name, value in more.items() if value}
     return msgspec.json.encode({**own, "happened": message.happened, **message.alert, **given})
+
+
+def _alert_fields(item: DigestItem) -> dict[str, object]:
+    if item.alarm is None or not item.alarm.alert_count:
+        return {}
+    return {"alert_count": item.alarm.alert_count, "alert_texts": item.alarm.alert_texts}
 
 
 def webhook_subject_of(message: Message | DigestItem) -> str:

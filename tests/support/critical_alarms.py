@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Any
 
-from canopsis.core.alarms.alarm import Alarm, Cause, Step
+from canopsis.core.alarms.alarm import Alarm, Alert, Cause, Step
 
 BEGAN = datetime(2040, 1, 2, 8, tzinfo=UTC).timestamp()
 
@@ -25,6 +25,11 @@ def critical_alarm(host: str = "db", began: float = BEGAN, **fields: Any) -> Ala
         "steps": [step("stateinc", began)],
     }
     return Alarm(**source | times | defaults | fields)
+
+
+def critical_alert(key: str, began: float = BEGAN, **fields: Any) -> Alert:
+    times = dict.fromkeys(("started", "since", "state_since", "last_seen"), began)
+    return Alert(key, **{"state": 2, "output": f"{key} fails", "connector": "probe"} | times | fields)
 
 
 def grouped_under(cause_id: str, since: float = BEGAN) -> Cause:

@@ -11,6 +11,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.notifications.context import MessageContext
+from canopsis.core.notifications.message_alerts import MAX_ALERT_TEXT, MAX_NAMED_ALERTS, count_alerts, rank_alerts
 from canopsis.core.notifications.message_content import MessageContent
 from canopsis.core.notifications.message_status import (
     ACTIVE_STATUSES,
@@ -44,6 +45,8 @@ class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
         is_cause: Whether other alarms are grouped under this one.
         is_urgent: Whether somebody still has to act on the alarm.
         is_handover: Whether the message was sent because its recipient came on call.
+        alert_count: How many alerts the message reports. 0 for plain checks.
+        alert_texts: The texts of the first few.
     """
 
     status: str
@@ -55,6 +58,8 @@ class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
     is_cause: bool = False
     is_urgent: bool = False
     is_handover: bool = False
+    alert_count: int = 0
+    alert_texts: tuple[str, ...] = ()
 
 
 class DigestItem(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -74,6 +79,8 @@ def summarize_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: 
     is_unhandled = status in ACTIVE_STATUSES and not any(alert.get(mark) for mark in ("ack", "snooze", "cancel"))
     label_for_programs = webhook_status(alert, happened)
     is_business_service = bool(alert.get("business_service"))
+    firing = rank_alerts(alert, context)
+    texts = [*(named.output for named in firing[:MAX_NAMED_ALERTS]), *context.ended_alerts[:MAX_NAMED_ALERTS]]
     return DigestAlarm(
         status=status,
         webhook_status="" if label_for_programs == status else label_for_programs,
@@ -84,6 +91,8 @@ def summarize_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: 
         is_cause=bool(alert.get("followers")),
         is_urgent=is_unhandled or needs_attention(alert, happened, context),
         is_handover=context.occasion == "handover",
+        alert_count=count_alerts(firing) + len(context.ended_alerts),
+        alert_texts=tuple(one_line(text, MAX_ALERT_TEXT) for text in texts),
     )
 
 
@@ -122,9 +131,11 @@ def describe_digest(folded: Sequence[DigestItem]) -> MessageContent:
 
     has_handover = any(message.alarm and message.alarm.is_handover for message in folded)
     total = sum(len(line.alarms) for line in lines)
+    alert_count = sum(alarm.alert_count or 1 for line in lines for alarm in line.alarms)
+    with_alerts = f" with {alert_count} alerts" if alert_count > total else ""
     return MessageContent(
         reason="You are now on call. Acknowledge these alarms in the console." if has_handover else "",
-        list_title=f"{counted(total, 'alarm')}:",
+        list_title=f"{counted(total, 'alarm')}{with_alerts}:",
         items=tuple(one_line(line.text, MAX_LINE) for line in listed),
         list_footer=f"Not listed: {_count_statuses(omitted)}" if omitted else "",
     )

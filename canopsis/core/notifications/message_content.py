@@ -4,12 +4,21 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import tzinfo
 from typing import Any, NamedTuple
 
+from canopsis.core.alarms.alarm import Alert
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.happenings import RESOLVED
+from canopsis.core.notifications.message_alerts import (
+    MAX_ALERT_TEXT,
+    MAX_NAMED_ALERTS,
+    count_alerts,
+    describe_alert,
+    find_common_labels,
+    rank_alerts,
+)
 from canopsis.core.notifications.message_reasons import explain
 from canopsis.core.notifications.message_status import ACTIVE_STATUSES, count_active_followers, message_status
 from canopsis.core.notifications.wording import (
@@ -57,8 +66,9 @@ class MessageContent:
         next_step: Who is notified next, and when.
         runbook: An http or https URL.
         list_title: What ``items`` lists.
-        items: The related alarms of a cause, or the summary of a digest.
+        items: The alerts of an alarm and its related alarms, or the summary of a digest.
         list_footer: How much ``items`` leaves out.
+        source: The http or https URL of the first alert in its source.
     """
 
     reason: str = ""
@@ -69,6 +79,7 @@ class MessageContent:
     list_title: str = ""
     items: tuple[str, ...] = ()
     list_footer: str = ""
+    source: str = ""
 
     @property
     def list_lines(self) -> list[str]:
@@ -81,6 +92,8 @@ class MessageContent:
         facts = [f"{label}: {value}" for label, value in self.facts]
         if self.runbook:
             facts.append(f"Runbook: {self.runbook}")
+        if self.source:
+            facts.append(f"Source: {self.source}")
 
         lines: list[str] = []
         for paragraph in ([self.reason], [self.output], facts, [self.next_step], self.list_lines):
@@ -129,7 +142,7 @@ def describe_alarm(
     followers = sorted(alert.get("behind", ()), key=lambda each: -WEIGHTS[each["state"]])[:MAX_LISTED]
     unlisted = alert["followers"]["alarms"] - len(followers) if followers else 0
     job_output = context.repair_output and f"Output of the job:\n{escape_controls(context.repair_output)}"
-    return MessageContent(
+    content = MessageContent(
         reason=" ".join(filter(None, (explain(alert, happened, context), one_line(context.repair, MAX_REPAIR)))),
         output="\n\n".join(filter(None, (_output(alert, subject), job_output))),
         facts=tuple(Fact(label, one_line(value, MAX_FACT)) for label, value in facts),
@@ -138,6 +151,53 @@ def describe_alarm(
         list_title=_followers_title(alert) if followers else "",
         items=tuple(f"{STATES[each['state']].upper()} {title_of(each)}" for each in followers),
         list_footer=f"and {unlisted} more" if unlisted > 0 else "",
+    )
+    firing = rank_alerts(alert, context) if is_active else []
+    if firing:
+        content = _add_alert_facts(content, firing, created=alert["created"], zone=zone)
+    if count_alerts(firing) > 1 or context.ended_alerts:
+        content = _add_alert_list(content, firing, ended=context.ended_alerts, zone=zone)
+    return content
+
+
+def _add_alert_facts(
+    content: MessageContent, firing: Sequence[Alert], *, created: float, zone: tzinfo | None
+) -> MessageContent:
+    first, is_alone = firing[0], count_alerts(firing) == 1
+    has_own_start = is_alone and abs(first.started - created) >= _MINUTE
+    values = {
+        "Alert started": format_time(first.started, zone) if has_own_start else "",
+        "Priority": first.priority if is_alone else "",
+        "Labels": ", ".join(find_common_labels(firing)),
+    }
+    facts = [Fact(label, one_line(value, MAX_FACT)) for label, value in values.items() if value]
+    return replace(content, facts=(*content.facts, *facts), source=first.url if is_web_url(first.url) else "")
+
+
+def _add_alert_list(
+    content: MessageContent, firing: Sequence[Alert], *, ended: Sequence[str], zone: tzinfo | None
+) -> MessageContent:
+    """List the first few alerts before the related alarms, and count the others."""
+    common_labels = find_common_labels(firing) if firing else []
+    items, room_for_urls = [], MAX_URL
+    for alert in firing[:MAX_NAMED_ALERTS]:
+        line = describe_alert(alert, common_labels, zone)
+        # Prometheus puts a whole query into its links, which must not push other alerts out of a chat message.
+        if is_web_url(alert.url) and alert.url != content.source and len(alert.url) <= room_for_urls:
+            line += f" {alert.url}"
+            room_for_urls -= len(alert.url)
+        items.append(line)
+    items += [f"Ended: {one_line(text, MAX_ALERT_TEXT)}" for text in ended[:MAX_NAMED_ALERTS]]
+
+    counts = {"firing alert": count_alerts(firing), "ended alert": len(ended)}
+    title = ", ".join(counted(count, noun) for noun, count in counts.items() if count)
+    unlisted = count_alerts(firing[MAX_NAMED_ALERTS:]) + len(ended[MAX_NAMED_ALERTS:])
+    footer = f"and {counted(unlisted, 'more alert')}" if unlisted else ""
+    return replace(
+        content,
+        list_title=f"{title}, then {content.list_title}" if content.list_title else f"{title}:",
+        items=(*items, *content.items),
+        list_footer=", ".join(filter(None, (content.list_footer, footer))),
     )
 
 

@@ -9,7 +9,7 @@ from typing import Any
 from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.alarms.muting import ENTER, FLAPS, LEAVE, OPENED
 from canopsis.core.notifications.context import MessageContext, PageRequest
-from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED
+from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED, RESOLVED
 from canopsis.core.notifications.message_status import message_status, worst_state
 from canopsis.core.notifications.wording import counted, join_names, one_line, title_of
 from canopsis.core.status import FLAPPING, STATES, WEIGHTS
@@ -33,6 +33,7 @@ _ACTION_VERBS = {
     "changestate": "set the state",
     "group": "grouped the alarm",
     "ungroup": "ungrouped the alarm",
+    RESOLVED: "resolved the alarm",
 }
 
 _STEP_SENTENCES = {
@@ -73,7 +74,7 @@ def find_actions(alert: Mapping[str, Any], happened: Sequence[str], context: Mes
     steps = {step["type"]: step for step in alert.get("steps", ())}
     actions = []
     for word in happened:
-        if word not in _ACTION_VERBS:
+        if word not in _ACTION_VERBS or (word == RESOLVED and not _is_resolved_by_hand(alert)):
             continue
         # The alarm fields `ack`, `snooze` and `cancel` are named like their steps, and are kept for longer.
         record = alert.get(word) or steps.get(word, {})
@@ -81,6 +82,13 @@ def find_actions(alert: Mapping[str, Any], happened: Sequence[str], context: Mes
         summary = f"{'Canopsis' if author == SYSTEM else context.get_name(author)} {_ACTION_VERBS[word]}"
         actions.append(OperatorAction(summary, one_line(record.get("message", ""), MAX_COMMENT)))
     return actions
+
+
+def _is_resolved_by_hand(alert: Mapping[str, Any]) -> bool:
+    steps = alert.get("steps", ())
+    return not alert.get("state") and any(
+        step["type"] == RESOLVED and step.get("author", SYSTEM) != SYSTEM for step in steps
+    )
 
 
 def is_flapping(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> bool:
@@ -103,7 +111,7 @@ def explain(alert: Mapping[str, Any], happened: Sequence[str], context: MessageC
         if cancel := alert.get("cancel"):
             how = f"{context.get_name(cancel['author'])} cancelled this alarm, and it is now closed"
         sentences.append(f"{how}. Its check did not recover.")
-    else:
+    elif not _is_resolved_by_hand(alert):
         sentences.append(_explain_state_change(alert, happened, context))
 
     if is_flapping(alert, happened, context) and alert.get("state"):
@@ -147,6 +155,8 @@ def _explain_occasion(alert: Mapping[str, Any], happened: Sequence[str], context
         case "new_followers":
             alarms = counted(context.new_followers, "related alarm")
             sentence = f"{title_of(alert)} was acknowledged, but that does not cover {alarms}."
+        case "new_alerts":
+            sentence = f"Since the last message, {counted(context.new_alerts or 1, 'alert')} fired or got worse."
         case "left_group":
             cause = context.former_cause or "another alarm"
             sentence = f"This alarm is still active. It was grouped under {cause}, which no longer explains it."

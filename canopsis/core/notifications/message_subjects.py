@@ -8,6 +8,7 @@ from typing import Any
 from canopsis.core.alarms.muting import ENTER, OPENED
 from canopsis.core.notifications.context import MessageContext, PastProblem
 from canopsis.core.notifications.happenings import ESCALATED, REPEATED, RESOLVED, TEST
+from canopsis.core.notifications.message_alerts import reports_only_ended, summarize_counts
 from canopsis.core.notifications.message_reasons import find_actions, is_flapping
 from canopsis.core.notifications.message_status import count_active_followers, message_status
 from canopsis.core.notifications.wording import counted, format_duration, join_names, one_line, title_of
@@ -76,9 +77,9 @@ def _resolved_subject(alert: Mapping[str, Any]) -> str:
 
 def _describe_problem(alert: Mapping[str, Any], happened: Sequence[str], context: MessageContext) -> str:
     title, group = title_of(alert), alert.get("followers")
-    note = _choose_note(alert, happened, context)
+    note = ", ".join(filter(None, (_choose_note(alert, happened, context), summarize_counts(alert, context))))
     suffix = f" ({note})" if note else ""
-    output = summarize_output(alert)
+    output = summarize_output({"output": context.ended_alerts[0]} if reports_only_ended(context) else alert)
     headline = title
     service = alert.get("business_service")
     if service and not service.get("is_budget"):
