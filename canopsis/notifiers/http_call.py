@@ -195,3 +195,6 @@ def call_heartbeat(url: str) -> None:
         # The body may quote the URL, which is a secret.
         reason = f"the service responds with the status {response.status}; check the heartbeat URL"
         raise DeliveryError(reason, again=True)
+    # Healthchecks responds with 200 even if no check has this URL.
+    if response.content.strip() == b"OK (not found)" or response.at("ok") is False:
+        raise DeliveryError("the service has no active check with this URL; copy the heartbeat URL again", again=True)
