@@ -21,7 +21,15 @@ OWN_FIELDS = ("phone", "timezone", "channels", "remind")
 _MIN_REMINDER_LEAD, _MAX_REMINDER_LEAD = 300, 30 * 86_400
 
 PHONE_NUMBER = re.compile(r"\+[1-9][0-9]{2,14}")
-PHONE_NUMBER_HINT = "a number with its country code and no spaces, such as +33612345678"
+PHONE_NUMBER_HINT = "a number with its country code, such as +33612345678"
+
+_PHONE_PUNCTUATION = re.compile(r"(?<!^)\(0\)|[\s./()\u2010-\u2015\u202a-\u202e-]")
+"""Includes the national prefix in +44 (0)20, and the invisible marks around a number copied from an address book."""
+
+
+def normalize_phone_number(text: str) -> str:
+    """Remove the spaces and punctuation that people write in a phone number."""
+    return _PHONE_PUNCTUATION.sub("", text)
 
 
 class Contact(ConfigObject, kw_only=True):
@@ -54,6 +62,9 @@ class Contact(ConfigObject, kw_only=True):
         list[str],
         Meta(title="Set by the user", description="Applying a configuration keeps these fields.", max_length=10),
     ] = field(default_factory=list)
+
+    def __post_init__(self) -> None:
+        self.phone = normalize_phone_number(self.phone)
 
     @property
     def user_name(self) -> str:

@@ -13,6 +13,7 @@ import msgspec
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.message_subjects import summarize_output
 from canopsis.core.notifications.receiver import NO_PHONE_NUMBER
+from canopsis.core.on_call.contact import normalize_phone_number
 from canopsis.core.rules.template import Template
 from canopsis.errors import DeliveryError, InputError, RuleFailure, bounded
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, basic, check_headers, check_url, request
@@ -60,8 +61,8 @@ class SmsSettings(HttpSettings, frozen=True, kw_only=True):
         check_url(self.url, credentials="put them in user and password")
         check_headers(self.headers)
         for place, number in enumerate(self.to):
-            if not _NUMBER.fullmatch(number):
-                raise InputError(f"to[{place}]", number, "a number without spaces, such as +33612345678")
+            if not _NUMBER.fullmatch(normalize_phone_number(number)):
+                raise InputError(f"to[{place}]", number, "a phone number, such as +33612345678")
         if self.method == "GET" and self.format == "json":
             raise InputError("format", self.format, "form with GET; json needs POST or PUT")
         self._check_fields()
@@ -83,7 +84,8 @@ def deliver(message: Message, settings: SmsSettings) -> Receipt:
     if not settings.to:
         raise DeliveryError(NO_PHONE_NUMBER, again=False)
     values = {"text": _text(message, settings.length), "id": message.id}
-    pending = [number for number in dict.fromkeys(settings.to) if number not in message.reached]
+    numbers = dict.fromkeys(map(normalize_phone_number, settings.to))
+    pending = [number for number in numbers if number not in message.reached]
     sent: dict[str, Receipt] = {}
     failed: dict[str, DeliveryError] = {}
     end = time.monotonic() + MAX_ATTEMPT_SECONDS

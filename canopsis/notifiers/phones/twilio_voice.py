@@ -15,7 +15,7 @@ from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.notifications.happenings import ESCALATED, NO_EVENTS, REPEATED, RESOLVED
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.receiver import NO_PHONE_NUMBER
-from canopsis.core.on_call.contact import PHONE_NUMBER, PHONE_NUMBER_HINT
+from canopsis.core.on_call.contact import PHONE_NUMBER, PHONE_NUMBER_HINT, normalize_phone_number
 from canopsis.core.text import Language
 from canopsis.errors import DeliveryError, InputError
 from canopsis.notifiers.http_call import HttpSettings, basic, check_token, check_url, request
@@ -53,9 +53,9 @@ class TwilioVoiceSettings(HttpSettings, frozen=True, kw_only=True):
     url: Annotated[str, setting("The URL of Twilio's API.")] = "https://api.twilio.com"
 
     def check(self) -> None:
-        if self.to and not PHONE_NUMBER.fullmatch(self.to):
+        if self.to and not PHONE_NUMBER.fullmatch(normalize_phone_number(self.to)):
             raise InputError("to", self.to, PHONE_NUMBER_HINT)
-        if not PHONE_NUMBER.fullmatch(self.caller):
+        if not PHONE_NUMBER.fullmatch(normalize_phone_number(self.caller)):
             raise InputError("caller", self.caller, PHONE_NUMBER_HINT)
         if not _ACCOUNT_SID.fullmatch(self.account):
             raise InputError("account", self.account, "the account SID: AC and 32 hexadecimal digits")
@@ -112,7 +112,12 @@ def _place_call(message: Message, settings: TwilioVoiceSettings) -> PhoneCall:
         document = twiml.ask_for_acknowledgement(text, settings.language, message.ack_link)
     else:
         document = twiml.speak(text, settings.language, repeat=True)
-    form: dict[str, Any] = {"To": settings.to, "From": settings.caller, "Twiml": document, "Timeout": settings.ring}
+    form: dict[str, Any] = {
+        "To": normalize_phone_number(settings.to),
+        "From": normalize_phone_number(settings.caller),
+        "Twiml": document,
+        "Timeout": settings.ring,
+    }
     if settings.detect_voicemail:
         form["MachineDetection"] = "Enable"
     headers = basic(settings.account, settings.token) | {"Content-Type": "application/x-www-form-urlencoded"}

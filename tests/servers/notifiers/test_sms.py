@@ -163,3 +163,8 @@ def test_a_200_without_the_expected_text_fails_and_shows_no_secret(gateway):
         str(error) == f"not for {ONE}: 200 OK: ERR no credit for password=******** "
         "(the answer lacks Accepted: check the gateway, or the setting expect)"
     )
+
+
+def test_a_number_reaches_the_gateway_without_its_spaces(gateway):
+    send("sms", PROBLEM, gateway.settings() | {"to": ["+33 6 00 00 00 01"]})
+    assert gateway.shown.split()[0] == ONE

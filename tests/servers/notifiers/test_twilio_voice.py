@@ -39,7 +39,7 @@ class Twilio(Service):
     calls: list[dict[str, str]] = field(default_factory=list)
 
     def settings(self) -> dict[str, Any]:
-        return {"url": self.url, "account": ACCOUNT, "token": KEY, "to": "+15555550100", "caller": "+15555550199"}
+        return {"url": self.url, "account": ACCOUNT, "token": KEY, "to": "+1 555 555-0100", "caller": "+1 555 555-0199"}
 
     @property
     def twiml(self) -> ElementTree.Element:

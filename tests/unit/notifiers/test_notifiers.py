@@ -91,7 +91,7 @@ class TestSecrets:
         ("webhook", WEBHOOK | {"timeout": 60}, "settings.timeout", "<= 30"),
         ("telegram", TELEGRAM | {"chat": "our room"}, "settings.chat", "such as -100"),
         ("ntfy", NTFY | {"token": "t", "user": "u"}, "settings.user", "either token"),
-        ("sms", SMS | {"to": ["06 12"]}, "settings.to[0]", "without spaces"),
+        ("sms", SMS | {"to": ["ask Ann"]}, "settings.to[0]", "a phone number"),
         ("sms", SMS | {"method": "GET", "format": "json"}, "settings.format", "json needs POST"),
         ("sms", SMS | {"fields": {"to": ["{{ to }}"]}}, "settings.fields.to", "need format: json"),
         ("sms", SMS | {"fields": {"to": "{{ to }}"}}, "settings.fields", "field that contains {{ text }}"),

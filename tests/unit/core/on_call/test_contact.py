@@ -48,3 +48,10 @@ def test_the_addresses_of_a_contact_include_its_channels():
 def test_a_channel_is_used_only_for_its_states_and_in_its_local_hours(state, time, is_used):
     channel = Channel(to="call", states=["critical"], hours=["08:00-20:00"])
     assert channel.matches(state, at(f"2026-01-05T{time}"), "Europe/Paris") is is_used
+
+
+@pytest.mark.parametrize(
+    "typed", ["+33 6 39 98 00 00", "+33 (0)6.39.98.00.00", "(+33) 639-980-000", "\u202a+33\u00a0639980000\u202c"]
+)
+def test_a_phone_number_may_have_spaces_and_punctuation(typed):
+    assert contact(phone=typed).phone == "+33639980000"
