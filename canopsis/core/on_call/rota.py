@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 from math import inf
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, ClassVar, Literal
 
 import msgspec
 from msgspec import Meta
@@ -90,6 +90,8 @@ class Rota(ConfigObject, kw_only=True):
         list[str], Meta(description="Who is notified of each handover, by chat or mail.", max_length=MAX_ADDRESSES)
     ] = msgspec.field(default_factory=list)
 
+    default_zone: ClassVar[str | None] = "UTC"
+
     @classmethod
     def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
         """Return a rota document with the zone's UTC offset added to its local times, also in its overrides."""
@@ -137,7 +139,7 @@ class Rota(ConfigObject, kw_only=True):
         if self.start is not None:
             _check_year(self.start, "start")
         elif self.members:
-            raise InputError.missing("start", None, "the first handover, such as 2026-01-05T09:00, and a timezone")
+            raise InputError.missing("start", None, "the first handover, such as 2026-01-05T09:00")
         for index, member in enumerate(self.members):
             if not ID.fullmatch(member):
                 raise InputError(f"members[{index}]", member, _CONTACT_HINT)

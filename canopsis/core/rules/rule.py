@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Annotated, Any, Generic, TypeVar
+from typing import Annotated, Any, ClassVar, Generic, TypeVar
 
 import msgspec
 
@@ -47,6 +47,9 @@ class ConfigObject(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omi
     description: Annotated[
         str, msgspec.Meta(description="Its purpose, shown in the list.", max_length=MAX_DESCRIPTION)
     ] = ""
+
+    default_zone: ClassVar[str | None] = None
+    """The zone of local times if ``timezone`` is left out. Rules have none: a guess would mute the wrong hours."""
 
     @classmethod
     def in_zone(cls, document: Mapping[str, Any], zone: str) -> dict[str, Any]:
@@ -172,7 +175,7 @@ def parse(struct: type[D], document: object, where: str = "") -> D:
 
 
 def _in_zone(struct: type[ConfigObject], document: object) -> object:
-    if not isinstance(document, Mapping) or not isinstance(zone := document.get("timezone"), str):
+    if not isinstance(document, Mapping) or not isinstance(zone := document.get("timezone", struct.default_zone), str):
         return document
     return struct.in_zone(document, zone)
 

@@ -264,3 +264,8 @@ def test_old_overrides_do_not_pile_up():
     assert overrides.prune_overrides([there[2], *full], 40 * DAY) == full
     with pytest.raises(InputError, match="at most 5000"):
         overrides.prune_overrides([*full, make_override("more", 50, 51)], 40 * DAY)
+
+
+def test_local_times_of_a_rota_without_a_zone_are_in_utc():
+    ops = parse(Rota, {"id": "ops", "members": ["a"], "start": "2026-03-23T09:00", "overrides": [stand_in("b")]})
+    assert (ops.start.timestamp(), ops.overrides[0].stop.timestamp()) == (at("2026-03-23T09Z"), at("2026-03-25T09Z"))
