@@ -23,13 +23,19 @@ CHECKED_PERIOD = timedelta(days=90)
 
 @dataclass(frozen=True, kw_only=True)
 class SourceUser:
-    """A person. ``other_methods`` describes each contact method that is not a mail address."""
+    """A person.
+
+    Attributes:
+        phones: Numbers with their country code. Those that receive SMS come first.
+        other_methods: Describes each remaining contact method.
+    """
 
     id: str
     login: str
     name: str
     timezone: str
     emails: list[str]
+    phones: list[str] = field(default_factory=list)
     other_methods: list[str]
 
 
@@ -57,6 +63,7 @@ class Rotation:
     Attributes:
         turn: The length of a turn in seconds.
         spans: The hours that it covers, each as seconds after Monday 00:00 and a length. Empty means all hours.
+        level: During its hours, it replaces the rotations of lower levels.
     """
 
     id: str
@@ -65,6 +72,7 @@ class Rotation:
     timezone: str
     turn: int
     spans: list[tuple[int, int]]
+    level: int = 0
 
 
 @dataclass(kw_only=True)
@@ -84,6 +92,12 @@ class SourceSchedule:
     rotations: list[Rotation] = field(default_factory=list)
     overrides: list[SourceShift] = field(default_factory=list)
     unsupported: str = ""
+
+    def note_end(self, end: datetime, now: datetime) -> bool:
+        """Record that a rotation has an end, which a rota has not. Return whether it outlasts the checked period."""
+        if end > now:
+            self.unsupported = f"a rotation ends at {end:%Y-%m-%d %H:%M}"
+        return end > now + CHECKED_PERIOD
 
 
 @dataclass(frozen=True)

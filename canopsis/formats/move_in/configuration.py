@@ -11,6 +11,7 @@ import msgspec
 from canopsis.core.config_as_code.items import canonical_form
 from canopsis.core.config_as_code.yaml_text import yaml_of
 from canopsis.core.on_call.addresses import ADDRESS
+from canopsis.core.on_call.contact import PHONE_NUMBER, normalize_phone_number
 from canopsis.core.rules.kinds import kinds
 from canopsis.core.rules.rule import parse
 from canopsis.core.schedules.zones import zone_of
@@ -81,11 +82,15 @@ class _AccountConverter:
         except InputError:
             self.result.note(where, f"The time zone {timezone} is unknown, and is left out.")
             timezone = ""
-        fields = {"name": user.name, "to": emails, "timezone": timezone}
+        numbers = dict.fromkeys(map(normalize_phone_number, user.phones))
+        phone = next(filter(PHONE_NUMBER.fullmatch, numbers), "")
+        fields = {"name": user.name, "to": emails, "timezone": timezone, "phone": phone}
         if contact_id := self._add("contact", user.login.partition("@")[0], fields, where=where):
             self._contacts[user.id] = contact_id
-        if user.other_methods:
-            self.result.note(where, f"Gets only mail. Add a receiver for: {', '.join(user.other_methods)}.")
+        if phone:
+            self.result.note(where, "Gets only mail. To use the phone number, add an SMS or voice receiver to `to`.")
+        if left_out := [number for number in numbers if number != phone] + user.other_methods:
+            self.result.note(where, f"These contact methods are left out: {', '.join(left_out)}.")
 
     def add_rotas(self, schedule: SourceSchedule) -> None:
         where = f"schedule {schedule.name}"

@@ -99,25 +99,27 @@ def _add_shift(schedule: SourceSchedule, shift: Document, *, default_zone: str, 
             schedule.overrides.append(SourceShift(user=turns[0][0], start=start, stop=stop))
         else:
             schedule.unsupported = f"it has a single shift at {shift['start']}"
-    elif shift.get("until"):
-        if _local_time(shift["until"], timezone) > now:
-            schedule.unsupported = f"a rotation ends at {shift['until']}"
-    elif not has_one_user_per_turn:
-        schedule.unsupported = "a turn has several users, or none"
+    elif shift.get("until") and not schedule.note_end(_local_time(shift["until"], timezone), now):
+        return
+    elif not all(turns):
+        schedule.unsupported = "a turn has no user"
     elif shift["frequency"] not in _TURN_SECONDS or shift.get("by_month") or shift.get("by_monthday"):
         schedule.unsupported = "a rotation depends on the month"
     else:
         first = shift.get("start_rotation_from_user_index") or 0
         turn = _TURN_SECONDS[shift["frequency"]] * (shift.get("interval") or 1)
-        rotation = Rotation(
-            id=shift["id"],
-            users=[each[0] for each in turns[first:] + turns[:first]],
-            start=start,
-            timezone=timezone,
-            turn=turn,
-            spans=_read_spans(shift, start, turn),
-        )
-        schedule.rotations.append(rotation)
+        # A rota has one first on call, so people who share a turn need a rota each.
+        for position in range(max(map(len, turns))):
+            rotation = Rotation(
+                id=shift["id"],
+                users=[users[position % len(users)] for users in turns[first:] + turns[:first]],
+                start=start,
+                timezone=timezone,
+                turn=turn,
+                spans=_read_spans(shift, start, turn),
+                level=shift.get("level") or 0,
+            )
+            schedule.rotations.append(rotation)
 
 
 def _local_time(text: str, timezone: str) -> datetime:

@@ -23,6 +23,7 @@ from canopsis.formats.move_in.account import (
 _TURN_SECONDS = {"hourly": 3600, "daily": DAY, "weekly": WEEK}
 _DELAY_SECONDS = {"seconds": 1, "minutes": 60, "hours": 3600, "days": DAY}
 _DAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
+_PHONE_METHODS = ("sms", "voice")
 _TARGET_KINDS: dict[tuple[str, str], TargetKind] = {
     ("user", "default"): "user",
     ("schedule", "default"): "schedule",
@@ -63,7 +64,8 @@ def _read_user(user: Document) -> SourceUser:
         name=user.get("fullName") or "",
         timezone=user.get("timeZone") or "",
         emails=[each["to"] for each in methods if each["method"] == "email"] or [user["username"]],
-        other_methods=[f"{each['method']} {each['to']}" for each in methods if each["method"] != "email"],
+        phones=[f"+{item['to'].lstrip('+')}" for kind in _PHONE_METHODS for item in methods if item["method"] == kind],
+        other_methods=[item["method"] for item in methods if item["method"] not in ("email", *_PHONE_METHODS)],
     )
 
 
@@ -79,9 +81,7 @@ def _read_schedule(document: Document, now: datetime) -> SourceSchedule:
         overrides=[_read_shift(each, each["user"]) for each in document["overrides"]],
     )
     for rotation in document.get("rotations") or []:
-        if end := rotation.get("endDate"):
-            if datetime.fromisoformat(end) > now:
-                schedule.unsupported = f"a rotation ends at {end}"
+        if rotation.get("endDate") and not schedule.note_end(datetime.fromisoformat(rotation["endDate"]), now):
             continue
         schedule.rotations.append(
             Rotation(

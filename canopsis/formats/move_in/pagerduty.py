@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import datetime, time
 
 from canopsis.formats.move_in.account import (
+    CHECKED_PERIOD,
     DAY,
     Account,
     Document,
@@ -45,12 +46,13 @@ def read(data: Document, now: datetime) -> Account:
 
 def _read_user(user: Document) -> SourceUser:
     emails, other_methods = [], []
+    phones: dict[str, list[str]] = {"sms": [], "phone": []}
     for method in user.get("contact_methods") or []:
         kind = method["type"].removesuffix("_contact_method")
         if kind == "email":
             emails.append(method["address"])
-        elif kind in ("phone", "sms"):
-            other_methods.append(f"{kind} +{method['country_code']} {method['address']}")
+        elif kind in phones:
+            phones[kind].append(f"+{method['country_code']} {method['address']}")
         else:
             # The address of a push notification is a device token, which does not belong in a file.
             other_methods.append(kind)
@@ -60,6 +62,7 @@ def _read_user(user: Document) -> SourceUser:
         name=user["name"],
         timezone=user.get("time_zone") or "",
         emails=emails or [user["email"]],
+        phones=phones["sms"] + phones["phone"],
         other_methods=other_methods,
     )
 
@@ -73,13 +76,15 @@ def _read_schedule(document: Document, now: datetime) -> SourceSchedule:
         final_shifts=[_read_shift(each) for each in document["final_schedule"]["rendered_schedule_entries"]],
         overrides=[_read_shift(each) for each in document["overrides"]],
     )
-    for layer in document["schedule_layers"]:
-        if end := layer.get("end"):
-            if datetime.fromisoformat(end) > now:
-                schedule.unsupported = f"a layer ends at {end}"
+    # PagerDuty lists the top layer first.
+    for depth, layer in enumerate(document["schedule_layers"]):
+        if layer.get("end") and not schedule.note_end(datetime.fromisoformat(layer["end"]), now):
             continue
-        if datetime.fromisoformat(layer["start"]) > now:
+        start = datetime.fromisoformat(layer["start"])
+        if start > now:
             schedule.unsupported = f"a layer begins at {layer['start']}"
+        if start > now + CHECKED_PERIOD:
+            continue
         schedule.rotations.append(
             Rotation(
                 id=layer["id"],
@@ -88,6 +93,7 @@ def _read_schedule(document: Document, now: datetime) -> SourceSchedule:
                 timezone=schedule.timezone,
                 turn=layer["rotation_turn_length_seconds"],
                 spans=[span for each in layer.get("restrictions") or [] for span in _read_spans(each)],
+                level=-depth,
             )
         )
     return schedule

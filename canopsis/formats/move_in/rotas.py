@@ -1,13 +1,14 @@
 """Converts a schedule of another on-call service to Canopsis on-call rotations (rotas).
 
-The services differ in how they count turns and combine layers. So repeating rotas are used only if they put the same
-people on call as the shifts that the service itself has computed. Otherwise those shifts are copied as overrides.
+The services differ in how they count turns and combine layers. So the rotas are compared with the shifts that the
+service itself has computed. If they differ, those shifts are copied as overrides.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
 
@@ -56,7 +57,18 @@ def convert_schedule(
             reason = f"a rota cannot express it ({error})"
 
     later_overrides = _clip(overrides, until, datetime.max.replace(tzinfo=UTC))
-    copied = [_override(each, contacts) for each in final_shifts + later_overrides if each.user in contacts]
+    shifts = [shift for shift in final_shifts + later_overrides if shift.user in contacts]
+    with suppress(InputError):  # The note below has the reason.
+        current = [rotation for rotation in schedule.rotations if rotation.start < until]
+        rotas = _repeating_rotas(replace(schedule, rotations=current, overrides=shifts), contacts, "all")
+        if rotas and not _first_difference(rotas, _clip(shifts, now, until), contacts=contacts, since=now, until=until):
+            note = (
+                f"Its shifts until {until:%Y-%m-%d} are copied as overrides, because {reason}. "
+                "After that, its rotations repeat without an end. CHECK WHO IS ON CALL from then on."
+            )
+            return rotas, [note]
+
+    copied = [_override(shift, contacts) for shift in shifts]
     note = (
         f"The schedule does not repeat here, because {reason}. Its shifts are copied as overrides, and "
         f"NOBODY IS ON CALL AFTER {until:%Y-%m-%d}, except in later overrides. Add members before then."
@@ -77,14 +89,20 @@ def _repeating_rotas(schedule: SourceSchedule, contacts: Mapping[str, str], coun
     """Convert each rotation of an imported schedule to a repeating Canopsis rota. Raises InputError."""
     rotas = []
     for rotation in schedule.rotations:
+        spans = _find_visible_spans(rotation, schedule.rotations)
+        members = [contacts[user] for user in rotation.users if user in contacts]
+        if spans is None or not members:
+            continue
+        # Turns go on while a higher layer hides them.
+        turns = counting if rotation.spans else "all"
         rota = Rota(
             id=_PLACEHOLDER_ID,
-            members=[contacts[each] for each in rotation.users],
+            members=members,
             start=rotation.start,
             timezone=rotation.timezone,
             every=duration_text(rotation.turn),
-            hours=_hours_of(rotation),
-            turns=counting if rotation.spans else None,
+            hours=_hours_of(spans),
+            turns=turns if spans else None,
         )
         rota.check()
         overrides = [each for each in schedule.overrides if not each.rotations or rotation.id in each.rotations]
@@ -95,6 +113,23 @@ def _repeating_rotas(schedule: SourceSchedule, contacts: Mapping[str, str], coun
     return rotas
 
 
+def _find_visible_spans(rotation: Rotation, rotations: list[Rotation]) -> list[tuple[int, int]] | None:
+    """Return a rotation's spans without the hours of higher layers, or None if those hide all of it."""
+    covered = _list_minutes(rotation)
+    visible = covered.difference(*(_list_minutes(other) for other in rotations if other.level > rotation.level))
+    if visible == covered:
+        return rotation.spans
+    starts = [minute for minute in visible if (minute - 60) % WEEK not in visible]
+    stops = [minute + 60 for minute in visible if (minute + 60) % WEEK not in visible]
+    return [(start, min((stop - start) % WEEK for stop in stops)) for start in starts] or None
+
+
+def _list_minutes(rotation: Rotation) -> set[int]:
+    """Return the start of each minute that a rotation covers, in seconds after Monday 00:00."""
+    spans = rotation.spans or [(0, WEEK)]
+    return {minute % WEEK for start, length in spans for minute in range(start, start + min(length, WEEK), 60)}
+
+
 def _within_turns(override: SourceShift, rota: Rota) -> list[SourceShift]:
     return [
         replace(override, start=datetime.fromtimestamp(each.start, UTC), stop=datetime.fromtimestamp(each.stop, UTC))
@@ -103,10 +138,10 @@ def _within_turns(override: SourceShift, rota: Rota) -> list[SourceShift]:
     ]
 
 
-def _hours_of(rotation: Rotation) -> list[str]:
+def _hours_of(spans: list[tuple[int, int]]) -> list[str]:
     """Convert the weekly periods that a rotation covers to a rota's ``hours``, in entries of at most 24 hours."""
     days_by_times = defaultdict(list)
-    for first, length in sorted(rotation.spans):
+    for first, length in sorted(spans):
         for start in range(first, first + min(length, WEEK), DAY):
             stop = min(start + DAY, first + length)
             times = "-".join(f"{each % DAY // 3600:02}:{each % 3600 // 60:02}" for each in (start, stop))

@@ -202,7 +202,8 @@ def test_pagerduty_account_is_imported_across_pages_and_rate_limits(service, run
         "09-27T09:00": "ann",
     }
     assert {time: result.first_on_call(f"2027-{time}")[0] for time in expected} == expected
-    for text in ("sms +33 612345678", "recipient user X", "The policy repeated"):
+    assert result.items["contact"]["ann"].phone == "+33612345678"
+    for text in ("add an SMS or voice receiver", "recipient user X", "The policy repeated"):
         assert text in result.notes
     assert "device-token" not in result.notes
 
@@ -249,20 +250,45 @@ def test_pagerduty_layers_with_different_hours_are_imported_as_separate_rotas(ru
     assert "Choose its rota from ops, ops-2" in result.notes
 
 
+def test_a_weekend_layer_above_a_weekly_one_repeats(run):
+    layers = [layer(("cy",), restrictions=weekly_restriction(6, 2)), layer(("ann", "bob")), layer(("bob",))]
+    result = run(
+        "pagerduty", pagerduty(layers, weekly_shifts(("ann", "bob"), stop=5) + weekly_shifts(("cy",), start=5))
+    )
+    expected = {"10-02T08:59": ["ann"], "10-02T09:00": ["cy"], "10-04T08:59": ["cy"], "10-04T09:00": ["bob"]}
+    assert {time: result.first_on_call(f"2027-{time}") for time in expected} == expected
+    assert [rota.overrides for rota in result.items["rota"].values()] == [[], []]
+
+
+def test_a_day_layer_leaves_the_nights_to_the_layer_below(run):
+    days = [{"type": "daily_restriction", "start_time_of_day": "09:00:00", "duration_seconds": 43_200}]
+    shifts = [("cy", day(number), day(number + 0.5)) for number in range(100)]
+    shifts += [(USERS[number // 7 % 2], day(number + 0.5), day(number + 1)) for number in range(100)]
+    result = run("pagerduty", pagerduty([layer(("cy",), restrictions=days), layer(("ann", "bob"))], shifts))
+    expected = {"10-04T08:59": ["ann"], "10-04T09:00": ["cy"], "10-04T21:00": ["bob"]}
+    assert {time: result.first_on_call(f"2027-{time}") for time in expected} == expected
+
+
 @pytest.mark.parametrize(
-    ("layers", "reason"),
+    ("layers", "reason", "afterwards"),
     [
-        ([layer(("bob", "cy", "ann"))], "would differ from it at 2027-03-03 08:00 UTC"),
-        ([layer(), layer(("cy",), restrictions=weekly_restriction(6, 1))], "would differ from it at 2027-03-06 08:00"),
-        ([layer(end=day(200))], "a layer ends at"),
-        ([layer(), layer(("cy",), start=day(200))], "a layer begins at"),
-        ([layer(rotation_turn_length_seconds=1800)], "a rota cannot express it"),
-        ([layer((*USERS, "deleted"))], "not contacts (deleted)"),
+        ([layer(("bob", "cy", "ann"))], "would differ from it at 2027-03-03 08:00 UTC", "cy"),
+        ([layer(end=day(200))], "a rotation ends at 2027-09-17", "bob"),
+        ([layer(("ann",), end=day(7)), layer()], "a rotation ends at 2027-03-08", "bob"),
+        ([layer(("cy",), start=day(200)), layer()], "a layer begins at", "bob"),
+        ([layer((*USERS, "deleted"))], "not contacts (deleted)", "bob"),
     ],
 )
-def test_a_schedule_that_no_rota_can_express_is_imported_as_fixed_shifts_with_a_warning(run, layers, reason):
+def test_an_irregular_schedule_is_copied_and_then_follows_its_rotations(run, layers, reason, afterwards):
     result = run("pagerduty", pagerduty(layers, weekly_shifts()))
     assert reason in result.notes
+    expected = {"03-06T12:00": ["ann"], "03-29T09:00": ["bob"], "06-02T09:00": [afterwards]}
+    assert {time: result.first_on_call(f"2027-{time}") for time in expected} == expected
+
+
+def test_a_schedule_that_no_rota_can_express_is_imported_as_fixed_shifts_with_a_warning(run):
+    result = run("pagerduty", pagerduty([layer(rotation_turn_length_seconds=1800)], weekly_shifts()))
+    assert "a rota cannot express it" in result.notes
     assert "NOBODY IS ON CALL AFTER 2027-06-01" in result.notes
     expected = {"03-06T12:00": ["ann"], "03-29T09:00": ["bob"], "06-02T09:00": []}
     assert {time: result.first_on_call(f"2027-{time}") for time in expected} == expected
@@ -323,7 +349,8 @@ def test_opsgenie_account_is_imported_with_delays_between_steps(service, run):
     assert service.tokens == {"GenieKey s3cret"}
     assert result.steps("main") == [("2m", ["rota:ops"]), ("3m", ["rota:ops/2"]), ("10m", ["team:network/members"])]
     assert (result.first_on_call("2027-03-09T12:00"), result.first_on_call("2027-10-04T09:00")) == (["cy"], ["bob"])
-    for text in ("voice 33-612345678", "schedule Old: The schedule is disabled", "Step 4 is left out"):
+    assert result.items["contact"]["ann"].phone == "+33612345678"
+    for text in ("schedule Old: The schedule is disabled", "Step 4 is left out"):
         assert text in result.notes
 
 
@@ -409,10 +436,20 @@ def test_unreadable_schedule_is_reported_and_the_rest_is_imported(run, damage):
 
 
 def test_people_who_share_a_turn_are_all_notified(run):
-    result = run("grafana-oncall", grafana([["ann", "bob"]], weekly_shifts(("ann",)) + weekly_shifts(("bob",))))
+    routes = grafana([["ann", "bob"]], weekly_shifts(("ann",)) + weekly_shifts(("bob",)))
+    routes["/api/v1/schedules/"][0]["results"][0]["shifts"] = ["R"]
+    result = run("grafana-oncall", routes)
     assert result.first_on_call("2027-04-01T12:00") == ["ann", "bob"]
     assert result.steps("main")[0] == ("5s", ["rota:ops", "rota:ops-2"])
-    assert "a turn has several users" in result.notes
+    assert result.first_on_call("2028-04-01T12:00") == ["ann", "bob"]
+
+
+def test_a_higher_grafana_layer_hides_a_lower_one(run):
+    routes = grafana([["ann"]], weekly_shifts(("ann",), stop=5) + weekly_shifts(("cy",), start=5))
+    weekend = {"type": "recurrent_event", "start": "2027-03-06T09:00:00", "duration": 172_800, "frequency": "weekly"}
+    routes["/api/v1/on_call_shifts/"][1]["results"][0] |= weekend | {"level": 2}
+    result = run("grafana-oncall", routes)
+    assert (result.first_on_call("2027-10-01T12:00"), result.first_on_call("2027-10-02T12:00")) == (["ann"], ["cy"])
 
 
 @pytest.mark.parametrize(
