@@ -89,9 +89,8 @@ class MailHandler:
 
     async def handle_DATA(self, server: MailConnection, _session: Session, envelope: Envelope) -> str:  # noqa: N802
         try:
-            if envelope.mail_from in ("", "<>"):
-                raise UndecodableError("bounce")
-            message = await asyncio.to_thread(mail.parse, envelope.original_content or b"", envelope.mail_from or "")
+            sender = envelope.mail_from or mail.NULL_SENDER
+            message = await asyncio.to_thread(mail.parse, envelope.original_content or b"", sender)
         except UndecodableError as error:
             self.intake.drop("mail", error.reason, server.sender)
             # A rejection would cause another bounce.

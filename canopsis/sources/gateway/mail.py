@@ -24,6 +24,8 @@ MAX_BODY = 65_536
 OWN_DOMAIN = "@canopsis.invalid"
 """The end of the Message-ID of the mails that Canopsis sends."""
 
+NULL_SENDER = "<>"
+
 _MAX_HEADER = 2000
 _LAST_ID_TIME = 1 << 32
 _HIDDEN = re.compile(r"<(script|style|head)\b.*?(?:</\1\s*>|\Z)|<!--.*?(?:-->|\Z)", re.IGNORECASE | re.DOTALL)
@@ -42,6 +44,7 @@ _ADDRESS = re.compile(r'(?<![^\s<>,;:\'])(?:"[^"]*"|[^\s<>,;:\'"@][^\s<>,;:"@]*+
 _IN_BRACKETS = re.compile(r"<([^<>]*)>")
 _LOCAL_NAME = re.compile(r"[\w.+-]+")
 _DAEMON = re.compile(r"mailer-daemon(@|$)", re.IGNORECASE)
+_BOUNCE_SUBJECT = re.compile(r"undeliver(able|ed)|returned mail|failure notice|delivery (status|fail)", re.IGNORECASE)
 
 
 class _BoundedHeaders(Compat32):
@@ -71,6 +74,11 @@ def parse(content: bytes, envelope_from: str = "") -> Message:
     if reason := _reason_to_ignore(mail, sender, message_id):
         raise UndecodableError(reason)
     subject = _header(mail, "Subject")
+    # Some devices send alerts with the null sender, so a bounce needs a second sign.
+    if NULL_SENDER in (envelope_from, _header(mail, "Return-Path")):
+        refers_to_a_mail = "In-Reply-To" in mail or OWN_DOMAIN.encode() in content
+        if refers_to_a_mail or sender.partition("@")[0] == "postmaster" or _BOUNCE_SUBJECT.match(subject):
+            raise UndecodableError("bounce")
     message = {"from": sender, "to": _recipients(mail), "subject": subject, "body": body, "message_id": message_id}
     # Without both headers, a mail that is sent again cannot be told from the same problem coming back.
     if message_id and (written := _date(mail)) is not None:
@@ -83,7 +91,7 @@ def _reason_to_ignore(mail: Mail, sender: str, message_id: str) -> str:
     if message_id.rstrip(">").endswith(OWN_DOMAIN):
         return "own_mail"
     is_report = mail.get_content_type() == "multipart/report"
-    if is_report or _DAEMON.match(sender) or "X-Failed-Recipients" in mail or _header(mail, "Return-Path") == "<>":
+    if is_report or _DAEMON.match(sender) or "X-Failed-Recipients" in mail:
         return "bounce"
     # Machines mark real alerts as auto-generated, so only replies are ignored.
     is_reply = _header(mail, "Auto-Submitted").lower().startswith("auto-replied")

@@ -163,9 +163,14 @@ def test_a_mail_is_on_disk_when_it_is_confirmed_and_has_the_same_id_when_it_is_s
     assert first["id"] == second["id"]
 
 
+def test_alert_with_the_null_sender_is_stored(gateway):
+    swaks(gateway, "--from", "<>", "--h-From", "ups@example.org", "--h-Subject", "Battery low")
+    assert [mail["from"] for mail in gateway.spooled() if mail.get("subject") == "Battery low"] == ["ups@example.org"]
+
+
 def test_unknown_recipients_bounces_and_foreign_networks_store_nothing(gateway):
     assert "550 5.1.1" in swaks(gateway, "--to", "other@example.org", "--h-Subject", "unwanted")
-    assert "250 Ignored: bounce" in swaks(gateway, "--from", "<>", "--h-Subject", "unwanted")
+    assert "250 Ignored: bounce" in swaks(gateway, "--from", "<>", "--h-In-Reply-To", "<1@a>", "--h-Subject", "unwanted")
     assert "220" not in swaks(gateway, "--local-interface", "127.0.0.2", "--h-Subject", "unwanted").split()
     reasons = {"mail unknown_recipient": 1, "mail bounce": 1, "mail foreign_network": 1}
     eventually(lambda: reasons.items() <= gateway.dropped().items(), 20)

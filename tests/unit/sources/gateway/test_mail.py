@@ -36,6 +36,9 @@ def test_a_mail_without_an_id_and_a_date_is_never_taken_for_a_repeat():
     [
         ("Content-Type: multipart/report; report-type=delivery-status", "bounce"),
         ("From: Mail Delivery System <MAILER-DAEMON@example.org>", "bounce"),
+        ("Return-Path: <>\r\nFrom: postmaster@example.org", "bounce"),
+        ("Return-Path: <>\r\nSubject: Undeliverable: Critical", "bounce"),
+        ("Return-Path: <>\r\n\r\nMessage-ID: <3fa9@canopsis.invalid>", "bounce"),
         ("Auto-Submitted: auto-replied", "automatic_reply"),
         ("Message-ID: <3fa9@canopsis.invalid>", "own_mail"),
     ],
@@ -98,6 +101,10 @@ def test_html_to_text_separates_adjacent_elements(html, text):
 )
 def test_sender_is_found_whatever_the_name_looks_like(header, address):
     assert parse(f"{header}\r\n\r\n".encode(), "envelope@example.org")["from"] == address
+
+
+def test_an_empty_return_path_alone_is_no_bounce():
+    assert parse(b"Return-Path: <>\r\nFrom: ups@example.org\r\nSubject: On battery\r\n\r\n")["subject"] == "On battery"
 
 
 def test_without_an_smtp_envelope_sender_and_recipients_come_from_the_headers():
