@@ -33,21 +33,20 @@ _MIN_MILLISECOND_TIMESTAMP = 1e11
 class MappingInput:
     """The input for building one event: the complete payload, and the item of it that the event describes."""
 
-    __slots__ = ("_groups", "_values", "item", "payload")
+    __slots__ = ("_context", "_values", "item", "payload")
 
-    def __init__(self, payload: object, item: object, groups: Mapping[str, str] | None = None) -> None:
-        self._groups = groups
+    def __init__(self, payload: object, item: object, context: Mapping[str, object]) -> None:
+        self._context = context
         self.payload = payload
         self.item = item
         self._values: Mapping[str, Any] | None = None
 
     @property
     def values(self) -> Mapping[str, Any]:
-        """The template variables: the fields of the current item, plus ``item``, ``payload`` and ``match``."""
+        """The template variables: the context, the fields of the current item, ``item`` and ``payload``."""
         if self._values is None:
             item_fields = self.item if isinstance(self.item, dict) else {}
-            match = {} if self._groups is None else {"match": self._groups}
-            self._values = match | item_fields | {"item": self.item, "payload": self.payload}
+            self._values = {**self._context, **item_fields, "item": self.item, "payload": self.payload}
         return self._values
 
 

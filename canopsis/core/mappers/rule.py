@@ -77,8 +77,8 @@ class Mapper(Rule, kw_only=True):
         return not source or not self.sources or source in self.sources
 
 
-CompiledMapper = Callable[[object], Iterator[RawEvent | InvalidEvent]]
-"""A compiled mapper. It yields a raw event, or an InvalidEvent error, for each item of a payload."""
+CompiledMapper = Callable[[object, float], Iterator[RawEvent | InvalidEvent]]
+"""A compiled mapper. It takes a payload and its time of receipt, and yields a raw event or an error for each item."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,14 +95,16 @@ def _compile(rule: Mapper, _tables: Tables) -> CompiledMapper:
     writes = compile_setters(rule.fields)
     find_groups = compile_groups(rule.pattern)
 
-    def act(payload: object) -> Iterator[RawEvent | InvalidEvent]:
-        groups = find_groups(payload) if find_groups else None
+    def act(payload: object, received: float) -> Iterator[RawEvent | InvalidEvent]:
+        context: dict[str, object] = {"received": received}
+        if find_groups:
+            context["match"] = find_groups(payload)
         for path in decode:
             payload = path.replaced(payload, _decode_json)
         items = [payload] if each is None else each.find(payload, payload)
         if isinstance(items, list):
             for item in items:
-                yield _build_event(MappingInput(payload, item, groups), writes)
+                yield _build_event(MappingInput(payload, item, context), writes)
         else:
             allowed = "a list, because the mapper's each points here"
             problem = "the payload has no list here"
@@ -174,7 +176,7 @@ def _map_sample(
         problem = "{value} does not match the mapper's pattern"
         advice = "Correct one of them"
         outcomes = (
-            act(document)
+            act(document, TEST_TIME)
             if matches(document)
             else iter([InvalidEvent(where, document, allowed, problem=problem, advice=advice)])
         )
@@ -206,7 +208,7 @@ def map_payload(mappers: Mappers, payload: object, source: str, now: float) -> I
             if ready is None:
                 yield MappedItem("", _no_mapper_error(mappers, source, where=where, payload=document))
             else:
-                yield from (MappedItem(ready.rule.id, found) for found in ready.act(document))
+                yield from (MappedItem(ready.rule.id, found) for found in ready.act(document, now))
         except RecursionError:
             yield MappedItem("", InvalidEvent(where, document, "lists and objects that are nested less deeply"))
 

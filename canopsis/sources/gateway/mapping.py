@@ -79,7 +79,7 @@ def map_message(message: Message, mappers: Mappers, gateway: str, now: float) ->
         message = message | interface_of(message) if message["name"] in LINK_TRAPS else message
     if found is None:
         return Mapped("", [])
-    results = list(islice(found.act(message), MAX_EVENTS + 1))
+    results = list(islice(found.act(message, now), MAX_EVENTS + 1))
     if len(results) > MAX_EVENTS:
         too_many = InvalidEvent.over_limit("each", len(results), f"at most {MAX_EVENTS} events of a message")
         return Mapped(found.rule.id, [too_many])

@@ -108,6 +108,14 @@ def test_a_text_with_commas_becomes_a_list():
     assert made.found["tags"] == ["env:prod", "shop"]
 
 
+@pytest.mark.parametrize(("payload", "ends"), [({"id": "7"}, NOW + 900), ({"id": "7", "received": NOW - 900}, NOW)])
+def test_a_mapper_expires_an_alert_from_the_time_of_receipt(payload, ends):
+    fields = {"component": "shop", "state": 2, "alert_fingerprint": "$.id", "alert_ends": "{{ received + 900 }}"}
+    mappers = build_rule_set(KIND, [{"id": "errors", "pattern": {"id": "7"}, "fields": fields}], {})
+    (output,) = sources().things["generic"].map(payload, WebhookRequest(NOW, (), "one", mappers))
+    assert normalise(output.found | {"connector": "generic", "connector_name": "one"}, NOW).alert_ends == ends
+
+
 def test_zabbix_mapper_uses_the_unexpanded_trigger_name():
     assert "{TRIGGER.NAME.ORIG}" in (ROOT / "docs" / "mappers" / "zabbix.yml").read_text()
 
