@@ -43,11 +43,12 @@ pattern:
   kind: syslog
   $or:
     # Cisco IOS, IOS XR and NX-OS
-    - app: {$regex: '^%(ROUTING-)?OSPF(v3|V3)?-5-ADJCH(AN)?GE?$'}
+    - app: {$regex: '^%(ROUTING-)?OSPF(?P<v3>v3|V3)?-5-ADJCH(AN)?GE?$'}
       message: {$regex: 'Nbr (?P<peer>\S+) on (?P<port>\S+) .*?(to|went) (FULL|(?P<down>DOWN))'}
     # Junos
     - app: rpd
-      message: {$regex: 'OSPF neighbor (?P<peer>\S+) \(realm \S+ (?P<port>\S+).* state changed from (\w+ to Full|(?P<down>Full))'}
+      message:
+        $regex: 'OSPF neighbor (?P<peer>\S+) \(realm (ospf-v2|(?P<v3>\S+)) (?P<port>\S+).* changed from (\w+ to Full|(?P<down>Full))'
     # FortiGate
     - pairs.msg: {$regex: '%OSPF-5-ADJCHANGE: neighbor (?P<port>\S+)-(?P<peer>[\d.]+) (Up|(?P<down>Down))'}
     # HPE AOS-CX
@@ -55,8 +56,8 @@ pattern:
 fields:
   component: $.host
   resource: OSPF neighbor {{ match.peer }}
-  # A neighbor can be adjacent on several interfaces.
-  alert_fingerprint: '{{ match.port }}'
+  # A neighbor can be adjacent on several interfaces, and in both versions of OSPF.
+  alert_fingerprint: "{{ match.port }}{{ ' v3' if match.v3 is defined else '' }}"
   state: '{{ 2 if match.down is defined else 0 }}'
   output: {from: [$.pairs.msg, $.message]}
 tests:

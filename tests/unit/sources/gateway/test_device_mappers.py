@@ -115,6 +115,8 @@ def test_line_opens_an_alarm_and_its_recovery_ends_it(resource, text):
     ("component", "resource", "text"),
     [
         ("a@example.org", "backup SQL (EU)", "Subject: [{Failed|Success}] SQL (EU) {|(Retry 1) }(4 objects)\r\n\r\n"),
+        ("a@example.org", "backup SQL", "Subject: {[EXTERNAL] [Failed|*** SPAM *** [Success}] SQL (4 objects)\r\n\r\n"),
+        ("nas1", "backup Mail", "Subject: Network backup - Mail {failed|successful} on nas1 [EXTERNAL]\r\n\r\n"),
         ("nas1", "backup Photos", "Subject: [nas1]Network backup - Photos {failed|successful} on nas1\r\n\r\n"),
         ("nas1", "UPS", "\r\nThe UPS device connected to nas1 has {entered battery|returned to AC} mode."),
         (
@@ -159,3 +161,20 @@ def test_trap_opens_an_alarm_and_its_recovery_ends_it(resource, text):
 )
 def test_line_about_an_intermediate_state_changes_nothing(text):
     assert map_message(parsed(text) | {"kind": "syslog"}, MAPPERS, "gw1", NOW).mapper == ""
+
+
+def test_reply_to_a_backup_report_changes_nothing():
+    reply = {"kind": "mail", "subject": "[EXTERNAL] RE: [Failed] SQL (4 objects)"}
+    assert map_message(reply, MAPPERS, "gw1", NOW).mapper == ""
+
+
+def test_each_failed_backup_is_a_new_failure():
+    report = {"kind": "mail", "id": "1", "received": NOW, "from": "a@example.org", "subject": "[Failed] SQL (4 VMs)"}
+    assert normalise(map_message(report, MAPPERS, "gw1", NOW).results[0], NOW).alert_new
+
+
+def test_two_versions_of_ospf_on_one_link_are_separate_alerts():
+    lines = wordings(IOS + "%OSPF{|v3}-5-ADJCHG: Process 1, Nbr 192.0.2.9 on Gi0/4 from FULL to DOWN")
+    messages = [parsed(f"<187>{line}") | {"kind": "syslog", "id": "1", "received": NOW} for line in lines]
+    events = [map_message(message, MAPPERS, "gw1", NOW).results[0] for message in messages]
+    assert [event["alert_fingerprint"] for event in events] == ["Gi0/4", "Gi0/4 v3"]
