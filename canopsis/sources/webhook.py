@@ -16,6 +16,9 @@ from canopsis.errors import InputError, InvalidEvent
 GROUP = "canopsis.sources"
 """The entry point group in which third-party packages register sources: ``NAME = package.module:SOURCE``."""
 
+_REPLACEABLE = ("cloudwatch", "datadog", "librenms", "netdata", "proxmox", "sentry", "uptime-kuma", "wazuh")
+"""Sources added after 1.1.0. A site whose own package already has one of these names keeps its own."""
+
 Raw = dict[str, Any]
 """An event as a JSON object, before validation. Its connector fields are taken from the request path."""
 
@@ -43,10 +46,14 @@ class WebhookRequest:
 
 @dataclass(frozen=True, slots=True)
 class RuleOutput:
-    """An event or an error, with the id of the rule that produced it (or empty), for the rule's statistics."""
+    """An event or an error, with the id of the rule that produced it (or empty), for the rule's statistics.
+
+    ``unique_key`` means that the event's key alone identifies an alert of its source, whatever its names.
+    """
 
     rule: str
     found: Raw | InvalidEvent
+    unique_key: bool = False
 
 
 Map = Callable[[Any, WebhookRequest], Iterator[Raw | InvalidEvent | RuleOutput]]
@@ -79,7 +86,10 @@ class Source:
 def sources() -> extensions.LoadedExtensions[Source]:
     """Return the built-in and third-party webhook sources, by name."""
     own = {each.kind: each for each in extensions.in_package("canopsis.sources.webhooks", "SOURCE", Source)}
-    return extensions.load_entry_points(GROUP, Source, own, "kind")
+    reserved = {kind: source for kind, source in own.items() if kind not in _REPLACEABLE}
+    loaded = extensions.load_entry_points(GROUP, Source, reserved, "kind")
+    loaded.things = own | loaded.things
+    return loaded
 
 
 def with_valid_names(event: Raw, source_name: str) -> Raw:

@@ -1,24 +1,59 @@
-# Amazon CloudWatch alarms, through an SNS topic with an HTTPS subscription. SNS wraps the alarm's JSON in a string.
+# Amazon CloudWatch alarms and other messages, through an SNS topic with an HTTPS subscription.
+# The source `cloudwatch` has these mappers built in. To change them, apply a copy and send to the source `generic`.
 ---
 kind: mapper
 id: aws-cloudwatch
 description: Amazon CloudWatch alarms over SNS
-pattern: {Type: Notification, Message: {$regex: '"NewStateValue"'}}
+# SNS wraps the alarm's JSON in the string Message, unless the subscription has raw message delivery.
+pattern:
+  $or:
+    - {Type: Notification, Message: {$regex: '^\s*\{.*"NewStateValue"', $options: s}}
+    - {AlarmName: {$exists: true}, NewStateValue: {$exists: true}}
 decode: [$.Message]
+unique_keys: true
 fields:
-  # A metric math alarm has dimensions for each of its metrics.
+  # The first dimension can be a path or a device. A metric math alarm has dimensions for each of its metrics.
   component:
     from:
-      - $.Message.Trigger.Dimensions[0].value
-      - "{{ (Message.Trigger.Metrics|selectattr('MetricStat')|first).MetricStat.Metric.Dimensions[0].value }}"
+      - >-
+        {%- set trigger = (Message|default(payload)).Trigger -%}
+        {%- set dimensions = trigger.Dimensions|default([])
+          or (trigger.Metrics|selectattr('MetricStat')|first).MetricStat.Metric.Dimensions -%}
+        {%- set hosts = dimensions|selectattr('name', 'in', ['InstanceId', 'DBInstanceIdentifier', 'host'])|list -%}
+        {%- set services = dimensions|selectattr('name', 'in', ['AutoScalingGroupName', 'BucketName', 'CacheClusterId',
+          'DBClusterIdentifier', 'DomainName', 'FunctionName', 'LoadBalancer', 'ServiceName', 'TableName'])|list -%}
+        {{ (hosts or services or dimensions)[0].value }}
       - $.Message.AWSAccountId
-  resource: $.Message.AlarmName
-  state: {from: $.Message.NewStateValue, map: {OK: 0, ALARM: 2}, default: 3}
-  output: $.Message.NewStateReason
-  long_output: $.Message.AlarmDescription
-  timestamp: {from: $.Message.StateChangeTime, as: time}
-  tags: ['region:{{ payload.Message.Region }}', 'account:{{ payload.Message.AWSAccountId }}']
-  extra.alarm: $.Message.AlarmArn
+      - $.AWSAccountId
+    default: null
+  resource: {from: [$.Message.AlarmName, $.AlarmName]}
+  state: {from: [$.Message.NewStateValue, $.NewStateValue], map: {OK: 0, ALARM: 2}, default: 3}
+  output: {from: [$.Message.NewStateReason, $.NewStateReason]}
+  long_output: {from: [$.Message.AlarmDescription, $.AlarmDescription]}
+  timestamp: {from: [$.Message.StateChangeTime, $.StateChangeTime], as: time}
+  tags:
+    - {from: 'region:{{ (Message|default(payload)).Region }}', default: null}
+    - {from: 'account:{{ (Message|default(payload)).AWSAccountId }}', default: null}
+  alert_fingerprint:
+    from:
+      - $.Message.AlarmArn
+      - $.AlarmArn
+      - '{% set alarm = Message|default(payload) %}{{ alarm.AWSAccountId }}/{{ alarm.Region }}/{{ alarm.AlarmName }}'
+    default: null
+  alert_starts:
+    from: "{% set alarm = Message|default(payload) %}{{ alarm.StateChangeTime if alarm.NewStateValue == 'ALARM' else '' }}"
+    as: time
+    default: null
+  alert_url:
+    from: >-
+      {%- set alarm = Message|default(payload) -%}
+      {%- set arn = alarm.AlarmArn|split(':')|list -%}
+      {%- if arn[1] == 'aws' -%}
+      https://console.aws.amazon.com/cloudwatch/deeplink.js?region={{ arn[3] }}#alarmsV2:alarm/
+      {{- alarm.AlarmName|urlencode|replace('/', '%2F') }}
+      {%- endif -%}
+    default: null
+  extra.alarm: {from: [$.Message.AlarmArn, $.AlarmArn]}
   extra.topic: $.TopicArn
 tests:
   - name: an alarm fires
@@ -36,7 +71,8 @@ tests:
       Timestamp: '2026-05-01T10:00:00.350Z'
     events:
       - {component: i-0123456789abcdef0, resource: CPU high, state: 2, output: Threshold Crossed,
-         timestamp: 1777629600, tags: ['region:EU (Ireland)', 'account:123456789012']}
+         timestamp: 1777629600, tags: ['region:EU (Ireland)', 'account:123456789012'], alert_starts: 1777629600,
+         alert_url: 'https://console.aws.amazon.com/cloudwatch/deeplink.js?region=eu-west-1#alarmsV2:alarm/CPU%20high'}
   - name: a composite alarm without a trigger recovers
     payload:
       Type: Notification
@@ -49,29 +85,6 @@ tests:
       Type: Notification
       Message: '{"AlarmName": "Shop", "AWSAccountId": "1", "NewStateValue": "INSUFFICIENT_DATA", "Region": "EU"}'
     events: [{state: 3}]
-  - name: a message that is not an alarm is rejected
-    payload: {Type: Notification, Message: 'a text with "NewStateValue" in it'}
-    refused: component
----
-kind: mapper
-id: aws-cloudwatch-raw
-description: Amazon CloudWatch alarms over a subscription with raw message delivery
-pattern: {AlarmName: {$exists: true}, NewStateValue: {$exists: true}}
-fields:
-  # A metric math alarm has dimensions for each of its metrics.
-  component:
-    from:
-      - $.Trigger.Dimensions[0].value
-      - "{{ (Trigger.Metrics|selectattr('MetricStat')|first).MetricStat.Metric.Dimensions[0].value }}"
-      - $.AWSAccountId
-  resource: $.AlarmName
-  state: {from: $.NewStateValue, map: {OK: 0, ALARM: 2}, default: 3}
-  output: $.NewStateReason
-  long_output: $.AlarmDescription
-  timestamp: {from: $.StateChangeTime, as: time}
-  tags: ['region:{{ Region }}', 'account:{{ AWSAccountId }}']
-  extra.alarm: $.AlarmArn
-tests:
   - name: metric math names its queue
     payload:
       AlarmName: queue deep
@@ -96,6 +109,10 @@ fields:
   resource: $.TopicArn
   state: 1
   output: '{{ Type }}: to subscribe, open {{ SubscribeURL }}'
+  long_output: SNS sends no alarms until you open this link. Resolve this alarm afterwards.
+  alert_fingerprint: subscription
+  alert_new: true
+  alert_url: $.SubscribeURL
 tests:
   - payload:
       Type: SubscriptionConfirmation
@@ -107,3 +124,21 @@ tests:
         state: 1
         output: 'SubscriptionConfirmation: to subscribe, open
           https://sns.eu-west-1.amazonaws.com/?Action=ConfirmSubscription'
+---
+kind: mapper
+id: aws-sns-message
+description: Any other message of an SNS topic opens a warning for a day
+priority: 200
+pattern: {Type: Notification, Message: {$exists: true}}
+fields:
+  component: sns
+  resource: {from: "{{ TopicArn|split(':')|last }}", default: message}
+  state: 1
+  output: "{{ [Subject|default(''), Message]|select|join(': ') }}"
+  timestamp: {from: $.Timestamp, as: time}
+  alert_fingerprint: {from: [$.MessageId, $.Message]}
+  alert_ends: '{{ received + 86400 }}'
+  extra.topic: $.TopicArn
+tests:
+  - payload: {Type: Notification, TopicArn: 'arn:aws:sns:eu-west-1:1:ops', Subject: Database, Message: A failover began}
+    events: [{component: sns, resource: ops, state: 1, output: 'Database: A failover began', alert_ends: 4102531200}]

@@ -1,9 +1,11 @@
 # Uptime Kuma: a notification of type Webhook, request body "Preset - application/json".
+# The source `uptime-kuma` has these mappers built in. To change them, apply a copy and send to the source `generic`.
 ---
 kind: mapper
 id: uptime-kuma
 description: An Uptime Kuma monitor is up or down
 pattern: {heartbeat.status: {$exists: true}, monitor.name: {$exists: true}}
+unique_keys: true
 fields:
   # The URL of a push monitor has no host.
   component: {from: [$.monitor.hostname, "{% if monitor.url != 'https://' %}{{ monitor.url }}{% endif %}", $.monitor.name]}
@@ -11,9 +13,15 @@ fields:
   state: {from: $.heartbeat.status, map: {'0': 2, '1': 0, '2': 1, '3': 0}, default: 3}
   output: {from: [$.heartbeat.msg, $.msg], default: ''}
   # Uptime Kuma sends UTC without a time zone.
-  timestamp: {from: '{{ heartbeat.time }}Z', as: time}
+  timestamp: {from: '{{ heartbeat.time }}Z', as: time, default: null}
   perf_data: '{% if heartbeat.ping is number %}ping={{ heartbeat.ping }}ms{% endif %}'
   tags: $.monitor.tags[*].name
+  alert_fingerprint: {from: '{{ monitor.id }}', default: null}
+  # A heartbeat that is not important is a reminder.
+  alert_starts: {from: '{% if heartbeat.important %}{{ heartbeat.time }}Z{% endif %}', as: time, default: null}
+  alert_team: {from: "{{ (monitor.tags|selectattr('name', 'in', ['team', 'Team'])|first).value or '' }}", default: null}
+  alert_priority:
+    {from: "{{ (monitor.tags|selectattr('name', 'in', ['priority', 'Priority'])|first).value or '' }}", default: null}
   extra.url: $.monitor.url
   extra.maintenance: {from: $.heartbeat.status, map: {'3': true}, default: false}
 tests:
@@ -67,26 +75,42 @@ tests:
 ---
 kind: mapper
 id: uptime-kuma-expiry
-description: A certificate or domain will expire; Uptime Kuma does not report the renewal, so cancel the alarm yourself
-pattern: {heartbeat: null, monitor: null, msg: {$regex: '^\[.*\]\[.*\] .* will expire in '}}
+description: A certificate or domain will expire; Uptime Kuma does not report the renewal, so the warning lasts until that date
+pattern:
+  heartbeat: null
+  monitor: null
+  $or:
+    - msg: {$regex: '^\[(?P<name>.*)\]\[(?P<target>.*)\] (?P<subject>.*) will (expire|be expired) in (?P<days>-?\d+)'}
+    - msg: {$regex: '^(?P<subject>Domain name (?P<target>\S+)) will expire in (?P<days>-?\d+)'}
 fields:
-  component: "{{ msg|split('][')|last|split('] ')|first }}"
-  resource: "{{ msg|split('][')|first|replace('[', '') }} expires"
+  component: '{{ match.target }}'
+  resource: "{{ match.name|default('domain')|replace('[', '') }} expires"
   state: 1
   output: $.msg
+  alert_fingerprint: '{{ match.subject }}'
+  alert_new: true
+  alert_ends: '{{ received + ([match.days|int, 0]|max + 1) * 86400 }}'
 tests:
   - payload:
       heartbeat: null
       monitor: null
       msg: '[shop][https://shop.example.com] server certificate shop.example.com will expire in 7 days'
-    events: [{component: 'https://shop.example.com', resource: shop expires, state: 1}]
+    events: [{component: 'https://shop.example.com', resource: shop expires, state: 1, alert_ends: 4103136000}]
+  - payload: {heartbeat: null, monitor: null, msg: Domain name example.com will expire in 14 days}
+    events: [{component: example.com, resource: domain expires, state: 1}]
 ---
 kind: mapper
 id: uptime-kuma-other
-description: Any other Uptime Kuma message without a monitor opens a warning
+description: Any other Uptime Kuma message without a monitor opens a warning for a day
 priority: 200
 pattern: {heartbeat: null, monitor: null, msg: {$exists: true}}
-fields: {component: uptime-kuma, resource: message, state: 1, output: $.msg}
+fields:
+  component: uptime-kuma
+  resource: message
+  state: 1
+  output: $.msg
+  alert_fingerprint: $.msg
+  alert_ends: '{{ received + 86400 }}'
 tests:
   - payload: {heartbeat: null, monitor: null, msg: Something new}
     events: [{component: uptime-kuma, resource: message, state: 1, output: Something new}]

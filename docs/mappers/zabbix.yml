@@ -9,6 +9,7 @@ id: zabbix
 description: Zabbix problems and their recoveries
 pattern: {event_value: {$exists: true}, trigger_id: {$exists: true}, host: {$ne: '{HOST.HOST}'}}
 decode: [$.event_tags]
+unique_keys: true
 fields:
   component: $.host
   resource: '{{ trigger_name }} ({{ trigger_id }})'
@@ -20,6 +21,9 @@ fields:
   output: $.event_name
   long_output: $.opdata
   tags: $.event_tags[*].tag
+  # A trigger can have several open problems. In a recovery, {EVENT.ID} is still the id of the problem.
+  alert_fingerprint: {from: '{{ trigger_id }}/{{ event_id }}', default: null}
+  alert_team: {from: "{{ (event_tags|selectattr('tag', 'in', ['team', 'Team'])|first).value }}", default: null}
   # Business services that were imported from Zabbix find their members by this.
   extra.infos.zabbix_tags:
     '{% for each in event_tags if each is mapping %}{{ each.tag }}:{{ each.value }}{{

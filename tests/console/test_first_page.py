@@ -125,6 +125,10 @@ def test_the_checklist_leads_from_an_empty_site_to_an_escalated_mail(browser, si
         assert sent.status == 202
         expect(dialog.get_by_role("status")).to_have_text("An event has arrived.")
         visitor.take_picture("setup-tool")
+        press("Datadog")
+        expect(dialog.locator("pre")).to_contain_text("/sources/datadog/")
+        path = dialog.locator("pre").inner_text().partition(f":{site.web.port}")[2]
+        assert site.web.call("POST", path, None, {"title": "[Recovered] Disk"}).status == 202
         visitor.press("Escape")
         press("Skip")
         expect(page.get_by_role("status").first).to_have_text("The site is set up.")

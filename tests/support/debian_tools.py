@@ -23,6 +23,7 @@ PACKAGES = (
         "snmptrapd",
         "collectd-core",
         "libyajl2",
+        "netdata-core",
     ),
     *("zabbix-server-pgsql", "zabbix-frontend-php", "postgresql", "php-cli", "php-pgsql"),
 )

@@ -13,6 +13,7 @@ from flask import Response
 
 from canopsis.api.backend.background_call import BackgroundCall
 from canopsis.api.events import intake as event_intake
+from canopsis.api.events.alert_entities import remember_entities, restore_entities
 from canopsis.api.events.intake import ValidatedBatch
 from canopsis.api.events.routes import INTAKE_RESPONSES, EventResult, intake_response
 from canopsis.api.http.body import FORM, JSON, MAX_BODY, TEXT, Body
@@ -100,11 +101,15 @@ def _receive_payload(call: Call, mapping: int) -> Response:
     ]
     if not raws:
         return many([], status=202)
+    uniquely_keyed = [raw for item, raw in zip(items, raws, strict=True) if item.unique_key and isinstance(raw, dict)]
+    alert_ids = restore_entities(call, uniquely_keyed)
     validated = event_intake.validate_events(raws, call.backend, sender=event_intake.sender_of(call))
     _warn_about_merged_alerts(validated)
     if found.rules is not None:
         call.count(rule_counts(found.rules.name, items, validated, call.now))
-    return intake_response(event_intake.send(validated, call.backend))
+    event_intake.send(validated, call.backend)
+    remember_entities(call, alert_ids, validated)
+    return intake_response(validated)
 
 
 def _correct_slow_clock(call: Call, payload: object) -> None:

@@ -67,6 +67,12 @@ class Mapper(Rule, kw_only=True):
         dict[str, Any],
         msgspec.Meta(description="The fields of the event, and where they come from.", min_length=1, max_length=200),
     ]
+    unique_keys: Annotated[
+        bool,
+        msgspec.Meta(
+            description="alert_fingerprint is unique within a webhook source, so a renamed alert keeps its alarm."
+        ),
+    ] = False
     tests: Annotated[
         list[MapperTest],
         msgspec.Meta(description="Sample payloads with the events that they must become.", max_length=MAX_TESTS),
@@ -87,6 +93,7 @@ class MappedItem:
 
     mapper: str
     found: RawEvent | InvalidEvent
+    unique_key: bool = False
 
 
 def _compile(rule: Mapper, _tables: Tables) -> CompiledMapper:
@@ -208,7 +215,8 @@ def map_payload(mappers: Mappers, payload: object, source: str, now: float) -> I
             if ready is None:
                 yield MappedItem("", _no_mapper_error(mappers, source, where=where, payload=document))
             else:
-                yield from (MappedItem(ready.rule.id, found) for found in ready.act(document, now))
+                for result in ready.act(document, now):
+                    yield MappedItem(ready.rule.id, result, ready.rule.unique_keys)
         except RecursionError:
             yield MappedItem("", InvalidEvent(where, document, "lists and objects that are nested less deeply"))
 

@@ -26,15 +26,27 @@ const TOOLS = [
     text: (api, key) => `receivers:
   - name: canopsis
     webhook_configs:
-      - url: ${api}/sources/alertmanager/am1
+      - url: ${api}/sources/alertmanager/am1?mapping=2
         http_config: {authorization: {credentials: "${key}"}}`,
+  },
+  {
+    id: "prometheus",
+    name: "prometheus.yml",
+    page: "connect/prometheus.md",
+    label: "Without Alertmanager, add this to prometheus.yml.",
+    text: (api, key) => `alerting:
+  alertmanagers:
+    - scheme: ${location.protocol.replace(":", "")}
+      path_prefix: ${new URL(api).pathname}/sources/alertmanager/prom1/mapping-2
+      authorization: {credentials: "${key}"}
+      static_configs: [{targets: ["${location.host}"]}]`,
   },
   {
     id: "grafana",
     name: "Grafana",
     page: "connect/grafana.md",
     label: "Create a contact point of the type Webhook with these values.",
-    text: (api, key) => `URL:          ${api}/sources/grafana/g1\nScheme:       Bearer\nCredentials:  ${key}`,
+    text: (api, key) => `URL:          ${api}/sources/grafana/g1?mapping=2\nScheme:       Bearer\nCredentials:  ${key}`,
   },
   {
     id: "nagios",
@@ -77,6 +89,67 @@ fi | curl -fsS -m 10 --retry 120 --retry-max-time 240 --retry-connrefused -H 'X-
     page: "connect/zabbix.md",
     label: "Give these parameters to a media type Webhook. The manual has its script and its mapper.",
     text: (api, key) => `url  ${api}/sources/generic/zabbix1\nkey  ${key}`,
+  },
+  {
+    id: "uptime-kuma",
+    name: "Uptime Kuma",
+    page: "connect/common-tools.md#uptime-kuma",
+    label: "Add a notification of the type Webhook with this URL. For a second Uptime Kuma, replace kuma1 with another name.",
+    text: (api, key) => `${api}/sources/uptime-kuma/kuma1?authkey=${key}`,
+  },
+  {
+    id: "cloudwatch",
+    name: "CloudWatch",
+    page: "connect/common-tools.md#cloudwatch",
+    label: "Subscribe this URL to the SNS topic of your alarms. To confirm, open the link of the warning that then appears in Canopsis.",
+    text: (api, key) => `${api}/sources/cloudwatch/aws1?authkey=${key}`,
+  },
+  {
+    id: "datadog",
+    name: "Datadog",
+    page: "connect/common-tools.md#datadog",
+    label: "Add a webhook named canopsis with this URL, and write @webhook-canopsis in the message of each monitor.",
+    text: (api, key) => `${api}/sources/datadog/datadog1?authkey=${key}`,
+  },
+  {
+    id: "sentry",
+    name: "Sentry",
+    page: "connect/common-tools.md#sentry",
+    label: "Create an internal integration with this webhook URL, and choose it as an action of your alert rules.",
+    text: (api, key) => `${api}/sources/sentry/sentry1?authkey=${key}`,
+  },
+  {
+    id: "proxmox",
+    name: "Proxmox",
+    page: "connect/common-tools.md#proxmox",
+    label: "Create a notification target of the type Gotify with these values, and add it to a matcher.",
+    text: (api, key) => `Server URL:  ${api}/sources/proxmox/pve1\nAPI Token:   ${key}`,
+  },
+  {
+    id: "wazuh",
+    name: "Wazuh",
+    page: "connect/common-tools.md#wazuh",
+    label: "Add this to ossec.conf on the manager, and restart it.",
+    text: (api, key) => `<integration>
+  <name>shuffle</name>
+  <hook_url>${api}/sources/wazuh/wazuh1?authkey=${key}</hook_url>
+  <level>10</level>
+  <alert_format>json</alert_format>
+</integration>`,
+  },
+  {
+    id: "netdata",
+    name: "Netdata",
+    page: "connect/common-tools.md#netdata",
+    label: "Add this to health_alarm_notify.conf of each agent.",
+    text: (api, key) => `SEND_OPSGENIE="YES"\nOPSGENIE_API_URL="${api.replace(/\/api\/v1$/, "")}"\nOPSGENIE_API_KEY="${key}"`,
+  },
+  {
+    id: "librenms",
+    name: "LibreNMS",
+    page: "connect/common-tools.md#librenms",
+    label: "Add an alert transport of the type Opsgenie with this URL.",
+    text: (api, key) => `${api}/sources/librenms/librenms1?authkey=${key}`,
   },
   {
     id: "script",

@@ -155,6 +155,18 @@ def demand_event(tap, source):
     assert "/=95%" in event["perf_data"]
 
 
+def test_netdata_notification_script_opens_and_ends_an_alert(web, tap, folder):
+    [settings] = [block for block in pasted("common-tools", f"http://{HOST}:{web.port}") if "OPSGENIE" in block]
+    (folder / "health_alarm_notify.conf").write_text(f'{settings}SEND_EMAIL="NO"\n')
+    folders = {f"NETDATA_{name}_DIR": str(folder) for name in ("USER_CONFIG", "STOCK_CONFIG", "CACHE")}
+    script = installed("/usr/lib/netdata/plugins.d/alarm-notify.sh", "test")
+    subprocess.run(script, env=os.environ | folders, check=True)
+    events = events_until(tap, lambda event: event["state"] == 0)
+    assert [(event["resource"], event["state"]) for event in events] == [
+        ("test_alarm/test.chart", state) for state in (1, 2, 0)
+    ]
+
+
 def test_nagios_check_results_arrive_as_events(busy, tap, folder):
     own, objects, _ = pasted("nagios", busy)
     (folder / "results").mkdir()

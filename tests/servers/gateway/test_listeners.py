@@ -170,7 +170,9 @@ def test_alert_with_the_null_sender_is_stored(gateway):
 
 def test_unknown_recipients_bounces_and_foreign_networks_store_nothing(gateway):
     assert "550 5.1.1" in swaks(gateway, "--to", "other@example.org", "--h-Subject", "unwanted")
-    assert "250 Ignored: bounce" in swaks(gateway, "--from", "<>", "--h-In-Reply-To", "<1@a>", "--h-Subject", "unwanted")
+    assert "250 Ignored: bounce" in swaks(
+        gateway, "--from", "<>", "--h-In-Reply-To", "<1@a>", "--h-Subject", "unwanted"
+    )
     assert "220" not in swaks(gateway, "--local-interface", "127.0.0.2", "--h-Subject", "unwanted").split()
     reasons = {"mail unknown_recipient": 1, "mail bounce": 1, "mail foreign_network": 1}
     eventually(lambda: reasons.items() <= gateway.dropped().items(), 20)

@@ -21,6 +21,7 @@ from canopsis.core.rules.rule_set import build_rule_set
 from canopsis.errors import InputError, InvalidEvent
 from canopsis.sources.webhook import RuleOutput, WebhookRequest, sources
 from tests.support.checkout import ROOT
+from tests.support.tool_payloads import BUILDERS, RECOVERIES
 
 
 def read(path: Path) -> Iterator[dict[str, Any]]:
@@ -51,6 +52,12 @@ def mapped(kind: str, payload: Any, labels: str = "") -> list[dict[str, Any]]:
     return events
 
 
+def sample(kind, case):
+    if kind in BUILDERS:
+        return BUILDERS[kind]() if case == "firing" else RECOVERIES[kind]
+    return json.loads((PAYLOADS / kind / f"{case}.json").read_text())["payload"]
+
+
 @pytest.mark.parametrize("path", GOLDEN, ids=lambda path: f"{path.parent.name}-{path.stem}")
 def test_each_sample_webhook_payload_maps_to_its_recorded_events(path):
     golden = json.loads(path.read_text())
@@ -65,11 +72,10 @@ def test_the_runbook_of_an_alert_becomes_an_info_of_its_entity(kind, url, is_kep
     assert event["extra"].get("infos") == ({"runbook_url": url} if is_kept else None)
 
 
-@pytest.mark.parametrize("kind", sources().things)
+@pytest.mark.parametrize("kind", [kind for kind in sources().things if kind != "wazuh"])  # It has no recovery.
 def test_firing_and_resolved_alerts_map_to_the_same_entity(kind):
-    found = [json.loads((PAYLOADS / kind / f"{case}.json").read_text()) for case in ("firing", "resolved")]
     who = {"connector": kind, "connector_name": "one"}
-    firing, out = (normalise(mapped(kind, each["payload"])[0] | who, NOW) for each in found)
+    firing, out = (normalise(mapped(kind, sample(kind, case))[0] | who, NOW) for case in ("firing", "resolved"))
     assert firing.entity_id == out.entity_id
     assert (firing.state > 0, out.state) == (True, 0)
     assert out.timestamp >= firing.timestamp
@@ -138,8 +144,7 @@ def mutations(payload: Any, odd: Any) -> Iterator[Any]:
 @pytest.mark.parametrize("odd", [["odd"], {"odd": 1}, None, 5, "odd"], ids=str)
 @pytest.mark.parametrize("kind", sources().things)
 def test_a_payload_value_of_the_wrong_type_raises_only_validation_errors(kind, odd):
-    payload = json.loads((PAYLOADS / kind / "firing.json").read_text())["payload"]
-    for each in mutations(payload, odd):
+    for each in mutations(sample(kind, "firing"), odd):
         with suppress(InputError, InvalidEvent):
             assert normalise(mapped(kind, each)[0] | {"connector": kind, "connector_name": "one"}, NOW)
 
@@ -163,7 +168,9 @@ def package(tmp_path, monkeypatch):
     info = tmp_path / "own_source-1.0.dist-info"
     info.mkdir()
     (info / "METADATA").write_text("Metadata-Version: 2.1\nName: own-source\nVersion: 1.0\n")
-    points = ("uptimekuma = own_source:SOURCE", "lost = own_source.lost:SOURCE")
+    own_sentry = "from own_source import Source, _map\nSOURCE = Source('sentry', 'Ours', _map)"
+    (tmp_path / "own_sentry.py").write_text(own_sentry)
+    points = ("uptimekuma = own_source:SOURCE", "sentry = own_sentry:SOURCE", "lost = own_source.lost:SOURCE")
     (info / "entry_points.txt").write_text("[canopsis.sources]\n" + "\n".join(points))
     monkeypatch.syspath_prepend(tmp_path)
     sources.cache_clear()
@@ -178,6 +185,11 @@ def test_installed_source_is_registered_and_a_broken_one_is_reported():
     event = normalise(raw | {"connector": "uptimekuma", "connector_name": "one"}, NOW)
     assert (event.entity_id, event.output) == ("resource:web1/shop", "down")
     assert "own_source.lost:SOURCE of the package own-source" in sources().broken["lost"]
+
+
+@pytest.mark.usefixtures("package")
+def test_installed_source_keeps_a_name_that_a_later_release_has_built_in():
+    assert sources().things["sentry"].summary == "Ours"
 
 
 @pytest.mark.usefixtures("package")
