@@ -5,8 +5,11 @@ from __future__ import annotations
 from hashlib import blake2b
 from typing import Any
 
+from canopsis.core.alarms.alarm import SYSTEM
 from canopsis.core.decoding.normalise import decode, normalise
+from canopsis.core.event_types.check import Check
 from canopsis.core.events import json_body
+from canopsis.core.events.slow_clocks import SLOW_CLOCK, SlowClocks
 from canopsis.errors import InvalidEvent
 from canopsis.runtime.contract import Batch, Context, Effects, Engine, RawMessage, RejectedMessage
 from canopsis.runtime.manifest import ChainPosition, Manifest
@@ -17,15 +20,18 @@ from canopsis.transport.topology import EVENTS
 class CleanerEvents(Engine):
     """Validates and normalises raw messages, each of which holds one JSON event or an array of them."""
 
+    def __init__(self) -> None:
+        self._clocks = SlowClocks()
+
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Forward the valid events of each message. Each invalid one becomes a separate dead letter."""
         effects = Effects()
         for raw in batch.raw:
-            _clean(raw, ctx, effects)
+            _clean(raw, ctx, effects, clocks=self._clocks)
         return effects
 
 
-def _clean(raw: RawMessage, ctx: Context, effects: Effects) -> None:
+def _clean(raw: RawMessage, ctx: Context, effects: Effects, *, clocks: SlowClocks) -> None:
     try:
         elements = decode(raw.body)
     except InvalidEvent as error:
@@ -44,11 +50,24 @@ def _clean(raw: RawMessage, ctx: Context, effects: Effects) -> None:
             effects.dead.append(_dead_element(raw, element, index, len(elements), error))
             effects.count(source_of_raw(element), "refused")
             continue
-        if event.warnings:
-            effects.count(source_of(event), "warnings")
         if not event.event_id:
             event.event_id = ids.derive(index, has_time=event.timestamp != now)
+        # Our own checks, such as those of business services, can be backdated on purpose.
+        if type(event) is Check and clocks.observe(event, now) and event.connector != SYSTEM:
+            _date_by_receipt(event, now)
+        if event.warnings:
+            effects.count(source_of(event), "warnings")
         effects.forward.append(event)
+
+
+def _date_by_receipt(check: Check, received: float) -> None:
+    lag = received - check.timestamp
+    check.sent_timestamp, check.timestamp = check.timestamp, received
+    if check.alert_starts is not None:
+        check.alert_starts += lag
+    if check.alert_ends is not None:
+        check.alert_ends += lag
+    check.warnings.append(SLOW_CLOCK)
 
 
 class _IdGenerator:

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from canopsis.core.event_types import LOGGED_EVENTS
 from canopsis.core.events.duplicates import UsedIds
 from canopsis.core.events.event import Event
+from canopsis.core.events.slow_clocks import source_time
 from canopsis.engines import event_log_upkeep
 from canopsis.runtime.contract import Batch, Context, Effects, Engine
 from canopsis.runtime.manifest import ChainPosition, Manifest
@@ -42,7 +43,7 @@ class EventStore(Engine):
 
 def _new_events(events: list[Event], logged: Mapping[str, Sequence[Event]], ctx: Context) -> list[Event]:
     """Return the events that are not in the log yet. ``logged`` has the ids that were looked up for this batch."""
-    if refs := [(event.event_id, event.timestamp) for event in events if event.event_id not in logged]:
+    if refs := [(event.event_id, source_time(event)) for event in events if event.event_id not in logged]:
         logged = {**logged, **ctx.ask(event_log.events_with_ids, refs)}
     all_ids_are_new = not any(logged.values()) and len({event.event_id for event in events}) == len(events)
     if all_ids_are_new:

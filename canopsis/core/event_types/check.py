@@ -41,7 +41,7 @@ class Check(Event, tag="check"):
         alert_ends: When the alert expires unless it is resent.
         alert_starts: When this occurrence of the alert began, according to its source.
         alert_new: Whether it is a new failure even if the alert already fires, such as another failed run of a job.
-        late: Set by the alarm engine if the check is older than the entity's newest check.
+        late: Set by the alarm engine if the check is older than the newest check of its alert.
     """
 
     state: int = 0

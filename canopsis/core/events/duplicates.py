@@ -13,6 +13,7 @@ import msgspec
 from msgspec import structs
 
 from canopsis.core.events.event import Event, event_type
+from canopsis.core.events.slow_clocks import source_time
 from canopsis.core.events.timestamps import time_in
 
 Content = tuple[object, ...]
@@ -39,7 +40,7 @@ def content_of(event: Event) -> Content:
 def digest_of(event: Event) -> str:
     """Return a short hash of an event's id and content and, for a check, its time. A redelivery has the same."""
     content = content_of(event)
-    sent_at = event.timestamp if content[0] == "check" else None
+    sent_at = source_time(event) if content[0] == "check" else None
     return blake2b(_ENCODER.encode((event.event_id, content, sent_at)), digest_size=4).hexdigest()
 
 
@@ -97,7 +98,7 @@ def _find_original(event: Event, uses: Sequence[Event], resolved_at: float) -> E
     for use in uses:
         if content_of(use) == content:
             original = use
-            if use.timestamp == event.timestamp:
+            if source_time(use) == source_time(event):
                 return original
     is_later_check = original is not None and event_type(event) == "check" and event.timestamp > uses[-1].timestamp
     if original is None or not is_later_check or time_in(event.event_id) is not None:

@@ -14,7 +14,7 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import SYSTEM, Alarm, Step
 from canopsis.core.alarms.alerts import changed_alerts
 from canopsis.core.alarms.change import Change, ChangeType, LifecycleRules, alarm_id, has_future_timestamps
-from canopsis.core.alarms.late_checks import is_late
+from canopsis.core.alarms.late_checks import alert_key, is_late, newest_in_alarm
 from canopsis.core.event_types import EVENT_TYPES
 from canopsis.core.event_types.check import Check, is_same
 from canopsis.core.event_types.resolve import Resolve
@@ -46,7 +46,7 @@ def apply(
 ) -> Change | None:
     """Return the change that an event makes to the open alarm of its entity, or None if it has no effect.
 
-    ``newest`` is the timestamp of the entity's newest check, or None if there was none.
+    ``newest`` is the timestamp of the newest check of the same alert. By default, it is taken from the alarm.
     """
     act = _ACTS.get(type(event))
     if act is None:
@@ -54,8 +54,11 @@ def apply(
     earlier_steps = steps_of_event(event.event_id, alarm)
     if alarm is not None and earlier_steps:
         return Change("repeat", alarm, earlier_steps, frozenset())
-    if type(event) is Check and (is_late(event.timestamp, newest, now, alarm) or is_soft(event, rules)):
-        return None
+    if type(event) is Check:
+        if newest is None:
+            newest = newest_in_alarm(alarm, alert_key(event.entity_id, event.connector, event.alert_fingerprint))
+        if is_late(event.timestamp, newest, now) or is_soft(event, rules):
+            return None
     if isinstance(event, Action) and alarm is not None and event.alarm_id not in ("", alarm.id):
         return None
     if alarm is not None and alarm.open:

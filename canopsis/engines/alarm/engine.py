@@ -14,7 +14,6 @@ from msgspec import UNSET, UnsetType, structs
 from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import Alarm, FlapHistory
 from canopsis.core.alarms.change import Change, LifecycleRules
-from canopsis.core.alarms.late_checks import is_late
 from canopsis.core.business_services.checkpoints import find_checkpoints
 from canopsis.core.business_services.member_changes import member_changes
 from canopsis.core.decoding.envelope import Envelope, Suppression
@@ -31,6 +30,7 @@ from canopsis.core.maintenance import maintenance_window
 from canopsis.core.notifications import rule as notification_rule
 from canopsis.core.notifications.ack_timeout import find_ack_timeout
 from canopsis.engines.alarm import ticket_numbers
+from canopsis.engines.alarm.check_order import CheckOrder
 from canopsis.engines.alarm.grouping import AlarmGrouper
 from canopsis.engines.alarm.history import ProcessedEvents
 from canopsis.engines.alarm.storms import StormBatch, StormLookups
@@ -51,7 +51,7 @@ from canopsis.transport.topology import ALERTS
 _MAX_DELAY = 3.2e7
 
 MAX_CACHED_ENTITIES = 1_000_000
-"""The cache is cleared when it holds this many entities."""
+"""The cache is cleared when it holds this many entities or alerts."""
 
 OK_SEARCH_PERIOD = 86_400.0
 """How far back a restarted worker searches the event log for a failing entity's last OK check, in seconds."""
@@ -83,8 +83,8 @@ class _CachedEntity:
     """The cached alarm state of one entity.
 
     Attributes:
-        newest: The timestamp of its newest known check result, used to detect results that arrive out of order.
-        since: ``newest`` may miss results received before this Unix time. 0 once they were read from the event log.
+        newest: The timestamp of its newest known check result, of any alert.
+        since: This process has seen all its events since this Unix time.
         unwritten: The number of check results received since the alarm was last written to the database.
         swings: The flapping history of its last resolved alarm, or UNSET until it is loaded.
         last_ok: The timestamp of the newest OK check that this process knows, or 0.
@@ -102,13 +102,6 @@ class _CachedEntity:
     has_logged_checks: bool | None = None
     unrecovered: Alarm | None = None
     soft_since: float = 0.0
-
-    def record_check_time(self, timestamp: float | None, now: float) -> None:
-        """Update the time of the newest check. A cached time in the future (a clock was ahead) is discarded."""
-        if self.newest is not None and self.newest > now:
-            self.newest, self.since = None, inf
-        if timestamp is not None and (self.newest is None or timestamp > self.newest):
-            self.newest = min(timestamp, now)
 
     @property
     def needs_ok_search(self) -> bool:
@@ -162,6 +155,7 @@ class AlarmEngine(Engine):
         self._topics = FeedTopics()
         self._grouping = AlarmGrouper(self.failed_items)
         self._storms = StormLookups(self._memory)
+        self._order = CheckOrder(self._memory)
 
     def process(self, batch: Batch, ctx: Context) -> Effects:
         """Apply the events to their alarms, and forward all of them. Raises StoreError before changing cached state."""
@@ -180,8 +174,10 @@ class AlarmEngine(Engine):
         changing = [event for event in events if event.entity_id in may_change]
         self._load_last_ok(changing, ctx)
         storm = self._storms.load(batch, changing, ctx)
-        history = self._load_history(changing, may_change, ctx)
-        if history is not None:
+        history = None
+        if changing:
+            history = ProcessedEvents(changing, {entity: memory[entity].alarm for entity in may_change}, ctx)
+            self._order.load([event for event in changing if type(event) is Check], ctx)
             effects.envelope.logged = history.logged
         has_business_services = any(each.name == change_feed.MEMBER_ALARMS for each in topics)
         work = _BatchState(effects, AlarmWrites(ctx.new_id), now, rules, batch.envelope, has_business_services, storm)
@@ -190,7 +186,12 @@ class AlarmEngine(Engine):
                 effects.forward[index] = self._apply_event(event, work, history)
                 continue
             own = event if history is None else history.identify(event)[0]
-            effects.forward[index] = _pass_through(own, memory[own.entity_id], effects, now)
+            known = memory[own.entity_id]
+            if type(own) is Check:
+                known.unwritten += 1
+                effects.forward[index] = self._record_check(own, known, effects, now)
+            else:
+                effects.forward[index] = _with_outcome(own, known.alarm, None)
         effects.write = work.alarm_writes.writes(now, topics)
         if checkpoints := find_checkpoints(events, self._partitions):
             effects.write |= states.checkpoints_update(checkpoints)
@@ -212,9 +213,10 @@ class AlarmEngine(Engine):
         self._since = inf
         if partitions is None:
             self._memory.clear()
-            return
-        for entity in [entity for entity in self._memory if partition_of(entity, self._partitions) in partitions]:
-            del self._memory[entity]
+        else:
+            for entity in [entity for entity in self._memory if partition_of(entity, self._partitions) in partitions]:
+                del self._memory[entity]
+        self._order.prune()
 
     def _load_timing_rules(self, events: Sequence[Event], may_change: Collection[str], ctx: Context) -> TimingRules:
         """Load the maintenance, flapping and delay rules, unless no alarm can change in this batch."""
@@ -263,26 +265,6 @@ class AlarmEngine(Engine):
             if newest is not None and newest.state == 0:
                 known.last_ok = newest.timestamp
 
-    def _load_history(
-        self, events: Sequence[Event], may_change: Collection[str], ctx: Context
-    ) -> ProcessedEvents | None:
-        """Load the history needed to detect redelivered and late events. Returns None if ``events`` is empty."""
-        if not events:
-            return None
-        memory, now = self._memory, ctx.now
-        history = ProcessedEvents(events, {entity: memory[entity].alarm for entity in may_change}, ctx)
-        for entity in may_change:
-            memory[entity].record_check_time(None, now)
-        unknown: dict[str, float] = {}
-        for event in events:
-            if type(event) is Check and event.timestamp < memory[event.entity_id].since:
-                unknown[event.entity_id] = min(event.timestamp, unknown.get(event.entity_id, event.timestamp))
-        newest = ctx.ask(event_log.newest_checks, unknown, now) if unknown else {}
-        for entity in unknown:
-            memory[entity].record_check_time(newest.get(entity), now)
-            memory[entity].since = 0.0
-        return history
-
     def _apply_event(self, event: Event, work: _BatchState, history: ProcessedEvents) -> Event:
         """Apply an event to the alarm of its entity, and return the event to forward."""
         known, effects, now = self._memory[event.entity_id], work.effects, work.now
@@ -302,9 +284,11 @@ class AlarmEngine(Engine):
             ok_before = OK_SEARCH_PERIOD if known.has_logged_checks is False else ASSUMED_OK_BEFORE
             last_ok = min(self._since, own.timestamp - ok_before)
         around = AlarmContext(work.rules, entity, known.swings or None, last_ok, known.unrecovered)
-        change = apply(own, alarm, self._rules, now, known.newest, around=around)
         if type(own) is Check:
-            own = _record_check(own, known, effects, now)
+            own = self._record_check(own, known, effects, now)
+            if own.late:
+                return own
+        change = apply(own, alarm, self._rules, now, newest=0.0, around=around)
         if change is not None and work.storm is not None:
             change = work.storm.group(change, now)
         if change is not None and work.has_business_services:
@@ -317,16 +301,28 @@ class AlarmEngine(Engine):
             known.unrecovered = change.alarm if known.alarm is None and change.alarm.state else None
         return _with_outcome(own, alarm, change)
 
+    def _record_check(self, event: Check, known: _CachedEntity, effects: Effects, now: float) -> Check:
+        """Record the time of a check and return the check, with ``late`` set if it arrived out of order."""
+        if self._order.record(event, now):
+            effects.count(source_of(event), "late")
+            return structs.replace(event, late=True)
+        at = event.timestamp if event.timestamp < now else now
+        if known.newest is None or not at < known.newest <= now:
+            known.newest = at
+        if not event.state:
+            known.last_ok = at
+        elif not event.state_type and known.soft_since <= known.last_ok:
+            known.soft_since = at
+        return event
+
     def _load_alarms(self, events: Sequence[Event], ctx: Context) -> None:
         memory = self._memory
+        if max(len(memory), len(self._order)) >= MAX_CACHED_ENTITIES:
+            self.forget(None)
         unknown = {event.entity_id for event in events if event.entity_id not in memory}
         if not unknown:
             return
         found = ctx.ask(alarms.open_alarms, sorted(unknown))
-        if len(memory) >= MAX_CACHED_ENTITIES:
-            self.forget(None)
-            unknown = {event.entity_id for event in events}
-            found = ctx.ask(alarms.open_alarms, sorted(unknown))
         self._since = min(self._since, ctx.now)
         for entity in unknown:
             alarm = found.get(entity)
@@ -356,32 +352,11 @@ def _report_to_business_services(event: Event, change: Change, *, known: _Cached
     FailedItems().attempt(f"the time of a change of {event.entity_id}", report)
 
 
-def _pass_through(event: Event, known: _CachedEntity, effects: Effects, now: float) -> Event:
-    """Handle an event that cannot change the alarm, and return the event to pass to the next engine."""
-    if type(event) is not Check:
-        return _with_outcome(event, known.alarm, None)
-    known.unwritten += 1
-    return _record_check(event, known, effects, now)
-
-
 def _with_outcome(event: Event, alarm: Alarm | None, change: Change | None) -> Event:
     """Record on a user's action, such as an acknowledgement, whether it took effect. Other events are unchanged."""
     if not isinstance(event, Action):
         return event
     return structs.replace(event, outcome=outcome_of(event, alarm, change))
-
-
-def _record_check(event: Check, known: _CachedEntity, effects: Effects, now: float) -> Check:
-    """Record the time of a check and return the check, with ``late`` set if it arrived out of order."""
-    if is_late(event.timestamp, known.newest, now):
-        effects.count(source_of(event), "late")
-        return structs.replace(event, late=True)
-    known.record_check_time(event.timestamp, now)
-    if not event.state:
-        known.last_ok = event.timestamp if event.timestamp < now else now
-    elif not event.state_type and known.soft_since <= known.last_ok:
-        known.soft_since = min(event.timestamp, now)
-    return event
 
 
 def _publish_alert(change: Change, event: Event, effects: Effects) -> None:

@@ -14,6 +14,7 @@ from canopsis.core.event_types import LOGGED_EVENTS
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.duplicates import UsedIds, digest_of, with_derived_id
 from canopsis.core.events.event import Event
+from canopsis.core.events.slow_clocks import source_time
 from canopsis.core.lifecycle import OPENING, steps_of_event
 from canopsis.runtime.contract import Context
 from canopsis.store import alarms as stored_alarms
@@ -29,7 +30,7 @@ class ProcessedEvents:
     """
 
     def __init__(self, events: Sequence[Event], open_alarms: Mapping[str, Alarm | None], ctx: Context) -> None:
-        refs = [(event.event_id, event.timestamp) for event in events if type(event) in LOGGED_EVENTS]
+        refs = [(event.event_id, source_time(event)) for event in events if type(event) in LOGGED_EVENTS]
         self.logged = ctx.ask(event_log.events_with_ids, refs) if refs else {}
         self._used_ids = UsedIds(self.logged)
         self._open_alarms = open_alarms

@@ -11,12 +11,13 @@ from typing import NamedTuple
 import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
+from canopsis.core.alarms.late_checks import AlertKey, alert_key
 from canopsis.core.decoding.envelope import Decision
 from canopsis.core.events.duplicates import Content, content_of, ids_of
 from canopsis.core.events.event import Event, to_document
 from canopsis.core.events.timestamps import time_in
 from canopsis.store.history import segments
-from canopsis.store.history.segments import RawGroup
+from canopsis.store.history.segments import Head, RawGroup
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document, Insert, Operation, Upsert
 
@@ -277,22 +278,51 @@ def recent_check_results(db: Store, since: Mapping[str, float], now: float) -> d
     return _newest_results(db, since, now, first_segment=segments.position(earliest - _CLOCK_SKEW))
 
 
+def newest_alert_checks(
+    db: Store, wanted: Mapping[str, Mapping[AlertKey, float]], now: float
+) -> dict[str, dict[AlertKey, Head]]:
+    """Return the newest check of some alerts, and of others seen in the search, by entity id. Raises StoreError.
+
+    ``wanted`` has each entity's alerts, with the time to search from.
+    """
+    since = {entity: min(alerts.values()) for entity, alerts in wanted.items()}
+    first_segment = segments.position(min(since.values(), default=now) - _CLOCK_SKEW)
+    newest: dict[str, dict[AlertKey, Head]] = {}
+    for head in _search_checks(db, since, now, first_segment=first_segment, alerts=wanted):
+        heads = newest.setdefault(head.entity_id, {})
+        key = alert_key(head.entity_id, head.connector, head.alert_fingerprint)
+        if key not in heads or head.timestamp >= heads[key].timestamp:
+            heads[key] = head
+    return newest
+
+
 def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_segment: int) -> dict[str, CheckResult]:
-    found: dict[str, CheckResult] = {}
-    finished: set[str] = set()
+    results: dict[str, CheckResult] = {}
+    for head in _search_checks(db, since, now, first_segment=first_segment, alerts={}):
+        known = results.get(head.entity_id)
+        # Of two checks with the same time, the one that was received later counts.
+        if known is None or head.timestamp >= known.timestamp:
+            results[head.entity_id] = CheckResult(head.timestamp, head.state)
+    return results
+
+
+def _search_checks(
+    db: Store, since: Mapping[str, float], now: float, *, first_segment: int, alerts: Mapping[str, Collection[AlertKey]]
+) -> Iterator[Head]:
+    """Yield each entity's latest checks. Search deeper if there is none, or none of one of its ``alerts``."""
+    missing = {entity: set(alerts.get(entity, ())) for entity in since}
     for depth in _SEARCH_DEPTHS:
-        left = {entity: moment for entity, moment in since.items() if entity not in finished}
+        left = {entity: since[entity] for entity in missing}
         for segment in _newest_of(db, left, now, depth=depth, first_segment=first_segment) if left else ():
             for head in segments.heads(segment):
-                if head.event_type == "check" and head.entity_id in left and head.timestamp <= now:
-                    known = found.get(head.entity_id)
-                    # Of two checks with the same time, the one that was received later counts.
-                    if known is None or head.timestamp >= known.timestamp:
-                        found[head.entity_id] = CheckResult(head.timestamp, head.state)
-                    # A late check means that a newer one was logged before it.
-                    if not head.late:
-                        finished.add(head.entity_id)
-    return found
+                if head.event_type != "check" or head.entity_id not in left or head.timestamp > now:
+                    continue
+                yield head
+                # A late check means that a newer one was logged before it.
+                if not head.late and head.entity_id in missing:
+                    missing[head.entity_id].discard(alert_key(head.entity_id, head.connector, head.alert_fingerprint))
+                    if not missing[head.entity_id]:
+                        del missing[head.entity_id]
 
 
 def _newest_of(

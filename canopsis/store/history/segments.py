@@ -23,6 +23,7 @@ from canopsis.core.decoding.envelope import Decision
 from canopsis.core.event_types import AnyEvent
 from canopsis.core.events.duplicates import ids_of
 from canopsis.core.events.event import Event, event_type
+from canopsis.core.events.slow_clocks import source_time
 from canopsis.core.events.timestamps import time_in
 from canopsis.store.mongo.operations import Document
 
@@ -198,7 +199,7 @@ def _document(segment_id: int, events: Sequence[Event], payload: bytes, received
     entities = {(_slot_of(event.timestamp), event.entity_id) for event in events}
     id_index = [id_keys(event.event_id, event.timestamp)[0] for event in events]
     # A duplicate is looked up as its source sent it. Canopsis changes no event without a warning.
-    as_sent = {id_keys(name, event.timestamp)[0] for event in events if event.warnings for name in ids_of(event)}
+    as_sent = {id_keys(name, source_time(event))[0] for event in events if event.warnings for name in ids_of(event)}
     return {
         "_id": segment_id,
         "n": len(events),
@@ -360,6 +361,9 @@ class Head(msgspec.Struct):
     """Not ``int``: an event type of an extension may have a ``state`` of another type."""
     late: Any = False
     """Whether a check arrived after a newer one. Not ``bool``, for the same reason."""
+    connector: str = ""
+    alert_fingerprint: Any = ""
+    sent_timestamp: float | None = None
 
 
 class HeadGroup(msgspec.Struct):

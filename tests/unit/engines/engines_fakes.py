@@ -39,7 +39,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
     alarm_steps.steps_of_events: "older_steps",
     event_log.contents: "stored_contents",
     event_log.events_with_ids: "stored_events",
-    event_log.newest_checks: "newest_checks",
+    event_log.newest_alert_checks: "newest_checks",
     event_log.recent_check_results: "check_results",
     event_log.progress: "log_progress",
     event_log.values_after: "log_behind",
@@ -149,11 +149,9 @@ class FakeContext:
     def former_events(self, most: int) -> list[Document]:
         return self.former.get("events", [])[:most]
 
-    def newest_checks(self, entity_ids: Mapping[str, float], _now: float) -> dict[str, float]:
-        self._read("newest_checks", *sorted(entity_ids))
-        checks = [each for each in self.log if isinstance(each, Check) and each.timestamp <= self.now]
-        checks = sorted((each for each in checks if each.entity_id in entity_ids), key=lambda each: each.timestamp)
-        return {each.entity_id: each.timestamp for each in checks}
+    def newest_checks(self, wanted: Mapping[str, Any], now: float):
+        self._read("newest_checks", *sorted(wanted))
+        return event_log.newest_alert_checks(self._log_store(), wanted, now)
 
     def check_results(self, entity_ids: Mapping[str, float], _now: float) -> dict[str, event_log.CheckResult]:
         self._read("check_results", *sorted(entity_ids))

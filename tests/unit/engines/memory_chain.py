@@ -5,7 +5,10 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from canopsis.core.decoding.envelope import Envelope
+from canopsis.core.entities.entity import id_of
 from canopsis.core.events.event import Event
+from canopsis.core.facts import KnownEntity
 from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.cleaner_events import CleanerEvents
 from canopsis.engines.eventstore import EventStore
@@ -21,6 +24,7 @@ class MemoryChain:
     def __init__(self, *, crashes: bool):
         self.store = MemoryStore(NOW)
         self.cleaner = CleanerEvents()
+        self.parents: dict[str, tuple[str, ...]] = {}
         self._crashes = crashes
         self.restart()
 
@@ -42,7 +46,8 @@ class MemoryChain:
             self._send(publication.body)
 
     def deliver(self, events: list[Event]):
-        effects = self._engine.process(Batch(events), self.store)
+        entities = {id_of(host): KnownEntity(parents=parents) for host, parents in self.parents.items()}
+        effects = self._engine.process(Batch(events, envelope=Envelope(entities)), self.store)
         stored = EventStore().process(Batch(effects.forward, envelope=effects.envelope), self.store)
         self.store.apply(effects.write | stored.write)
 

@@ -90,6 +90,15 @@ def test_same_event_produces_the_same_notification_id():
     assert [each["_id"] for each in first.written] == [each["_id"] for each in second.written]
 
 
+def test_an_event_id_that_is_used_again_hours_later_produces_another_notification_id():
+    chain, ids = Chain(rule("r", "stateinc")), set()
+    for at in (NOW - 7200, NOW):
+        chain.told(check(1, "warning", timestamp=at))
+        chain.told(check(2, "critical", timestamp=at))
+        ids.add(chain.written[0]["_id"])
+    assert len(ids) == 2
+
+
 def test_resolution_is_sent_by_the_rules_that_announced_the_alarm():
     critical = rule("critical", pattern={"state": 2})
     chain = Chain(critical, rule("minor", pattern={"state": 1}), rule("ends", "resolve"), rule("opens", "opened"))

@@ -59,6 +59,14 @@ def test_a_retry_with_an_id_from_the_api_opens_no_second_alarm(chain):
     assert chain.states() == [0]
 
 
+def test_a_retry_from_a_fast_clock_opens_no_second_alarm(chain):
+    chain.check(2, event_id="x", timestamp=NOW + 7200)
+    chain.check(0)
+    chain.wait(61)
+    chain.check(2, event_id="x", timestamp=NOW + 7200)
+    assert chain.states() == [0]
+
+
 def test_a_redelivered_failure_or_retry_opens_no_second_alarm():
     chain = MemoryChain(crashes=False)
     batches = [chain.check(2, event_id="x"), chain.check(0), chain.check(2, event_id="x")]
