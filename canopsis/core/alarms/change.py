@@ -15,7 +15,7 @@ from typing import Any, Literal
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, Alert, Mark, MutingMark, Step, status_of
+from canopsis.core.alarms.alarm import MUTING_MARKS, SYSTEM, Alarm, Alert, Mark, MutingMark, Step, status_of
 from canopsis.core.alarms.marks import keeps_manual_state, marks_ended_by
 from canopsis.core.events.event import Event
 
@@ -185,12 +185,15 @@ class Draft:
         is_cancelled, is_silent = get("cancel", alarm.cancel) is not None, get("silence", alarm.silence) is not None
         self.move("status", status_of(get("state", alarm.state), is_cancelled, is_silent, alarm.unstable))
 
-    def settle(self, state: int, *, ended: Mapping[MutingMark, str] | None = None) -> None:
+    def settle(self, said: int, *, new_alert: str | None = None, ended: Mapping[MutingMark, str] | None = None) -> None:
         """Apply the state that the source reported, unless a state that an operator set still holds.
 
-        ``ended`` has the marks that end whatever the state, each with its history message.
+        ``ended`` has the marks that end whatever the state, each with its history message. ``new_alert`` is the
+        output of an alert that has just begun, and ends all marks.
         """
-        alarm = self.alarm
+        alarm, state = self.alarm, said
+        if new_alert is not None:
+            ended = {name: f"A new alert fired: {new_alert}" for name in MUTING_MARKS if getattr(alarm, name)}
         if alarm.state_lock is not None:
             if self.now_has("state_lock") is not None and keeps_manual_state(alarm, state):
                 state = alarm.state

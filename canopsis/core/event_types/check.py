@@ -150,7 +150,7 @@ def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Ch
     if event.state and alarm.alert_labels:
         draft.set(alert_labels=None)
     if alarm.snooze is not None and event.state and "" not in (alarm.snoozed_alerts or [""]):
-        draft.settle(event.state, ended={"snooze": f"A new alert fired: {truncate_message(event.output)}"})
+        draft.settle(event.state, new_alert=truncate_message(event.output))
     else:
         draft.settle(event.state)
     return draft.change()
