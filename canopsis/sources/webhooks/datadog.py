@@ -26,7 +26,7 @@ _STATES = {
 _TITLE = re.compile(
     rf"(?:\[(?P<priority>P\d)\] *)?\[(?P<transition>(?:re-)?(?:{'|'.join(_STATES)}))"
     r"(?: on \{?(?P<scope>.*?)\}?)?\] +(?P<name>.*)",
-    re.IGNORECASE | re.DOTALL,
+    re.IGNORECASE,
 )
 """Matches a title such as ``[P2] [Triggered on {host:web1}] Disk is full``."""
 
@@ -37,7 +37,7 @@ _UNGROUPED = ("*", "total")
 def _map(payload: object, request: WebhookRequest) -> Iterator[RuleOutput]:
     title = require_text(payload, "title", expected='Datadog\'s default payload, which has "title": "$EVENT_TITLE"')
     body = get_text(payload, "body").removeprefix("%%%").removesuffix("%%%").strip()
-    heading = match.groupdict() if (match := _TITLE.match(title)) else {}
+    heading = match.groupdict() if (match := _TITLE.match(" ".join(title.split()))) else {}
     link = match.groupdict() if (match := _MONITOR_LINK.search(body.replace("&amp;", "&"))) else {}
 
     name = get_text(heading, "name") or title
@@ -50,14 +50,18 @@ def _map(payload: object, request: WebhookRequest) -> Iterator[RuleOutput]:
     milliseconds = get_text(payload, "date")
     timestamp = float(milliseconds) / 1000 if milliseconds.isdecimal() else None
 
-    ends = request.now + EXPIRY if state is None else None
+    ends = None
+    if state is None:
+        # No recovery will be recognised either. If a monitor sent it, it may be an outage.
+        is_monitor = bool(link or get_text(payload, "alert_id"))
+        state, ends = CRITICAL if is_monitor else WARNING, request.now + EXPIRY
     if name.startswith("[TEST]"):
         # The test of a recovery must not end the monitor's real alert.
         monitor, ends = f"test of {monitor}", request.now + TEST_EXPIRY
     event = {
         "component": find_tag(scope, "host") or get_text(payload, "hostname") or find_tag(tags, "service"),
         "resource": name,
-        "state": WARNING if state is None else state,
+        "state": state,
         "output": f"{name} ({', '.join(scope)})" if scope else name,
         "long_output": body,
         "timestamp": timestamp,

@@ -18,7 +18,8 @@ _BACKUP_TITLE = re.compile(r"(?P<type>vzdump) backup status \((?P<hostname>[^.)]
 
 def _map(payload: object, request: WebhookRequest) -> Iterator[Raw]:
     title = require_text(payload, "title", expected="a Gotify target, or a webhook target with the manual's body")
-    severity = get_text(payload, "severity") or _GOTIFY_SEVERITIES.get(get_text(payload, "priority"), "unknown")
+    gotify_severity = _GOTIFY_SEVERITIES.get(get_text(payload, "priority"), "unknown")
+    severity = get_text(payload, "severity").lower() or gotify_severity
     fields = get_value(payload, "fields")
     if not fields and (backup := _BACKUP_TITLE.match(title)):
         fields = backup.groupdict()

@@ -69,6 +69,10 @@ def test_datadog_tests_and_other_events_expire():
     assert_converts("datadog", {"title": "Look at this"}, state=1, alert_ends=TOMORROW)
 
 
+def test_datadog_monitor_with_an_unreadable_state_is_critical_for_a_day():
+    assert_converts("datadog", tools.datadog("Escalated"), state=2, alert_ends=TOMORROW)
+
+
 def test_sentry_issue_alert_expires_and_keeps_no_personal_tag():
     assert_converts("sentry", tools.sentry(), component="shop", alert_ends=TOMORROW, alert_url=SENTRY_LINK)
     assert_converts("sentry", tools.sentry(level="warning"), state=1, tags=["team:web"], alert_team="web")
