@@ -23,7 +23,7 @@ PACKAGES = (
         "snmptrapd",
         "collectd-core",
         "libyajl2",
-        "netdata-core",
+        "netdata-plugins-bash",
     ),
     *("zabbix-server-pgsql", "zabbix-frontend-php", "postgresql", "php-cli", "php-pgsql"),
 )

@@ -323,15 +323,16 @@ def test_zabbix_sends_problems_and_recoveries_through_the_webhook_and_opsgenie_e
         send = [{"operationtype": 0, "opmessage": {"default_msg": 1}, "opmessage_usr": [{"userid": "1"}]}]
         zabbix.call("action.create", {"name": "all", "eventsource": 0, "operations": send, "recovery_operations": send})
 
-    found = set()
+    keys = {}
 
     def have_arrived(state):
-        found.update((each["connector"], each["state"]) for each in tap.events())
-        return {("generic", state), ("opsgenie", state)} <= found
+        keys.update({(event["connector"], event["state"]): event["alert_fingerprint"] for event in tap.events()})
+        return {("generic", state), ("opsgenie", state)} <= keys.keys()
 
     with real_zabbix(tmp_path, configure) as zabbix:
         for state in (2, 0):
             zabbix.result(state)
             eventually(lambda state=state: have_arrived(state))
+        assert keys["generic", 0] == keys["generic", 2] is not None
         # Zabbix also reads the response, and marks an alert as sent only if it understands it.
         eventually(lambda: [each["status"] for each in zabbix.call("alert.get", {})] == ["1"] * 4)
