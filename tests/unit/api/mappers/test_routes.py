@@ -101,14 +101,14 @@ def test_payloads_become_events(api, stored):
 
 def test_unmappable_payload_is_rejected_without_affecting_the_batch(api, stored, counts):
     stored.append(mapper())
-    answer = api.post(SEND, [BAD, {"host": "h", "level": "ugly"}, {"x": 1}, {"host": "", "level": "bad"}], "operator")
+    answer = api.post(SEND, [BAD, {"host": "h", "level": "ugly"}, {"x": 1}, {"host": [], "level": "bad"}], "operator")
     assert (answer.status_code, answer.json["refused"]) == (207, 3)
     assert [each.get("field", "") for each in answer.json["data"]] == ["", "state", "[2]", "component"]
     assert "'ugly' is not in map" in answer.json["data"][1]["detail"]
     assert answer.json["data"][2]["allowed"].endswith("matches: m")
     assert len(api.broker.events) == 1
     (count,) = counts
-    reason = "component: '' is not valid"
+    reason = "component: [] is not valid"
     assert {name: (each.matched, each.failed, each.reason[: len(reason)]) for name, each in count.items()} == {
         ("mapper", "m"): (3, 2, reason)
     }
