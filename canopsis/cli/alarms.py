@@ -14,13 +14,17 @@ from datetime import datetime
 from itertools import islice
 from typing import Any
 
+import msgspec
+
+from canopsis.cli.alert_lines import format_alert
 from canopsis.cli.arguments import count_argument, seconds_argument
 from canopsis.cli.common import DONE, clear_screen, command, parser, print_line, show_json, table
 from canopsis.cli.display_names import DisplayNames
 from canopsis.cli.site_api import site_api
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import parts
-from canopsis.core.alarms.alarm import MEMBER_RULE
+from canopsis.core.alarms.alarm import MEMBER_RULE, Alarm
+from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import DISPLAY_NAME
 from canopsis.core.facts import INFOS
 from canopsis.core.matching import search
@@ -45,6 +49,7 @@ canopsis alarms --unnotified                 alarms that nobody was notified of
 canopsis alarms --problem-state waiting,not_notified
 canopsis alarms --component web1 --show all --limit 20
 canopsis alarms --component web1 --resource disk --steps
+canopsis alarms --component db1 --alerts     each firing alert, with its key, labels and link
 canopsis alarms --json | jq '.[].output'
 """
 
@@ -102,6 +107,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         return _show_steps(api, found["data"], args)
     if args.json:
         show_json(found["data"])
+    elif args.alerts:
+        print_line("\n\n".join(_render_alerts(api, alarm) for alarm in found["data"]) or NONE)
     else:
         print_line(_render_list(found, args, DisplayNames(api)) + _fold_hint(api, query, found))
     return DONE
@@ -130,6 +137,7 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     shown.add_argument(
         "--steps", action="store_true", help="show each alarm's history, newest first, up to --limit steps"
     )
+    shown.add_argument("--alerts", action="store_true", help="show each alarm's firing alerts, and who was paged")
     shown.add_argument("--watch", action="store_true", help="refresh until Ctrl-C; Enter refreshes immediately")
     parse.add_argument(
         "--interval", type=seconds_argument, default=2.0, help="seconds between refreshes (default: %(default)g)"
@@ -141,6 +149,8 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     args.words, args.sort = [each.strip() for each in args.words], args.sort and args.sort.strip()
     if sum(map(bool, (args.columns, args.group_by, args.steps))) > 1:
         parse.error("give only one of --columns, --group-by and --steps")
+    if args.alerts and (args.columns or args.group_by):
+        parse.error("--alerts cannot be combined with --columns or --group-by")
     args.columns = _columns(args.columns) if args.columns else FOLDED_COLUMNS if args.fold else DEFAULT_COLUMNS
     return args
 
@@ -248,6 +258,17 @@ def _show_steps(api: Api, found: Sequence[Mapping[str, Any]], args: argparse.Nam
     ]
     print_line("\n\n".join(shown) or NONE)
     return DONE
+
+
+def _render_alerts(api: Api, alarm: Mapping[str, Any]) -> str:
+    # Not every role may read who was paged.
+    response = api.call("GET", f"{PREFIX}/alarms/{alarm['_id']}/why")
+    explanation = response.json()["data"][0] if response.good else {}
+    paged = {listed["id"]: listed["paged"] for listed in explanation.get("alerts", ())}
+    paged.setdefault("", (explanation.get("problem_state") or {}).get("reached", ()))
+    alerts = firing_alerts(msgspec.convert(alarm, Alarm)) if alarm["open"] else []
+    lines = [line for alert in alerts for line in format_alert(alert, paged.get(alert.id, ()))]
+    return "\n  ".join([f"{_name_of(alarm)} ({alarm['display_name']})", *(lines or ["no alert is firing"])])
 
 
 def step_row(step: Mapping[str, Any]) -> tuple[str, ...]:

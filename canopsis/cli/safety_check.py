@@ -40,7 +40,7 @@ def _paragraphs(page: Mapping[str, Any], now: float) -> Iterator[str]:
         yield "the safety check lists no alarm"
     rows = [
         (
-            each["name"],
+            f"{each['name']}: {each['output']}" if each.get("output") else each["name"],
             text_of(max(0, now - each["critical_since"])),
             "yes" if each["reported_at"] else "no",
             each["text"],

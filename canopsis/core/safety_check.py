@@ -1,4 +1,4 @@
-"""The safety check: finds critical alarms that nobody was notified of, and decides when to report them.
+"""The safety check: finds critical alerts that nobody was notified of, and decides when to report them.
 
 It exists to catch bugs in the notification pipeline, so it reads the alarms and the sent messages independently. It
 imports nothing from ``core/notifications`` and evaluates no rules. Times are seconds since the epoch.
@@ -6,14 +6,15 @@ imports nothing from ``core/notifications`` and evaluates no rules. Times are se
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from math import inf
 from typing import Literal, NamedTuple
 
 import msgspec
 
-from canopsis.core.alarms.alarm import TEST_TAG, Alarm, Step
+from canopsis.core.alarms.alarm import TEST_TAG, Alarm, Alert, Step
+from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.event_types.regroup import JOIN
 from canopsis.core.status import STATES
 
@@ -31,7 +32,7 @@ MIN_CRITICAL_TIME = 900.0
 """Seconds that an alarm must have been critical to be listed."""
 
 LOOK_BACK = 600.0
-"""A message counts for an alarm if it was delivered at most this many seconds before the alarm opened."""
+"""A message counts for an alert if it was delivered at most this many seconds before the alert began."""
 
 DELIVERY_PATIENCE = 240.0
 """Seconds for a due page to be delivered. After three minutes of retries, the pipeline marks the alarm instead."""
@@ -54,10 +55,13 @@ RULE = "(safety check)"
 NOT_COUNTED = frozenset({"resolve", "test", "write-back", SUMMARY})
 """A message with one of these change types does not make anybody aware of a problem."""
 
-Reason = Literal["no_rule", "idle", "off_hours", "young", "unnotified", "expired", "unseen", "lost", "stuck", "damaged"]
+Reason = Literal[
+    "no_rule", "feed", "idle", "off_hours", "young", "unnotified", "expired", "unseen", "lost", "stuck", "damaged"
+]
 
 REASON_TEXTS: dict[Reason, str] = {
     "no_rule": "No notification rule matches the alarm.",
+    "feed": "The rule {rule} only feeds a program, and no rule pages for the alarm.",
     "idle": "The rule {rule} reports only certain changes, and none has happened while it was active.",
     "off_hours": "The rule {rule} is outside its hours.",
     "young": "The rule {rule} waits until the problem has lasted longer.",
@@ -69,6 +73,9 @@ REASON_TEXTS: dict[Reason, str] = {
     "damaged": "The alarm or its notification records are damaged.",
 }
 
+LastDeliveries = dict[tuple[str, str | None], float]
+"""When a message last named each alert, by entity id and alert id. The alert id None stands for any alert."""
+
 
 class DeliveredMessage(NamedTuple):
     """A notification that was delivered, either alone or combined with others in a digest."""
@@ -76,15 +83,27 @@ class DeliveredMessage(NamedTuple):
     entity_id: str
     delivered_at: float
     happened: Collection[str]
+    alert_ids: Collection[str] = ("",)
 
 
 @dataclass(frozen=True, slots=True)
 class MissedAlarm:
-    """A critical alarm that is not muted, and about which no notification has been delivered."""
+    """A critical alert that is not muted, and about which no notification has been delivered.
+
+    Attributes:
+        alert: None if the alarm is judged as a whole, as one with only plain checks is.
+        named_at: When a message last named it or its cause, which was too long before it began.
+    """
 
     alarm: Alarm
     cause: Alarm | None
     critical_since: float
+    alert: Alert | None = None
+    named_at: float = -inf
+
+    @property
+    def id(self) -> str:
+        return f"{self.alarm.id}/{self.alert.id}" if self.alert and self.alert.id else self.alarm.id
 
 
 class Diagnosis(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -132,38 +151,60 @@ class SummaryDecision(NamedTuple):
     patience: dict[str, Patience]
 
 
-def last_deliveries(messages: Iterable[DeliveredMessage]) -> dict[str, float]:
-    """Map each entity id to the time of the last delivered notification about any of that entity's alarms."""
-    latest: dict[str, float] = {}
+def last_deliveries(messages: Iterable[DeliveredMessage]) -> LastDeliveries:
+    latest: LastDeliveries = {}
     for message in messages:
-        if NOT_COUNTED.isdisjoint(message.happened):
-            latest[message.entity_id] = max(message.delivered_at, latest.get(message.entity_id, -inf))
+        for alert_id in (None, *message.alert_ids) if NOT_COUNTED.isdisjoint(message.happened) else ():
+            key = message.entity_id, alert_id
+            latest[key] = max(message.delivered_at, latest.get(key, -inf))
     return latest
 
 
 def find_missed_alarms(
-    alarms: Iterable[Alarm], *, causes: Mapping[str, Alarm], delivered_at: Mapping[str, float], now: float
+    alarms: Iterable[Alarm], *, causes: Mapping[str, Alarm], delivered_at: LastDeliveries, now: float
 ) -> list[MissedAlarm]:
-    """Return the unmuted alarms that have been critical for some time without any notification being delivered."""
+    """Return the unmuted alerts that have been critical for some time without any notification being delivered."""
     missed = []
     for alarm in alarms:
-        if not alarm.open or alarm.state != CRITICAL or TEST_TAG in alarm.tags:
+        if not alarm.open or alarm.state != CRITICAL or TEST_TAG in alarm.tags or _is_muted(alarm):
             continue
         cause = None if alarm.cause is None else causes.get(alarm.cause.alarm_id)
-        entity_ids = [each.entity_id for each in (alarm, cause) if each is not None]
-        is_muted = _is_muted(alarm) or _is_muted_through_cause(alarm, cause)
-        if is_muted or was_named(entity_ids, alarm.created, delivered_at):
-            continue
-        step = last_state_step(alarm)
-        critical_since = alarm.created if step is None else step.t
-        if now - critical_since >= MIN_CRITICAL_TIME:
-            missed.append(MissedAlarm(alarm, cause, critical_since))
+        for alert, critical_since in _find_critical_alerts(alarm):
+            began = alarm.created if alert is None else alert.since or alarm.created
+            if now - critical_since < MIN_CRITICAL_TIME or _is_muted_through_cause(alarm, cause, began):
+                continue
+            if now - began < MIN_CRITICAL_TIME:
+                # It has just started again without a recovery, as a job does that fails every few minutes.
+                began = critical_since
+            named_at = last_named_at(
+                delivered_at, alarm.entity_id, alert=alert, cause_entity_id=cause.entity_id if cause else None
+            )
+            if named_at < began - LOOK_BACK:
+                missed.append(MissedAlarm(alarm, cause, critical_since, alert=alert, named_at=named_at))
     return missed
 
 
-def was_named(entity_ids: Iterable[str], created: float, delivered_at: Mapping[str, float]) -> bool:
-    """Whether a notification about one of these entities was delivered after, or shortly before, ``created``."""
-    return any(delivered_at.get(each, -inf) >= created - LOOK_BACK for each in entity_ids)
+def _find_critical_alerts(alarm: Alarm) -> Iterator[tuple[Alert | None, float]]:
+    """Yield each unmuted critical alert of a critical alarm, and since when it is critical."""
+    critical = [alert for alert in firing_alerts(alarm) if alert.state == CRITICAL] if alarm.alerts else []
+    yield from ((alert, alert.state_since) for alert in critical if needs_page(alert))
+    if not critical:
+        # The state comes from plain checks, an operator or a lack of events.
+        step = last_state_step(alarm)
+        yield None, (alarm.failed_at or alarm.created) if step is None else step.t
+
+
+def needs_page(alert: Alert) -> bool:
+    return alert.state == CRITICAL and not (alert.marks or alert.maintenance or alert.pending_until)
+
+
+def last_named_at(
+    delivered_at: LastDeliveries, entity_id: str, *, alert: Alert | None = None, cause_entity_id: str | None = None
+) -> float:
+    """Return when a delivered message last named an alert or its cause."""
+    # An alert without ``since`` is older than the messages that record which alerts they name.
+    alert_id = alert.id if alert is not None and alert.since else None
+    return max(delivered_at.get((entity_id, alert_id), -inf), delivered_at.get((cause_entity_id or "", None), -inf))
 
 
 def last_state_step(alarm: Alarm) -> Step | None:
@@ -176,13 +217,13 @@ def _is_muted(alarm: Alarm) -> bool:
     return any(mute is not None for mute in mutes)
 
 
-def _is_muted_through_cause(alarm: Alarm, cause: Alarm | None) -> bool:
+def _is_muted_through_cause(alarm: Alarm, cause: Alarm | None, began: float) -> bool:
     if alarm.cause is None or cause is None:
         return False
     if cause.maintenance is not None:
         return True
     # ``since`` stays the same when an alarm moves from one group to another.
-    joined_at = max([alarm.cause.since, *(step.t for step in alarm.steps if step.type == JOIN)])
+    joined_at = max([began, alarm.cause.since, *(step.t for step in alarm.steps if step.type == JOIN)])
     return any(mark is not None and mark.t >= joined_at for mark in (cause.ack, cause.snooze, cause.cancel))
 
 
@@ -198,7 +239,7 @@ def decide_summary(
     """Decide which unnotified alarms to report to the fallback recipients now. Call it once per safety check.
 
     Args:
-        diagnoses: The reason for each listed alarm, by alarm id.
+        diagnoses: The reason for each listed alert, by ``MissedAlarm.id``.
         patience: The state that the previous check returned.
         reported: The ids of the alarms in earlier summaries.
         last_summary_at: When the previous summary was queued, if there was one.

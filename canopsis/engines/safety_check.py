@@ -15,19 +15,21 @@ from canopsis.core.notifications import directory
 from canopsis.core.notifications.notice import Notice
 from canopsis.core.notifications.outgoing import notification_id
 from canopsis.core.notifications.rule import KIND
-from canopsis.core.notifications.why.diagnosis import diagnose
-from canopsis.core.notifications.wording import name_of
+from canopsis.core.notifications.why.diagnosis import continues_named_problem, diagnose
+from canopsis.core.notifications.wording import name_of, one_line
 from canopsis.core.safety_check import (
     CRITICAL,
     INTERVAL,
+    LOOK_BACK,
     RULE,
     SUMMARY,
     Diagnosis,
+    LastDeliveries,
     MissedAlarm,
     Patience,
     decide_summary,
     find_missed_alarms,
-    was_named,
+    last_named_at,
 )
 from canopsis.core.status import ONGOING
 from canopsis.core.subject import entity_label
@@ -46,6 +48,8 @@ MAX_EXAMINED = 1000
 MAX_NAMED = 10
 """How many alarms a summary names. It counts the others."""
 
+MAX_OUTPUT = 120
+
 _EARLY = 5.0
 """A beat that comes this many seconds early still runs the check, or it would wait for a whole further interval."""
 
@@ -57,8 +61,7 @@ class SafetyCheck:
         self._failed = failed or FailedItems()
         self._rules = LiveRules(KIND)
         self._directory = LiveDeclared(directory.KINDS)
-        self._delivered_at: dict[str, float] = {}
-        """When a message is known to have named each entity."""
+        self._delivered_at: LastDeliveries = {}
         self._examined_at: dict[str, float] = {}
         """When each alarm that is still in doubt was last read in full."""
 
@@ -90,7 +93,7 @@ class SafetyCheck:
                 listed |= {each: structs.replace(listed[each], reported_at=now) for each in overdue_ids}
 
         awaiting_turn = {each.alarm_id for each in in_doubt}.difference(examined)
-        gone = [each for each in stored.values() if each.id not in listed and each.id not in awaiting_turn]
+        gone = [each for each in stored.values() if each.id not in listed and each.alarm_id not in awaiting_turn]
         entries: list[Operation] = [
             safety_check.save_alarm(each) for each in listed.values() if each != stored.get(each.id)
         ]
@@ -112,11 +115,9 @@ class SafetyCheck:
         cause_entities = {each["_id"]: str(each.get("entity_id")) for each in causes}
 
         entity_ids = {*cause_entities.values(), *(each.entity_id for each in candidates)}
-        self._delivered_at = {name: at for name, at in self._delivered_at.items() if name in entity_ids}
+        self._delivered_at = {key: at for key, at in self._delivered_at.items() if key[0] in entity_ids}
         return [
-            each
-            for each in candidates
-            if not was_named((cause_entities.get(each.cause_id, ""), each.entity_id), each.created, self._delivered_at)
+            each for each in candidates if not _was_named(each, self._delivered_at, cause_entities.get(each.cause_id))
         ]
 
     def _choose_examined(
@@ -127,8 +128,9 @@ class SafetyCheck:
         in_turn = sorted(in_doubt, key=lambda each: (examined_at[each.alarm_id], bool(each.cause_id), -each.created))
         alarm_ids = [each.alarm_id for each in in_turn]
 
-        entries = (stored[each] for each in reversed(alarm_ids) if each in stored)
-        awaiting_summary = [each.id for each in entries if not each.diagnosis.only_listed and each.reported_at is None]
+        faults = (entry for entry in stored.values() if not entry.diagnosis.only_listed)
+        unreported = {entry.alarm_id for entry in faults if entry.reported_at is None}
+        awaiting_summary = [alarm_id for alarm_id in reversed(alarm_ids) if alarm_id in unreported]
         chosen = list(dict.fromkeys([*awaiting_summary[: MAX_EXAMINED // 2], *alarm_ids]))[:MAX_EXAMINED]
         self._examined_at = examined_at | dict.fromkeys(chosen, now)
         return chosen
@@ -142,7 +144,7 @@ class SafetyCheck:
         def examine(some_ids: Sequence[str]) -> list[StoredAlarm]:
             missed = self._find_missed(some_ids, now, ctx)
             diagnoses = self._diagnose(missed, now, ctx) if missed else {}
-            entries = [_describe_missed(each, diagnoses[each.alarm.id]) for each in missed]
+            entries = [_describe_missed(each, diagnoses[each.id]) for each in missed if each.id in diagnoses]
             unexamined.difference_update(some_ids)
             return entries
 
@@ -150,7 +152,7 @@ class SafetyCheck:
         for alarm in (each for each in in_doubt if each.alarm_id in unexamined):
             item = f"notifications of {alarm.entity_id}"
             delivered_at = self._failed.attempt(item, ctx.ask, safety_check.read_last_deliveries, [alarm.entity_id])
-            if not was_named([alarm.entity_id], alarm.created, delivered_at or {}):
+            if not _was_named(alarm, delivered_at or {}):
                 entries.append(_describe_damaged(alarm))
         return entries
 
@@ -170,7 +172,7 @@ class SafetyCheck:
         for notice in ctx.ask(notices.of_alarms, alarm_ids):
             by_alarm[notice.alarm_id].append(notice)
         return {
-            each.alarm.id: diagnose(
+            each.id: diagnose(
                 each,
                 rules=active_rules,
                 notices=by_alarm[each.alarm.id] + ([] if each.cause is None else by_alarm[each.cause.id]),
@@ -179,6 +181,7 @@ class SafetyCheck:
                 messages_kept_since=now - notifications.KEPT,
             )
             for each in missed
+            if not continues_named_problem(each, by_alarm[each.alarm.id])
         }
 
     def _queue_summary(self, overdue: Sequence[StoredAlarm], now: float, ctx: Context) -> list[Operation]:
@@ -192,6 +195,15 @@ class SafetyCheck:
         return [Insert(entry | {"entity_id": "", "subject": subject}) for entry in entries]
 
 
+def _was_named(alarm: Candidate, delivered_at: LastDeliveries, cause_entity_id: str | None = None) -> bool:
+    """Whether delivered messages have named an alarm and each of its critical alerts, or else its cause."""
+    starts = [(None, alarm.created), *((alert, alert.since) for alert in alarm.alerts)]
+    return all(
+        last_named_at(delivered_at, alarm.entity_id, alert=alert, cause_entity_id=cause_entity_id) >= began - LOOK_BACK
+        for alert, began in starts
+    )
+
+
 def _sender_started_at(now: float, ctx: Context) -> float | None:
     """Return when the longest-running notification sender started, or None if none is running."""
     running = ctx.ask(leases.instances, leases.ALIVE_SECONDS)
@@ -201,7 +213,9 @@ def _sender_started_at(now: float, ctx: Context) -> float | None:
 
 def _describe_missed(missed: MissedAlarm, diagnosis: Diagnosis) -> StoredAlarm:
     return StoredAlarm(
-        id=missed.alarm.id,
+        id=missed.id,
+        alert_id="" if missed.alert is None else missed.alert.id,
+        output="" if missed.alert is None else one_line(missed.alert.output, MAX_OUTPUT),
         entity_id=missed.alarm.entity_id,
         name=name_of({"component": missed.alarm.component, "resource": missed.alarm.resource}),
         critical_since=missed.critical_since,
@@ -228,7 +242,7 @@ def _update_entries(
     progress: CheckProgress,
     sender_started_at: float | None,
 ) -> tuple[dict[str, StoredAlarm], list[str]]:
-    """Return the updated records of the unnotified alarms, keyed by alarm id, and the alarm ids to report now."""
+    """Return the updated records of the unnotified alerts by their ids, and the ids to report now."""
     diagnoses = {each.id: each.diagnosis for each in missed}
     known = [stored[each] for each in diagnoses if each in stored]
     reported_at = {each.id: each.reported_at for each in known if each.reported_at is not None}
@@ -249,11 +263,11 @@ def _update_entries(
 
 def _remove_entries(gone: Sequence[StoredAlarm], ctx: Context) -> list[Operation]:
     """Return the writes that take alarms off the "unnotified" list, remembering open ones that were reported."""
-    reported_ids = [each.id for each in gone if each.reported_at is not None]
+    reported_ids = [each.alarm_id for each in gone if each.reported_at is not None]
     still_open = {each["_id"] for each in ctx.ask(alarms.open_with_fields, reported_ids, [])} if reported_ids else set()
     writes: list[Operation] = []
     for each in gone:
-        if each.id not in still_open:
+        if each.reported_at is None or each.alarm_id not in still_open:
             writes.append(Delete(each.id))
         elif each.is_listed:
             writes.append(safety_check.save_alarm(structs.replace(each, is_listed=False)))
@@ -263,11 +277,13 @@ def _remove_entries(gone: Sequence[StoredAlarm], ctx: Context) -> list[Operation
 def _describe_summary(overdue: Sequence[StoredAlarm], now: float) -> tuple[str, dict[str, object]]:
     """Return the subject and data of the message about unnotified alarms, in the alarm format that notifiers expect."""
     oldest_first = sorted(overdue, key=lambda each: (each.critical_since, each.name))
-    what = oldest_first[0].name if len(overdue) == 1 else f"{len(overdue)} critical alarms"
+    noun = "alerts" if any(entry.alert_id for entry in overdue) else "alarms"
+    what = oldest_first[0].name if len(overdue) == 1 else f"{len(overdue)} critical {noun}"
     headline = f"Nobody was notified of {what}"
     lines = [f"{headline}, although a page was due."]
     for each in oldest_first[:MAX_NAMED]:
-        lines.append(f"- {each.name}, critical for {(now - each.critical_since) // 60:.0f} min. {each.diagnosis.text}")
+        name = f"{each.name} ({each.output})" if each.output else each.name
+        lines.append(f"- {name}, critical for {(now - each.critical_since) // 60:.0f} min. {each.diagnosis.text}")
     if len(overdue) > MAX_NAMED:
         lines.append(f"- and {len(overdue) - MAX_NAMED} more")
     lines.append("Find somebody to handle this. Then run canopsis safety-check and canopsis doctor.")

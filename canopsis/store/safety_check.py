@@ -9,15 +9,19 @@ import msgspec
 from msgspec import structs
 from pymongo import IndexModel
 
-from canopsis.core.alarms.alarm import TEST_TAG
+from canopsis.core.alarms.alarm import TEST_TAG, Alert
 from canopsis.core.safety_check import (
     CRITICAL,
     MIN_CRITICAL_TIME,
     NOT_COUNTED,
     STALE_AFTER,
+    DeliveredMessage,
     Diagnosis,
+    LastDeliveries,
     Patience,
     Reason,
+    last_deliveries,
+    needs_page,
 )
 from canopsis.store import alarms, notifications
 from canopsis.store.alarms import AlarmQuery
@@ -25,6 +29,7 @@ from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.decoding import Attempt, decode_each, skip_nothing
 from canopsis.store.mongo.operations import Document, Upsert
 from canopsis.store.mongo.query import COUNT_LIMIT, Listing, Page, check_paging, restrict_to_scope, sort_order
+from canopsis.store.notifications.rule_targets import read_rule_targets
 
 COLLECTION = "safety_check"
 PROGRESS = "safety_check_progress"
@@ -33,6 +38,9 @@ INDEXES = (IndexModel(["critical_since", "_id"], name="by_critical_since"),)
 
 _PROGRESS_ID = "progress"
 _BATCH_SIZE = 10_000
+_ALERT_FIELDS = [
+    f"alerts.{name}" for name in ("fingerprint", "connector", "state", "since", "marks", "maintenance", "pending_until")
+]
 
 _LIST = Listing(COLLECTION, {"critical_since": "critical_since"}, "-critical_since", entity="entity_id")
 
@@ -44,12 +52,14 @@ class Candidate(NamedTuple):
     entity_id: str
     created: float
     cause_id: str
+    alerts: list[Alert]
 
 
 class StoredAlarm(msgspec.Struct, frozen=True, kw_only=True):
-    """The stored record of a critical alarm that nobody was notified of.
+    """The stored record of a critical alert that nobody was notified of.
 
     Attributes:
+        id: As in ``MissedAlarm``.
         is_listed: False for an alarm that has left the list. It is kept while it is open, so it is reported only once.
         reported_at: When a summary with this alarm was queued.
     """
@@ -62,6 +72,12 @@ class StoredAlarm(msgspec.Struct, frozen=True, kw_only=True):
     patience: Patience
     is_listed: bool = True
     reported_at: float | None = None
+    alert_id: str = ""
+    output: str = ""
+
+    @property
+    def alarm_id(self) -> str:
+        return _alarm_id_of(self.id, self.alert_id)
 
 
 class CheckProgress(msgspec.Struct, frozen=True, kw_only=True):
@@ -79,7 +95,7 @@ class SafetyCheckQuery(AlarmQuery, frozen=True):
 
 
 class SafetyCheckEntry(msgspec.Struct, kw_only=True):
-    """A critical alarm that no delivered message has named. Times are Unix seconds."""
+    """A critical alert that no delivered message has named. Times are Unix seconds."""
 
     alarm_id: str
     name: str
@@ -90,6 +106,8 @@ class SafetyCheckEntry(msgspec.Struct, kw_only=True):
     until: Annotated[float | None, msgspec.Meta(description="When the reason ends, if that is known.")]
     only_listed: Annotated[bool, msgspec.Meta(description="This reason sends no summary to the fallback.")]
     reported_at: Annotated[float | None, msgspec.Meta(description="When the summary for the fallback was queued.")]
+    alert_id: Annotated[str, msgspec.Meta(description="Empty for checks without a key.")] = ""
+    output: Annotated[str, msgspec.Meta(description="The text of the alert. Empty for an alarm of plain checks.")] = ""
 
 
 def find_candidates(db: Store, now: float) -> list[Candidate]:
@@ -97,24 +115,44 @@ def find_candidates(db: Store, now: float) -> list[Candidate]:
     # The timers skip a damaged alarm, so its snooze, delay or maintenance would never end.
     has_stuck_timer = {"wake_at": {"$gt": 0, "$lte": now - STALE_AFTER}}
     wanted |= {"$or": [dict.fromkeys(alarms.HANDLED_BY), has_stuck_timer], "tags": {"$ne": TEST_TAG}}
-    fields = {"entity_id": True, "created": True, "cause_id": "$cause.alarm_id"}
+    fields = {"entity_id": True, "created": True, "cause_id": "$cause.alarm_id", **dict.fromkeys(_ALERT_FIELDS, True)}
     with store_errors("reading alarms"):
         found = db[alarms.COLLECTION].find(wanted, fields, hint="by_state_and_created", batch_size=_BATCH_SIZE)
         return [
-            Candidate(each["_id"], str(each.get("entity_id")), each["created"], str(each.get("cause_id") or ""))
+            Candidate(
+                each["_id"],
+                str(each.get("entity_id")),
+                each["created"],
+                str(each.get("cause_id") or ""),
+                _alerts_needing_page(each),
+            )
             for each in found
         ]
 
 
-def read_last_deliveries(db: Store, entity_ids: Collection[str]) -> dict[str, float]:
-    """Map each of these entity ids to the time of the last delivered notification about it, if any."""
-    wanted = {"entity_id": {"$in": sorted(entity_ids)}, "state": {"$in": ["sent", "folded"]}}
+def _alerts_needing_page(alarm: Document) -> list[Alert]:
+    try:
+        return list(filter(needs_page, msgspec.convert(alarm.get("alerts", []), list[Alert])))
+    except msgspec.ValidationError:
+        # The alarm is then judged as a whole, and reported as damaged.
+        return []
+
+
+def _alarm_id_of(entry_id: str, alert_id: str) -> str:
+    return entry_id.removesuffix(f"/{alert_id}")
+
+
+def read_last_deliveries(db: Store, entity_ids: Collection[str]) -> LastDeliveries:
+    """Return when a delivered message last named these entities and their alerts. A feed to a program is none."""
+    wanted: Document = {"entity_id": {"$in": sorted(entity_ids)}, "state": {"$in": ["sent", "folded"]}}
+    # A deleted rule with its own notifier may have been a feed, so its messages do not count either.
+    wanted["$or"] = [{"receiver": {"$gt": ""}}, {"rule": {"$in": sorted(read_rule_targets(db).direct)}}]
     stages: list[Document] = [
         {"$match": wanted | {"happened": {"$nin": sorted(NOT_COUNTED)}}},
         # ``sent`` comes from the database's clock, which may be behind.
         {
             "$group": {
-                "_id": {"entity": "$entity_id", "digest": "$digest"},
+                "_id": {"entity": "$entity_id", "digest": "$digest", "alert_ids": "$alert_ids"},
                 "at": {"$max": {"$max": ["$sent", "$created"]}},
             }
         },
@@ -126,13 +164,14 @@ def read_last_deliveries(db: Store, entity_ids: Collection[str]) -> dict[str, fl
         digests = outbox.find({"_id": {"$in": digest_ids}}, ["sent"]) if digest_ids else ()
         digest_sent_at = {each["_id"]: each["sent"] for each in digests if "sent" in each}
 
-    latest: dict[str, float] = {}
+    messages = []
     for group in groups:
         entity_id, digest_id = group["_id"]["entity"], group["_id"].get("digest")
         if not digest_id or digest_id in digest_sent_at:
             delivered_at = max(group["at"], digest_sent_at.get(digest_id, group["at"])).timestamp()
-            latest[entity_id] = max(delivered_at, latest.get(entity_id, 0.0))
-    return latest
+            alert_ids = group["_id"].get("alert_ids") or [""]
+            messages.append(DeliveredMessage(entity_id, delivered_at, happened=(), alert_ids=alert_ids))
+    return last_deliveries(messages)
 
 
 def read_stored_alarms(db: Store, attempt: Attempt = skip_nothing) -> dict[str, StoredAlarm]:
@@ -156,7 +195,7 @@ def save_progress(progress: CheckProgress) -> Upsert:
 
 
 def listing(db: Store, query: SafetyCheckQuery, now: float) -> Page:
-    """Return a page of the critical alarms that nobody was notified of or has handled since, newest first.
+    """Return a page of the critical alerts that nobody was notified of or has handled since, newest first.
 
     ``counts`` has ``checked_at`` (0 before the first check), ``stale`` (whether that is too long ago) and ``unmarked``
     (how many of the alarms lack the mark "nobody notified"). Raises InputError, StoreError.
@@ -167,32 +206,46 @@ def listing(db: Store, query: SafetyCheckQuery, now: float) -> Page:
     in_scope = restrict_to_scope(_LIST, {"is_listed": True}, paging.within)
     unhandled = alarms.scoped_filter(db, structs.replace(query, show="open", unhandled=True, fold=False))
     with store_errors("reading the safety check"):
-        listed_ids = [each["_id"] for each in db[COLLECTION].find(in_scope, ["_id"], sort=order, limit=COUNT_LIMIT)]
-        wanted = {"$and": [{"_id": {"$in": listed_ids}, "state": CRITICAL}, unhandled]}
-        current = db[alarms.COLLECTION].find(wanted, ["unnotified"], hint="_id_") if listed_ids else ()
-        is_marked = {each["_id"]: bool(each.get("unnotified")) for each in current}
-        alarm_ids = [each for each in listed_ids if each in is_marked]
+        listed = {
+            row["_id"]: (_alarm_id_of(row["_id"], row.get("alert_id", "")), row.get("alert_id", ""))
+            for row in db[COLLECTION].find(in_scope, ["alert_id"], sort=order, limit=COUNT_LIMIT)
+        }
+        alarm_ids = sorted({alarm_id for alarm_id, _ in listed.values()})
+        wanted = {"$and": [{"_id": {"$in": alarm_ids}, "state": CRITICAL}, unhandled]}
+        fields = ["unnotified", "connector", *_ALERT_FIELDS]
+        current = list(db[alarms.COLLECTION].find(wanted, fields, hint="_id_")) if listed else []
+        still_firing = {(alarm["_id"], alert_id) for alarm in current for alert_id in _unmuted_alert_ids(alarm)}
+        entry_ids = [entry_id for entry_id, key in listed.items() if key in still_firing]
+        marked = {alarm["_id"] for alarm in current if alarm.get("unnotified")}
         end = paging.skip + paging.limit
-        rows = list(db[COLLECTION].find({"_id": {"$in": alarm_ids[paging.skip : end]}}, sort=order))
+        rows = list(db[COLLECTION].find({"_id": {"$in": entry_ids[paging.skip : end]}}, sort=order))
 
     checked_at = read_progress(db).checked_at
     return Page(
-        len(alarm_ids),
+        len(entry_ids),
         [structs.asdict(_entry(msgspec.convert(row, StoredAlarm))) for row in rows],
-        exact=len(listed_ids) < COUNT_LIMIT,
-        next=end if rows and end < len(alarm_ids) else None,
+        exact=len(listed) < COUNT_LIMIT,
+        next=end if rows and end < len(entry_ids) else None,
         counts={
             "checked_at": int(checked_at),
             "stale": now - checked_at > STALE_AFTER,
-            "unmarked": len(is_marked) - sum(is_marked.values()),
+            "unmarked": len({listed[entry_id][0] for entry_id in entry_ids} - marked),
         },
     )
+
+
+def _unmuted_alert_ids(alarm: Document) -> list[str]:
+    # Releases up to 1.1.0 stored the connector only on the alarm.
+    alerts = _alerts_needing_page(alarm)
+    return ["", *(structs.replace(alert, connector=alert.connector or alarm["connector"]).id for alert in alerts)]
 
 
 def _entry(alarm: StoredAlarm) -> SafetyCheckEntry:
     diagnosis = alarm.diagnosis
     return SafetyCheckEntry(
-        alarm_id=alarm.id,
+        alarm_id=alarm.alarm_id,
+        alert_id=alarm.alert_id,
+        output=alarm.output,
         name=alarm.name,
         critical_since=alarm.critical_since,
         reason=diagnosis.reason,

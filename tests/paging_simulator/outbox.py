@@ -19,6 +19,7 @@ class OutboxEntry:
     due_at: float
     state: str = "waiting"
     attempts: int = 0
+    snapshot: dict = field(default_factory=dict)
 
 
 @dataclass
@@ -62,7 +63,7 @@ class Outbox:
             is_summary=rendered.context.occasion == "new_alerts",
         )
         simulation.observations.messages.append(message)
-        entry = self.by_id[message.id] = OutboxEntry(message, simulation.now + DELIVERY_TIME)
+        entry = self.by_id[message.id] = OutboxEntry(message, simulation.now + DELIVERY_TIME, snapshot=alert)
         self.by_alarm.setdefault(message.alarm_id, []).append(entry)
         self._lanes.setdefault(destination, Lane()).waiting.append(entry)
         self._plan_turn(destination)

@@ -24,7 +24,7 @@ _DELIVERY_SERVICES = ("notifications", "notification_rules", "receivers")
 """The web services whose responses report who was notified, or would be."""
 
 _ADDRESS_FIELDS = frozenset(
-    {"receiver", "reached", "receipt", "reason", "answer", "detail", "text", "people", "context"}
+    {"receiver", "reached", "paged", "receipt", "reason", "answer", "detail", "text", "people", "context"}
 )
 """The fields of those responses that can contain a mail address or a phone number, at any depth."""
 

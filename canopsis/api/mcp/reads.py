@@ -195,7 +195,7 @@ def _paging(explanation: Document) -> Document:
 
 
 def _finding_row(finding: Document) -> Document:
-    fields = _pick(finding, "state", "t", "text", "until", "rule", "people", "reached", "through")
+    fields = _pick(finding, "state", "t", "text", "until", "rule", "people", "reached", "through", "alert")
     return {"code": finding["reason"]} | fields
 
 

@@ -18,6 +18,7 @@ from canopsis.api.notifications.references import demand_known, directory
 from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
 from canopsis.api.rules.dry_runs import MAX_DRY_RUN_ITEMS, DryRunRequest, DryRunRoute
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alerts import firing_alerts, subjects_of
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.maintenance import maintenance_window
 from canopsis.core.notifications.rule import KIND, CompiledRule, NotificationRule
@@ -89,7 +90,7 @@ def _dry_run(call: Call, found: RuleSet[NotificationRule, CompiledRule]) -> list
     return [
         result
         for case in _dry_run_cases(call, body)
-        for result in dry_run_rules([*found.matching_ever(snapshot_alert(case.alarm))], case)
+        for result in dry_run_rules(found.matching_any(subjects_of(snapshot_alert(case.alarm))), case)
     ]
 
 
@@ -120,8 +121,16 @@ def _dry_run_cases(call: Call, body: NotificationDryRun) -> Iterator[DryRunInput
 
 
 def _alarm_at(call: Call, alarm: Alarm, at: float) -> Alarm:
-    mark = maintenance_window.find_covering_window(call.rules(maintenance_window.KIND), alarm, at)
-    return msgspec.structs.replace(without_expired_mutes(alarm, at), maintenance=mark)
+    windows, unmuted = call.rules(maintenance_window.KIND), without_expired_mutes(alarm, at)
+    if not alarm.alerts:
+        return msgspec.structs.replace(unmuted, maintenance=maintenance_window.find_covering_window(windows, alarm, at))
+    fields = msgspec.structs.asdict(alarm)
+    alerts = [
+        msgspec.structs.replace(alert, maintenance=maintenance_window.find_alert_window(windows, fields, alert, at))
+        for alert in firing_alerts(unmuted)
+    ]
+    window = maintenance_window.shared_window([alert.maintenance for alert in alerts])
+    return msgspec.structs.replace(unmuted, alerts=alerts, maintenance=window)
 
 
 def _alarms(call: Call, alarm_ids: Sequence[str]) -> list[Alarm]:

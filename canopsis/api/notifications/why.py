@@ -15,11 +15,18 @@ from canopsis.api.http.responses import one
 from canopsis.api.notifications.references import directory
 from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.lifecycle.circumstances import TimingRules
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.notice import Phase
-from canopsis.core.notifications.problem_state import ProblemState, derive_problem_state, withhold_cause
+from canopsis.core.notifications.problem_state import (
+    AlertState,
+    ProblemReader,
+    ProblemState,
+    derive_problem_state,
+    withhold_cause,
+)
 from canopsis.core.notifications.rule import BY_HAND, KIND
 from canopsis.core.notifications.why import applied_rules
 from canopsis.core.notifications.why.explanation import AlarmExplanation, Delivery, EventTrail
@@ -30,6 +37,7 @@ from canopsis.core.notifications.wording import name_of
 from canopsis.store import alarms, notifications
 from canopsis.store.history import event_log
 from canopsis.store.notifications import about_alarm, notices
+from canopsis.store.notifications.rule_targets import read_rule_targets
 
 MAX_UNMATCHED_RULES = 50
 
@@ -58,6 +66,7 @@ class _AlarmExplainer:
         self._call, self._alarm, self._now = call, alarm, call.now
         # Reload the rules, because a notification may come from a rule that is newer than the cache.
         self._rules = call.site.rules.current(KIND, call, fresh=True)
+        self._targets = call.ask(read_rule_targets)
         causes = [] if alarm.cause is None else call.ask(alarms.by_ids, [alarm.cause.alarm_id])
         self._causes = [each for each in causes if call.reaches(each.entity_id)]
         self._cause_name = "" if alarm.cause is None else alarm.cause.name
@@ -71,7 +80,7 @@ class _AlarmExplainer:
 
     def answer(self) -> AlarmExplanation:
         alarm, alerts = self._alarm, applied_rules.alerts_of(self._alarm)
-        matched_rules = {each.rule.id: each for alert in alerts for each in self._rules.matching_ever(alert)}
+        matched_rules = {each.rule.id: each for each in self._rules.matching_any(alerts)}
         (messages, is_truncated), events = self._messages(), self._events()
         own = {each.rule: each for each in self._alarm_notices}
         record = NotificationSummary(alarm, self._now, matched_rules, own, events, messages, self._forecast())
@@ -86,11 +95,15 @@ class _AlarmExplainer:
             open=alarm.open,
             created=alarm.created,
             problem_state=self._problem_state(),
+            alerts=self._alerts(),
             told=record.told(),
             held=record.held(),
             next=record.next(),
             matching=sorted(matching),
-            unmatched=[applied_rules.explain_mismatch(each.rule, alerts[-1]) for each in others[:MAX_UNMATCHED_RULES]],
+            unmatched=[
+                applied_rules.explain_mismatch(each.rule, *(alerts if alarm.alerts else alerts[-1:]))
+                for each in others[:MAX_UNMATCHED_RULES]
+            ],
             unmatched_total=len(others),
             timing=applied_rules.timing_of(alarm, self._timing_rules(), self._now),
             cause=alarm.cause,
@@ -107,13 +120,28 @@ class _AlarmExplainer:
     def _directory(self) -> Directory:
         return directory(self._call)
 
+    @cached_property
+    def _contact_names(self) -> dict[str, str]:
+        return {contact.id: contact.name for contact in self._directory.contacts.values()}
+
+    def _alerts(self) -> list[AlertState]:
+        reader = ProblemReader(
+            self._stored_cause, self._stored_notices, contact_names=self._contact_names, targets=self._targets
+        )
+        alerts = list(reader.list_alerts(self._alarm))
+        for listed in alerts:
+            if self._is_cause_hidden and listed.problem_state.through:
+                listed.problem_state, listed.paged = withhold_cause(listed.problem_state), ()
+        return alerts
+
     def _problem_state(self) -> ProblemState | None:
-        matching_rules = self._rules.matching_ever(snapshot_alert(self._alarm))
+        matching_rules = self._rules.matching_any(subjects_of(snapshot_alert(self._alarm)))
         found = derive_problem_state(
             self._alarm,
             self._stored_cause,
             self._stored_notices,
-            contact_names={contact.id: contact.name for contact in self._directory.contacts.values()},
+            contact_names=self._contact_names,
+            targets=self._targets,
             matches_paging_rule=any(each.act.pages_any_match for each in matching_rules),
         )
         return withhold_cause(found) if found is not None and found.through and self._is_cause_hidden else found
@@ -132,6 +160,8 @@ class _AlarmExplainer:
             more, is_cause_truncated = self._call.ask(about_alarm.deliveries, cause.id, self._grouping_rule_ids)
             found += label_cause_messages(more, self._alarm)
             is_truncated |= is_cause_truncated
+        for message in found:
+            message.feed = not message.receiver and message.rule in self._targets.feeds
         return sorted(found, key=lambda each: each.created), is_truncated
 
     def _log(self) -> list[Finding]:

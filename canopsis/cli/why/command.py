@@ -5,11 +5,13 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Sequence
+from typing import Any
 
 import msgspec
 
 from canopsis.cli.common import DONE, command, parser, print_line, show_json
 from canopsis.cli.site_api import site_api
+from canopsis.cli.why.ignored_events import explain_ignored_events
 from canopsis.cli.why.texts import ExplanationFormatter
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.alarms.change import DISPLAY_NAME
@@ -37,29 +39,55 @@ def main(argv: Sequence[str] | None = None) -> int:
     parse.add_argument("--json", action="store_true", help="print JSON")
     args = parse.parse_args(argv)
     api = site_api()
-    (found,) = api.data("GET", f"{PREFIX}/alarms/{alarm_named(api, args.alarm)}/why")
+    alarm = _find_alarm(api, args.alarm)
+    if alarm is None:
+        ignored = [line for entity_id in _entity_ids(args.alarm) for line in explain_ignored_events(api, entity_id)]
+        raise (
+            SiteError("\n  ".join([f"there is no alarm {args.alarm!r}:", *ignored]))
+            if ignored
+            else _no_alarm(args.alarm)
+        )
+
+    (explanation,) = api.data("GET", f"{PREFIX}/alarms/{alarm['_id']}/why")
     if args.json:
-        show_json(found)
-    else:
-        print_line(ExplanationFormatter(time.time()).why(msgspec.convert(found, AlarmExplanation)))
+        show_json(explanation)
+        return DONE
+    is_failing = alarm["open"] and alarm["state"]
+    ignored = [] if is_failing else list(explain_ignored_events(api, alarm["entity_id"]))
+    print_line(ExplanationFormatter(time.time()).why(msgspec.convert(explanation, AlarmExplanation), ignored))
     return DONE
 
 
 def alarm_named(api: Api, given: str) -> str:
     """Resolve an alarm id, a display name, or ``HOST[/SERVICE]`` (its newest alarm) to an id. Raises SiteError."""
+    alarm = _find_alarm(api, given)
+    if alarm is None:
+        raise _no_alarm(given)
+    return str(alarm["_id"])
+
+
+def _find_alarm(api: Api, given: str) -> dict[str, Any] | None:
     key = ""
     if DISPLAY_NAME.fullmatch(given.upper()):
         key = given.upper()
     elif _ID.fullmatch(given):
         key = given
     if key and (response := api.call("GET", f"{PREFIX}/alarms/{key}")).good:
-        return str(response.json()["data"][0]["_id"])
+        return dict(response.json()["data"][0])
+    for entity_id in _entity_ids(given):
+        for alarm in api.data("GET", f"{PREFIX}/alarms", query={"entity_id": entity_id, "show": "all", "limit": 1}):
+            return dict(alarm)
+    return None
+
+
+def _entity_ids(given: str) -> list[str]:
     # Host and service names may contain slashes, so try each slash as the separator.
     cuts = [place for place, character in enumerate(given) if character == "/"][:_MAX_SLASHES]
-    for entity in (*(id_of(given[:cut], given[cut + 1 :]) for cut in cuts), id_of(given)):
-        for alarm in api.data("GET", f"{PREFIX}/alarms", query={"entity_id": entity, "show": "all", "limit": 1}):
-            return str(alarm["_id"])
-    raise SiteError(
+    return [*(id_of(given[:cut], given[cut + 1 :]) for cut in cuts), id_of(given)]
+
+
+def _no_alarm(given: str) -> SiteError:
+    return SiteError(
         f"there is no alarm {given!r}: give {ALARM}. canopsis alarms --show all WORD finds alarms. If an event should"
         " have opened one, canopsis rules list shows what the event filter drops, and canopsis dead-letters list what"
         " was refused"

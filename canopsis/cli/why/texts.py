@@ -7,8 +7,9 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from canopsis.cli.alarms import describe_link
+from canopsis.cli.alert_lines import format_alert
 from canopsis.core.decoding.envelope import Decision
-from canopsis.core.notifications.problem_state import ProblemState
+from canopsis.core.notifications.problem_state import AlertState, ProblemState
 from canopsis.core.notifications.rule import BY_HAND
 from canopsis.core.notifications.why.dry_run import RuleDryRun, StageResult
 from canopsis.core.notifications.why.explanation import AlarmExplanation, AppliedRule, Delivery, EventTrail
@@ -32,11 +33,13 @@ class ExplanationFormatter:
 
     now: float
 
-    def why(self, found: AlarmExplanation) -> str:
+    def why(self, found: AlarmExplanation, ignored_events: Sequence[str] = ()) -> str:
         state = STATES[found.state].upper() if found.open else "RESOLVED"
         lines = [f"{state} {found.name} ({found.display_name}), opened {self._time(found.created, zone=True)}", ""]
         lines += [] if found.problem_state is None else [self._problem_state(found.problem_state)]
         lines += _headlines(found)
+        lines += _section("Failures that open no new alarm", ignored_events)
+        lines += _section("Alerts", (line for listed in found.alerts for line in self._alert(listed)))
         lines += _section("Messages", map(self._delivery, found.told))
         lines += _section("Held back", (f"{self._finding(each)}{_by(each.rule)}" for each in found.held))
         lines += _section("Next, unless somebody acknowledges", map(self._coming, found.next))
@@ -64,7 +67,11 @@ class ExplanationFormatter:
         details = f"delivered to {', '.join(found.reached)}" if found.reached else found.text
         author = f" (planned by {found.by})" if found.reason == "maintenance" and found.by else ""
         name, rule = found.state.replace("_", " ").upper(), found.rule and _by(found.rule)
-        return f"{name}: {_through(found.through)}{details}{author}{self._until(found.until)}{rule}"
+        which = found.alert and f'the alert "{found.alert}": '
+        return f"{name}: {which}{_through(found.through)}{details}{author}{self._until(found.until)}{rule}"
+
+    def _alert(self, listed: AlertState) -> list[str]:
+        return [*format_alert(listed.alert, listed.paged), f"  {self._problem_state(listed.problem_state)}"]
 
     def _stage(self, result: StageResult) -> str:
         details = "; ".join(map(self._finding, result.verdicts))
@@ -118,13 +125,14 @@ class ExplanationFormatter:
 def _headlines(found: AlarmExplanation) -> Iterator[str]:
     messages = [each for each in found.messages if not each.earlier and WRITE_BACK not in each.happened]
     states = {each.state for each in messages}
-    about_cause = [each for each in found.messages if each.earlier and each.state == "sent"]
+    about_cause = [each for each in found.messages if each.earlier and each.state == "sent" and not each.feed]
     if not found.matching:
         yield NO_RULE
     if found.unnotified is not None:
         yield f"NOBODY NOTIFIED: the rule {found.unnotified.rule} has not reached anybody who is responsible now."
-    if "sent" in states:
-        yield f"Delivered to: {_receivers(each for each in messages if each.state == 'sent')}."
+    sent = [message for message in messages if message.state == "sent"]
+    if sent:
+        yield from _describe_sent(sent, found)
     elif states:
         yield "No message has been delivered."
     elif about_cause:
@@ -135,6 +143,17 @@ def _headlines(found: AlarmExplanation) -> Iterator[str]:
         yield "Nobody was told."
     if "failed" in states:
         yield f"Delivery FAILED to: {_receivers(each for each in messages if each.state == 'failed')}."
+
+
+def _describe_sent(sent: Sequence[Delivery], explanation: AlarmExplanation) -> Iterator[str]:
+    state = explanation.problem_state
+    lacks_page = state is not None and state.state in ("waiting", "not_notified")
+    has_paged_others = lacks_page and any(listed.problem_state.state == "paged" for listed in explanation.alerts)
+    counting = [] if lacks_page and not has_paged_others else [message for message in sent if not message.feed]
+    if counting:
+        yield f"{'Messages about its other alerts went to' if lacks_page else 'Delivered to'}: {_receivers(counting)}."
+    if others := _receivers(message for message in sent if message not in counting):
+        yield f"Sent, but not in place of a page: {others}."
 
 
 def _receivers(messages: Iterable[Delivery]) -> str:

@@ -5,14 +5,27 @@ It reports what the notification pipeline has decided, and evaluates no rule its
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 
 import msgspec
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm, UnnotifiedMark
+from canopsis.core.alarms.alarm import Alarm, Alert, UnnotifiedMark
+from canopsis.core.alarms.single_alert import split_by_alert
 from canopsis.core.notifications.directory import owners_of
-from canopsis.core.notifications.notice import PRIVATE_RECEIVER, EscalationRun, Notice, Phase, Problem, notice_id
+from canopsis.core.notifications.notice import (
+    COVERS_JOINERS_FOR,
+    PRIVATE_RECEIVER,
+    DeliveryResult,
+    EscalationRun,
+    Notice,
+    Phase,
+    Recipient,
+    TrackedAlert,
+    notice_id,
+)
+from canopsis.core.notifications.rule_targets import UNCLASSIFIED, RuleTargets
 from canopsis.core.notifications.state_names import StateName
 from canopsis.core.notifications.verdicts import Verdict
 
@@ -21,13 +34,15 @@ STATE_REASONS = {
     "delivering": "no message has reached a responsible recipient yet",
     "unreached": "the rule has reached nobody",
     "no_paging_rule": "no rule pages for it",
+    "feed": "only a program is sent its changes, and no rule pages for it",
+    "joined": "the alert waits for the rule's delay, or for the next summary of new alerts",
     "unseen": "the notification sender has not processed the alarm yet",
     "withheld": "the details are outside your scope",
 }
 """The English text of the reason codes that a problem's state has in addition to ``verdicts.REASONS``."""
 
 ALARM_FIELDS = (
-    *("open", "cause", "team", "owner", "assignee", "unnotified"),
+    *("open", "cause", "team", "owner", "assignee", "unnotified", "alerts"),
     *("ack", "ack_expires", "snooze", "cancel", "with_cause", "maintenance", "pending_until"),
 )
 """The optional fields of an alarm that ``derive_problem_state`` reads."""
@@ -48,6 +63,7 @@ class ProblemState(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
         until: When the wait or the mute ends, in seconds since the epoch, if that is known.
         rule: The id of the notification rule that decides the state, if one does.
         through: The name of the alarm's cause, if the state comes from the cause.
+        alert: The text of the alert that decides the state, if the alarm's other alerts are better off.
     """
 
     state: StateName
@@ -59,6 +75,16 @@ class ProblemState(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True
     until: float | None = None
     rule: str = ""
     through: str = ""
+    alert: str = ""
+
+
+class AlertState(msgspec.Struct, kw_only=True):
+    """One firing alert, the state of its problem, and the people and receivers that have been paged for it."""
+
+    id: str
+    alert: Alert
+    problem_state: ProblemState
+    paged: tuple[str, ...]
 
 
 def derive_problem_state(
@@ -68,6 +94,7 @@ def derive_problem_state(
     *,
     contact_names: Mapping[str, str] | None = None,
     matches_paging_rule: bool = False,
+    targets: RuleTargets = UNCLASSIFIED,
 ) -> ProblemState | None:
     """Return whether an alarm is waiting, paged, muted or not notified, and why. None if it is OK or resolved.
 
@@ -76,6 +103,7 @@ def derive_problem_state(
         notices: The notices of the alarm and of its cause.
         contact_names: The display names of contacts, by id.
         matches_paging_rule: Whether the alarm should have a notice. This affects only the reason, never the state.
+        targets: Which rules reach people.
     """
     if not alarm.open or not alarm.state:
         return None
@@ -84,19 +112,16 @@ def derive_problem_state(
     if (muted := _find_own_mute(alarm)) is not None:
         return muted
 
-    names = contact_names or {}
-    by_id = {notice.id: notice for notice in notices}
-    found: list[ProblemState] = []
-    for notice in sorted((each for each in notices if each.alarm_id == alarm.id), key=lambda each: each.rule):
-        if cause is not None and notice.problem is not None and notice.under == notice_id(notice.rule, cause.id):
-            state = _find_mute_by_cause(notice.problem, cause)
-            state = state or _derive_follower_state(notice.problem, by_id.get(notice.under), names)
-            found.append(structs.replace(state, rule=notice.rule, through=_name_of_cause(alarm)))
-        elif (own := _derive_own_state(alarm, notice, names)) is not None:
-            found.append(structs.replace(own, rule=notice.rule))
-    if not found:
-        return _build_state("not_notified", Verdict("unseen" if matches_paging_rule else "no_paging_rule"))
-    return _combine_rules(found)
+    reader = ProblemReader(cause, notices, contact_names=contact_names or {}, targets=targets)
+    states = [(single, reader.derive_state(single)) for single in split_by_alert(alarm)]
+    single, worst = max(states, key=lambda pair: _PRECEDENCE.index(pair[1].state))
+    if worst.state == "paged":
+        return _with_all_reached(worst, [state for _, state in states])
+    if any(state.state != worst.state for _, state in states):
+        return structs.replace(worst, alert=single.output)
+    if matches_paging_rule and worst.reason in ("no_paging_rule", "feed"):
+        return _build_state("not_notified", Verdict("unseen"))
+    return worst
 
 
 def withhold_cause(state: ProblemState) -> ProblemState:
@@ -113,12 +138,17 @@ def _name_of_cause(alarm: Alarm) -> str:
     return "" if alarm.cause is None else alarm.cause.name
 
 
-def _combine_rules(states: Sequence[ProblemState]) -> ProblemState:
-    """Pick one paging status from those of an alarm's rules: by precedence, and then the one that ends first."""
-    first = min(states, key=lambda each: (_PRECEDENCE.index(each.state), each.until or 0.0, not each.reached))
-    if first.state != "paged":
-        return first
-    return structs.replace(first, reached=tuple(dict.fromkeys(name for each in states for name in each.reached)))
+def _combine_rules(states: Sequence[ProblemState], targets: RuleTargets) -> ProblemState:
+    """Pick one paging status from those of an alert's rules: by precedence, and then the one that ends first."""
+    # A chat room does not stand in for people, nor one rule's people for those whom another is trying to reach.
+    personal = [state for state in states if state.rule not in targets.impersonal and state.reason != "no_rule"]
+    deciding = [state for state in personal if state.reason == "delivering"] or personal or states
+    first = min(deciding, key=lambda each: (_PRECEDENCE.index(each.state), each.until or 0.0, not each.reached))
+    return _with_all_reached(first, states) if first.state == "paged" else first
+
+
+def _with_all_reached(paged: ProblemState, states: Iterable[ProblemState]) -> ProblemState:
+    return structs.replace(paged, reached=tuple(dict.fromkeys(name for state in states for name in state.reached)))
 
 
 def _explain_mark(alarm: Alarm, mark: UnnotifiedMark, notices: Iterable[Notice]) -> ProblemState:
@@ -162,58 +192,154 @@ def _find_own_mute(alarm: Alarm) -> ProblemState | None:
     return None
 
 
-def _find_mute_by_cause(problem: Problem, cause: Alarm) -> ProblemState | None:
+def _find_mute_by_cause(cause: Alarm, changed_at: float) -> ProblemState | None:
     # An acknowledgement of the cause covers only the problems that its group had at that time.
-    marked = _find_operator_mark(cause, since=problem.changed_at)
+    marked = _find_operator_mark(cause, since=changed_at)
     return _find_window(cause) or (None if marked is None else marked[1])
 
 
 # Escalations
 
 
-def _derive_own_state(alarm: Alarm, notice: Notice, contact_names: Mapping[str, str]) -> ProblemState | None:
-    """Return an alarm's paging status under one rule, ignoring any root cause. None if the rule does not page."""
+@dataclass(frozen=True, slots=True)
+class ProblemReader:
+    """Reads the notices of an alarm and of its cause. The fields are as in ``derive_problem_state``."""
+
+    cause: Alarm | None
+    notices: Sequence[Notice]
+    contact_names: Mapping[str, str]
+    targets: RuleTargets
+
+    def list_alerts(self, alarm: Alarm) -> Iterator[AlertState]:
+        for single in split_by_alert(alarm) if alarm.open and alarm.alerts else ():
+            state, alert = self.derive_state(single), single.alerts[0]
+            earlier = (
+                self._name_of(recipient)
+                for notice in self.notices
+                for tracked in _find_tracked(single, notice)
+                for recipient in notice.recipients
+                if recipient.name in tracked.paged
+            )
+            paged = tuple(dict.fromkeys((*earlier, *state.reached)))
+            yield AlertState(id=alert.id, alert=alert, problem_state=state, paged=paged)
+
+    def derive_state(self, alarm: Alarm) -> ProblemState:
+        """Return the state of an alarm that has at most one alert, as ``split_by_alert`` gives it."""
+        if (muted := _find_own_mute(alarm)) is not None:
+            return muted
+        states = []
+        for notice in sorted((each for each in self.notices if each.alarm_id == alarm.id), key=lambda each: each.rule):
+            if of_teams := self._derive_team_states(alarm, notice):
+                worst = max(of_teams, key=lambda state: _PRECEDENCE.index(state.state))
+                worst = _with_all_reached(worst, of_teams) if worst.state == "paged" else worst
+                states.append(structs.replace(worst, rule=notice.rule))
+        if not states:
+            return _build_state("not_notified", Verdict("no_paging_rule"))
+        state = _combine_rules(states, self.targets)
+        if alarm.unnotified is not None and state.reason in ("delivering", "unreached"):
+            return _explain_mark(alarm, alarm.unnotified, self.notices)
+        return state
+
+    def _derive_team_states(self, alarm: Alarm, notice: Notice) -> list[ProblemState]:
+        """Return the state under one rule for each responsible team. There is none if the rule does not page."""
+        tracked_alerts: Sequence[TrackedAlert | None] = (
+            _find_tracked(alarm, notice) if alarm.alerts and notice.alerts else [None]
+        )
+        cause, problem = self.cause, notice.problem
+        if cause is None or problem is None or notice.under != notice_id(notice.rule, cause.id):
+            return [state for tracked in tracked_alerts if (state := self._derive_own_state(alarm, notice, tracked))]
+        states = (
+            _find_mute_by_cause(
+                cause, problem.changed_at if tracked is None else max(tracked.changed_at, notice.regrouped)
+            )
+            or self._derive_follower_state(alarm, notice, tracked)
+            for tracked in tracked_alerts
+        )
+        return [structs.replace(state, through=_name_of_cause(alarm)) for state in states]
+
+    def _derive_own_state(self, alarm: Alarm, notice: Notice, tracked: TrackedAlert | None) -> ProblemState | None:
+        active_runs = [run for run in notice.runs if run.paused_at is None]
+        run = _find_run(active_runs, _owners_of(alarm, tracked))
+        if tracked is not None:
+            return self._derive_run_state(run, notice, named_since=tracked.news_at)
+
+        # A cause that the rule does not match is still named by the pages for its followers.
+        run = run or next(iter(active_runs), None)
+        if run is None and not notice.is_failing:
+            return None
+        if notice.rule in self.targets.feeds and not (run and run.used_fallback):
+            return _build_state("not_notified", Verdict("feed"))
+        page_times = [recipient.page.at for recipient in notice.recipients if recipient.page is not None]
+        if alarm.alerts and page_times and max(page_times) < alarm.alerts[0].since:
+            # The rule does not track alerts, and this one joined after its last message.
+            return None
+        # A rule with a notifier sends at once or never, so it does not wait for its hours.
+        if run is None and (notifier := notice.find_recipient(PRIVATE_RECEIVER)) is not None:
+            return None if notifier.delivered is None else _build_state("paged", Verdict("delivered"))
+        return self._derive_run_state(run, notice)
+
+    def _derive_follower_state(self, alarm: Alarm, notice: Notice, tracked: TrackedAlert | None) -> ProblemState:
+        cause_notice = next((other for other in self.notices if other.id == notice.under), None)
+        if cause_notice is None:
+            return _build_state("not_notified", Verdict("unseen"))
+        run = _find_run(cause_notice.runs, _owners_of(alarm, tracked))
+        named_since = None if tracked is None else tracked.joined_at - COVERS_JOINERS_FOR
+        return self._derive_run_state(run, cause_notice, named_since=named_since)
+
+    def _derive_run_state(
+        self, run: EscalationRun | None, notice: Notice, *, named_since: float | None = None
+    ) -> ProblemState:
+        """Return how far an escalation has come. For a tracked alert, only pages from ``named_since`` on count."""
+        is_tracked, since = named_since is not None, named_since or 0.0
+        if run is None or run.paused_at is not None:
+            pages_other_alerts = is_tracked and notice.phase is Phase.NOTIFYING
+            return _build_state("waiting", Verdict("joined")) if pages_other_alerts else _derive_held_state(notice)
+
+        responsible = [
+            recipient
+            for recipient in notice.recipients
+            if recipient.name == PRIVATE_RECEIVER or (recipient.is_current and recipient.name in run.audience)
+        ]
+        reached = [recipient for recipient in responsible if recipient.delivered and recipient.delivered.at >= since]
+        # An escalation with several alerts may only be trying to deliver a newer one.
+        is_trying = run.unreached_since is not None and not (is_tracked and len(notice.alerts) > 1)
+        if not is_trying and any(self._counts(recipient, run) for recipient in reached):
+            names = dict.fromkeys(filter(None, map(self._name_of, reached)))
+            return structs.replace(_build_state("paged", Verdict("delivered")), reached=tuple(names))
+
+        pages = [recipient.page for recipient in responsible if recipient.page and recipient.page.at >= since]
+        if run.unreached_since is not None or any(page.result is DeliveryResult.PENDING for page in pages):
+            return _build_state("waiting", Verdict("delivering"))
+        if is_tracked and responsible and not pages:
+            return _build_state("waiting", Verdict("joined"))
+        return _build_state("not_notified", Verdict("unreached"))
+
+    def _counts(self, recipient: Recipient, run: EscalationRun) -> bool:
+        """Whether a delivery to a recipient is a page. Beside a person or a pager, one to a chat room is not."""
+        if run.used_fallback and run.unreached_since is None:
+            return True
+        pagers = [name for name in run.audience if name in self.targets.pagers]
+        is_person = bool(recipient.contact) or "@" in recipient.name
+        return recipient.name not in run.bystanders and (not pagers or is_person or recipient.name in pagers)
+
+    def _name_of(self, recipient: Recipient) -> str:
+        return self.contact_names.get(recipient.contact) or recipient.contact or recipient.name
+
+
+def _find_tracked(alarm: Alarm, notice: Notice) -> list[TrackedAlert]:
+    alert_id = alarm.alerts[0].id if notice.alarm_id == alarm.id else None
+    return [tracked for tracked in notice.alerts if tracked.id == alert_id and tracked.is_firing]
+
+
+def _owners_of(alarm: Alarm, tracked: TrackedAlert | None) -> tuple[str, ...]:
     assignee = None if alarm.assignee is None else {"name": alarm.assignee.name}
-    owners = owners_of({"team": alarm.team, "owner": alarm.owner, "assignee": assignee})
-    active_runs = [run for run in notice.runs if run.paused_at is None]
-    # A cause that the rule does not match is still named by the pages for its followers.
-    run = _find_run(active_runs, owners) or next(iter(active_runs), None)
-    if run is not None:
-        return _derive_run_state(run, notice, contact_names)
-    is_problem_for_rule = notice.since is not None and notice.break_at is None
-    if not is_problem_for_rule:
-        return None
-    # A rule with a notifier sends at once or never, so it does not wait for its hours.
-    if (notifier := notice.find_recipient(PRIVATE_RECEIVER)) is not None:
-        return None if notifier.delivered is None else _build_state("paged", Verdict("delivered"))
-    return _derive_held_state(notice)
-
-
-def _derive_follower_state(
-    problem: Problem, cause_notice: Notice | None, contact_names: Mapping[str, str]
-) -> ProblemState:
-    if cause_notice is None:
-        return _build_state("not_notified", Verdict("unseen"))
-    run = _find_run(cause_notice.runs, problem.owners)
-    if run is not None and run.paused_at is None:
-        return _derive_run_state(run, cause_notice, contact_names)
-    return _derive_held_state(cause_notice)
+    return owners_of({"team": (tracked and tracked.team) or alarm.team, "owner": alarm.owner, "assignee": assignee})
 
 
 def _find_run(runs: Iterable[EscalationRun], owners: Sequence[str]) -> EscalationRun | None:
     """Return the escalation that is responsible for an alarm with this team, owner and assignee (``owners``)."""
     candidates = [run for run in runs if set(run.owners or ()) <= set(owners)]
     return max(candidates, key=lambda run: len(run.owners or ()), default=None)
-
-
-def _derive_run_state(run: EscalationRun, notice: Notice, contact_names: Mapping[str, str]) -> ProblemState:
-    delivered = [each for each in notice.recipients if each.delivered is not None]
-    reached = [each for each in delivered if each.is_current and each.name in run.audience]
-    reached_notifier = any(each.name == PRIVATE_RECEIVER for each in delivered)
-    if run.unreached_since is not None or not (reached or reached_notifier):
-        return _build_state("waiting", Verdict("delivering"))
-    names = (contact_names.get(each.contact) or each.contact or each.name for each in reached)
-    return structs.replace(_build_state("paged", Verdict("delivered")), reached=tuple(dict.fromkeys(names)))
 
 
 def _derive_held_state(notice: Notice) -> ProblemState:

@@ -85,6 +85,11 @@ class NotificationRule(Rule, kw_only=True):
         return self.notifier.startswith(NOTIFIER_PREFIX)
 
     @property
+    def is_feed(self) -> bool:
+        """Whether the rule sends each change to a program, which notifies nobody."""
+        return self.notifier in ("webhook", "log")
+
+    @property
     def sends_windows(self) -> bool:
         is_alertmanager = self.notifier == f"{NOTIFIER_PREFIX}alertmanager"
         return self.writes_back and not is_alertmanager and bool(self.settings.get("windows", True))

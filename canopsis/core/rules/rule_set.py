@@ -5,7 +5,7 @@ A new kind of rule only has to declare a ``RuleKind``, with its struct and a fun
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Generic, TypeVar
 
@@ -82,6 +82,11 @@ class RuleSet(Generic[R, A]):
         for place in self._index.places(subject) if self.rules else ():
             if self.rules[place].matches(subject):
                 yield self.rules[place]
+
+    def matching_any(self, subjects: Iterable[object]) -> list[LoadedRule[R, A]]:
+        """Return the rules that match one of ``subjects``, in order, even those whose schedule is not active now."""
+        places = {rule.place for subject in subjects for rule in self.matching_ever(subject)}
+        return [self.rules[place] for place in sorted(places)]
 
 
 def build_rule_set(

@@ -12,6 +12,7 @@ from canopsis.core.notifications.problem_state import ALARM_FIELDS, derive_probl
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.pages import Condition
 from canopsis.store.notifications import notices
+from canopsis.store.notifications.rule_targets import read_rule_targets
 
 _BATCH_SIZE = 2000
 
@@ -21,6 +22,7 @@ _FIELDS = [*(each.encode_name for each in msgspec.structs.fields(Alarm) if each.
 def find_ids_by_state(db: Store, collection: str, wanted: Condition) -> dict[str, list[str]]:
     """Map each paging status, such as "paged", to the ids of the matching non-OK alarms. Raises StoreError."""
     ids_by_state: dict[str, list[str]] = defaultdict(list)
+    targets = read_rule_targets(db)
     failing = {"$and": [{"open": True, "state": {"$gt": 0}}, wanted]}
     with store_errors("reading alarms"), db[collection].find(failing, _FIELDS, batch_size=_BATCH_SIZE) as cursor:
         while batch := msgspec.convert(cursor.to_list(_BATCH_SIZE), list[Alarm]):
@@ -33,7 +35,9 @@ def find_ids_by_state(db: Store, collection: str, wanted: Condition) -> dict[str
 
             for alarm in batch:
                 cause_id = "" if alarm.cause is None else alarm.cause.alarm_id
-                found = derive_problem_state(alarm, causes.get(cause_id), notices_of[alarm.id] + notices_of[cause_id])
+                found = derive_problem_state(
+                    alarm, causes.get(cause_id), notices_of[alarm.id] + notices_of[cause_id], targets=targets
+                )
                 if found is not None:
                     ids_by_state[found.state].append(alarm.id)
     return ids_by_state

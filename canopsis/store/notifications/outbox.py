@@ -18,6 +18,7 @@ from typing import Annotated, Any, Literal, NamedTuple, get_args
 import msgspec
 from pymongo import ASCENDING, DESCENDING, IndexModel, UpdateOne
 
+from canopsis.core.alarms.alerts import read_alerts
 from canopsis.core.notifications.message import Attachment, DigestItem
 from canopsis.core.notifications.outgoing import change_id, notification_id
 from canopsis.core.parameters import choice, moment, text
@@ -90,7 +91,7 @@ INDEXES = (
 
 State = Literal["waiting", "sent", "failed", "folded", "withdrawn"]
 
-_HIDDEN = ("order", "queued", "lines", "alarms", "watched", "handover", "attachments")
+_HIDDEN = ("order", "queued", "lines", "alarms", "watched", "handover", "attachments", "alert_ids")
 
 _LIST = Listing(COLLECTION, {"created": "created"}, "-created", without=("alert", *_HIDDEN), entity="entity_id")
 
@@ -241,6 +242,8 @@ def build_insert(
     document |= {name: alert[name] for name in names} | {"happened": list(happened)}
     document |= {"state": "waiting", "attempts": 0, "queued": now, "order": now, "wake_at": now}
     document |= {"created": datetime.fromtimestamp(now, UTC), "alert": _ENCODER.encode(alert)}
+    if alert.get("alerts"):
+        document["alert_ids"] = [named.id for named in read_alerts(alert)]
     if watched:
         document["watched"] = True
     # Written in the alarm's transaction: after a crash, the alarm's state between two events of a batch is lost.

@@ -11,6 +11,7 @@ function reasonOf({ reason, rule, text }) {
   /** @type {Record<string, string>} */
   const texts = {
     no_rule: t("No notification rule matches the alarm."),
+    feed: t("The rule {rule} only feeds a program, and no rule pages for the alarm.", { rule }),
     idle: t("The rule {rule} reports only certain changes, and none has happened while it was active.", { rule }),
     off_hours: t("The rule {rule} is outside its hours.", { rule }),
     young: t("The rule {rule} waits until the problem has lasted longer.", { rule }),
@@ -26,7 +27,7 @@ function reasonOf({ reason, rule, text }) {
 
 /** @param {Item} entry */
 const entryRow = (entry) =>
-  html`<li><div><a href=${link({ item: entry.alarm_id })} onClick=${follow}>${entry.name}</a>
+  html`<li><div><a href=${link({ item: entry.alarm_id })} onClick=${follow}>${entry.name}${entry.output && `: ${entry.output}`}</a>
       ${entry.reported_at && html` <span class="tag">${t("Reported to the fallback")}</span>`}
       <p>${reasonOf(entry)}</p></div>
     <small><${Moment} at=${entry.critical_since} /></small></li>`;

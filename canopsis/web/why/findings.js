@@ -40,6 +40,8 @@ const REASONS = [
   { name: "delivering", label: "no message has reached a responsible recipient yet" },
   { name: "unreached", label: "the rule has reached nobody" },
   { name: "no_paging_rule", label: "no rule pages for it" },
+  { name: "feed", label: "only a program is sent its changes, and no rule pages for it" },
+  { name: "joined", label: "the alert waits for the rule's delay, or for the next summary of new alerts" },
   { name: "withheld", label: "the details are outside your scope" },
 ];
 

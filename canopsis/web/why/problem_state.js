@@ -4,7 +4,7 @@ import { t } from "../base/text.js";
 import { personName } from "../on_call/directory.js";
 import { reasonOf, ruleOf, throughOf, untilOf } from "./findings.js";
 
-/** @typedef {{state: string, reason: string, text: string, detail?: string, by?: string, reached?: string[], until?: number, rule?: string, through?: string}} State */
+/** @typedef {{state: string, reason: string, text: string, detail?: string, by?: string, reached?: string[], until?: number, rule?: string, through?: string, alert?: string}} State */
 
 export const PROBLEM_STATES = [
   { name: "waiting", label: "Waiting" },
@@ -21,8 +21,9 @@ export function ProblemState({ found }) {
   const names = reached?.join(", ");
   const details = names ? t("delivered to {names}", { names }) : reasonOf(found);
   const author = reason === "maintenance" && by ? ` (${t("planned by {name}", { name: personName(by) })})` : "";
+  const which = found.alert ? `${t("The alert “{text}”:", { text: found.alert })} ` : "";
   // The state names one rule, but several people may have been reached by different ones.
   const showsRule = (reached?.length ?? 0) < 2;
-  return html`<p class="problem-state ${state}"><b>${t(label)}</b> ${throughOf(through)}${details}${author}${untilOf(until)}
+  return html`<p class="problem-state ${state}"><b>${t(label)}</b> ${which}${throughOf(through)}${details}${author}${untilOf(until)}
     ${showsRule && rule && html` <small>${ruleOf(rule)}</small>`}</p>`;
 }

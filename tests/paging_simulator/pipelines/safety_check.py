@@ -5,7 +5,8 @@ from __future__ import annotations
 from math import inf
 
 from canopsis.core import safety_check
-from canopsis.core.notifications.why.diagnosis import diagnose
+from canopsis.core.alarms.alerts import read_alerts
+from canopsis.core.notifications.why.diagnosis import continues_named_problem, diagnose
 from tests.paging_simulator.documents import MIDNIGHT
 from tests.paging_simulator.scenario import CRITICAL, SaveRule
 
@@ -17,9 +18,10 @@ class SafetyCheck:
         self._simulation, self._database = simulation, database
         self._patience: dict[str, safety_check.Patience] = {}
         self._last_summary_at: float | None = None
+        self._reported: set[str] = set()
         self._is_scheduled = False
         self._delivered_count = 0
-        self._delivered_at: dict[str, float] = {}
+        self._delivered_at: safety_check.LastDeliveries = {}
         self.rules = ()
 
     def note_change(self, alarm) -> None:
@@ -38,11 +40,12 @@ class SafetyCheck:
         missed = safety_check.find_missed_alarms(
             critical, causes=simulation.alarms.by_id, delivered_at=delivered_at, now=now
         )
+        missed = [each for each in missed if not continues_named_problem(each, self._database.notices([each.alarm.id]))]
         down_until = simulation.sender.down_until
         decision = safety_check.decide_summary(
-            {each.alarm.id: self._diagnose(each) for each in missed},
+            {each.id: self._diagnose(each) for each in missed},
             patience=self._patience,
-            reported={alarm_id for _, alarm_id in observations.safety_reports},
+            reported=self._reported,
             last_summary_at=self._last_summary_at,
             sender_up_since=down_until if down_until <= now else None,
             now=now,
@@ -50,22 +53,29 @@ class SafetyCheck:
         self._patience = decision.patience
         if decision.alarm_ids:
             self._last_summary_at = now
-            observations.safety_reports += [(simulation.time_of_day, alarm_id) for alarm_id in decision.alarm_ids]
+            self._reported.update(decision.alarm_ids)
+            alarm_ids = dict.fromkeys(each.alarm.id for each in missed if each.id in decision.alarm_ids)
+            observations.safety_reports += [(simulation.time_of_day, alarm_id) for alarm_id in alarm_ids]
 
         self._is_scheduled = False
         if critical:
             self._schedule(not_before=0)
 
-    def _find_last_deliveries(self) -> dict[str, float]:
+    def _find_last_deliveries(self) -> safety_check.LastDeliveries:
         simulation = self._simulation
+        feeds = {rule.id for rule in simulation.day.site.rules if rule.direct}
         delivered = [each for each in simulation.observations.messages if each.delivered < inf]
         if len(delivered) != self._delivered_count:
             self._delivered_count = len(delivered)
             self._delivered_at = safety_check.last_deliveries(
                 safety_check.DeliveredMessage(
-                    simulation.alarms.by_id[each.alarm_id].entity_id, MIDNIGHT + each.delivered, each.happened
+                    simulation.alarms.by_id[each.alarm_id].entity_id,
+                    MIDNIGHT + each.delivered,
+                    each.happened,
+                    alert_ids=[alert.id for alert in read_alerts(simulation.outbox.by_id[each.id].snapshot)] or [""],
                 )
                 for each in delivered
+                if each.destination not in feeds
             )
         return self._delivered_at
 

@@ -38,6 +38,13 @@ class Site(PagingSite):
         self.checks(2, *names)
         self.db[change_feed.COLLECTION].delete_many({})
 
+    def fire(self, key, state=2, **fields):
+        self.check(state, "web", alert_fingerprint=key, output=f"{key} fails", **fields)
+
+    def listed_alerts(self):
+        page = safety_check.listing(self.db, safety_check.SafetyCheckQuery(), self.now)
+        return {entry["output"]: entry["reason"] for entry in page.data}
+
     def set_fallback(self):
         self.save("notification-settings", "default", fallback=["third"])
 
@@ -148,7 +155,9 @@ def test_a_message_in_a_digest_counts_once_the_digest_is_delivered(store):
         mark_sent(store, notifications.claim_one(store, notification_id, 2000.0), "HTTP 200")
 
     def named():
-        return set(safety_check.read_last_deliveries(store, ["alone", "resolved", "waiting", "folded"]))
+        return {
+            name for name, _ in safety_check.read_last_deliveries(store, ["alone", "resolved", "waiting", "folded"])
+        }
 
     deliver(queue("alone", "opened"))
     deliver(queue("resolved", "statedec", "resolve"))
@@ -174,7 +183,8 @@ def test_alarms_grouped_under_a_paged_cause_count_as_notified_and_are_not_reread
     assert not [asked for asked, _ in reads if "notifications" in asked.values()]
     assert not [asked for asked, stages in reads if "alarms" in asked.values() and "COLLSCAN" in stages]
     assert site.db.alarms.count_documents({"cause.alarm_id": site.alarm("web")["_id"]}) == 2
-    assert set(safety_check.read_last_deliveries(site.db, [id_of("web"), id_of("web", "disk")])) == {id_of("web")}
+    named = safety_check.read_last_deliveries(site.db, [id_of("web"), id_of("web", "disk")])
+    assert {entity_id for entity_id, _ in named} == {id_of("web")}
 
 
 @pytest.mark.parametrize("is_snoozed", [False, True])
@@ -192,3 +202,42 @@ def test_a_corrupt_alarm_is_included_in_the_missed_page_summary(site, is_snoozed
     reported = site.db[safety_check.COLLECTION].find({"reported_at": {"$gt": 0}})
     assert {each["name"]: each["diagnosis"]["reason"] for each in reported} == {"web": "unseen", "db": "damaged"}
     assert site.skipped("notification") == [f"alarm {damaged_id}", "safety check entry broken"]
+
+
+@pytest.mark.parametrize(("notifier", "listed"), [("webhook", {"lab": "feed"}), ("slack", {})])
+def test_a_feed_to_a_program_does_not_hide_an_alarm(site, notifier, listed):
+    site.save(
+        "notification-rule", "own", pattern={"state": 2}, notifier=notifier, settings={"url": "http://127.0.0.1/"}
+    )
+    site.wait(MINUTE)
+    site.checks(2, "lab")
+    (queued,) = site.db[notifications.COLLECTION].find()
+    mark_sent(site.db, notifications.claim_one(site.db, queued["_id"], site.now + 1), "HTTP 200")
+    site.minutes(16)
+    assert site.listed() == listed
+
+
+def test_each_alert_that_no_page_has_named_is_listed_until_it_is_muted_or_ends(site):
+    site.set_fallback()
+    site.fire("disk")
+    assert site.minutes(1) == ["first web opened"]
+    site.fire("lag")
+    site.fire("load")
+    site.db[change_feed.COLLECTION].delete_many({})
+    site.db.notices.update_many({}, {"$set": {"wake_at": None}})
+    assert (site.minutes(14), site.listed_alerts()) == ([], {})
+    assert (site.minutes(2), site.listed_alerts()) == ([SUMMARY], {"lag fails": "lost", "load fails": "lost"})
+    site.act("ack", "web", alert_fingerprint="lag")
+    assert site.listed_alerts() == {"load fails": "lost"}
+    site.fire("load", 0)
+    assert site.listed_alerts() == {}
+
+
+def test_an_alert_that_is_back_after_a_short_recovery_keeps_its_page(site):
+    site.fire("disk")
+    site.fire("lag")
+    assert site.minutes(12) == ["first web opened"]
+    site.fire("lag", 0)
+    site.minutes(1)
+    site.fire("lag")
+    assert (site.minutes(17), site.listed_alerts()) == ([], {})

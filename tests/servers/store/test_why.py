@@ -11,7 +11,7 @@ import pytest
 
 from canopsis.api.backend.database import MongoDatabase
 from canopsis.api.stream.history import View
-from canopsis.cli import rules
+from canopsis.cli import act, alarms, rules
 from canopsis.cli.main import main
 from canopsis.cli.why import command
 from canopsis.client.apiclient import Api, ApiResponse
@@ -114,9 +114,9 @@ def run(site, monkeypatch, capsys):
         return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)
 
     monkeypatch.setattr(Api, "_ask", ask)
-    for module in (command, rules):
+    for module in (command, rules, alarms, act):
         monkeypatch.setattr(module, "site_api", lambda: Api(ClientSettings(("http://site",), key_of("operator"))))
-        monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: site.now))
+        monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: site.now), raising=False)
     return lambda *argv: (main(argv), "".join(capsys.readouterr()))
 
 
@@ -296,3 +296,118 @@ def test_a_rule_on_a_field_that_no_alarm_has_is_saved_with_a_warning(site, run, 
     file.write_text(file.read_text().replace("severity", "tags"))
     assert "warning" not in run("rules", "apply", str(file))[1]
     assert "warnings" not in site.web.call("GET", "/notification-rules/ops").json["data"][0]
+
+
+def test_a_feed_to_a_program_is_no_page(site, run):
+    site.save("notification-rule", "hook", **NOTIFY_ALL_RULE | {"pattern": PROBLEMS})
+    site.check(2)
+    site.run(1)
+    site.deliver("", mark_sent, "HTTP 200")
+    site.run(1)
+    assert run("why", "web/disk")[1].splitlines()[2:4] == [
+        "NOT NOTIFIED: only a program is sent its changes, and no rule pages for it [rule hook]",
+        "Sent, but not in place of a page: the notifier of the rule hook.",
+    ]
+    assert len(site.web.data("GET", "/alarms?problem_state=not_notified")) == 1
+
+
+def test_a_message_to_a_chat_room_is_not_shown_as_the_page_of_a_person(site, run):
+    site.save("notification-rule", "room", pattern=PROBLEMS, to=["chat"])
+    site.save("notification-rule", "ops", pattern=PROBLEMS, to=["rota:ops"], after="10s")
+    site.check(2)
+    site.run(6)
+    site.deliver("chat", mark_sent, "HTTP 200")
+    for seconds, reason in ((1, "young"), (5, "delivering")):
+        site.run(seconds)
+        assert site.why().json["data"][0]["problem_state"]["reason"] == reason
+    site.deliver("ann@example.org", notifications.mark_failed, "550")
+    site.run(1)
+    text = run("why", "web/disk")[1]
+    assert "NOT NOTIFIED" in text
+    assert "Delivered to" not in text
+
+
+def test_failures_that_open_no_alarm_are_explained(site, run):
+    site.save("event-filter", "noise", type="drop", pattern={"component": "lab"})
+    site.check(0)
+    site.wait(1)
+    site.check(2, output="full", timestamp=site.now - 3600)
+    site.check(2, "web/http", state_type=0)
+    assert 'CRITICAL "full" from icinga was ignored: its time' in run("why", "web/disk")[1]
+    assert "was ignored: it is a soft state" in run("why", "web/http")[1]
+    assert "The event filter noise would drop a critical check of lab/disk" in run("why", "lab/disk")[1]
+    site.db.entities.update_one({"_id": "component:web"}, {"$set": {"enabled": False}})
+    assert "web is disabled" in run("why", "web/disk")[1]
+
+
+@pytest.fixture
+def paged(site):
+    """Ann has been paged for the alert "full", under a rule for P1."""
+    site.save("notification-rule", "ops", pattern={"priority": "P1"}, to=["ann@example.org"], after="5s")
+    site.check(2, alert_fingerprint="full", output="full", alert_priority="P1", tags=["mount:/"], alert_url="http://a")
+    site.run(6)
+    site.deliver("ann@example.org", mark_sent, "250 queued")
+    site.run(1)
+    return site
+
+
+def test_an_alarm_is_not_paged_while_one_of_its_alerts_has_reached_nobody(paged, run):
+    paged.check(2, alert_fingerprint="slow", output="slow")
+    paged.run(6)
+    assert run("why", "web/disk")[1].splitlines()[2:18] == [
+        'NOT NOTIFIED: the alert "slow": no rule pages for it',
+        "Messages about its other alerts went to: ann@example.org.",
+        "",
+        "Alerts",
+        "  CRITICAL full",
+        "    key: icinga/full",
+        "    since: Sat 24 Oct 00:00 CEST",
+        "    priority: P1",
+        "    labels: mount:/",
+        "    source: http://a",
+        "    paged: ann@example.org",
+        "    PAGED: delivered to ann@example.org [rule ops]",
+        "  CRITICAL slow",
+        "    key: icinga/slow",
+        "    since: Sat 24 Oct 00:00 CEST",
+        "    NOT NOTIFIED: no rule pages for it",
+    ]
+    assert len(paged.web.data("GET", "/alarms?problem_state=not_notified")) == 1
+    assert b"ann@example.org" not in paged.why(role="narrow").data
+
+    paged.act("ack", alert_fingerprint="slow")
+    assert paged.why().json["data"][0]["problem_state"]["state"] == "paged"
+    listed = run("alarms", "--alerts")[1].splitlines()
+    assert {"    paged: ann@example.org", "    muted: acknowledged by ann"} <= set(listed)
+
+
+@pytest.mark.parametrize(("is_snoozed", "reason", "seconds"), [(False, "joined", 5), (True, "snoozed", 600)])
+def test_the_forecast_has_the_page_for_an_alert_that_has_joined(paged, is_snoozed, reason, seconds):
+    due_at = paged.now + seconds
+    paged.check(2, alert_fingerprint="slow", alert_priority="P1")
+    if is_snoozed:
+        paged.act("snooze", alert_fingerprint="slow", duration=seconds)
+    paged.run(1)
+    explanation = paged.why().json["data"][0]
+    assert [listed["problem_state"]["reason"] for listed in explanation["alerts"]] == ["delivered", reason]
+    assert [finding["t"] for finding in explanation["next"]] == [due_at]
+
+
+def test_a_dry_run_judges_each_alert_by_its_own_fields(paged):
+    paged.check(1, alert_fingerprint="slow", output="slow", alert_team="ann")
+    paged.act("ack", alert_fingerprint="full")
+    due_at = paged.now + 60
+    paged.run(10)
+    paged.web.now = paged.now
+    tried = [
+        {"id": "team", "pattern": {"state": 1}, "to": ["alarm:team"], "after": "1m"},
+        {"id": "mixed", "pattern": {"state": 1, "tags": "mount:/"}, "to": ["chat"]},
+    ]
+    body = {"rules": tried, "alarm_ids": [paged.alarm()["_id"]]}
+    ops, team = paged.web.data("POST", "/notification-rules/try", body)
+    assert ([stage["stage"] for stage in ops["stages"] if not stage["passed"]], ops["plan"]) == (
+        ["handled", "outbox"],
+        [],
+    )
+    assert [(finding["t"], finding["detail"]) for finding in team["plan"]] == [(due_at, "ann@example.org")]
+    assert team["subject"].endswith(": slow")

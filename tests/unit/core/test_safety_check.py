@@ -15,7 +15,7 @@ from canopsis.core.safety_check import (
     find_missed_alarms,
     last_deliveries,
 )
-from tests.support.critical_alarms import BEGAN, critical_alarm, grouped_under, step
+from tests.support.critical_alarms import BEGAN, critical_alarm, critical_alert, grouped_under, step
 
 NOW = BEGAN + 900
 MARK = Mark("eve", "", BEGAN + 60)
@@ -74,6 +74,21 @@ def test_recent_message_about_the_entity_or_its_cause_counts_as_notification(hos
 @pytest.mark.parametrize("word", [RESOLVED, TEST, WRITE_BACK, SUMMARY])
 def test_non_problem_message_does_not_count_as_a_notification(word):
     assert is_listed(critical_alarm(), DeliveredMessage("component:db", NOW, ["statedec", word]))
+
+
+def test_each_alert_is_judged_by_its_own_start_state_window_and_messages():
+    alerts = [
+        critical_alert("named"),
+        critical_alert("unnamed"),
+        critical_alert("young", BEGAN + 1),
+        critical_alert("mild", state=1),
+        critical_alert("planned", **MAINTENANCE),
+        critical_alert("keeps starting again", since=NOW),
+        critical_alert("from 1.1.0", connector="", since=0.0),
+    ]
+    delivered_at = last_deliveries([DeliveredMessage("component:db", BEGAN, ["opened"], [alerts[0].id])])
+    missed = find_missed_alarms([critical_alarm(alerts=alerts)], causes={}, delivered_at=delivered_at, now=NOW)
+    assert [entry.alert.fingerprint for entry in missed] == ["unnamed", "keeps starting again"]
 
 
 def summaries(diagnoses_at, sender_up_since=lambda _: 0.0):

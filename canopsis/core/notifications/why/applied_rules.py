@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+
+from msgspec import structs
 
 from canopsis.core.alarms import delay_rule, flapping_rule
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alerts import Subject, subjects_of
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import ENTER
 from canopsis.core.decoding.envelope import Decision
@@ -22,14 +24,14 @@ from canopsis.core.status import ONGOING
 MAX_EVENTS = 20
 
 
-def alerts_of(alarm: Alarm) -> list[dict[str, Any]]:
+def alerts_of(alarm: Alarm) -> list[Subject]:
     """Return the versions of an alarm to match rules against, as dicts.
 
-    The first is the current alarm. If it has cleared, a copy for each past problem state follows, oldest first.
+    A failing alarm gives its alerts. One that has cleared gives itself, then a copy for each past problem state.
     """
     alert = snapshot_alert(alarm)
     if alarm.open and alarm.state:
-        return [alert]
+        return subjects_of(alert)
     states = [
         step.value
         for step in alarm.steps
@@ -39,10 +41,11 @@ def alerts_of(alarm: Alarm) -> list[dict[str, Any]]:
     return [alert, *(alert | {"state": state, "status": ONGOING, "open": True} for state in problem_states)]
 
 
-def explain_mismatch(rule: Rule, alert: Mapping[str, Any]) -> UnmatchedRule:
-    """Return the fields of a rule's pattern that an alert does not match."""
-    failed = [name for name, condition in rule.selector().items() if not pattern.compile({name: condition})(alert)]
-    return UnmatchedRule(rule.id, failed)
+def explain_mismatch(rule: Rule, *subjects: Subject) -> UnmatchedRule:
+    """Return the fields of a rule's pattern that fail for the alert which comes closest to matching it."""
+    tests = {name: pattern.compile({name: condition}) for name, condition in rule.selector().items()}
+    failures = ([name for name, matches in tests.items() if not matches(subject)] for subject in subjects)
+    return UnmatchedRule(rule.id, min(failures, key=len))
 
 
 def events_of(alarm: Alarm) -> list[EventTrail]:
@@ -69,8 +72,8 @@ def timing_of(alarm: Alarm, rules: TimingRules, now: float) -> list[AppliedRule]
 
 
 def _current_rules(alarm: Alarm) -> Iterator[AppliedRule]:
-    if alarm.maintenance is not None:
-        yield AppliedRule(maintenance_window.KIND.name, alarm.maintenance.window, "marks", alarm.maintenance.until)
+    for window in filter(None, (alarm.maintenance, *(alert.maintenance for alert in alarm.alerts))):
+        yield AppliedRule(maintenance_window.KIND.name, window.window, "marks", window.until)
     if alarm.unstable is not None:
         yield AppliedRule(flapping_rule.KIND.name, alarm.unstable.rule, "marks", alarm.unstable.until)
     if alarm.silence is not None:
@@ -83,7 +86,8 @@ def _past_and_matching_rules(alarm: Alarm, rules: TimingRules, now: float) -> It
             yield AppliedRule(maintenance_window.KIND.name, step.message.partition(": ")[0], "ended")
     # An alarm does not record which rule delays it. It is the first matching rule that has a problem delay.
     until = alarm.pending_until
-    for each in rules.delays.matching(alarm, now):
+    delays = rules.delays.matching_any(subjects_of(structs.asdict(alarm)))
+    for each in (delay for delay in delays if delay.is_active(now)):
         delayed_until, until = (None, until) if each.act.problem is None else (until, None)
         yield AppliedRule(
             delay_rule.KIND.name, each.rule.id, "matches" if delayed_until is None else "marks", delayed_until

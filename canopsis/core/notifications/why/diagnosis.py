@@ -9,10 +9,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from math import inf
 
+from msgspec import structs
+
+from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.alarms.muting import ACTIVATE, LEAVE, OPENED, RESUME
 from canopsis.core.event_types import regroup
 from canopsis.core.lifecycle.alert import snapshot_alert
-from canopsis.core.notifications.notice import Notice, Phase
+from canopsis.core.notifications.notice import Notice, Phase, TrackedAlert
 from canopsis.core.notifications.rule import ActiveRule, Mode
 from canopsis.core.notifications.why.findings import log_of
 from canopsis.core.safety_check import DELIVERY_PATIENCE, LOOK_BACK, Diagnosis, MissedAlarm, Reason, last_state_step
@@ -22,8 +25,9 @@ WAITING_PATIENCE = 660.0
 
 _STEPS_THAT_MAKE_DUE = frozenset(
     {"ackremove", "unsnooze", "uncancel", "assign", "unassign", LEAVE, ACTIVATE, RESUME, regroup.JOIN, regroup.LEAVE}
+    | {"statecounter"}
 )
-"""The history steps after which a page can be due that was not due before."""
+"""The history steps after which a page can be due that was not due before. The counter may hide one of them."""
 
 
 def diagnose(
@@ -50,7 +54,10 @@ def diagnose(
     if mark is not None:
         return Diagnosis("unnotified", mark.rule)
 
-    alert = snapshot_alert(alarm)
+    subjects = subjects_of(
+        snapshot_alert(alarm if missed.alert is None else structs.replace(alarm, alerts=[missed.alert]))
+    )
+    matching = [rule for rule in rules if any(map(rule.matches, subjects))]
     diagnoses = [
         _diagnose_rule(
             missed,
@@ -59,17 +66,35 @@ def diagnose(
             saved_at=(rules_saved_at or {}).get(rule.rule.id, -inf),
             now=now,
         )
-        for rule in rules
-        if rule.act.mode is not Mode.FORWARDING and not rule.rule.writes_back and rule.matches(alert)
+        for rule in matching
+        if rule.act.mode is not Mode.FORWARDING and not rule.rule.writes_back and not rule.rule.is_feed
     ]
     if not diagnoses:
-        return Diagnosis("no_rule")
+        return next((Diagnosis("feed", rule.rule.id) for rule in matching if rule.rule.is_feed), Diagnosis("no_rule"))
 
     most_urgent = min(diagnoses, key=lambda each: (each.deadline or inf, each.until or inf, each.rule))
     page_may_have_expired = missed.critical_since - LOOK_BACK < messages_kept_since
     if page_may_have_expired and not most_urgent.only_listed:
         return Diagnosis("expired", most_urgent.rule)
     return most_urgent
+
+
+def continues_named_problem(missed: MissedAlarm, notices: Iterable[Notice]) -> bool:
+    """Whether an alert is back after a short recovery, and a message was delivered before that.
+
+    An alarm forgets an alert when it recovers, so only the alarm's ``notices`` know when its problem began.
+    """
+    if missed.alert is None:
+        return False
+    return any(
+        tracked.observed_at >= missed.alert.since and missed.named_at >= tracked.joined_at - LOOK_BACK
+        for tracked in _find_tracked(missed, notices)
+    )
+
+
+def _find_tracked(missed: MissedAlarm, notices: Iterable[Notice]) -> list[TrackedAlert]:
+    of_alarm = (tracked for notice in notices if notice.alarm_id == missed.alarm.id for tracked in notice.alerts)
+    return [tracked for tracked in of_alarm if missed.alert and tracked.id == missed.alert.id and tracked.is_firing]
 
 
 def _diagnose_rule(
@@ -82,13 +107,18 @@ def _diagnose_rule(
     if period is None or period.start > now:
         return Diagnosis("off_hours", rule_id, until=None if period is None else period.start)
 
-    is_armed = own_notice is not None and own_notice.armed
+    has_joined_later = missed.alert is not None and missed.alert.since > alarm.created
+    # A rule with a notifier reports the changes of the alarm, and not each alert that joins it.
+    follows_alert = rule.act.mode is Mode.PAGING or not has_joined_later
+    is_armed = own_notice is not None and own_notice.armed and follows_alert
     if not (rule.act.pages_any_match or is_armed or _reports_last_state_change(missed, rule, saved_at)):
         return Diagnosis("idle", rule_id)
 
     # The pipeline's clock starts later than ours if the alarm came to match the rule without a change of state.
     findings = [finding for notice in notices for finding in log_of(notice)]
     held_until = max((each.until or -inf for each in findings if each.reason in ("young", "recovering")), default=-inf)
+    tracked_alerts = _find_tracked(missed, notices)
+    held_until = max([held_until, *(tracked.since + rule.act.after for tracked in tracked_alerts)])
     lasted_at = missed.critical_since + rule.act.after
     if rule.act.after > WAITING_PATIENCE:
         lasted_at = max(lasted_at, held_until)
@@ -105,15 +135,16 @@ def _diagnose_rule(
     step_times = (step.t for step in steps if step.type in _STEPS_THAT_MAKE_DUE)
     # An event that was held up on its way opens an alarm that is already old.
     first_seen_at = own_notice.log[0].t if own_notice is not None and own_notice.log else -inf
-    due_at = max(lasted_at, held_until, period.start, saved_at, first_seen_at, *step_times)
-    may_be_waiting = reason == "stuck" or alarm.cause is not None
+    news_times = (tracked.news_at for tracked in tracked_alerts)
+    due_at = max(lasted_at, held_until, period.start, saved_at, first_seen_at, *step_times, *news_times)
+    may_be_waiting = reason == "stuck" or alarm.cause is not None or has_joined_later or len(alarm.alerts) > 1
     return Diagnosis(reason, rule_id, deadline=due_at + (WAITING_PATIENCE if may_be_waiting else DELIVERY_PATIENCE))
 
 
 def _reports_last_state_change(missed: MissedAlarm, rule: ActiveRule, saved_at: float) -> bool:
     """Whether the alarm's last state change should have triggered a rule, given the change types in its ``on``."""
     alarm, step = missed.alarm, last_state_step(missed.alarm)
-    if step is None or step.muted or step.t <= saved_at:
+    if step is None or step.muted or step.t <= saved_at or step.t < missed.critical_since:
         return False
 
     words = {each.type for each in alarm.steps if each.e == step.e}

@@ -9,12 +9,14 @@ from typing import Annotated, Any
 
 import msgspec
 
-from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm, Alert
+from canopsis.core.alarms.alerts import Subject, firing_alerts, subjects_by_team
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.event_types.regroup import JOIN, LEAVE
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications import holds
+from canopsis.core.notifications.alert_matching import match_alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.directory import Directory, owners_of
@@ -67,6 +69,10 @@ class DryRunInput:
     since: float
     now: float
 
+    def start_of(self, alert: Alert) -> float:
+        """Return when an alert began. It keeps its distance from ``since``, which a dry run can move."""
+        return self.since + max(0.0, alert.since - problem_started_at(self.alarm))
+
 
 def problem_started_at(alarm: Alarm) -> float:
     """Return when an alarm last changed from OK to a problem, or its creation time if its steps show no such change."""
@@ -86,7 +92,20 @@ def dry_run_rules(rules: Sequence[ActiveRule], inputs: DryRunInput) -> Iterator[
     predicted = forecast(scenario, inputs.alarm, inputs.now, _simulated_changes(with_recipients.values(), inputs))
     alert = snapshot_alert(inputs.alarm)
     for each in rules:
-        yield _DryRun(each, inputs, alert, [found for found in predicted if found.rule == each.rule.id]).run()
+        chosen, subject = _choose_alert(each, inputs.alarm, alert)
+        of_rule = [found for found in predicted if found.rule == each.rule.id]
+        yield _DryRun(each, inputs, alert=subject, predicted=of_rule, chosen=chosen).run()
+
+
+def _choose_alert(rule: ActiveRule, alarm: Alarm, snapshot: Subject) -> tuple[Alert | None, Subject]:
+    """Return the matching alert that a rule would page for first, and its fields."""
+    matching: list[tuple[Alert | None, Subject]] = [
+        (alert, subject)
+        for alert in (firing_alerts(alarm) if alarm.alerts else ())
+        for _, subject in subjects_by_team(snapshot, alert)
+        if rule.matches(subject)
+    ]
+    return min(matching, key=lambda pair: (holds.is_muted(pair[1]), not pair[1]["team"]), default=(None, snapshot))
 
 
 def _is_forwarding(rule: ActiveRule) -> bool:
@@ -105,6 +124,18 @@ def _simulated_changes(rules: Collection[ActiveRule], inputs: DryRunInput) -> li
     problem_rule_ids = tuple(each.rule.id for each in rules if not _is_forwarding(each))
     state = alarm.state if alarm.open else 0
     changes = [AlarmChange(alarm.id, "problem", (*PROBLEM_WORDS,), problem_rule_ids, (), state, inputs.since)]
+    if state and alarm.alerts:
+        snapshot = snapshot_alert(alarm)
+
+        def find_rules(subject: Subject) -> list[str]:
+            return [rule.rule.id for rule in rules if rule.matches(subject)]
+
+        changes = [
+            msgspec.structs.replace(
+                changes[0], at=inputs.start_of(alert), alerts=(match_alert(snapshot, alert, find_rules),)
+            )
+            for alert in sorted(firing_alerts(alarm), key=inputs.start_of)
+        ]
     for event_id, alone in (("action", True), ("own", False)):
         selected = [each.rule for each in forwarding_rules if _forwards_single_actions(each) == alone]
         words = tuple(dict.fromkeys(word for each in selected for word in each.on))
@@ -115,12 +146,18 @@ def _simulated_changes(rules: Collection[ActiveRule], inputs: DryRunInput) -> li
 
 @dataclass(frozen=True, slots=True)
 class _DryRun:
-    """The dry run of one notification rule on one alarm. ``predicted`` holds the forecast of its decisions."""
+    """The dry run of one notification rule on one alarm.
+
+    Attributes:
+        alert: The fields of the alarm, or of its ``chosen`` alert.
+        predicted: The forecast of the rule's decisions.
+    """
 
     ready: ActiveRule
     inputs: DryRunInput
     alert: Mapping[str, Any]
     predicted: Sequence[Finding]
+    chosen: Alert | None
 
     def run(self) -> RuleDryRun:
         rule, now = self.ready.rule, self.inputs.now
@@ -160,7 +197,8 @@ class _DryRun:
         if compiled.mode is Mode.PAGING:
             handled = holds.check_handled(alert)
             state = alarm.state if alarm.open else 0
-            due_at = self.inputs.since + compiled.after if state else None
+            since = self.inputs.since if self.chosen is None else self.inputs.start_of(self.chosen)
+            due_at = since + compiled.after if state else None
             lasts = lasts or holds.check_duration({"state": state}, due_at, now)
         elif compiled.mode is Mode.EVERY_CHANGE:
             handled = holds.check_handled(alert, ignore=("ack", "cancel"))
@@ -200,6 +238,6 @@ class _DryRun:
         if not rule.to or _is_forwarding(self.ready):
             return {**self.alert, "steps": [{"type": word} for word in rule.on]}
         people = next((each.people for each in plan if each.happened), ())
-        context = MessageContext(occasion="problem")
+        context = MessageContext(occasion="problem", alerts=() if self.chosen is None else (self.chosen.id,))
         first = OutgoingMessage(id="", notice_id="", destination="", happened=(OPENED,), people=people, context=context)
         return first.alert(inputs.cause or inputs.alarm, inputs.now)

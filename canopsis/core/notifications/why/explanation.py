@@ -9,7 +9,7 @@ from msgspec import Meta
 
 from canopsis.core.alarms.alarm import Cause, Followers, UnnotifiedMark
 from canopsis.core.decoding.envelope import Decision
-from canopsis.core.notifications.problem_state import ProblemState
+from canopsis.core.notifications.problem_state import AlertState, ProblemState
 from canopsis.core.notifications.why.findings import Finding
 
 
@@ -23,6 +23,7 @@ class Delivery(msgspec.Struct, kw_only=True, omit_defaults=True):
         digest: The digest that included the message. The status is then that of the digest.
         through: The name of the alarm's cause, if the message is about the cause.
         earlier: Whether that message about the cause was created before this alarm opened.
+        feed: Whether its rule feeds a program, so that the message is no page.
     """
 
     notification_id: str
@@ -39,6 +40,7 @@ class Delivery(msgspec.Struct, kw_only=True, omit_defaults=True):
     digest: str = ""
     through: str = ""
     earlier: bool = False
+    feed: bool = False
 
 
 class EventTrail(msgspec.Struct):
@@ -83,6 +85,7 @@ class AlarmExplanation(msgspec.Struct, kw_only=True):
     open: bool
     created: float
     problem_state: Annotated[ProblemState | None, Meta(description="Null if the alarm is OK or resolved.")] = None
+    alerts: Annotated[list[AlertState], Meta(description="The firing alerts. Empty if only plain checks fail.")] = []
     told: Annotated[list[Delivery], Meta(description="The first and the latest message to each receiver.")]
     held: Annotated[list[Finding], Meta(description="Why a rule skipped a recipient, or stopped notifying.")]
     next: Annotated[list[Finding], Meta(description="Who will be notified when, if nobody acknowledges.")]

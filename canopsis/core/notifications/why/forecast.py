@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from math import inf
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm, Alert
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.happenings import REPEATED
@@ -81,7 +82,18 @@ def _mute_ends(alarm: Alarm) -> dict[str, float | None]:
 
 def without_expired_mutes(alarm: Alarm, now: float) -> Alarm:
     """Return an alarm without the mutes that have ended by ``now``."""
-    return structs.replace(alarm, **{name: None for name, end in _mute_ends(alarm).items() if end and end <= now})
+    ended = {name: None for name, end in _mute_ends(alarm).items() if end and end <= now}
+    return structs.replace(alarm, **ended, alerts=[_unmute_alert(alert, now) for alert in alarm.alerts])
+
+
+def _unmute_alert(alert: Alert, now: float) -> Alert:
+    window = alert.maintenance
+    return structs.replace(
+        alert,
+        marks=tuple(mark for mark in alert.marks if now < (mark.until or inf)),
+        maintenance=window if window and now < (window.until or inf) else None,
+        pending_until=alert.pending_until if now < (alert.pending_until or 0.0) else None,
+    )
 
 
 def forecast(scenario: Scenario, alarm: Alarm, now: float, changes: Sequence[AlarmChange] = ()) -> list[Finding]:
@@ -143,6 +155,12 @@ def _new_findings(notice: Notice, skipped: int, alarm: Alarm, result: RoundResul
 
 def _next_times(notice: Notice, rules: Mapping[str, ActiveRule]) -> Iterator[float]:
     """Yield when a rule may next act on the alarm. Handovers after the last escalation step are ignored."""
+    for tracked in notice.alerts:
+        if tracked.is_firing and tracked.mute is not None and tracked.mute.until is not None:
+            yield tracked.mute.until
+    if notice.wake_at is not None and _has_unnamed_alerts(notice):
+        yield notice.wake_at
+
     if notice.phase is not Phase.NOTIFYING:
         if notice.log and notice.log[-1].verdict.until is not None:
             yield notice.log[-1].verdict.until
@@ -158,3 +176,9 @@ def _next_times(notice: Notice, rules: Mapping[str, ActiveRule]) -> Iterator[flo
     has_reached_nobody = not any(run.audience for run in notice.runs)
     if notice.wake_at is not None and (has_steps_left or has_reached_nobody or rule.repeat is not None):
         yield notice.wake_at
+
+
+def _has_unnamed_alerts(notice: Notice) -> bool:
+    """Whether an alert waits for its delay or for a summary, while the rule pages for others."""
+    waiting = (tracked for tracked in notice.alerts if tracked.is_firing and tracked.mute is None)
+    return notice.phase is Phase.NOTIFYING and not all(tracked.is_reported for tracked in waiting)

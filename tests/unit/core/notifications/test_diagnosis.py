@@ -15,7 +15,7 @@ from tests.support.critical_alarms import BEGAN, critical_alarm, grouped_under, 
 
 NOW = BEGAN + 900
 PAGE = {"to": ["chat"]}
-HOOK = {"notifier": "webhook"}
+HOOK = {"notifier": "slack"}
 
 
 def diagnosis(*rules, alarm=None, cause=None, notices=(), **options):
@@ -34,6 +34,7 @@ def notice(phase=Phase.NOTIFYING, **fields):
     ("rule", "expected"),
     [
         (PAGE | {"pattern": {"component": "web"}}, Diagnosis("no_rule")),
+        ({"notifier": "webhook"}, Diagnosis("feed", "r0")),
         (PAGE | {"on": ["ack"]}, Diagnosis("no_rule")),
         (PAGE | {"on": ["statedec"]}, Diagnosis("idle", "r0")),
         (PAGE | {"after": "1h"}, Diagnosis("young", "r0", until=BEGAN + 3600)),

@@ -8,6 +8,7 @@ from msgspec import structs
 from canopsis.core.alarms.alarm import Assignee, Maintenance, Mark, SnoozeMark, UnnotifiedMark
 from canopsis.core.notifications.notice import PRIVATE_RECEIVER, DeliveryResult, Notice, Page, Phase, Recipient
 from canopsis.core.notifications.problem_state import ProblemState, derive_problem_state, withhold_cause
+from canopsis.core.notifications.rule_targets import RuleTargets
 from tests.unit.core.notifications.test_pipeline import MONDAY, Desk, following, rule
 
 WINDOW = Maintenance("work", "maintenance", "", "bob", MONDAY + 600)
@@ -178,3 +179,10 @@ def test_an_off_hours_rule_with_its_own_notifier_is_not_shown_as_waiting(deliver
     recipients = [Recipient(name=PRIVATE_RECEIVER, delivered=delivered)]
     notice = Notice(id="a/hook", rule="hook", alarm_id="a", phase=Phase.HELD, since=MONDAY, recipients=recipients)
     assert derive_problem_state(desk.alarms["a"], None, [notice]).reason == reason
+
+
+def test_a_chat_room_does_not_stand_in_for_the_pager_beside_it():
+    desk = Desk(rule(after=0, to=["pager", "room"]))
+    desk.fail("pager")
+    desk.open()
+    assert summarise(desk, targets=RuleTargets(pagers={"pager"})) == ("not_notified", "unreached")
