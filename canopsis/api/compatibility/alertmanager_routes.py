@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from hashlib import blake2b
 from typing import Annotated, Any
 
 import msgspec
@@ -15,6 +16,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import bare
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.notifications.message_content import is_web_url
 from canopsis.core.parameters import flag, text
 
 resource = Resource("alertmanager", service="alertmanager", prefix="/api/v2", plain_errors=True)
@@ -47,7 +49,7 @@ class AlertStatus(msgspec.Struct):
 
 
 class Alert(msgspec.Struct):
-    """An open alarm in the format of an Alertmanager alert."""
+    """One firing alert of an open alarm, in the format of an Alertmanager alert."""
 
     fingerprint: str
     labels: dict[str, str]
@@ -108,26 +110,44 @@ def _matching_alerts(call: Call) -> Iterator[Alert]:
     wanted = [read(each) for each in query.filter or ()]
     if query.receiver and not Matcher("receiver", query.receiver, is_regex=True).test()(RECEIVER):
         return
-    for alarm in firing_alarms(call, wanted):
-        is_requested = query.silenced if alarm.snooze or alarm.maintenance else query.active
-        if is_requested:
-            yield _alert(alarm, call.now)
+    for alarm, singles in firing_alarms(call, wanted):
+        for single in singles:
+            is_requested = query.silenced if single.snooze or single.maintenance else query.active
+            if is_requested:
+                yield _alert(single, _fingerprint(alarm, single), call.now)
 
 
-def _alert(alarm: Alarm, now: float) -> Alert:
+def _fingerprint(alarm: Alarm, single: Alarm) -> str:
+    """Return the alarm's id for the alert that opened it, as earlier releases did, and a hash for any other."""
+    if not single.alerts:
+        return alarm.id
+    alert, first = single.alerts[0], alarm.alerts[0]
+    is_first = alert.fingerprint == first.fingerprint and first.connector in ("", alert.connector)
+    if is_first and alert.since <= alarm.created:
+        return alarm.id
+    return blake2b(f"{alarm.id} {alert.id}".encode(), digest_size=16).hexdigest()
+
+
+def _alert(alarm: Alarm, fingerprint: str, now: float) -> Alert:
+    """Convert an alarm that has at most one alert."""
+    alert = next(iter(alarm.alerts), None)
     annotations = {"summary": alarm.output, "description": alarm.long_output, "display_name": alarm.display_name}
+    if fingerprint != alarm.id:
+        annotations["alarm_id"] = alarm.id
+    if alert is not None and alert.count > 1:
+        annotations["merged_alerts"] = str(alert.count)
     if alarm.ack is not None:
         annotations["acknowledged_by"] = alarm.ack.author
     silenced = [alarm.maintenance.window] if alarm.maintenance is not None else []
     silenced += [snoozes.id_of(alarm.snooze)] if alarm.snooze is not None else []
     return Alert(
-        alarm.id,
+        fingerprint,
         labels_of(alarm),
         {name: value for name, value in annotations.items() if value},
-        time_text(alarm.created),
+        time_text(alarm.created if alert is None else alert.started),
         time_text(now + ENDS_IN),
         time_text(alarm.last_event),
-        "",
+        alert.url if alert is not None and is_web_url(alert.url) else "",
         [{"name": RECEIVER}],
         AlertStatus("suppressed" if silenced else "active", silenced),
     )

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Sequence
 from datetime import UTC, datetime
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -16,6 +16,7 @@ from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alerts import worst
 from canopsis.core.alarms.labels import SENT_LABELS, labels_by_name
+from canopsis.core.alarms.single_alert import split_by_alert
 from canopsis.core.facts import INFOS
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching import regex
@@ -221,14 +222,23 @@ def _condition(matcher: Matcher, field: str, prefix: str) -> object:
     return values[0] if len(values) == 1 else {"$in": values}
 
 
-def firing_alarms(call: Call, wanted: Sequence[Matcher]) -> Iterator[Alarm]:
-    """Yield the open, non-OK alarms that satisfy all label matchers. Raises InputError, StoreError."""
+class MatchingAlarm(NamedTuple):
+    """An alarm and its matching alerts. Each of those is an alarm of its own, as ``split_by_alert`` gives it."""
+
+    alarm: Alarm
+    singles: list[Alarm]
+
+
+def firing_alarms(call: Call, wanted: Sequence[Matcher]) -> Iterator[MatchingAlarm]:
+    """Yield the open alarms with a firing alert that satisfies all label matchers. Raises InputError, StoreError."""
     matches = patterns.compile(pattern_of(wanted))
     count, after = 0, ""
     while count < MAX_ALARMS:
         paging = Paging(0, _PAGE_SIZE, "created", call.weigh, after, call.scope)
         page = call.ask(alarms.listing, AlarmQuery(paging=paging))
-        yield from (alarm for alarm in msgspec.convert(page.data, list[Alarm]) if alarm.state and matches(alarm))
+        for alarm in msgspec.convert(page.data, list[Alarm]):
+            if singles := [single for single in split_by_alert(alarm) if single.state and matches(single)]:
+                yield MatchingAlarm(alarm, singles)
         if page.next is None:
             return
         count, after = count + len(page.data), str(page.next)

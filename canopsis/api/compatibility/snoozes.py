@@ -7,12 +7,13 @@ from hashlib import blake2b
 from typing import Any
 
 from canopsis.api.alarms.actions import event_of
-from canopsis.api.compatibility.label_matchers import Matcher, firing_alarms, one_of, time_text
+from canopsis.api.compatibility.label_matchers import Matcher, MatchingAlarm, firing_alarms, one_of, time_text
 from canopsis.api.compatibility.silence_windows import Silence, SilenceStatus
 from canopsis.api.events import intake as event_intake
 from canopsis.api.http.call import Call
 from canopsis.core.alarms.alarm import Alarm, SnoozeMark
 from canopsis.core.event_types import ACTIONS
+from canopsis.errors import RequestError
 
 
 def id_of(snooze: SnoozeMark) -> str:
@@ -27,10 +28,14 @@ def silences(call: Call, wanted: Sequence[Matcher] = ()) -> dict[str, Silence]:
     Raises InputError, StoreError.
     """
     found: dict[str, tuple[SnoozeMark, list[str]]] = {}
-    for alarm in firing_alarms(call, wanted):
-        if alarm.snooze is not None:
-            found.setdefault(id_of(alarm.snooze), (alarm.snooze, []))[1].append(alarm.entity_id)
+    for alarm, singles in firing_alarms(call, wanted):
+        for silence_id, snooze in _snoozes_of(singles).items():
+            found.setdefault(silence_id, (snooze, []))[1].append(alarm.entity_id)
     return {name: _silence(*each) for name, each in found.items()}
+
+
+def _snoozes_of(singles: Iterable[Alarm]) -> dict[str, SnoozeMark]:
+    return {id_of(single.snooze): single.snooze for single in singles if single.snooze is not None}
 
 
 def _silence(snooze: SnoozeMark, entity_ids: Sequence[str]) -> Silence:
@@ -41,16 +46,23 @@ def _silence(snooze: SnoozeMark, entity_ids: Sequence[str]) -> Silence:
 
 def alarms_of(call: Call, silence_id: str) -> list[Alarm]:
     """Return the snoozed alarms that belong to a silence id. Raises StoreError."""
-    return [
-        alarm for alarm in firing_alarms(call, ()) if alarm.snooze is not None and id_of(alarm.snooze) == silence_id
-    ]
+    return [alarm for alarm, singles in firing_alarms(call, ()) if silence_id in _snoozes_of(singles)]
 
 
-def begin(call: Call, alarms: Sequence[Alarm], message: str, until: float) -> str:
-    """Snooze alarms, replacing any existing snooze, and return the silence id. Raises RequestError (503)."""
+def begin(call: Call, alarms: Sequence[MatchingAlarm], message: str, until: float) -> str:
+    """Snooze the alerts, replacing any existing snooze, and return the silence id. Raises RequestError (400, 503)."""
     snooze = SnoozeMark(call.user, message, call.now, float(int(until)))
-    events = [_event("unsnooze", alarm, message, call) for alarm in alarms if alarm.snooze is not None]
-    events += [_event("snooze", alarm, message, call, duration=snooze.until - call.now) for alarm in alarms]
+    events = [_event("unsnooze", alarm, message, call) for alarm, singles in alarms if _snoozes_of(singles)]
+    duration = snooze.until - call.now
+    for alarm, singles in alarms:
+        if len(singles) >= len(alarm.alerts):
+            events.append(_event("snooze", alarm, message, call, duration=duration))
+            continue
+        for alert_id in (single.alerts[0].id for single in singles):
+            if not alert_id:
+                detail = f"a check of {alarm.display_name} has no key, so you can only silence that alarm as a whole"
+                raise RequestError(400, detail, {"field": "matchers"})
+            events.append(_event("snooze", alarm, message, call, duration=duration, alert_fingerprint=alert_id))
     event_intake.publish(events, call.backend)
     return id_of(snooze)
 

@@ -12,7 +12,7 @@ import pytest
 from canopsis.api.compatibility.label_matchers import Matcher, labels_of, pattern_of, read
 from canopsis.api.compatibility.snoozes import id_of
 from canopsis.api.maintenance import windows
-from canopsis.core.alarms.alarm import Alarm, SnoozeMark
+from canopsis.core.alarms.alarm import Alarm, Maintenance, SnoozeMark
 from canopsis.core.matching import pattern
 from canopsis.core.role import Role
 from canopsis.store import alarms
@@ -20,6 +20,7 @@ from canopsis.store.access.users import AuthKey, User
 from canopsis.store.alarms import AlarmQuery
 from canopsis.store.maintenance.windows import current
 from canopsis.store.mongo.query import Page
+from tests.support.critical_alarms import BEGAN, critical_alert
 from tests.unit.api.api_fakes import NOW, alarm, sha256
 
 
@@ -165,3 +166,32 @@ def test_matcher_pattern_selects_the_alarms_whose_labels_match(name):
 @pytest.mark.parametrize("text", ["rack=42", 'spare="true"', 'rack=~"41|42"'])
 def test_non_string_info_is_matched_by_its_label_text(text):
     assert list(filter(pattern.compile(pattern_of([read(text)])), LABELLED)) == [LABELLED[3]]
+
+
+@pytest.fixture
+def shared_alarm(api, three_alarms):  # noqa: ARG001 - for its users and windows
+    window = Maintenance("work", "maintenance", "", "ann", None)
+    alerts = [
+        critical_alert("disk", labels=("job=node",), maintenance=window),
+        critical_alert("lag", BEGAN + 60, state=1, labels=("job=sql",), url="https://prom.example/lag"),
+    ]
+    stored = complete_alarm("a", state=2, created=BEGAN, alerts=msgspec.to_builtins(alerts))
+    api.database.answers[alarms.listing] = lambda _query: Page(1, [stored])
+
+
+@pytest.mark.usefixtures("shared_alarm")
+def test_each_alert_is_listed_with_its_own_labels_start_and_silence(api):
+    disk, lag = api.get("/api/v2/alerts").json
+    assert (disk["fingerprint"], disk["labels"]["job"], disk["status"]["silencedBy"]) == ("a", "node", ["work"])
+    assert (lag["annotations"]["alarm_id"], lag["labels"]["severity"]) == ("a", "warning")
+    assert (lag["startsAt"], lag["generatorURL"]) == ("2040-01-02T08:01:00.000Z", "https://prom.example/lag")
+    assert api.get("/api/v2/alerts?filter=job%3Dsql").json == api.get("/api/v2/alerts?silenced=false").json == [lag]
+
+
+@pytest.mark.usefixtures("shared_alarm")
+def test_a_user_who_may_only_snooze_silences_only_the_matching_alert(api):
+    silence = SILENCE | {"matchers": [{"name": "job", "value": "sql"}]}
+    assert api.post("/api/v2/silences", silence, "bob").status_code == 200
+    assert [(event["event_type"], event["alert_fingerprint"]) for event in published_events(api)] == [
+        ("snooze", "probe/lag")
+    ]
