@@ -30,6 +30,8 @@ canopsis act ack K7QX-27AB --duration 4h           page again if it still fails 
 canopsis act snooze --component web1 --duration 4h --message 'until noon'
 canopsis act ack --in-state critical --not-acked --yes
 canopsis act ack --query 'team:network infos.site:paris unhandled:yes'
+canopsis act resolve K7QX-27AB                     for a tool that sends no recovery
+canopsis act resolve K7QX-27AB --alert-fingerprint zabbix/4711     one alert; see canopsis alarms --alerts
 canopsis act assign K7QX-27AB --assignee network
 canopsis act assocticket K7QX-27AB --ticket INC-4711
 canopsis act ack K7QX-27AB --with-followers        a cause and the alarms grouped under it

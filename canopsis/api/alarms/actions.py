@@ -17,6 +17,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.event_types import ACTIONS
 from canopsis.core.event_types.declaration import EventType, Objection
 from canopsis.core.events.fields import EVENT_ID, EVENT_IDS
@@ -217,6 +218,12 @@ def reason_to_reject(
         return "no alarm is its own cause"
     if cause is not None and cause.cause is not None and cause.cause.alarm_id == alarm.id:
         return f"{cause.display_name} follows it; use lead on {cause.display_name} to swap them"
+    if key := (fields or {}).get("alert_fingerprint"):
+        alert_ids = [alert.id for alert in firing_alerts(alarm) if key in (alert.id, alert.fingerprint)]
+        if not alert_ids:
+            return f"it has no firing alert {key!r}; canopsis alarms --alerts lists the keys"
+        if len(alert_ids) > 1 and key not in alert_ids:
+            return f"several sources use the key {key!r}; give one of {', '.join(alert_ids)}"
     if action.overrides is not None and action.overrides(alarm, fields or {}):
         return ""
     return action.objection(alarm) if action.objection is not None else ""

@@ -41,6 +41,7 @@ const KNOWN = [
   { name: "page", label: "Page somebody else", key: "" },
   { name: "assocticket", label: "Ticket", key: "t" },
   { name: "send", label: "Make a ticket", key: "" },
+  { name: "resolve", label: "Resolve", key: "" },
   { name: "cancel", label: "Cancel alarm", key: "d", undo: "uncancel" },
   { name: "changestate", label: "Change state", key: "" },
   { name: "declareticket", label: "Declare ticket", key: "" },
@@ -84,8 +85,9 @@ export async function act(action, rows, asks = false) {
   if (action.name === "lead") return void (await Promise.all(rows.map(lead)).catch(complain));
   if (action.name === "send") return makeTicket(/** @type {Row} */ (rows[0])).catch(complain);
   if (PASSING_ON.includes(action.name)) return askToPassOn(action, rows);
+  if (action.name === "resolve") return askToResolve(action, about, (parameters) => begin(action, rows, parameters));
   if (action.name === "group") return askCause(about, rows, (others, parameters) => begin(action, others, parameters));
-  const { event_id: _, with_followers: __, message, ...own } = action.operation.body?.properties ?? {};
+  const { event_id: _, with_followers: __, alert_fingerprint: ___, message, ...own } = action.operation.body?.properties ?? {};
   const { until_ok: untilOk, keep_if_worse: keepIfWorse, ...others } = own;
   const isAck = action.name === "ack";
   if (isAck) delete others.duration;
@@ -101,6 +103,22 @@ export async function act(action, rows, asks = false) {
     return;
   }
   ask(about, { ...action.operation.body, properties }, send, { button: action.label });
+}
+
+/**
+ * Acknowledges or resolves one alert of an alarm.
+ * @param {Action} action @param {Row} row @param {{id: string, output: string}} alert
+ */
+export function actOnAlert(action, row, alert) {
+  const send = (/** @type {Record<string, any>} */ parameters) => start(action, [row], { alarm_ids: [row._id], parameters: { ...parameters, alert_fingerprint: alert.id } });
+  if (action.name === "resolve") askToResolve(action, t("Resolve: {text}", { text: alert.output }), send);
+  else send({}).catch(complain);
+}
+
+/** @param {Action} action @param {string} heading @param {(parameters: Record<string, any>) => Promise<void>} send */
+function askToResolve(action, heading, send) {
+  const warning = () => t("This cannot be undone. If the source reports the problem again, it is new and pages again.");
+  ask(heading, { type: "object", properties: { message: action.operation?.body?.properties?.message }, "x-summary": warning }, send, { button: action.label });
 }
 
 /** @param {Action} action @param {Row[]} rows */
@@ -133,7 +151,7 @@ async function begin(action, rows, parameters) {
 /** @param {Action} action @param {Row[]} rows those that the reader knows of @param {Record<string, any>} body */
 async function start(action, rows, body) {
   const [task] = (await post(MANY, { action: action.name, ...body })).data;
-  watch(action, task).then((ended) => report(action, rows, task.alarm_ids ?? body.alarm_ids, ended), complain);
+  watch(action, task).then((ended) => report(action, rows, task.alarm_ids ?? body.alarm_ids, ended, body.parameters?.alert_fingerprint), complain);
 }
 
 /**
@@ -149,8 +167,8 @@ async function watch(action, task) {
   return task;
 }
 
-/** @param {Action} action @param {Row[]} rows @param {string[]} ids of all alarms of the task @param {any} task */
-function report(action, rows, ids, task) {
+/** @param {Action} action @param {Row[]} rows @param {string[]} ids of all alarms of the task @param {any} task @param {string} [alertId] */
+function report(action, rows, ids, task, alertId) {
   const failed = new Map(task.failures.map((/** @type {any} */ each) => [each.alarm_id, each.reason]));
   const back = actions().find((each) => each.name === action.undo);
   const done = ids.filter((id) => !failed.has(id));
@@ -159,7 +177,7 @@ function report(action, rows, ids, task) {
     text,
     bad: task.failed > 0,
     details: rows.filter((each) => failed.has(each._id)).slice(0, NAMED).map((each) => `${each.component} ${each.resource ?? ""}: ${failed.get(each._id)}`),
-    undo: back && done.length ? () => void start(back, rows, { alarm_ids: done }).catch(complain) : undefined,
+    undo: back && done.length ? () => void start(back, rows, { alarm_ids: done, parameters: { alert_fingerprint: alertId } }).catch(complain) : undefined,
   });
 }
 

@@ -16,6 +16,7 @@ import { Metrics } from "../ui/metrics.js";
 import { ProblemState } from "../why/problem_state.js";
 import { useExplanation, Why } from "../why/section.js";
 import { act, actions, isMissing } from "./actions.js";
+import { Alerts } from "./alerts.js";
 import { HiddenCause } from "./causes/hidden_cause.js";
 import { InDetails } from "./causes/parts.js";
 import { asItFailed, marks } from "./columns.js";
@@ -78,6 +79,7 @@ function Known({ alarm }) {
     <${Explained} alarm=${alarm} />
     ${alarm.open && alarm.ack && alarm.ack_until_ok && html`<p class="explained">${t("Acknowledged until it is OK, even if the state gets worse.")}</p>`}
     ${alarm.open && alarm.ack && alarm.ack_expires && html`<p class="explained">${t("The acknowledgement expires: {time}.", { time: brief(alarm.ack_expires) })}</p>`}
+    <${Alerts} alarm=${alarm} explanation=${explanation} />
     <${AlarmRunbooks} alarm=${alarm} />
     <${RecentChanges} alarm=${alarm} />
     <${Affected} subject=${alarm} />
@@ -101,8 +103,9 @@ function Buttons({ alarm }) {
   // Followers may have come since an action on their cause.
   const again = Boolean(alarm.followers);
   const ackedWithCause = Boolean(alarm.with_cause?.includes("ack"));
+  const hasMark = (/** @type {string} */ kind) => Boolean(alarm[kind] || alarm.alerts?.some((/** @type {any} */ alert) => alert.marks?.some((/** @type {any} */ mark) => mark.kind === kind)));
   const makesSense = (/** @type {string} */ name) => ({
-    ack: !alarm.ack || again || ackedWithCause || alarm.paged_at >= alarm.ack.t, ackremove: !!alarm.ack, snooze: !alarm.snooze || again, unsnooze: !!alarm.snooze, cancel: !alarm.cancel || again, uncancel: !!alarm.cancel,
+    ack: !alarm.ack || again || ackedWithCause || alarm.paged_at >= alarm.ack.t, ackremove: hasMark("ack"), snooze: !alarm.snooze || again, unsnooze: hasMark("snooze"), cancel: !alarm.cancel || again, uncancel: hasMark("cancel"),
     unassign: !!alarm.assignee,
   })[name] ?? true;
   const all = actions().filter((each) => !OF_FOLLOWERS.includes(each.name));
@@ -140,7 +143,7 @@ const isMark = ({ type, value }) => type.startsWith("status") && MARKED.includes
  * Tells whether a step has a line of its own, whatever else its event did.
  * @param {Step} step
  */
-const standsAlone = (step) => isMark(step) || ENDINGS.includes(step.type) || [...PLANNED, "activate", "resume"].includes(step.type);
+const standsAlone = (step) => isMark(step) || ENDINGS.includes(step.type) || [...PLANNED, "activate", "resume", "newalert", "alertend", "resolve"].includes(step.type);
 
 /** @param {Step[]} steps */
 function grouped(steps) {

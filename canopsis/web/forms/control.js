@@ -24,6 +24,7 @@ const STEPS = [
   { name: "snooze", label: "snoozed" },
   { name: "ackremove", label: "acknowledgement removed" },
   { name: "alertsend", label: "alert ended" },
+  { name: "alertend", label: "alert ended" },
   { name: "newalert", label: "new alert" },
   { name: "assign", label: "assigned" },
   { name: "unassign", label: "assignment removed" },

@@ -106,12 +106,15 @@ ACTIONS = {
     "snooze": {},
     "unsnooze": {"snooze": MARK | {"until": 9.0}},
     "declareticket": {},
+    "resolve": {},
 }
 
 
 OWN = {
-    "ack": {"until_ok": False, "duration": 0.0},
-    "snooze": {"duration": 300.0, "keep_if_worse": False},
+    "ack": {"until_ok": False, "duration": 0.0, "alert_fingerprint": ""},
+    "ackremove": {"alert_fingerprint": ""},
+    "resolve": {"alert_fingerprint": ""},
+    "snooze": {"duration": 300.0, "keep_if_worse": False, "alert_fingerprint": ""},
     "declareticket": {"ticket": "", "ticket_system": "", "ticket_url": ""},
 }
 """What an action has beside, when nothing is given."""
@@ -176,6 +179,15 @@ def test_invalid_action_field_is_named_in_the_400_response(api, path, body, fiel
 def test_action_cannot_be_attributed_to_another_user(api):
     api.database.documents["a1"] = alarm()
     assert api.post("/api/v1/alarms/a1/ack", {"writer": "ann"}, "operator").json["field"] == "writer"
+
+
+@pytest.mark.parametrize(("key", "status"), [("zabbix/7", 202), ("8", 202), ("7", 409), ("9", 409)])
+def test_resolving_one_alert_needs_an_operator_and_a_key_that_names_exactly_one(api, key, status):
+    sources = [("zabbix", "7"), ("kuma", "7"), ("kuma", "8")]
+    alerts = [{"connector": connector, "fingerprint": number, "state": 2} for connector, number in sources]
+    api.database.documents["a1"] = alarm(alerts=alerts)
+    assert api.post("/api/v1/alarms/a1/resolve", {"alert_fingerprint": key}, "reader").status_code == 403
+    assert api.post("/api/v1/alarms/a1/resolve", {"alert_fingerprint": key}, "operator").status_code == status
 
 
 def test_an_ack_needs_no_body(api):

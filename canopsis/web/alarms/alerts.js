@@ -1,0 +1,92 @@
+/** The firing alerts in an alarm's details. */
+import { html, useState } from "../base/html.js";
+import { brief, exact, number, t } from "../base/text.js";
+import { personName } from "../on_call/directory.js";
+import { State } from "../ui/format.js";
+import { ProblemState } from "../why/problem_state.js";
+import { actions, actOnAlert } from "./actions.js";
+
+/** @typedef {Record<string, any>} Alert */
+/** @typedef {import("./list.js").Row} Alarm */
+
+const FIRST_SHOWN = 5;
+/** The rank of the states OK, warning, critical and unknown. */
+const SEVERITIES = [0, 1, 3, 2];
+const MARK_REASONS = { cancel: "cancelled", ack: "acknowledged", snooze: "snoozed" };
+
+/** @param {{alarm: Alarm, explanation: Record<string, any> | null}} props */
+export function Alerts({ alarm, explanation }) {
+  const [showsAll, setShowsAll] = useState(false);
+  /** @type {Alert[]} */
+  const alerts = alarm.open ? [...(alarm.alerts ?? [])] : [];
+  if (!alerts.length) return null;
+  alerts.sort((one, other) => (SEVERITIES[other.state] ?? 0) - (SEVERITIES[one.state] ?? 0));
+  const total = alerts.reduce((sum, alert) => sum + countOf(alert), 0);
+  const shown = showsAll ? alerts : alerts.slice(0, FIRST_SHOWN);
+  const items = shown.map((alert) => {
+    // Releases up to 1.1.0 stored the connector only on the alarm.
+    const id = alert.fingerprint && `${alert.connector ?? alarm.connector}/${alert.fingerprint}`;
+    const paging = explanation?.alerts.find((/** @type {Alert} */ listed) => listed.id === id);
+    return html`<${AlertItem} key=${id} id=${id} alarm=${alarm} alert=${alert} paging=${paging} />`;
+  });
+  return html`<section class="firing-alerts" aria-label=${t("Firing alerts")}>
+    <h3>${t("Firing alerts")} <small>${number(total)}</small></h3>
+    <ul>${items}</ul>
+    ${shown.length < alerts.length && html`<button class="more" onClick=${() => setShowsAll(true)}>${t("Show all alerts")}</button>`}
+  </section>`;
+}
+
+/** @param {Alert} alert @returns {number} */
+const countOf = (alert) => alert.overflow?.keys.length ?? 1;
+
+/** @param {{id: string, alarm: Alarm, alert: Alert, paging: Record<string, any> | undefined}} props */
+function AlertItem({ id, alarm, alert, paging }) {
+  const started = alert.started ?? alarm.created;
+  const isOneOfSeveral = alarm.alerts.length > 1;
+  const state = paging?.problem_state ?? muteOf(alert);
+  const pagedEarlier = (paging?.paged ?? []).filter((/** @type {string} */ name) => !state?.reached?.includes(name));
+  const names = pagedEarlier.map(personName).join(", ");
+  const facts = [alert.priority, alert.team, alert.connector_name || alert.connector].filter(Boolean);
+  return html`<li>
+    <p><${State} state=${alert.state} /> <b>${alert.output}</b>
+      ${countOf(alert) > 1 && ` ${t("and {number} more", { number: number(countOf(alert) - 1) })}`}</p>
+    <p><small><time title=${exact(started)}>${t("Started: {time}", { time: brief(started) })}</time>${facts.map((fact) => ` · ${fact}`)}</small>
+      ${/^https?:\/\//i.test(alert.url ?? "") && html` <a href=${alert.url} target="_blank" rel="noopener noreferrer">${t("Open in the source")}</a>`}</p>
+    <p class="labels">${labelsOf(alert).map((label) => html`<span class="tag">${label}</span>`)}</p>
+    ${isOneOfSeveral && html`<${ProblemState} found=${state} />`}
+    ${names && html`<p><small>${t("Paged earlier: {names}", { names })}</small></p>`}
+    ${isOneOfSeveral && id && html`<${AlertActions} id=${id} alarm=${alarm} alert=${alert} />`}
+  </li>`;
+}
+
+/** @param {Alert} alert @returns {string[]} */
+function labelsOf({ labels, tags, overflow }) {
+  if (overflow) return overflow.common_labels.length ? overflow.common_labels : overflow.common_tags;
+  return labels ?? tags ?? [];
+}
+
+/**
+ * Returns an alert's own mute, for users who may not read who was notified.
+ * @param {Alert} alert
+ */
+function muteOf({ maintenance, marks = [], pending_until: pendingUntil }) {
+  if (maintenance) return { state: "muted", reason: "maintenance", detail: maintenance.window, until: maintenance.until };
+  /** @type {{kind: keyof typeof MARK_REASONS, author: string, until?: number} | undefined} */
+  const mark = marks[0];
+  if (mark) return { state: "muted", reason: MARK_REASONS[mark.kind], detail: mark.author, until: mark.until };
+  return pendingUntil ? { state: "muted", reason: "pending", until: pendingUntil } : null;
+}
+
+/** @param {{id: string, alarm: Alarm, alert: Alert}} props */
+function AlertActions({ id, alarm, alert }) {
+  const isAcknowledged = alarm.ack || alert.marks?.some((/** @type {Alert} */ mark) => mark.kind === "ack");
+  /** @type {Record<string, string>} */
+  const labels = { ...(!isAcknowledged && { ack: t("Acknowledge this alert") }), resolve: t("Resolve this alert") };
+  const buttons = actions()
+    .filter((action) => action.name in labels)
+    .map((action) => {
+      const start = () => actOnAlert(action, alarm, { id, output: alert.output ?? id });
+      return html`<button key=${action.name} onClick=${start}>${labels[action.name]}</button>`;
+    });
+  return buttons.length > 0 && html`<div class="actions">${buttons}</div>`;
+}
