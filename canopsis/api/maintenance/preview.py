@@ -42,7 +42,7 @@ class NameSample(msgspec.Struct):
 
 
 class CoveredAlarm(msgspec.Struct, kw_only=True):
-    """An open alarm that the maintenance window would cover."""
+    """An open alarm that the maintenance window would cover, with the state and text of its worst covered alert."""
 
     id: str = msgspec.field(name="_id")
     component: str

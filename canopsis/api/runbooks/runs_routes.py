@@ -16,6 +16,7 @@ from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many, one
 from canopsis.api.runbooks.step_html import add_step_html, render_markdown
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.runbooks import transitions
 from canopsis.core.runbooks.run import Run, RunStep, copy_steps, new_run, run_id
@@ -99,7 +100,7 @@ def _find_matching(call: Call, alarm: Alarm) -> dict[str, Runbook]:
     if not alarm.open:
         return {}
     runbooks = call.site.rules.current(KIND, call, fresh=True)
-    return {each.rule.id: each.rule for each in runbooks.matching(snapshot_alert(alarm), call.now)}
+    return {each.rule.id: each.rule for each in runbooks.matching_any(subjects_of(snapshot_alert(alarm)), call.now)}
 
 
 def _describe(alarm: Alarm, runbook: Runbook | None, its_runs: Sequence[Run]) -> AlarmRunbook:

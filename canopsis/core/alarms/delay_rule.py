@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, NamedTuple
 
-from canopsis.core.alarms.fields import ALARM_PATHS
+from canopsis.core.alarms.fields import ALERT_PATHS
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.rules.table import Tables
@@ -44,7 +44,7 @@ KIND: RuleKind[DelayRule, Delays] = RuleKind(
     noun="delay rule",
     columns=("problem_delay", "resolve_delay"),
     uses_tables=False,
-    pattern_fields={"pattern": ALARM_PATHS},
+    pattern_fields={"pattern": ALERT_PATHS},
 )
 
 

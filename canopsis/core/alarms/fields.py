@@ -6,3 +6,6 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.rules.unknown_fields import field_paths
 
 ALARM_PATHS = field_paths(Alarm)
+
+ALERT_PATHS = ALARM_PATHS | {"priority"}
+"""The same for the rules that judge each alert by its own fields."""

@@ -27,10 +27,10 @@ _AlertBody = defstruct(
     "_AlertBody", ["kind", "alarm_id", "event_id", "event_type", "timestamp", *_PUBLISHED_FIELDS, "steps"]
 )
 
-PUBLISHED_PATHS = frozenset(_AlertBody.__struct_fields__).union(
+PUBLISHED_PATHS = frozenset((*_AlertBody.__struct_fields__, "priority", "alert_labels", "entity_tags")).union(
     path for path in ALARM_PATHS if path.partition(".")[0] in _AlertBody.__struct_fields__
 )
-"""The fields of these messages that the conditions of rules can name."""
+"""The fields of these messages, and of their alerts, that the conditions of rules can name."""
 
 
 def alert_body(change: Change, event: Event) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from msgspec import Meta
 
 from canopsis.core.alarms.alarm import Alarm, Alert, Maintenance, Mark
 from canopsis.core.alarms.alerts import subjects_of_alert
-from canopsis.core.alarms.fields import ALARM_PATHS
+from canopsis.core.alarms.fields import ALERT_PATHS
 from canopsis.core.entities.entity import business_service_entity
 from canopsis.core.facts import BUSINESS_SERVICES
 from canopsis.core.matching.pattern import fields_in
@@ -118,7 +118,7 @@ KIND: RuleKind[MaintenanceWindow, None] = RuleKind(
     filled=("start", "requested_by", "comments", "matchers"),
     expires=True,
     uses_tables=False,
-    pattern_fields={"pattern": ALARM_PATHS},
+    pattern_fields={"pattern": ALERT_PATHS},
 )
 
 Windows = RuleSet[MaintenanceWindow, None]
@@ -156,10 +156,13 @@ def find_alert_window(windows: Windows, alarm: Mapping[str, Any], alert: Alert, 
     """Return the maintenance that covers one alert of an alarm, judged by the alert's own fields."""
     if not windows.rules:
         return None
+    return shared_window([find_covering_window(windows, subject, now) for subject in window_subjects(alarm, alert)])
+
+
+def window_subjects(alarm: Mapping[str, Any], alert: Alert) -> list[dict[str, Any]]:
+    """Return what a window must match, all of it, to cover one alert."""
     teams = {"team": list(filter(None, (alert.team, alarm.get("team")))) or None}
-    return shared_window(
-        [find_covering_window(windows, subject | teams, now) for subject in subjects_of_alert(alarm, alert)]
-    )
+    return [subject | teams for subject in subjects_of_alert(alarm, alert)]
 
 
 def shared_window(of_alerts: Sequence[Maintenance | None]) -> Maintenance | None:

@@ -83,10 +83,10 @@ class RuleSet(Generic[R, A]):
             if self.rules[place].matches(subject):
                 yield self.rules[place]
 
-    def matching_any(self, subjects: Iterable[object]) -> list[LoadedRule[R, A]]:
-        """Return the rules that match one of ``subjects``, in order, even those whose schedule is not active now."""
+    def matching_any(self, subjects: Iterable[object], now: float | None = None) -> list[LoadedRule[R, A]]:
+        """Return the rules that match one of ``subjects``, in order. With ``now``, only those that are active then."""
         places = {rule.place for subject in subjects for rule in self.matching_ever(subject)}
-        return [self.rules[place] for place in sorted(places)]
+        return [self.rules[place] for place in sorted(places) if now is None or self.rules[place].is_active(now)]
 
 
 def build_rule_set(

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from canopsis.core.alarms.alarm import SYSTEM, TEST_TAG
+from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.runbooks import transitions
 from canopsis.core.runbooks.automation import Automation
 from canopsis.core.runbooks.job import SavedJob, check_host
@@ -39,7 +40,7 @@ def find_automatic_runbooks(alert: Alert, runbooks: Runbooks, *, automation: Aut
     if automation.stopped or _check_alarm(alert) or TEST_TAG in alert["tags"]:
         return []
     found = []
-    for each in runbooks.matching(alert, now):
+    for each in runbooks.matching_any(_unmuted_subjects(alert), now):
         arming = automation.runbooks.get(each.rule.id)
         is_automatic = each.rule.automatic is not None and automation.mode_of(each.rule.id) != "suspended"
         # An alarm takes its time from its event, which many sources give in whole seconds.
@@ -91,9 +92,13 @@ def check_launch(
         return _check_blocking_fields(alert)
     if reason := _check_alarm(alert):
         return reason
-    if not any(each.rule.id == run.runbook for each in runbooks.matching(alert, now)):
+    if not any(each.rule.id == run.runbook for each in runbooks.matching_any(_unmuted_subjects(alert), now)):
         return "The runbook no longer matches the alarm."
     return _check_limits(run, [each for each in related if each.id != run.id], now)
+
+
+def _unmuted_subjects(alert: Alert) -> list[Alert]:
+    return [subject for subject in subjects_of(alert) if not _check_blocking_fields(subject)]
 
 
 def _check_alarm(alert: Alert) -> str:

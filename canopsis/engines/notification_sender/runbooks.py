@@ -7,6 +7,7 @@ from collections.abc import Collection
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.rounds import RoundResult
 from canopsis.core.rules.rule_set import RuleSet
@@ -68,7 +69,9 @@ class RoundRunbooks:
             alarm = result.alarms[result.notices[message.notice_id].alarm_id]
             if not alarm.open or not alarm.state:
                 continue
-            names = tuple(each.rule.title for each in self._runbooks.matching(snapshot_alert(alarm), now))
+            names = tuple(
+                each.rule.title for each in self._runbooks.matching_any(subjects_of(snapshot_alert(alarm)), now)
+            )
             repair, output = describe_repair(self._runs.get(alarm.id, ()))
             message.context = structs.replace(
                 message.context, runbooks=names[:MAX_NAMED_RUNBOOKS], repair=repair, repair_output=output

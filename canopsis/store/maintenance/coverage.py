@@ -14,10 +14,12 @@ import msgspec
 import pymongo
 from pymongo.errors import PyMongoError
 
-from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alarm import Alarm, Alert
+from canopsis.core.alarms.alerts import SUBJECT_FIELDS, firing_alerts, worst
 from canopsis.core.entities.entity import id_of
 from canopsis.core.entities.scope import Scope
 from canopsis.core.facts import BUSINESS_SERVICES, FACTS, INFOS, host_of, subject_of
+from canopsis.core.maintenance.maintenance_window import window_subjects
 from canopsis.core.matching import pattern as patterns
 from canopsis.core.matching.pattern import Matcher
 from canopsis.core.status import STATES
@@ -72,13 +74,16 @@ def find_covered(
     ``host_checks`` match the alarms of services, such as a ping, whose failure means that their host is down.
     """
     found, states = Coverage(), {}
+    of_alerts: dict[str, Document] = {}
     until = monotonic() + seconds
     with store_errors("reading what a window covers"):
         try:
-            for alarm in _alarms(db, pattern, until):
+            for alarm, alert in _alarms(db, pattern, until):
                 if scope is None or scope.holds(alarm.entity_id):
                     found.entities.add(alarm.entity_id)
-                    states[alarm.id] = alarm.state, alarm.entity_id
+                    states[alarm.id] = (alert or alarm).state, alarm.entity_id
+                    if alert is not None:
+                        of_alerts[alarm.id] = {"state": alert.state, "output": alert.output}
             found.entities.update(
                 each for each in matching_entities(db, pattern, until) if scope is None or scope.holds(each)
             )
@@ -90,7 +95,8 @@ def find_covered(
             found.exact = False
         found.states.update(state for state, _ in states.values())
         first = nsmallest(MAX_ALARMS_SHOWN, states, key=lambda each: _severity_key(*states[each]))
-        shown = db[alarms.COLLECTION].find({"_id": {"$in": first}}, _SHOWN)
+        stored = db[alarms.COLLECTION].find({"_id": {"$in": first}}, _SHOWN)
+        shown = (document | of_alerts.get(document["_id"], {}) for document in stored)
         found.worst = sorted(shown, key=lambda each: first.index(each["_id"]))
     return found
 
@@ -143,13 +149,20 @@ def unknown_ids(db: Store, entity_ids: Sequence[str]) -> list[str]:
     return [each for each in dict.fromkeys(entity_ids) if each not in there]
 
 
-def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[Alarm]:
-    """Yield the matching open alarms. They are matched as ``Alarm`` structs with defaults, as in the engine."""
+def _alarms(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[tuple[Alarm, Alert | None]]:
+    """Yield the open alarms that match as in the engine. If only some alerts do, also yield the worst of those."""
     matches = patterns.compile(pattern)
     fields = {name.partition(".")[0] for name in _tested_fields(pattern)} & set(Alarm.__struct_fields__)
-    wanted = build_prefilter(pattern, alarms.stored_field)
-    for batch in _batches(db, alarms.COLLECTION, {"open": True} | wanted, {*_NEEDED, *fields}, until):
-        yield from filter(matches, msgspec.convert(batch, list[Alarm]))
+    wanted = alarms.build_alarm_prefilter(dict(pattern))
+    for batch in _batches(db, alarms.COLLECTION, {"open": True} | wanted, {*_NEEDED, *SUBJECT_FIELDS, *fields}, until):
+        for alarm in msgspec.convert(batch, list[Alarm]):
+            if alarm.alerts:
+                values = msgspec.structs.asdict(alarm)
+                covered = [alert for alert in firing_alerts(alarm) if all(map(matches, window_subjects(values, alert)))]
+                if covered:
+                    yield alarm, worst(covered) if len(covered) < len(alarm.alerts) else None
+            elif matches(alarm):
+                yield alarm, None
 
 
 def matching_entities(db: Store, pattern: Mapping[str, Any], until: float) -> Iterator[str]:

@@ -15,15 +15,18 @@ const NOTIFIERS = "/api/v1/notifiers";
 const TEXT = { type: "string" };
 const FACTS = { team: TEXT, owner: TEXT, parents: { type: "array" } };
 /** What the engine keeps on an alarm for itself. */
-const INTERNAL = ["rev", "wake_at", "entity_tags", "alert_labels", "resolve_delay", "older", "written_by", "_id", "source_type", "with_cause", "paged_at", "needs", "worst_state", "worst_output"];
+const INTERNAL = ["rev", "wake_at", "entity_tags", "alert_labels", "snoozed_alerts", "resolve_delay", "older", "written_by", "_id", "source_type", "with_cause", "paged_at", "needs", "worst_state", "worst_output"];
 
 const ofAlarm = () => operation("GET", "/api/v1/alarms")?.answer?.properties;
+const ofAlert = () => ({ ...ofAlarm(), priority: TEXT });
 const ofEntity = () => ({ component: TEXT, resource: TEXT, tags: { type: "array" }, connector: TEXT, connector_name: TEXT, entity_id: TEXT });
 /** Whose fields the conditions of rules name, by the path of the rules. Any other path that ends in `-rules` matches alarms. */
 const SUBJECTS = {
   "/api/v1/event-filters": () => component("Event").properties,
-  "/api/v1/maintenance-windows": ofAlarm,
-  "/api/v1/runbooks": ofAlarm,
+  "/api/v1/maintenance-windows": ofAlert,
+  "/api/v1/notification-rules": ofAlert,
+  "/api/v1/delay-rules": ofAlert,
+  "/api/v1/runbooks": ofAlert,
   "/api/v1/silence-rules": ofEntity,
 };
 /** What people look for first. */

@@ -411,3 +411,12 @@ def test_a_dry_run_judges_each_alert_by_its_own_fields(paged):
     )
     assert [(finding["t"], finding["detail"]) for finding in team["plan"]] == [(due_at, "ann@example.org")]
     assert team["subject"].endswith(": slow")
+
+
+@pytest.mark.parametrize(
+    ("pattern", "covered"), [({"state": 1, "team": "dba"}, [(1, "slow")]), ({"priority": "P1", "team": "dba"}, [])]
+)
+def test_the_preview_of_a_window_shows_the_alert_that_it_would_cover(paged, pattern, covered):
+    paged.check(1, alert_fingerprint="slow", output="slow", alert_team="dba")
+    (preview,) = paged.web.data("POST", "/maintenance-windows/preview", {"type": "pause", "pattern": pattern})
+    assert [(alarm["state"], alarm["output"]) for alarm in preview["alarms"]["items"]] == covered

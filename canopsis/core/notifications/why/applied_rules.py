@@ -86,8 +86,7 @@ def _past_and_matching_rules(alarm: Alarm, rules: TimingRules, now: float) -> It
             yield AppliedRule(maintenance_window.KIND.name, step.message.partition(": ")[0], "ended")
     # An alarm does not record which rule delays it. It is the first matching rule that has a problem delay.
     until = alarm.pending_until
-    delays = rules.delays.matching_any(subjects_of(structs.asdict(alarm)))
-    for each in (delay for delay in delays if delay.is_active(now)):
+    for each in rules.delays.matching_any(subjects_of(structs.asdict(alarm)), now):
         delayed_until, until = (None, until) if each.act.problem is None else (until, None)
         yield AppliedRule(
             delay_rule.KIND.name, each.rule.id, "matches" if delayed_until is None else "marks", delayed_until

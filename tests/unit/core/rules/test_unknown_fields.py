@@ -43,6 +43,7 @@ def test_the_fields_of_an_alarm_get_no_warning(kind):
 
 
 def test_each_kind_of_rule_is_judged_by_the_fields_that_it_sees():
+    assert [kind for kind in ON_ALARMS if warnings_of({"priority": "P1"}, kind)] == ["flapping-rule", "grouping-rule"]
     assert warnings_of({"events_count": 3})
     assert not warnings_of({"events_count": 3}, "delay-rule")
     assert not warnings_of({"anything": 3}, "event-filter")

@@ -169,6 +169,15 @@ def test_no_job_starts_by_itself_for_a_muted_handled_or_grouped_alarm(field):
     assert refusal(launch(planned(), "succeeded"), alert)
 
 
+@pytest.mark.parametrize(("muted_state", "starts"), [(1, True), (2, False)])
+def test_a_job_starts_by_itself_only_for_a_matching_alert_that_is_not_muted(muted_state, starts):
+    alerts = [{"fingerprint": str(state), "connector": "probe", "state": state} for state in (1, 2)]
+    alerts[muted_state - 1]["pending_until"] = NOW + 60
+    assert (
+        bool(guards.find_automatic_runbooks(ALERT | {"alerts": alerts}, RUNBOOKS, automation=ARMED, now=NOW)) == starts
+    )
+
+
 def test_a_launch_needs_the_switch_the_arming_and_a_matching_alarm():
     assert refusal(planned()) == ""
     assert "stopped" in refusal(planned(), automation=STOPPED)
