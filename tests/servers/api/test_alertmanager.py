@@ -34,9 +34,12 @@ class Alertmanager(Server):
 
     receiver: str = field(kw_only=True)
 
+    def configuration(self) -> str:
+        return _CONFIGURATION.format(receiver=self.receiver)
+
     def command(self) -> list[str]:
         configuration = self.folder / "alertmanager.yml"
-        configuration.write_text(_CONFIGURATION.format(receiver=self.receiver))
+        configuration.write_text(self.configuration())
         program = locate("alertmanager", "bin/alertmanager")
         facts = {"config.file": configuration, "storage.path": self.folder / "data", "cluster.listen-address": ""}
         facts["web.listen-address"] = f"{HOST}:{self.port}"

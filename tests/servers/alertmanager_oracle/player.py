@@ -1,0 +1,160 @@
+"""Plays episodes in real time to two Alertmanagers and a site, whose routes and rules are equal."""
+
+import json
+import time
+from collections import defaultdict
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from http.client import HTTPConnection
+
+from tests.servers.alertmanager_oracle.generator import NAMESPACES, SENDERS, SILENCES, TEAMS
+from tests.support.servers import HOST
+from tests.support.web import key_of
+
+REPEAT, LIFETIME = 60, 240
+"""The default seconds between the repeats of Prometheus, and for which each is valid."""
+
+LABEL_ROUTES = (
+    {f"team-{team}": {"team": team} for team in TEAMS}
+    | {f"severity-{severity}": {"severity": severity} for severity in ("critical", "warning")}
+    | {f"namespace-{namespace}": {"namespace": namespace, "severity": "critical"} for namespace in NAMESPACES}
+)
+ON_CALL_ROUTES = {f"oncall-{team}": {"team": team, "severity": "page"} for team in TEAMS}
+"""In Canopsis, these are a single rule for ``alarm:team``."""
+
+ROUTES = LABEL_ROUTES | ON_CALL_ROUTES
+
+
+def call(port, method, path, body=None):
+    connection = HTTPConnection(HOST, port, timeout=60)
+    headers = {"Content-Type": "application/json", "Authorization": f"Bearer {key_of('admin')}"}
+    try:
+        connection.request(method, path, json.dumps(body), headers)
+        response = connection.getresponse()
+        return response.status, response.read()
+    finally:
+        connection.close()
+
+
+def call_successfully(port, method, path, body=None):
+    status, content = call(port, method, path, body)
+    assert status < 300, (path, content)
+
+
+def alertmanager_configuration(web_port, inbox_url=None):
+    """Return routes that forward to Canopsis and, with ``inbox_url``, those that notify each receiver."""
+    targets = [(name, labels, f"{inbox_url}/{name}") for name, labels in ROUTES.items() if inbox_url]
+    for sender in SENDERS:
+        if not sender.is_direct:
+            query = "?mapping=2" if sender.mapping == 2 else ""
+            url = f"http://{HOST}:{web_port}/api/v1/sources/alertmanager/{sender.name}{query}"
+            targets.append((sender.name, {"prometheus": sender.name}, url))
+    login = {"authorization": {"credentials": key_of("operator")}}
+    receivers = [{"name": name, "webhook_configs": [{"url": url, "http_config": login}]} for name, _, url in targets]
+    routes = [{"receiver": name, "match": labels, "continue": True} for name, labels, _ in targets]
+    timing = {"group_wait": "1s", "group_interval": "10s", "repeat_interval": "2m"}
+    return {
+        "route": timing | {"receiver": "nobody", "group_by": ["alertname", "env"], "routes": routes},
+        "receivers": [{"name": "nobody"}, *receivers],
+    }
+
+
+def configure_site(web_port, inbox_url):
+    def save(path, **fields):
+        call_successfully(web_port, "PUT", f"/api/v1/{path}", fields)
+
+    for name in ROUTES:
+        # A chat gets the text that people read. A webhook would also get the stored alarm, with all its alerts.
+        save(f"receivers/{name}", notifier="mattermost", settings={"url": f"{inbox_url}/{name}"}, per_minute=100_000)
+    for name, labels in LABEL_ROUTES.items():
+        pattern = {"$and": [{"tags": f"{label}:{value}"} for label, value in labels.items()]}
+        save(f"notification-rules/{name}", pattern=pattern, to=[name])
+    for team in TEAMS:
+        save(f"contacts/{team}-member", to=[f"oncall-{team}"])
+        save(f"teams/{team}", members=[f"{team}-member"])
+    save("notification-rules/oncall", pattern={"tags": "severity:page"}, to=["alarm:team"])
+
+
+@dataclass
+class Player:
+    web_port: int
+    alertmanager_ports: list[int]
+    began: float = field(default_factory=time.time)
+
+    def play(self, episodes, seconds):
+        for silence in SILENCES:
+            self._add_silence(silence)
+        reports, acknowledgements = defaultdict(lambda: defaultdict(list)), defaultdict(list)
+        for episode in episodes:
+            if episode.acknowledged_at:
+                acknowledgements[int(episode.acknowledged_at)].append(episode.subject)
+            for second, report in _reports_of(episode, seconds):
+                reports[second][episode.sender].append(report)
+        for second in range(seconds):
+            time.sleep(max(0, self.began + second - time.time()))  # noqa: TID251 - the servers run in real time
+            for sender, due in reports[second].items():
+                self._post(sender, due)
+            if acknowledgements[second]:
+                self._acknowledge(acknowledgements[second])
+            assert time.time() < self.began + second + 25, "this machine is too busy for so many alerts"
+
+    def _time(self, second):
+        return datetime.fromtimestamp(self.began + second, UTC).isoformat()
+
+    def _add_silence(self, silence):
+        matchers = [{"name": name, "value": value, "isRegex": False} for name, value in silence.labels.items()]
+        body = {"matchers": matchers, "createdBy": "ann", "comment": "planned work"}
+        body |= {"startsAt": self._time(silence.start), "endsAt": self._time(silence.end)}
+        for port in [*self.alertmanager_ports, *([self.web_port] if silence.is_in_canopsis else [])]:
+            call_successfully(port, "POST", "/api/v2/silences", body)
+
+    def _payload(self, report, start_error, end_error):
+        return {
+            "labels": report.labels,
+            "annotations": {"summary": report.token},
+            "startsAt": self._time(report.start - start_error),
+            "endsAt": self._time(report.end - end_error),
+        }
+
+    def _post(self, sender, reports):
+        # Alertmanager stands for one that shares the slow clock, so to it the alerts have not ended.
+        payload = [self._payload(report, sender.seconds_slow, 0) for report in reports]
+        for port in self.alertmanager_ports:
+            call_successfully(port, "POST", "/api/v2/alerts", payload)
+        if sender.is_direct:
+            slow = sender.seconds_slow
+            payload = [self._payload(report, slow, slow) for report in reports if not report.is_lost]
+            prefix = f"/api/v1/sources/alertmanager/{sender.name}{'/mapping-2' if sender.mapping == 2 else ''}"
+            # Like Prometheus, ignore a rejection.
+            call(self.web_port, "POST", f"{prefix}/api/v2/alerts", payload)
+
+    def _acknowledge(self, subjects):
+        for subject in subjects:
+            body = {"action": "ack", "filter": {"search": subject}}
+            call_successfully(self.web_port, "POST", "/api/v1/alarms/actions", body)
+
+
+@dataclass
+class Report:
+    """What one replica of Prometheus says about an alert at one time."""
+
+    token: str
+    labels: dict[str, str]
+    start: int
+    end: int
+    is_lost: bool = False
+
+
+def _reports_of(episode, seconds):
+    """Yield each report with its second. Prometheus repeats a recovery too, until the alert fires again."""
+    for delay, replica_labels in episode.replicas:
+        for alert in episode.alerts:
+            labels = alert.labels | replica_labels
+            start, end = int(alert.start + delay), int(min(alert.end + delay, seconds))
+            for second in range(start, end, REPEAT):
+                yield second, Report(alert.token, labels, start=start, end=second + LIFETIME)
+            returns = [
+                other.start for other in episode.alerts if other.start > alert.end and other.labels == alert.labels
+            ]
+            for second in range(end, int(min(returns, default=seconds) + delay), REPEAT):
+                yield second, Report(alert.token, labels, start=start, end=end, is_lost=alert.loses_recovery)
