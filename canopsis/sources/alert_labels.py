@@ -7,10 +7,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from hashlib import blake2b
 from ipaddress import ip_address
 
-from canopsis.core.alarms.labels import REPLICA_LABELS
+from canopsis.core.alarms.labels import fingerprint_of, without_replica
 
 Labels = Mapping[str, str]
 
@@ -108,16 +107,8 @@ def _without_exporter(labels: Labels) -> Labels:
     return kept
 
 
-def without_replica(labels: Labels) -> Labels:
-    return {name: value for name, value in labels.items() if name not in REPLICA_LABELS}
-
-
 def _join_parts(*parts: str) -> str:
     return "/".join(part for part in parts if part)
-
-
-def fingerprint_of(labels: Labels) -> str:
-    return blake2b(repr(sorted(labels.items())).encode(errors="replace"), digest_size=8).hexdigest()
 
 
 def _host_of(value: str) -> str:

@@ -13,8 +13,8 @@ from typing import Any
 
 import msgspec
 
+from canopsis.core.alarms.labels import fingerprint_of
 from canopsis.core.events.timestamps import parse_iso_timestamp
-from canopsis.sources.alert_labels import fingerprint_of
 
 SOURCE_KEY = "source"
 """The key of the newest report that showed the source's clock to be slow."""

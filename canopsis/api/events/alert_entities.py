@@ -8,10 +8,10 @@ from collections.abc import Sequence
 from canopsis.api.backend.background_call import BackgroundCall
 from canopsis.api.events.intake import ValidatedBatch
 from canopsis.api.http.call import Call
+from canopsis.core.alarms.labels import fingerprint_of
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types.check import Check
 from canopsis.errors import StoreError
-from canopsis.sources.alert_labels import fingerprint_of
 from canopsis.sources.webhook import Raw
 from canopsis.store import keyed_alerts
 from canopsis.store.keyed_alerts import KeyedAlert

@@ -11,7 +11,7 @@ from canopsis.core.alarms import alert_overflow
 from canopsis.core.alarms.alarm import MUTING_MARKS, Alarm, Alert, AlertMark, Mark, MutingMark, SnoozeMark
 from canopsis.core.alarms.alerts import combined_tags, firing_alerts, rank_priority, worst
 from canopsis.core.alarms.change import Draft, speaker, truncate_message
-from canopsis.core.alarms.labels import combined_labels
+from canopsis.core.alarms.labels import combined_labels, find_by_labels
 from canopsis.core.status import WEIGHTS
 
 NEW_ALERT, ALERT_END = "newalert", "alertend"
@@ -39,6 +39,11 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
     """Apply a check, given as the alert that it reports. ``has_start`` is whether its source sent the start."""
     alerts = [] if alarm is None else reported_alerts(alarm)
     known = next((alert for alert in alerts if _is_same_alert(alert, report)), None)
+    copies = find_by_labels(alerts, report) if known is None or not report.state else []
+    if copies:
+        known = known or copies[0]
+        report = structs.replace(report, fingerprint=known.fingerprint)
+        alerts = [alert for alert in alerts if alert is known or alert not in copies]
     if entry := alert_overflow.find_entry(alerts, report):
         is_new = is_new or (has_start and _has_started_again(entry, report, last_seen=entry.last_seen))
         if report.state == entry.state and not is_new and not _is_worse(report, entry):

@@ -10,6 +10,7 @@ their recovery, as a list of strings:
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from hashlib import blake2b
 
 from canopsis.core.alarms.alarm import Alert
 
@@ -36,6 +37,36 @@ def sent_labels(extra: Mapping[str, object]) -> tuple[str, ...]:
 
 def labels_by_name(texts: Sequence[str]) -> dict[str, str]:
     return {name: value for name, _, value in (text.partition("=") for text in texts)}
+
+
+def without_replica(labels: Mapping[str, str]) -> dict[str, str]:
+    return {name: value for name, value in labels.items() if name not in REPLICA_LABELS}
+
+
+def fingerprint_of(labels: Mapping[str, str]) -> str:
+    return blake2b(repr(sorted(labels.items())).encode(errors="replace"), digest_size=8).hexdigest()
+
+
+def find_by_labels(alerts: Sequence[Alert], report: Alert) -> list[Alert]:
+    """Return the stored alerts that are the reported one, even if they have another key.
+
+    Releases up to 1.1.0 stored a key for each replica. And an alert has Alertmanager's key through the webhook, but
+    one that Canopsis derives from the labels if Prometheus posts it directly.
+    """
+    if not alerts or not report.labels:
+        return []
+    labels = without_replica(labels_by_name(report.labels))
+    derived_key, texts = fingerprint_of(labels), {f"{name}={value}" for name, value in labels.items()}
+    # Two keys that the source chose stay apart: Grafana's also cover labels that it does not send.
+    candidates = (alert for alert in alerts if derived_key in (alert.fingerprint, report.fingerprint))
+    return [
+        alert
+        for alert in candidates
+        if alert.connector == report.connector
+        and alert.overflow is None
+        and texts.issubset(alert.labels)
+        and without_replica(labels_by_name(alert.labels)) == labels
+    ]
 
 
 def combined_labels(firing: Sequence[Alert], previous: list[str] | None) -> list[str] | None:

@@ -9,18 +9,11 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from canopsis.core.alarms.labels import SENT_LABELS
+from canopsis.core.alarms.labels import SENT_LABELS, fingerprint_of, without_replica
 from canopsis.core.events.fields import MAX_TAGS
 from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.notifications.message_content import RUNBOOK_INFO, is_web_url
-from canopsis.sources.alert_labels import (
-    Labels,
-    component_of,
-    fingerprint_of,
-    resource_of,
-    target_names,
-    without_replica,
-)
+from canopsis.sources.alert_labels import Labels, component_of, resource_of, target_names
 from canopsis.sources.webhook import Raw, Source, WebhookRequest, list_of, object_of, without_empty
 
 CRITICAL, WARNING = 2, 1

@@ -93,6 +93,67 @@ def test_pagerduty_events_acknowledge_and_resolve_an_alarm_by_dedup_key(site):
     assert site.states() == {"db1/Disk is 95 % full": 0}
 
 
+def test_pagerduty_acknowledges_only_the_alert_with_that_key(site):
+    for action, key in (("trigger", "a"), ("trigger", "b"), ("acknowledge", "a")):
+        site.pagerduty(action, key)
+    assert not site.alarm("db1/Disk is full")["ack"]
+    site.pagerduty("resolve", "b")
+    assert site.alarm("db1/Disk is full")["ack"]
+
+
+def test_a_cancelled_pagerduty_alert_returns_with_its_next_trigger(site):
+    site.pagerduty("trigger", "a")
+    site.act("cancel", "db1/Disk is full")
+    site.pagerduty("trigger", "a")
+    assert not site.alarm("db1/Disk is full")["cancel"]
+
+
+def test_raising_an_opsgenie_priority_ends_the_acknowledgement_and_keeps_the_team(site):
+    responders = [{"type": "user", "username": "ann"}, {"type": "team", "name": "dba"}]
+    site.request("/v2/alerts", json={"message": "Slow", "alias": "a", "entity": "db1", "responders": responders})
+    site.request("/v2/alerts/a/acknowledge?identifierType=alias")
+    assert site.alarm("db1/Slow")["ack"]
+    site.request("/v2/alerts/a/priority?identifierType=alias", "PUT", json={"priority": "P1"})
+    alarm = site.alarm("db1/Slow")
+    assert (alarm["ack"], [(alert["priority"], alert["team"]) for alert in alarm["alerts"]]) == (None, [("P1", "dba")])
+
+
+def test_a_zabbix_problem_has_its_own_start_priority_and_team(site):
+    details = {"name": "Slow", "severity": 5, "clock": int(START) - 600, "tags": [{"tag": "Team", "value": "dba"}]}
+    site.zabbix({"eventid": 1, "value": 1} | details)
+    [alert] = site.alarm("zabbix/Slow")["alerts"]
+    assert (alert["started"], alert["priority"], alert["team"]) == (details["clock"], "P1", "dba")
+
+
+def post_alert(site, labels=None, **fields):
+    alert = {"labels": {"alertname": "Down", "instance": "db1"} | (labels or {})} | fields
+    site.web.data("POST", "/sources/alertmanager/am1", [alert])
+
+
+@pytest.mark.parametrize("repeats", [0, 2])
+def test_replica_alerts_stored_by_1_1_0_stay_acknowledged_and_end_with_their_recovery(site, repeats):
+    post_alert(site)
+    site.act("ack", "db1/Down")
+    stored = [
+        {"fingerprint": name, "state": 2, "labels": ["alertname=Down", "instance=db1", f"prometheus_replica={name}"]}
+        for name in "ab"
+    ]
+    site.db.alarms.update_one({}, {"$set": {"alerts": stored}})
+    site.restart()
+    for _ in range(repeats):
+        post_alert(site, {"prometheus_replica": "b"}, fingerprint="b", status="firing")
+    assert site.alarm("db1/Down")["ack"]
+    post_alert(site, {"prometheus_replica": "b"}, fingerprint="b", status="resolved")
+    assert site.states() == {"db1/Down": 0}
+
+
+@pytest.mark.parametrize(("keys", "count"), [((None, "a"), 1), (("a", None), 1), (("a", "b"), 2)])
+def test_equal_labels_are_one_alert_unless_the_source_gives_two_keys(site, keys, count):
+    for key in keys:
+        post_alert(site, fingerprint=key)
+    assert len(site.alarm("db1/Down")["alerts"]) == count
+
+
 def test_a_prometheus_that_is_five_minutes_slow_opens_and_ends_its_alarm(site):
     states = []
     for lifetime in (240, 240, 0):
