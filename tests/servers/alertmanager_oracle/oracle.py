@@ -59,11 +59,14 @@ def find_missed_alerts(inbox, episode, began):
     for receiver in sorted(set().union(*(inbox.notified[alert.token] for alert in episode.alerts))):
         missed = [alert for alert in episode.alerts if receiver in inbox.notified[alert.token]]
         missed.sort(key=lambda alert: alert.start)
+        covered = []
         for message in inbox.messages[receiver, episode.subject]:
-            named = set(TOKEN.findall(message.text))
-            missed = [alert for alert in missed if alert.token not in named]
-            started = sum(began + int(alert.start) <= message.received for alert in missed)
+            named, second = set(TOKEN.findall(message.text)), message.received - began
             counted = sum(map(int, UNNAMED_COUNT.findall(message.text)))
-            del missed[: min(started, counted)]
+            # A count includes the alerts of earlier messages that still fire. Only the rest of it is news.
+            counted -= sum(alert.token not in named and alert.end > second + 1 for alert in covered)
+            unnamed = [alert for alert in missed if alert.token not in named and int(alert.start) <= second]
+            covered += [alert for alert in missed if alert.token in named] + unnamed[: max(0, counted)]
+            missed = [alert for alert in missed if alert not in covered]
         for alert in missed:
             yield receiver, alert
