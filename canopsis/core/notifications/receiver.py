@@ -13,6 +13,9 @@ from canopsis.core.rules.rule import ConfigKind, ConfigObject
 
 DEFAULT_PER_MINUTE = 10
 
+_TEAMS_PER_MINUTE = 4
+"""A Teams workflow posts 25 cards in five minutes, and accepts more without an error. Shift notices need some too."""
+
 NO_PHONE_NUMBER = "This receiver has no number. Use it in a contact that has a phone, and test it under My paging."
 
 
@@ -26,6 +29,12 @@ class Receiver(ConfigObject, kw_only=True):
     per_minute: Annotated[
         int, Meta(description="At most this many messages in any minute; none is dropped.", ge=1, le=100_000)
     ] = DEFAULT_PER_MINUTE
+
+    @property
+    def rate_limit(self) -> int:
+        """The messages per minute that it is sent at most."""
+        has_default_rate = self.per_minute == DEFAULT_PER_MINUTE
+        return _TEAMS_PER_MINUTE if self.notifier == "teams" and has_default_rate else self.per_minute
 
     @property
     def needs_phone(self) -> bool:

@@ -194,7 +194,7 @@ class DeliveryTurn:
             return self._resolve_push_channel(contact_id)
         receiver = self._receiver()
         # A rule with a notifier sends every change, so its private receiver has no limit.
-        per_minute = receiver.per_minute if self.lane.field == "receiver" else None
+        per_minute = receiver.rate_limit if self.lane.field == "receiver" else None
         try:
             notifier = notifier_of(receiver.notifier)
             settings = notifier.read(receiver.settings)

@@ -54,6 +54,7 @@ class Sending:
         self.got: list[tuple[float, Any, Message]] = []
         self._numbers = itertools.count()
         kinds = {"webhook": WebhookSettings, "pager": WebhookSettings, "mail": MailSettings, "sms": SmsSettings}
+        kinds["teams"] = WebhookSettings
         made = {kind: Notifier(kind, "", each, self._deliver, kind == "pager") for kind, each in kinds.items()}
         monkeypatch.setattr(delivery, "notifier_of", made.__getitem__)
         # Only the test's clock advances, however slow the machine is.
@@ -679,3 +680,11 @@ def test_a_receiver_without_a_number_sends_to_the_phone_of_each_contact_with_a_l
     out.after()
     numbers = {message.subject: settings.to for _, settings, message in out.got}
     assert numbers == {"CRITICAL ann": ["+15555550100"], "CRITICAL bob": ["+15555550101"]}
+
+
+def test_teams_gets_at_most_25_posts_in_five_minutes(out):
+    out.receiver(notifier="teams")
+    for number in range(50):
+        out.put(f"host{number}")
+        out.after(6)
+    assert 15 <= len(out.got) <= 25
