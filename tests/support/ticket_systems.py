@@ -79,7 +79,8 @@ _BLOCKS = [
 class JiraCloud(TicketSystem):
     """REST API 3: issues, comments, transitions and ``search/jql``; texts in the Atlassian Document Format.
 
-    ``workflow`` has the status and the resolutions on the screen of each transition.
+    ``workflow`` has the status and the resolutions on the screen of each transition. ``translations`` has their
+    names in the language of the account.
     """
 
     kind = "jira"
@@ -88,6 +89,7 @@ class JiraCloud(TicketSystem):
     workflow: dict[str, tuple[str, list[str]]] = field(
         default_factory=lambda: {"Wait": ("Open", []), "Cancel": ("Cancelled", []), "Finish": ("Done", [])}
     )
+    translations: dict[str, str] = field(default_factory=dict)
 
     def settings(self) -> dict[str, Any]:
         return {"url": self.url, "user": USER, "token": KEY, "project": "OPS"}
@@ -142,18 +144,24 @@ class JiraCloud(TicketSystem):
         return self.made(issue, ScriptedResponse(201, {"id": "10000", "key": issue.number}))
 
     def _offered(self, request: Request) -> ScriptedResponse:
+        language = request.headers["X-Force-Accept-Language"] == "true" and request.headers["Accept-Language"]
+        shown = {} if language == "en" else self.translations
         found = []
         for number, (name, (status, resolutions)) in enumerate(self.workflow.items()):
-            resolution = {"required": True, "allowedValues": [{"id": "1", "name": each} for each in resolutions]}
+            allowed = [{"id": str(index), "name": shown.get(value, value)} for index, value in enumerate(resolutions)]
+            resolution = {"required": True, "allowedValues": allowed}
             screen = {"fields": {"resolution": resolution} if resolutions else {}}
             expanded = screen if request.query.get("expand") == "transitions.fields" else {}
-            found.append({"id": str(number), "name": name, "to": _status(status)} | expanded)
+            found.append(
+                {"id": str(number), "name": shown.get(name, name), "to": _status(shown.get(status, status))} | expanded
+            )
         return ScriptedResponse(200, {"transitions": found})
 
     def _move(self, issue: StoredTicket, request: Request) -> ScriptedResponse:
         given = json_of(request, fields({"transition": fields({"id": text()})}, fields={"type": "object"}))
         status, resolutions = [*self.workflow.values()][int(given["transition"]["id"])]
-        chosen = given.get("fields", {}).get("resolution", {}).get("name")
+        resolution = given.get("fields", {}).get("resolution", {})
+        chosen = resolutions[int(resolution["id"])] if "id" in resolution else resolution.get("name")
         demand(chosen in (resolutions or [None]), 400, _refusal(resolution="is required, or cannot be set"))
         issue.end = "" if status == "Open" else "/".join(filter(None, (status, chosen)))
         return ScriptedResponse(204)
@@ -210,7 +218,9 @@ class Glpi(TicketSystem):
 
     def _row(self, ticket: StoredTicket) -> dict[str, Any]:
         rating = {name: ticket.fields.get(name, 3) for name in ("urgency", "impact")}
-        return {"id": int(ticket.number), "name": ticket.title, "status": 5 if ticket.end else 1, **rating}
+        is_merged = ticket.end == "merged"
+        progress = {"status": 5 if ticket.end and not is_merged else 1, "is_deleted": int(is_merged)}
+        return {"id": int(ticket.number), "name": ticket.title, **progress, **rating}
 
     def _add(self, kind: str, given: dict[str, Any]) -> ScriptedResponse:
         demand(given.get("content"), 400, ["ERROR_GLPI_ADD", "Mandatory fields are not filled."])

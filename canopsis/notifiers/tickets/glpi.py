@@ -51,6 +51,11 @@ class _Found(msgspec.Struct):
     name: str = ""
 
 
+class _Progress(msgspec.Struct):
+    status: int
+    is_deleted: bool = False
+
+
 class _Rating(msgspec.Struct):
     urgency: int
     impact: int
@@ -75,7 +80,9 @@ class _Glpi:
         return self.filed(str(self._add("Ticket", defaults | self.settings.fields | {"name": title})))
 
     def is_open(self, ticket: FiledTicket) -> bool:
-        return self.call("GET", f"Ticket/{ticket.number}").read(int, "GLPI", "status") not in (_SOLVED, _CLOSED)
+        progress = self.call("GET", f"Ticket/{ticket.number}").read(_Progress, "GLPI")
+        # Merging moves a ticket to the trash, and leaves its status as it was.
+        return not progress.is_deleted and progress.status not in (_SOLVED, _CLOSED)
 
     def comment(self, ticket: FiledTicket, message: Message) -> None:
         self._add("ITILFollowup", _about(ticket, message))

@@ -26,8 +26,19 @@ _MAX_SUMMARY = 255
 _MAX_TEXT = 30_000
 """Jira accepts 32,767 characters, including markup."""
 
-_PREFERRED_DONE_NAMES = ("done", "resolved", "fixed", "completed", "closed")
-"""Preferred statuses and resolutions for closing, best first. Jira also counts "Cancelled" and "Won't Do" as done."""
+_PREFERRED_DONE_NAMES = (
+    "done|terminé|fini|fait|fertig|erledigt|hecho|listo|finalizad|fatto|concluíd|gereed",
+    "resolved|résolu|gelöst|resuelt|risolt|resolvid|opgelost",
+    "fixed|corrigé|behoben",
+    "complet|abgeschlossen",
+    "closed|fermé|clôturé|geschlossen|cerrad|chius|fechad|gesloten",
+)
+"""How the preferred statuses and resolutions for closing begin, best first. A site's own names are in its language."""
+
+_ABANDONED = re.compile("cancel|annul|abgebrochen|abgelehnt|storn|reje[ct]|declin|refus|abandon|dupli|doublon|won't")
+"""Jira also counts statuses such as "Cancelled" and "Won't Do" as done."""
+
+_IN_ENGLISH = {"Accept-Language": "en", "X-Force-Accept-Language": "true"}
 
 _FAILED_LOGINS = ("AUTHENTICATED_FAILED", "AUTHENTICATION_DENIED")
 
@@ -156,7 +167,9 @@ class _Jira:
 
     def close(self, ticket: FiledTicket, message: Message) -> None:
         path = f"{_path(ticket)}/transitions"
-        offered = self._call("GET", f"{path}?expand=transitions.fields").read(list[_Transition], "Jira", "transitions")
+        # A configured name is in the language of the account.
+        listing = self._call("GET", f"{path}?expand=transitions.fields", in_english=not self.settings.transition)
+        offered = listing.read(list[_Transition], "Jira", "transitions")
         # Comment first, and separately: a transition without a screen drops its comment, and a closed issue may not
         # accept one.
         self.comment(ticket, message)
@@ -185,6 +198,9 @@ class _Jira:
         if screen.resolution is None:
             return {}
         best = min(screen.resolution.allowed_values, key=_rank, default=_Named(name="Done"))
+        if best.id and not self.settings.resolution:
+            # Its name may be a translation.
+            return {"fields": {"resolution": {"id": best.id}}}
         return {"fields": {"resolution": {"name": self.settings.resolution or best.name}}}
 
     @property
@@ -196,11 +212,12 @@ class _Jira:
         text = fitted(text_of(message), _MAX_TEXT, json_size)
         return _document(text, message.link) if self._is_cloud else _wiki(text, message.link)
 
-    def _call(self, method: str, path: str, body: object = None) -> HttpResponse:
+    def _call(self, method: str, path: str, body: object = None, *, in_english: bool = False) -> HttpResponse:
         settings = self.settings
         login = basic(settings.user, settings.token) if settings.user else {"Authorization": f"Bearer {settings.token}"}
         url = f"{settings.url.rstrip('/')}/rest/api/{3 if self._is_cloud else 2}/{path}"
-        response = request(settings, method, url, body, {"Accept": "application/json", **login})
+        language = _IN_ENGLISH if in_english else {}
+        response = request(settings, method, url, body, {"Accept": "application/json", **language, **login})
         # After a failed login, Jira may go on as an anonymous user, whose searches succeed and find nothing.
         for result in _FAILED_LOGINS:
             if result in response.headers.get("x-seraph-loginreason", ""):
@@ -213,9 +230,14 @@ def _path(ticket: FiledTicket) -> str:
     return f"issue/{quote(ticket.number, safe='')}"
 
 
-def _rank(named: _Named) -> int:
+def _rank(named: _Named) -> tuple[bool, int, bool]:
+    """Return a key that sorts the best status or resolution for a fixed problem first."""
     name = named.name.casefold()
-    return _PREFERRED_DONE_NAMES.index(name) if name in _PREFERRED_DONE_NAMES else len(_PREFERRED_DONE_NAMES)
+    is_abandoned = _ABANDONED.search(name) is not None
+    for rank, pattern in enumerate(_PREFERRED_DONE_NAMES):
+        if re.match(pattern, name):
+            return is_abandoned, rank, " " in name
+    return is_abandoned, len(_PREFERRED_DONE_NAMES), False
 
 
 def _document(text: str, link: str) -> dict[str, Any]:

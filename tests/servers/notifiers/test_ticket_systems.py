@@ -260,12 +260,32 @@ class TestJira:
         send(system, END, send(system, PROBLEM).ticket, **settings)
         assert system.tickets[0].end == end
 
+    @pytest.mark.parametrize("names", [("Annulé", "Terminé(e)"), ("Verworfen", "Fertig"), ("Annulé", "En production")])
+    def test_a_workflow_in_another_language_is_finished_and_not_cancelled(self, system, names):
+        system.workflow = {name: (name, []) for name in names}
+        send(system, END, send(system, PROBLEM).ticket)
+        assert system.tickets[0].end == names[1]
+
+    @pytest.mark.parametrize("settings", [{}, {"transition": "Zakończ"}])
+    def test_the_language_of_the_account_does_not_change_how_an_issue_is_closed(self, system, settings):
+        system.workflow["Finish"] = ("Done", ["Done"])
+        system.translations = {"Cancelled": "Anulowano", "Done": "Gotowe", "Finish": "Zakończ"}
+        send(system, END, send(system, PROBLEM).ticket, **settings)
+        assert system.tickets[0].end == "Done/Done"
+
     def test_a_missing_transition_error_lists_the_available_ones_and_the_open_ticket(self, system):
         error = failure(system, TEST, transition="Close")
         said = (
             "OPS-1 is still open: OPS-1 has no transition called Close: set transition (offered: Wait, Cancel, Finish)"
         )
         assert (said in str(error), error.again) == (True, False)
+
+
+@only(Glpi)
+def test_a_merged_glpi_ticket_counts_as_closed(system):
+    ticket = send(system, PROBLEM).ticket
+    system.tickets[0].end = "merged"
+    assert "closed already" in send(system, END, ticket).receipt
 
 
 @only(Glpi)
