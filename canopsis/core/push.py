@@ -13,7 +13,13 @@ from canopsis.errors import InputError
 
 MAX_DEVICES = 10
 
-DEFAULT_SERVICES = ("fcm.googleapis.com", "*.push.apple.com", "*.push.services.mozilla.com", "*.notify.windows.com")
+DEFAULT_SERVICES = (
+    "fcm.googleapis.com",
+    "jmt17.google.com",
+    "*.push.apple.com",
+    "*.push.services.mozilla.com",
+    "*.notify.windows.com",
+)
 
 _HOST = r"[a-z0-9-]{1,63}(?:\.[a-z0-9-]{1,63})*(?::[0-9]{1,5})?"
 SERVICE_PATTERN = re.compile(rf"(?:\*\.)?{_HOST}")

@@ -17,8 +17,11 @@ from joserfc.jwk import ECKey
 
 from canopsis.errors import InputError
 
-MAX_PLAINTEXT = 3993
-"""The bytes that remain of a record after its header, delimiter and tag."""
+MAX_PLAINTEXT = 2750
+"""For Android, Mozilla applies the limit of 4,096 bytes to the message in base64, together with its own fields."""
+
+_PRIVATE_DOMAINS = ("local", "localhost", "localdomain", "internal", "intranet", "lan", "corp", "home", "arpa", "test")
+_ANONYMOUS_SUBJECT = "https://example.org"
 
 _RECORD_SIZE = 4096
 _LAST_RECORD = b"\x02"
@@ -42,9 +45,16 @@ def build_authorization(site_key: bytes, *, endpoint: str, console_url: str, now
     return _sign_token(
         site_key,
         audience=f"https://{urlsplit(endpoint).netloc}",
-        subject=f"https://{urlsplit(console_url).hostname}",
+        subject=_choose_subject(urlsplit(console_url).hostname or ""),
         expires=int(now // _TOKEN_REUSE) * _TOKEN_REUSE + _TOKEN_LIFETIME,
     )
+
+
+def _choose_subject(host: str) -> str:
+    """Return the sender's contact URL. Apple rejects one whose host cannot be on the internet."""
+    name, _, top_domain = host.rstrip(".").rpartition(".")
+    is_public = name and not top_domain.isdigit() and top_domain not in _PRIVATE_DOMAINS
+    return f"https://{host}" if is_public else _ANONYMOUS_SUBJECT
 
 
 @lru_cache(maxsize=64)

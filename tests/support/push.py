@@ -14,6 +14,9 @@ from joserfc.jwk import ECKey
 
 from tests.support.receiver import Receiver
 
+MOZILLA_ANDROID_LIMIT = 4096 - 200
+"""The characters of base64 that fit beside the fields that Mozilla adds."""
+
 
 class PushService(Receiver):
     """Records every request, and responds with the queued statuses, then with 201."""
@@ -31,6 +34,9 @@ class PushService(Receiver):
 
     def take(self, request):
         body = request.rfile.read(int(request.headers["Content-Length"]))
+        if len(_encode(body)) > MOZILLA_ANDROID_LIMIT:
+            request.send_error(413)
+            return
         self.headers.append(dict(request.headers))
         self.bodies.append(json.loads(http_ece.decrypt(body, private_key=self._key, auth_secret=self._auth)))
         request.send_response(self.statuses.pop(0) if self.statuses else 201)

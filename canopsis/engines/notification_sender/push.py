@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from http import HTTPStatus
 from typing import Annotated
@@ -116,6 +116,9 @@ class PushSender:
         return request(_EndpointSettings(endpoint), "POST", endpoint, body, headers, keep_alive=True)
 
     def _handle_response(self, device: Device, response: HttpResponse) -> Receipt:
+        if response.status == HTTPStatus.NOT_ACCEPTABLE:
+            # Windows throttles with this status.
+            response = replace(response, status=HTTPStatus.TOO_MANY_REQUESTS)
         if response.status not in (HTTPStatus.NOT_FOUND, HTTPStatus.GONE):
             return response.accepted().receipt
         self._notify_of_removal(device)

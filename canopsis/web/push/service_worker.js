@@ -1,11 +1,12 @@
-/** Shows pushes, and handles taps on them. It intercepts no request and caches no alarm. */
-import { address, fetched } from "../base/api.js";
-import { loadTranslator } from "./texts.js";
+/**
+ * Shows pushes, and handles taps on them. It intercepts no request and caches no alarm.
+ * It imports nothing, because Firefox before 147 cannot run a service worker as a module.
+ */
 
 const worker = /** @type {any} */ (globalThis);
 
-const ICON = new URL("icon-192.png", import.meta.url).href;
-const MY_PAGING = address("/console", { screen: "my-paging" });
+const ICON = new URL("icon-192.png", worker.location.href).href;
+const MY_PAGING = new URL("../../../console?screen=my-paging", worker.location.href).href;
 /** A phone soon stops a worker, and the failure must be shown before that. */
 const ACK_TIMEOUT_MS = 10_000;
 
@@ -20,6 +21,19 @@ worker.addEventListener("notificationclick", (/** @type {any} */ event) => {
 
 /** @param {string} title @param {Record<string, unknown>} options */
 const show = (title, options) => worker.registration.showNotification(title, { icon: ICON, ...options });
+
+/**
+ * Reads the translations that subscription.js has saved.
+ * @returns {Promise<(text: string) => string>} a function that translates, or else keeps the English
+ */
+async function loadTranslator() {
+  try {
+    const texts = await (await caches.match("/texts", { cacheName: "canopsis-push" }))?.json();
+    return (text) => texts?.[text] ?? text;
+  } catch {
+    return (text) => text;
+  }
+}
 
 /** @param {{json: () => any}} payload */
 async function showPush(payload) {
@@ -43,7 +57,9 @@ async function acknowledge({ title, tag, actions, data }) {
   const alarmTitle = data.title ?? title;
   const timeout = new AbortController();
   setTimeout(() => timeout.abort(), ACK_TIMEOUT_MS);
-  const result = await fetched(data.url, { method: "POST", credentials: "omit", signal: timeout.signal }).catch(() => null);
+  const result = await fetch(data.url, { method: "POST", credentials: "omit", signal: timeout.signal })
+    .then(async (response) => ({ response, text: await response.text() }))
+    .catch(() => null);
   // A proxy may respond with its own login page and the status 200.
   const isFromCanopsis = result?.response.headers.get("Content-Type")?.startsWith("text/plain");
   const outcome = isFromCanopsis ? result?.text.trim() : t("Canopsis cannot be reached. Try again.");

@@ -2,7 +2,6 @@
 import { address, call, get, getOne, post } from "../base/api.js";
 import { me } from "../base/me.js";
 import { t } from "../base/text.js";
-import { saveTexts } from "./texts.js";
 
 export const DEVICES = "/api/v1/me/devices";
 
@@ -62,8 +61,10 @@ async function subscribe(pushManager) {
 
 async function startWorker() {
   const texts = ["Acknowledge", "The acknowledgement failed", "Canopsis cannot be reached. Try again.", "Open Canopsis to see your pages."];
-  await saveTexts(Object.fromEntries(texts.map((text) => [text, t(text)])));
-  const registration = await navigator.serviceWorker.register(WORKER, { type: "module" });
+  // The worker must show a push without a request, so it gets its translations through a cache.
+  const cache = await caches.open("canopsis-push");
+  await cache.put("/texts", new Response(JSON.stringify(Object.fromEntries(texts.map((text) => [text, t(text)])))));
+  const registration = await navigator.serviceWorker.register(WORKER);
   // The worker controls no page, so `serviceWorker.ready` would never resolve.
   const starting = registration.installing ?? registration.waiting;
   while (!registration.active && starting && starting.state !== "redundant") {

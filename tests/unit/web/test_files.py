@@ -90,6 +90,6 @@ def test_vendored_libraries_match_their_documented_checksums():
         assert f"`{hashlib.sha256(path.read_bytes()).hexdigest()}`" in documented, path.name
 
 
-def test_only_the_api_module_calls_fetch():
+def test_only_the_api_module_and_the_push_worker_call_fetch():
     calls = [path.name for path in WEB.rglob("*.js") for _ in re.findall(r"\bfetch\(", path.read_text())]
-    assert calls == ["api.js"]
+    assert sorted(calls) == ["api.js", "service_worker.js"]
