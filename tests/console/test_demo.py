@@ -350,6 +350,15 @@ def test_one_screen_turns_mcp_on_and_gives_a_read_only_key(visitor, site):
     assert server["url"] == site.url.replace("/console", "/mcp")
     assert site.web.call("POST", "/mcp", None, greeting, headers=server["headers"]).status == 200
     assert site.web.call("POST", "/api/v1/alarms/any/ack", None, headers=server["headers"]).status == 403
+
+    text = visitor.page.locator(".code pre")
+    visitor.page.get_by_label("Your assistant").select_option("VS Code")
+    expect(text).to_have_text(json.dumps({"servers": {"canopsis": server}}, indent=2))
+    visitor.page.get_by_label("Your assistant").select_option("Claude Desktop")
+    expect(text).to_contain_text("mcp-remote")
+    bridge = json.loads(text.inner_text())["mcpServers"]["canopsis"]
+    assert bridge["args"][2:] == [server["url"], "--header", "Authorization:${CANOPSIS_AUTH}", "--allow-http"]
+    assert bridge["env"] == {"CANOPSIS_AUTH": server["headers"]["Authorization"]}
     visitor.page.get_by_role("button", name="Turn off").click()
     expect(visitor.page.get_by_role("heading", name="The MCP server is off")).to_be_visible()
     assert site.web.call("POST", "/mcp", None, greeting, headers=server["headers"]).status == 404

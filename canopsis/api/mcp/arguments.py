@@ -11,7 +11,7 @@ from canopsis.store.mongo.query import MAX_SKIP
 
 MAX_SNOOZE_MINUTES = 240
 
-_QUERY = Meta(description="Words and filters, such as: disk state:critical component:web1 team:ID acked:no")
+_QUERY = Meta(description="Words and filters, such as: disk state:critical component:web1 team:NAME acked:no")
 _TIME = Meta(description="Such as -2h, -7d or 2026-02-28T12:00:00Z.")
 _PERIOD = Meta(description="Of the SLA: last_month, 2026-06, 2026-Q2 or 2026. Default: this month.")
 
@@ -49,6 +49,11 @@ class HostArguments(Arguments):
 class OnCallArguments(PageArguments):
     search: Annotated[str, Meta(description="Part of the name of a team or a rota. Default: all rotas.")] = ""
     at: Annotated[str, _TIME] = ""
+
+
+class IncidentArguments(PageArguments):
+    show: Literal["open", "resolved", "all"] = "open"
+    incident_id: Annotated[str, Meta(description="Only this one, with its alarms and timeline.")] = ""
 
 
 class MaintenanceArguments(PageArguments):

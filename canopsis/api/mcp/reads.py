@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from datetime import UTC, datetime
 from http import HTTPStatus
@@ -10,6 +11,7 @@ from canopsis.api.mcp.arguments import (
     AlarmArguments,
     BusinessServiceArguments,
     HostArguments,
+    IncidentArguments,
     MaintenanceArguments,
     OnCallArguments,
     PageArguments,
@@ -19,6 +21,7 @@ from canopsis.api.mcp.arguments import (
 from canopsis.api.mcp.operations import Operations
 from canopsis.core import status
 from canopsis.core.entities.entity import id_of
+from canopsis.core.incidents.timeline import DELIVERY_KINDS, RUN_KINDS
 from canopsis.core.notifications.message_content import find_runbook
 from canopsis.core.notifications.wording import name_of
 from canopsis.core.schedules.periods import CalendarPeriod
@@ -48,17 +51,19 @@ def problems(api: Operations, arguments: ProblemArguments) -> Document:
         fields = _pick(problem, "alarm_id", "name", "state", "output", "since", "team")
         return fields | {"unhandled_alarms": problem["unhandled"]}
 
-    page = _page(api.get("/problems", arguments.paging | {"q": arguments.query}), arguments, row)
+    search = _replace_team_names(api, arguments.query)
+    page = _page(api.get("/problems", arguments.paging | {"q": search}), arguments, row)
     if arguments.cursor:
         return page
-    handled = {"q": arguments.query, "not": ["unhandled:yes", "state:ok"], "fold": True}
+    handled = {"q": search, "not": ["unhandled:yes", "state:ok"], "fold": True}
     return page | {"handled": _first_alarms(api, handled)}
 
 
 def search_alarms(api: Operations, arguments: SearchArguments) -> Document:
     # The default is left out, so that the query can say show:resolved, as in the console.
     show = "" if arguments.show == "open" else arguments.show
-    query = arguments.paging | {"q": arguments.query, "show": show, "from": arguments.opened_since}
+    search = _replace_team_names(api, arguments.query)
+    query = arguments.paging | {"q": search, "show": show, "from": arguments.opened_since}
     return _page(api.get("/alarms", query), arguments, _alarm_row)
 
 
@@ -130,6 +135,23 @@ def on_call(api: Operations, arguments: OnCallArguments) -> Document:
     return page | {"teams": [_pick(each, "id", "name", "rota", "members") for each in teams[:_MAX_LISTED]]}
 
 
+def major_incidents(api: Operations, arguments: IncidentArguments) -> Document:
+    def row(incident: Document) -> Document:
+        fields = _pick(incident, "title", "severity", "phase", "lead", "communicator", "began", "resolved")
+        return {"incident_id": incident["_id"]} | fields
+
+    if not arguments.incident_id:
+        is_open = {"open": True, "resolved": False, "all": None}[arguments.show]
+        return _page(api.get("/incidents", arguments.paging | {"open": is_open}), arguments, row)
+    [incident] = api.get("/incidents/<incident_id>", incident_id=arguments.incident_id)["data"]
+    timeline = api.get("/incidents/<incident_id>/timeline", incident_id=arguments.incident_id)["data"]
+    return row(incident) | {
+        "alarms": [_pick(alarm, "alarm_id", "name", "state", "output") for alarm in incident["alarms"][:_MAX_LISTED]],
+        "business_services": [downtime["name"] for downtime in incident["downtimes"]],
+        "timeline": [_timeline_row(entry) for entry in reversed(timeline[-_MAX_LISTED:])],
+    }
+
+
 def maintenance(api: Operations, arguments: MaintenanceArguments) -> Document:
     def row(window: Document) -> Document:
         fields = _pick(window, "reason", "requested_by", "active", "rrule", "hosts", "entities", "business_services")
@@ -159,6 +181,22 @@ def business_services(api: Operations, arguments: BusinessServiceArguments) -> D
         return fields | {"causes": causes[:_MAX_RELATED], "sla": slas.get(service["id"])}
 
     return _page(page, arguments, row)
+
+
+def _replace_team_names(api: Operations, query: str) -> str:
+    """Turn ``team:Network Operations`` into a filter on that team's id, which is what alarms have."""
+    if "team:" not in query:
+        return query
+    teams = api.get_part("teams", "/teams", {"limit": MAX_LIMIT})
+    ids = {team["id"] for team in teams}
+    ids_by_name = {(team.get("name") or team["id"]).lower(): team["id"] for team in teams}
+    names = "|".join(map(re.escape, sorted(ids_by_name, key=len, reverse=True)))
+
+    def replace_name(term: re.Match[str]) -> str:
+        name = term["name"]
+        return f"team:{name if name in ids else ids_by_name.get(name.lower(), name)}"
+
+    return re.sub(rf"""(?<![\w.])team:(["']?)(?P<name>(?i:{names}))\1(?!\S)""", replace_name, query)
 
 
 def _find_alarm(api: Operations, given: str) -> Document:
@@ -197,6 +235,12 @@ def _paging(explanation: Document) -> Document:
 def _finding_row(finding: Document) -> Document:
     fields = _pick(finding, "state", "t", "text", "until", "rule", "people", "reached", "through", "alert")
     return {"code": finding["reason"]} | fields
+
+
+def _timeline_row(entry: Document) -> Document:
+    # The text of a delivery or a job can quote a receiver's response or the job's output.
+    has_private_text = entry["kind"] in (*DELIVERY_KINDS, *RUN_KINDS)
+    return _pick(entry, "t", "label", "name", "who") | ({} if has_private_text else _pick(entry, "text"))
 
 
 def _change_row(change: Document) -> Document:

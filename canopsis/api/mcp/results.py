@@ -21,11 +21,22 @@ MAX_RESULT_BYTES = 31 << 10
 """With its JSON-RPC envelope, a result stays within 32 KiB."""
 
 _TRUSTED_FIELDS = frozenset(
-    {"alarm_id", "cause_id", "display_name", "state", "status", "type", "code", "happened", "unavailable"}
+    {
+        "alarm_id",
+        "cause_id",
+        "incident_id",
+        "display_name",
+        "state",
+        "status",
+        "type",
+        "code",
+        "happened",
+        "unavailable",
+    }
 )
 """Canopsis itself chooses the text of these fields. Text in any other field is marked, so none can be overlooked."""
 
-_TIME_FIELDS = frozenset({"now", "t", "created", "resolved", "since", "until", "start", "stop"})
+_TIME_FIELDS = frozenset({"now", "t", "created", "began", "resolved", "since", "until", "start", "stop"})
 _STATE_FIELDS = frozenset({"state", "worst_state"})
 
 _PRINTABLE_BUT_INVISIBLE = re.compile(

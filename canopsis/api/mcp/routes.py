@@ -1,4 +1,4 @@
-"""``POST /mcp``: the Model Context Protocol, as stateless JSON-RPC with one message in each request."""
+"""``POST /mcp``: the Model Context Protocol, as stateless JSON-RPC."""
 
 from __future__ import annotations
 
@@ -26,7 +26,12 @@ from canopsis.store.mongo.operations import Document
 resource = Resource("mcp", service="mcp", prefix="")
 
 VERSION = "2026-07-28"
-HANDSHAKE_VERSIONS = ("2025-11-25", "2025-06-18")
+OLDEST_VERSION = "2025-03-26"
+"""This revision has no version header, and is the only one with batches."""
+
+MAX_BATCH = 10
+
+HANDSHAKE_VERSIONS = ("2025-11-25", "2025-06-18", OLDEST_VERSION)
 """Clients of these revisions begin with ``initialize``, and send no ``_meta``."""
 
 PARSE_ERROR, INVALID_REQUEST, UNKNOWN_METHOD, INVALID_PARAMS = -32700, -32600, -32601, -32602
@@ -82,11 +87,33 @@ class RpcError(CanopsisError):
 )
 def serve(call: Call) -> Response:
     tools = _admit(call)
+    batch = _split_batch(call.content.data)
+    replies = [reply for body in batch or [call.content.data] if (reply := _handle_message(call, body, tools))]
+    if not replies:
+        return Response(status=202, content_type="application/json")
+    return bare([document for document, _ in replies]) if batch else bare(*replies[0])
+
+
+def _split_batch(body: bytes) -> list[bytes]:
+    """Return the messages of a batch, or none if the body is not an acceptable batch."""
+    try:
+        messages = msgspec.json.decode(body, type=list[msgspec.Raw])
+    except (msgspec.DecodeError, ValueError, RecursionError):
+        return []
+    return list(map(bytes, messages)) if _read_version() == OLDEST_VERSION and len(messages) <= MAX_BATCH else []
+
+
+def _read_version() -> str:
+    return request.headers.get(_VERSION_HEADER, OLDEST_VERSION)
+
+
+def _handle_message(call: Call, body: bytes, tools: Mapping[str, Tool]) -> tuple[Document, int] | None:
+    """Return the JSON-RPC response and its HTTP status, or None for a notification."""
     request_id, uses_handshake = None, False
     try:
-        message = _decode(call.content.data)
+        message = _decode(body)
         if message.id is None:
-            return Response(status=202, content_type="application/json")
+            return None
         request_id, uses_handshake = message.id, _uses_handshake(message)
         if uses_handshake:
             result = _run_method(call, message, tools)
@@ -96,8 +123,8 @@ def serve(call: Call) -> Response:
     except RpcError as error:
         # The earlier revisions read an HTTP error as a failure of the connection.
         status = 200 if uses_handshake else error.status
-        return bare({"jsonrpc": "2.0", "id": request_id, "error": error.document}, status)
-    return bare({"jsonrpc": "2.0", "id": request_id, "result": result})
+        return {"jsonrpc": "2.0", "id": request_id, "error": error.document}, status
+    return {"jsonrpc": "2.0", "id": request_id, "result": result}, 200
 
 
 def _admit(call: Call) -> dict[str, Tool]:
@@ -127,7 +154,7 @@ def _uses_handshake(message: RpcRequest) -> bool:
     meta = message.params.get("_meta")
     if isinstance(meta, dict) and _VERSION_KEY in meta:
         return False
-    return message.method == "initialize" or request.headers.get(_VERSION_HEADER) in HANDSHAKE_VERSIONS
+    return message.method == "initialize" or _read_version() in HANDSHAKE_VERSIONS
 
 
 def _check_envelope(message: RpcRequest) -> None:

@@ -8,12 +8,11 @@ from typing import Any
 
 import msgspec
 
-from canopsis.api.http.body import read_struct
 from canopsis.api.http.call import Call
 from canopsis.api.mcp import actions, arguments, reads
 from canopsis.api.mcp.operations import Operations
 from canopsis.api.mcp.results import build_result
-from canopsis.core.structs import prepare
+from canopsis.core.structs import convert_leniently, prepare, to_input_error
 from canopsis.errors import InputError, RequestError
 from canopsis.store.mongo.operations import Document
 
@@ -34,6 +33,10 @@ class Tool:
     def describe(self) -> Document:
         [schema] = msgspec.json.schema(self.arguments)["$defs"].values()
         del schema["title"]
+        # Some models reject a tool that has a property without a type.
+        for field in schema["properties"].values():
+            if "enum" in field:
+                field["type"] = "string"
         hints = {"readOnlyHint": self.is_read_only}
         return {"name": self.name, "description": self.description, "inputSchema": schema, "annotations": hints}
 
@@ -41,12 +44,20 @@ class Tool:
         """Return the tool's result, which also reports bad arguments and missing rights. Raises StoreError."""
         api = Operations(call)
         try:
-            if not isinstance(given, dict):
-                raise InputError("arguments", given, "a JSON object")
-            data = self.function(api, read_struct(given, self.arguments))
+            data = self.function(api, self._parse_arguments(given))
         except (InputError, RequestError) as error:
             return build_result({"error": str(error)}, is_error=True)
         return build_result({"now": api.now} | data | ({"unavailable": api.unavailable} if api.unavailable else {}))
+
+    def _parse_arguments(self, given: object) -> msgspec.Struct:
+        """Accept what models write: numbers in quotes, and null or "" for an unused argument. Raises InputError."""
+        if not isinstance(given, dict):
+            raise InputError("arguments", given, "a JSON object")
+        values = {name: value for name, value in given.items() if value not in (None, "")}
+        try:
+            return convert_leniently(values, self.arguments)
+        except msgspec.ValidationError as error:
+            raise to_input_error(error, values, self.arguments) from None
 
 
 TOOLS = (
@@ -82,6 +93,11 @@ TOOLS = (
         arguments.OnCallArguments,
         "Who is on call in each rota, until when, and who is next. null means nobody. An inactive person is not paged. "
         "A team without a rota pages all its members.",
+    ),
+    Tool(
+        reads.major_incidents,
+        arguments.IncidentArguments,
+        "Major incidents that people declared, the newest first. Severity 1 is the worst.",
     ),
     Tool(reads.maintenance, arguments.MaintenanceArguments, "Maintenance windows, which mute the alarms they cover."),
     Tool(

@@ -38,7 +38,7 @@ export function Assistants({ screen }) {
       <li class=${key ? "done" : ""}>
         <div><h2>${t("Connect your assistant")}</h2>
           <p>${t(key ? "Paste this into its MCP configuration. The key is not shown again. You can revoke it under My API keys." : "Its key sees no more than you do.")}</p></div>
-        ${key ? html`<${Copied} text=${clientConfiguration(key)} />` : enabled && html`<button class="main" onClick=${createKey}>${t("Create a read-only key")}</button>`}
+        ${key ? html`<${ClientConfiguration} authkey=${key} />` : enabled && html`<button class="main" onClick=${createKey}>${t("Create a read-only key")}</button>`}
       </li>
       <li class=${allow_actions ? "done" : ""}>
         <div><h2>${t(allow_actions ? "Assistants can act" : "Assistants can only read")}</h2>
@@ -49,8 +49,23 @@ export function Assistants({ screen }) {
   </div></main>`;
 }
 
-/** @param {string} key */
-function clientConfiguration(key) {
-  const canopsis = { type: "http", url: location.origin + address("/mcp"), headers: { Authorization: `Bearer ${key}` } };
-  return JSON.stringify({ mcpServers: { canopsis } }, null, 2);
+/** @param {{authkey: string}} props */
+function ClientConfiguration({ authkey }) {
+  const [chosen, setChosen] = useState(0);
+  const url = location.origin + address("/mcp");
+  const direct = { type: "http", url, headers: { Authorization: `Bearer ${authkey}` } };
+  // Claude Desktop's file only starts local programs. On Windows, it splits an argument at a space.
+  const bridge = {
+    command: "npx",
+    args: ["-y", "mcp-remote", url, "--header", `Authorization:\${CANOPSIS_AUTH}`, ...(url.startsWith("http:") ? ["--allow-http"] : [])],
+    env: { CANOPSIS_AUTH: `Bearer ${authkey}` },
+  };
+  const clients = [
+    { name: "Claude Code, Cursor", file: { mcpServers: { canopsis: direct } } },
+    { name: "Claude Desktop", file: { mcpServers: { canopsis: bridge } } },
+    { name: "VS Code", file: { servers: { canopsis: direct } } },
+  ];
+  return html`<select aria-label=${t("Your assistant")} onChange=${(/** @type {any} */ event) => setChosen(event.currentTarget.selectedIndex)}>
+      ${clients.map(({ name }) => html`<option>${name}</option>`)}</select>
+    <${Copied} text=${JSON.stringify(clients[chosen]?.file, null, 2)} />`;
 }

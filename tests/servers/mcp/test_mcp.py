@@ -69,6 +69,7 @@ class Site(PagingSite):
         action = {"alarm_id": self.alarm(host)["_id"], "message": "On it"}
         return {
             **{name: {} for name in ("problems", "search_alarms", "on_call", "maintenance", "business_services")},
+            "major_incidents": {},
             "get_alarm": {"alarm": host},
             "why": {"alarm": host},
             "get_host": {"host": host},
@@ -179,6 +180,44 @@ def test_the_name_of_a_team_finds_its_rota(site):
     assert (duty["untrusted_rota"], duty["first"]["untrusted_name"]) == ("weekly", "Ann Lee")
 
 
+def test_the_name_of_a_team_finds_its_alarms(site):
+    site.save("team", "net", name="Network Operations", rota="weekly")
+    site.db.alarms.update_one({"_id": site.switch}, {"$set": {"team": "net"}})
+    assistant = Assistant(site.ports)
+    for query in ("team:net", 'team:"Network Operations"', "team:network operations state:critical"):
+        assert names_in(assistant.ask("search_alarms", query=query)["rows"]) == ["web-sw"]
+    assert assistant.ask("problems", query="team:Network Operations")["total"] == 1
+
+
+def test_a_major_incident_is_shown_with_the_alarms_in_the_scope_of_the_key(site):
+    site.web.data("POST", "/incidents", {"title": "No power", "alarms": [site.switch]}, "operator")
+    assistant = Assistant(site.ports, "scoped")
+    [row] = assistant.ask("major_incidents")["rows"]
+    incident = assistant.ask("major_incidents", incident_id=row["incident_id"])
+    assert (row["untrusted_title"], names_in(incident["alarms"])) == ("No power", ["web-sw", "web1"])
+    assert "some-operator" in str(incident["timeline"])
+    assert assistant.ask("major_incidents", show="resolved")["rows"] == []
+
+
+def test_a_client_without_the_version_header_is_served_also_in_batches(site):
+    def post(body):
+        return site.web.client.post("/mcp", json=body, headers={"Authorization": f"Bearer {key_of('reader')}"}).json
+
+    greeting = {"jsonrpc": "2.0", "id": 1, "method": "initialize", "params": {"protocolVersion": "2025-03-26"}}
+    ping = {"jsonrpc": "2.0", "id": 2, "method": "ping"}
+    assert post(greeting)["result"]["protocolVersion"] == "2025-03-26"
+    assert post(ping)["result"] == {}
+    assert post([{"jsonrpc": "2.0", "method": "notifications/initialized"}, ping]) == [post(ping)]
+    assert post([ping] * 11)["error"]["code"] == -32600
+
+
+def test_arguments_have_a_declared_type_and_may_be_written_loosely(site):
+    tools = site.post().json["result"]["tools"]
+    assert all("type" in field for tool in tools for field in tool["inputSchema"]["properties"].values())
+    for arguments in ({"limit": "2"}, {"limit": 2.0, "show": "Open"}, {"limit": 2, "query": None, "cursor": ""}):
+        assert len(Assistant(site.ports).ask("search_alarms", **arguments)["rows"]) == 2
+
+
 def test_a_query_may_use_the_filters_that_its_tool_also_sets(site):
     assistant = Assistant(site.ports)
     assert assistant.ask("search_alarms", query="show:resolved")["total"] == 0
@@ -284,7 +323,7 @@ def test_each_protocol_fault_gets_its_code(site):
         (post_raw("[]"), 400, -32600),
     ]
     assert [(each.status_code, each.json["error"]["code"]) for each, *_ in faults] == [each[1:] for each in faults]
-    versions = {"supported": [VERSION, "2025-11-25", "2025-06-18"], "requested": "2099-01-01"}
+    versions = {"supported": [VERSION, "2025-11-25", "2025-06-18", "2025-03-26"], "requested": "2099-01-01"}
     assert site.post(version="2099-01-01").json["error"]["data"] == versions
     assert [site.web.client.open("/mcp", method=each).status_code for each in ("GET", "DELETE")] == [405, 405]
     assert site.post(headers={"Origin": "https://elsewhere.test"}).status_code == 403
