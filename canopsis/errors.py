@@ -143,6 +143,14 @@ class DeliveryError(CanopsisError):
         super().__init__(reason)
 
 
+class SendingLimitError(DeliveryError):
+    """A mail account has used up its quota for now."""
+
+
+class UnknownMailboxError(DeliveryError):
+    """A mail server reports that the recipient does not exist."""
+
+
 class JobError(CanopsisError):
     """A job was not started. The message says why, and what to do."""
 

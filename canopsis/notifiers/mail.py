@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import smtplib
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
@@ -16,7 +17,7 @@ from canopsis.core.notifications import mail_server
 from canopsis.core.notifications.mail_server import DEFAULT, MailServer
 from canopsis.core.notifications.message import Message
 from canopsis.core.on_call.addresses import ADDRESS
-from canopsis.errors import DeliveryError, InputError, bounded
+from canopsis.errors import DeliveryError, InputError, SendingLimitError, UnknownMailboxError, bounded
 from canopsis.notifiers import smtp_login
 from canopsis.notifiers.buttons import ACKNOWLEDGE
 from canopsis.notifiers.mail_html import render_html
@@ -37,6 +38,16 @@ _CONNECTION = ("host", "port", "security", "user", "password", "timeout", "verif
 
 _WITH_HOST = Meta(extra_json_schema={"x-with": "host"})
 _ACCEPTED = (250, 251)
+
+_SENDING_LIMIT = re.compile(
+    r"SubmissionQuotaExceeded|^5.. 5\.(?:4\.5|1\.90|7\.233) |(?:sending|daily|hourly|rate) (?:limit|quota)",
+    re.IGNORECASE,
+)
+"""Microsoft 365, Gmail and others report a used-up quota with a permanent code, although it frees up again."""
+
+_UNKNOWN_MAILBOX = re.compile(r"55[013] (?:5\.1\.(?:[0-36]|10)\b|5\.2\.1\b|(?!5\.[0-9]))")
+_OTHER_CAUSE = re.compile(r"relay(?! recipient)|auth|sender|spam|block|listed|policy|quota|full", re.IGNORECASE)
+"""Servers also use 550 to reject our account or host, and for a mailbox that is only full."""
 
 MAIL_POLICY = SMTP.clone(cte_type="7bit")
 """Mail is encoded as 7-bit, because some servers accept only ASCII."""
@@ -208,6 +219,8 @@ def _send(smtp: smtplib.SMTP, settings: MailSettings, mail: EmailMessage, reache
     if len(rejected) == len(replies):
         # Report the lowest code, so that one temporary failure (4xx) causes a retry.
         worst = min(rejected.values(), key=lambda reply: reply[0])
+        if all(_is_unknown_mailbox(reply, address) for address, reply in rejected.items()):
+            raise UnknownMailboxError(f"every receiver is refused: {_text(worst)}", again=False)
         _require_accepted(worst, "every receiver")
     data_reply = smtp.data(mail.as_bytes())
     _require_accepted(data_reply, "the message")
@@ -220,7 +233,19 @@ def _send(smtp: smtplib.SMTP, settings: MailSettings, mail: EmailMessage, reache
 
 def _require_accepted(reply: SmtpReply, what: str) -> None:
     if reply[0] not in _ACCEPTED:
-        raise DeliveryError(f"{what} is refused: {_text(reply)}", again=reply[0] < 500)
+        raise _build_error(f"{what} is refused", reply)
+
+
+def _build_error(context: str, reply: SmtpReply) -> DeliveryError:
+    reason, is_temporary = f"{context}: {_text(reply)}", reply[0] < 500
+    if not is_temporary and _SENDING_LIMIT.search(_text(reply)):
+        return SendingLimitError(reason, again=True)
+    return DeliveryError(reason, again=is_temporary)
+
+
+def _is_unknown_mailbox(reply: SmtpReply, address: str) -> bool:
+    text = _text(reply).replace(address, "")
+    return bool(_UNKNOWN_MAILBOX.match(text)) and not (_OTHER_CAUSE.search(text) or _SENDING_LIMIT.search(text))
 
 
 def _text(reply: SmtpReply) -> str:
@@ -239,17 +264,13 @@ def _as_delivery_errors(where: str, timeout: float) -> Iterator[None]:
             f"{where} refuses the user: {error.smtp_code}; check user and password", again=True
         ) from None
     except smtplib.SMTPResponseException as error:
-        reason = f"{where}: {error.smtp_code} {_decode(error.smtp_error)}"
-        raise DeliveryError(reason, again=error.smtp_code < 500) from None
+        text = error.smtp_error.encode() if isinstance(error.smtp_error, str) else error.smtp_error
+        raise _build_error(where, (error.smtp_code, text)) from None
     except smtplib.SMTPNotSupportedError as error:
         raise DeliveryError(f"{where}: {error}", again=False) from None
     except (smtplib.SMTPException, OSError) as error:
         why = (error.strerror if not isinstance(error, smtplib.SMTPException) else "") or str(error)
         raise DeliveryError(f"{where}: {bounded(why)}", again=True) from None
-
-
-def _decode(reply: bytes | str) -> str:
-    return reply.decode("utf-8", "replace") if isinstance(reply, bytes) else reply
 
 
 NOTIFIER = Notifier("mail", "Mail, by SMTP.", MailSettings, deliver)

@@ -39,7 +39,9 @@ class ShownSubscriber(msgspec.Struct, kw_only=True):
     address: str
     services: list[str]
     language: str
-    state: Annotated[SubscriberState, Meta(description="suspended: subscriptions are off, or it has lost access.")]
+    state: Annotated[
+        SubscriberState, Meta(description="suspended: subscriptions are off, it has lost access, or its mail bounced.")
+    ]
     added_by: Annotated[str, Meta(description="Empty if a visitor signed up.")]
     queued: Annotated[int, Meta(description="The number of mails that wait to be sent.")]
     error: Annotated[str, Meta(description="Why the last mail failed; empty if it did not.")]

@@ -78,7 +78,10 @@ class StatusPage(ConfigObject, kw_only=True):
     mail_server: Annotated[str, Meta(description="The id of the mail server for subscribers.")] = "default"
     mails_per_minute: Annotated[
         int, Meta(description="Keep it below the limit of that mail server.", ge=1, le=1200)
-    ] = 120
+    ] = 20
+    mails_per_day: Annotated[
+        int, Meta(description="0: 5,000 if that mail server also sends pages, and otherwise no limit.", ge=0, le=10**7)
+    ] = 0
 
     @property
     def service_ids(self) -> list[str]:

@@ -41,6 +41,7 @@ class Subscriber(msgspec.Struct, frozen=True, kw_only=True):
         audience: The result of ``audience_of`` when the visitor signed up.
         queue: The ids of the announcements that it has yet to receive, oldest first.
         error: Why its last mail failed.
+        bounced: Whether the mail server has reported that the address does not exist.
     """
 
     id: str = msgspec.field(name="_id")
@@ -54,9 +55,10 @@ class Subscriber(msgspec.Struct, frozen=True, kw_only=True):
     sign_up: SignUp | None = None
     queue: list[str] = msgspec.field(default_factory=list)
     error: str = ""
+    bounced: bool = False
 
     def receives_updates(self, page: StatusPage, link_key: str) -> bool:
-        if not page.subscriptions or self.confirmed is None:
+        if not page.subscriptions or self.confirmed is None or self.bounced:
             return False
         return bool(self.added_by) or self._has_access(self.audience, page, link_key)
 

@@ -10,19 +10,20 @@ import logging
 import threading
 import time
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from email.message import EmailMessage
 from math import inf
 
 import msgspec
 
+from canopsis.core.notifications import mail_server
 from canopsis.core.status_pages.announcements import MAX_AGE, announce_change, announce_update, compare_work
 from canopsis.core.status_pages.planned_work import next_work
 from canopsis.core.status_pages.status_page import KIND, StatusPage
 from canopsis.core.status_pages.subscribers import CONFIRMATION, Subscriber
 from canopsis.engines.notification_sender.delivery import MAX_PAUSE, TURN_SECONDS, SenderSnapshot
 from canopsis.engines.notification_sender.subscriber_mails import MailWriter
-from canopsis.errors import DeliveryError, InputError, StoreError, bounded
+from canopsis.errors import DeliveryError, InputError, SendingLimitError, StoreError, UnknownMailboxError, bounded
 from canopsis.notifiers import mail
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import rules, status_pages
@@ -38,14 +39,38 @@ CLAIM_SECONDS = 120.0
 
 MIN_PAUSE = 30.0
 
+SHARED_MAILS_PER_DAY = 5000
+"""Half of what a mailbox at Microsoft 365 may send. The other half is left to pages."""
+
+QUOTA_PAUSE = 3600.0
+"""After an account has reached its quota, pages get whatever frees up in this many seconds."""
+
 _LOG = logging.getLogger(__name__)
 
 
 @dataclass(slots=True)
-class _PageProgress:
-    """Times at which a page may send its next mail, and at which its planned work was last compared."""
+class _Pacer:
+    """Keeps mails ``interval`` seconds apart on average."""
 
+    interval: float = 0.0
     next_mail: float = -inf
+    quota_reached: float = -inf
+
+    def allows_mail(self, now: float) -> bool:
+        # A longer wait than one interval means that the clock was set back.
+        self.next_mail = min(self.next_mail, now + self.interval)
+        return now >= self.next_mail and not 0 <= now - self.quota_reached < QUOTA_PAUSE
+
+    def count_mail(self, now: float) -> None:
+        # The time between two turns counts towards the rate, but a long idle time allows no burst.
+        self.next_mail = max(self.next_mail, now - TURN_SECONDS) + self.interval
+
+
+@dataclass(slots=True)
+class _PageProgress:
+    """When a page may send its next mail, and when its planned work was last compared."""
+
+    pacer: _Pacer = field(default_factory=_Pacer)
     work_compared: float = -inf
 
 
@@ -57,6 +82,7 @@ class SubscriberMailer:
         self._is_paging = is_paging
         self._pages = LiveDeclared([KIND])
         self._progress: dict[str, _PageProgress] = {}
+        self._server_pacers: dict[str, _Pacer] = {}
         self._last_started = -inf
         self._thread: threading.Thread | None = None
         self._is_closed = False
@@ -73,6 +99,12 @@ class SubscriberMailer:
         self._last_started = snapshot.began
         pages = [each for each in self._pages.current(snapshot.ctx)[KIND.name].values() if each.subscriptions]
         self._progress = {each.id: self._progress.get(each.id, _PageProgress()) for each in pages}
+        for page in sorted(pages, key=lambda page: page.mails_per_minute):
+            # The pages of one mail server share the highest of their rates.
+            server_pacer = self._server_pacers.setdefault(page.mail_server, _Pacer())
+            server_pacer.interval = self._progress[page.id].pacer.interval = 60 / page.mails_per_minute
+        # The page that has waited longest goes first.
+        pages.sort(key=lambda page: self._progress[page.id].pacer.next_mail)
         if pages:
             self._thread = threading.Thread(target=self._run, args=(pages, snapshot), name="subscribers", daemon=True)
             self._thread.start()
@@ -86,7 +118,9 @@ class SubscriberMailer:
         attempt = self._failed_items.attempt
         try:
             for page in pages:
-                turn = _PageTurn(page, self._progress[page.id], snapshot)
+                turn = _PageTurn(
+                    page, self._progress[page.id], snapshot, server_pacer=self._server_pacers[page.mail_server]
+                )
                 attempt(f"updates of status page {page.id}", turn.queue_updates)
                 attempt(f"planned work of status page {page.id}", turn.queue_planned_work)
                 end = time.monotonic() + TURN_SECONDS / len(pages)
@@ -102,13 +136,15 @@ class SubscriberMailer:
 class _PageTurn:
     """Queues and sends the mail of one status page. Its methods raise StoreError."""
 
-    def __init__(self, page: StatusPage, progress: _PageProgress, snapshot: SenderSnapshot) -> None:
+    def __init__(
+        self, page: StatusPage, progress: _PageProgress, snapshot: SenderSnapshot, *, server_pacer: _Pacer
+    ) -> None:
         self._page = page
         self._progress = progress
         self._snapshot = snapshot
         self._ask = snapshot.ctx.ask
         self._site_url = page.public_url.rstrip("/") or snapshot.links.site_url
-        self._mail_interval = 60 / page.mails_per_minute
+        self._server_pacer = server_pacer
 
     def queue_updates(self) -> None:
         for update in self._ask(status_pages.unannounced_updates, self._page.id, self._snapshot.now - MAX_AGE):
@@ -133,9 +169,7 @@ class _PageTurn:
     def claim_subscriber(self) -> Document | None:
         """Return the next subscriber with due mail, or None if there is none or the rate limit is reached."""
         now = self._snapshot.now
-        # A longer wait than one interval means that the clock was set back.
-        self._progress.next_mail = min(self._progress.next_mail, now + self._mail_interval)
-        if now < self._progress.next_mail:
+        if not (self._progress.pacer.allows_mail(now) and self._server_pacer.allows_mail(now)):
             return None
         return self._ask(subscribers.claim_due, self._page.id, now, now + CLAIM_SECONDS)
 
@@ -146,15 +180,20 @@ class _PageTurn:
             self._ask(subscribers.finish_mail, subscriber, now, subscriber.error)
             return
         message, queued_at = written
-        # The time between two turns counts towards the rate, but a long idle time allows no burst.
-        self._progress.next_mail = max(self._progress.next_mail, now - TURN_SECONDS) + self._mail_interval
+        self._progress.pacer.count_mail(now)
+        self._server_pacer.count_mail(now)
         try:
+            self._check_daily_limit()
             self._deliver(message, subscriber.address)
         except DeliveryError as error:
             reason = bounded(str(error))
             if reason != subscriber.error:
                 _LOG.warning("a mail of the status page %s failed: %s", self._page.id, reason)
-            if error.again:
+            if isinstance(error, SendingLimitError):
+                self._server_pacer.quota_reached = now
+            if isinstance(error, UnknownMailboxError):
+                self._ask(subscribers.mark_bounced, subscriber, reason)
+            elif error.again:
                 # Waiting as long as the mail is old doubles the pause with each attempt.
                 pause = min(max(now - queued_at, MIN_PAUSE), MAX_PAUSE)
                 self._ask(subscribers.postpone_mail, subscriber, now + pause, reason)
@@ -162,6 +201,21 @@ class _PageTurn:
                 self._ask(subscribers.finish_mail, subscriber, now, reason)
         else:
             self._ask(subscribers.finish_mail, subscriber, now, "")
+            self._ask(subscribers.record_sent_mail, self._page.mail_server, now)
+
+    def _check_daily_limit(self) -> None:
+        """Raise DeliveryError if subscribers have used up their share of the mail server's quota."""
+        server = self._page.mail_server
+        receivers = [
+            *self._snapshot.receivers.values(),
+            *(rule.private_receiver for rule in self._snapshot.rules.values()),
+        ]
+        named_servers = [receiver.settings.get("server") for receiver in receivers if receiver]
+        sends_pages = server == mail_server.DEFAULT or server in named_servers
+        limit = self._page.mails_per_day or (SHARED_MAILS_PER_DAY if sends_pages else 0)
+        if limit and self._ask(subscribers.count_sent_mails, server, self._snapshot.now) >= limit:
+            reason = f"The limit of {limit} mails a day is reached. Raise mails_per_day, or use another mail_server."
+            raise DeliveryError(reason, again=True)
 
     def _write_mail(self, subscriber: Subscriber) -> tuple[EmailMessage, float] | None:
         """Return a subscriber's first queued mail and when it was queued, or None if it must not be sent any more."""

@@ -32,6 +32,7 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Listing, Page, Query, date_of, fetch, search
 
 COLLECTION, SIGN_UP_COUNTS = "status_page_subscribers", "status_page_sign_up_counts"
+"""The second collection has hourly counters, of sign-ups and also of sent mails."""
 
 EXPIRY_INDEXES = (IndexModel([("purge_at", ASCENDING)], name="expiry", expireAfterSeconds=0),)
 INDEXES = (
@@ -43,6 +44,8 @@ INDEXES = (
 
 _LIST = Listing(COLLECTION, {"address": "address"}, "address", indexed=("address",))
 _HOUR = 3600
+_COUNTED_HOURS = 25
+"""The last 24 hours overlap this many hours of the clock."""
 
 prepare(Subscriber)
 
@@ -78,7 +81,7 @@ def activate(db: Store, page_id: str, address: str, *, choices: SignUp, added_by
         "$setOnInsert": _new_fields(page_id, address),
         "$set": fields | {"added_by": added_by},
         "$min": {"confirmed": choices.at},
-        "$unset": {"sign_up": "", "purge_at": ""},
+        "$unset": {"sign_up": "", "purge_at": "", "bounced": "", "error": ""},
     }
     key = {"_id": subscriber_id(page_id, address)}
     with store_errors("storing a subscriber"):
@@ -111,6 +114,23 @@ def count_sign_up(db: Store, counter: str, now: float) -> int:
     return int(before["count"]) + 1 if before else 1
 
 
+def record_sent_mail(db: Store, mail_server: str, now: float) -> None:
+    change = {"$inc": {"count": 1}, "$setOnInsert": {"purge_at": date_of(now + _COUNTED_HOURS * _HOUR)}}
+    with store_errors("counting the mail of subscribers"):
+        db[SIGN_UP_COUNTS].update_one({"_id": _mail_counter(mail_server, now)}, change, upsert=True)
+
+
+def count_sent_mails(db: Store, mail_server: str, now: float) -> int:
+    """Return how many mails subscribers got through a mail server in the last day. Raises StoreError."""
+    keys = [_mail_counter(mail_server, now - hours * _HOUR) for hours in range(_COUNTED_HOURS)]
+    with store_errors("counting the mail of subscribers"):
+        return sum(counter["count"] for counter in db[SIGN_UP_COUNTS].find({"_id": {"$in": keys}}))
+
+
+def _mail_counter(mail_server: str, now: float) -> str:
+    return f"mails {int(now // _HOUR)} {mail_server}"
+
+
 def delete(db: Store, page_id: str, key: str) -> Subscriber | None:
     """Delete a subscriber by id and return it, or None if it does not exist. Raises StoreError."""
     with store_errors("deleting a subscriber"):
@@ -133,6 +153,12 @@ def finish_mail(db: Store, subscriber: Subscriber, now: float, error: str) -> No
     ]
     with store_errors("recording the mail of a subscriber"):
         db[COLLECTION].update_one({"_id": subscriber.id}, steps)
+
+
+def mark_bounced(db: Store, subscriber: Subscriber, error: str) -> None:
+    change = {"$set": {"bounced": True, "error": error, "queue": []}, "$unset": {"due": ""}}
+    with store_errors("recording the mail of a subscriber"):
+        db[COLLECTION].update_one({"_id": subscriber.id}, change)
 
 
 def postpone_mail(db: Store, subscriber: Subscriber, until: float, error: str) -> None:

@@ -26,6 +26,7 @@ PAGE = {
     "access": "public",
     "subscriptions": True,
     "public_url": SITE,
+    "mails_per_minute": 120,
     "services": [{"business_service": "shop", "name": "Store"}, {"business_service": "web", "name": "Portal"}],
 }
 
@@ -45,6 +46,9 @@ class SelectiveInbox(Inbox):
             await asyncio.to_thread(self.release.wait, 60)
         envelope.rcpt_tos.append(address)
         return self.errors.get(address, "250 OK")
+
+    async def handle_DATA(self, server, session, envelope):  # noqa: N802 - the name is aiosmtpd's
+        return self.errors.get("DATA") or await super().handle_DATA(server, session, envelope)
 
 
 class MailingShop(Shop):
@@ -261,6 +265,66 @@ def test_a_deferred_mailbox_gets_its_mails_in_order_and_bad_ones_stop_nobody(sit
         (ANN, "[Acme] Investigating: Checkout fails"),
         (ANN, "[Acme] Resolved: Checkout fails"),
     ]
+
+
+def test_two_status_pages_take_turns_and_stay_below_30_mails_a_minute_by_default(site):
+    defaults = {name: value for name, value in PAGE.items() if name != "mails_per_minute"}
+    for page in ("acme", "other"):
+        site.call("PUT", f"/status-pages/{page}", defaults | {"title": page})
+        for number in range(16):
+            site.call("POST", f"/status-pages/{page}/subscribers", {"address": f"{number}@example.org"})
+        site.call("POST", f"/status-pages/{page}/updates", {"title": "Down", "message": "We know."})
+    for _ in range(30):
+        site.now += 2
+        site.run_sender()
+        eventually(lambda: site.sender.is_idle)
+    counts = [sum(page in mail["Subject"] for mail in site.inbox.mails) for page in ("acme", "other")]
+    assert all(8 <= count <= 12 for count in counts), counts
+
+
+@pytest.mark.parametrize("remedy", [{"mails_per_day": 2}, {"mail_server": "bulk"}])
+def test_subscribers_leave_a_share_of_the_daily_quota_to_pages_even_after_a_restart(site, monkeypatch, remedy):
+    monkeypatch.setattr("canopsis.engines.notification_sender.subscribers.SHARED_MAILS_PER_DAY", 1, raising=False)
+    [server] = site.get("/mail-servers")
+    site.save("mail-server", "bulk", **{name: server[name] for name in ("host", "port", "security", "sender")})
+    site.add(ANN)
+    site.publish()
+    site.publish()
+    assert len(site.deliver()) == 1
+    site.restart()
+    assert site.deliver(after=20 * HOUR) == []
+    assert "Raise mails_per_day" in site.get(f"{API}/subscribers")[0]["error"]
+    site.configure(**remedy)
+    assert len(site.deliver(after=HOUR)) == 1
+
+
+@pytest.mark.parametrize(
+    "errors",
+    [{"DATA": "554 5.2.0 STOREDRV.Submission.Exception:SubmissionQuotaExceededException"}, {ANN: "550 5.4.5 Too many"}],
+)
+def test_mail_waits_for_an_hour_when_the_account_has_reached_its_quota(site, errors):
+    site.add(ANN)
+    site.inbox.errors = errors
+    site.publish()
+    site.deliver()
+    site.inbox.errors = {}
+    assert site.deliver(after=HOUR / 2) == []
+    assert recipients(site.deliver(after=HOUR / 2)) == [ANN]
+
+
+def test_only_an_address_that_does_not_exist_is_suspended_until_it_is_added_again(site):
+    gone = {ANN: "550 5.1.1 User unknown in relay recipient table", BOB: "550 No such user"}
+    kept = {"cy@example.org": "550 5.7.1 Denied", "di@example.org": "550 Relay not permitted"}
+    site.inbox.errors = gone | kept
+    for address in site.inbox.errors:
+        site.add(address)
+    site.publish()
+    site.deliver()
+    assert site.states() == dict.fromkeys(gone, "suspended") | dict.fromkeys(kept, "subscribed")
+    site.inbox.errors = {}
+    site.add(BOB)
+    site.publish()
+    assert recipients(site.deliver()) == [BOB, *kept]
 
 
 def test_withdrawn_and_day_old_updates_are_not_mailed(site):
