@@ -70,6 +70,7 @@ COMMANDS_BY_TASK = {
         "suggestions": SubCommand(
             "suggestions", "suggest rules that would have reduced past noise, or replay your own"
         ),
+        "holidays": SubCommand("holidays", "import public holidays into rotas and SLAs"),
         "move-in": SubCommand("move_in", "import on-call schedules from Opsgenie, PagerDuty or Grafana OnCall"),
     },
     "Manage access": {

@@ -11,7 +11,7 @@ from urllib.parse import quote
 import msgspec
 
 from canopsis.cli import rules
-from canopsis.cli.common import DONE, command, parser, print_line, show_json, table
+from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_line, read_text, show_json, table
 from canopsis.cli.maintenance import times
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.pagination import pages
@@ -26,6 +26,7 @@ canopsis status-pages publish public --title 'Checkout fails' --service shop=out
 canopsis status-pages publish public --incident ID --phase resolved 'Checkout works again.'
 canopsis status-pages updates public
 canopsis status-pages subscribe public ann@example.org
+canopsis status-pages import-subscribers public customers.csv --dry-run
 """
 
 
@@ -39,6 +40,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     withdraw = add("withdraw", help="delete an incident update")
     subscribers = add("subscribers", help="list the subscribers")
     subscribe = add("subscribe", help="add subscribers, without asking them to confirm")
+    import_subscribers = add("import-subscribers", help="add the subscribers of a file")
     unsubscribe = add("unsubscribe", help="remove a subscriber")
     handlers = {
         link: _link,
@@ -47,6 +49,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         withdraw: _withdraw,
         subscribers: _subscribers,
         subscribe: _subscribe,
+        import_subscribers: _import_subscribers,
         unsubscribe: _unsubscribe,
     }
     for verb, run in handlers.items():
@@ -70,7 +73,10 @@ def main(argv: Sequence[str] | None = None) -> int:
     subscribe.add_argument(
         "--service", action="append", default=[], metavar="ID", help="only this business service; can be repeated"
     )
-    subscribe.add_argument("--language", choices=LANGUAGES, default="en", help="the language of their mails")
+    import_subscribers.add_argument("file", metavar="FILE", help="CSV with a column email; - reads standard input")
+    import_subscribers.add_argument("--dry-run", action="store_true", help="only show what would happen")
+    for verb in (subscribe, import_subscribers):
+        verb.add_argument("--language", choices=LANGUAGES, default="en", help="the language of their mails")
     unsubscribe.add_argument("address", metavar="ADDRESS")
     return rules.run_verb(parse.parse_args(argv))
 
@@ -154,6 +160,23 @@ def _subscribe(api: Api, args: argparse.Namespace) -> int:
         api.data("POST", f"{_path(args)}/subscribers", msgspec.json.encode(body))
         print_line(f"subscribed {address}")
     return DONE
+
+
+def _import_subscribers(api: Api, args: argparse.Namespace) -> int:
+    body = {"content": read_text(args.file), "language": args.language, "dry_run": args.dry_run}
+    results = api.data("POST", f"{_path(args)}/subscriber-imports", msgspec.json.encode(body))
+    refused = [result for result in results if result["outcome"] == "refused"]
+    rows = [
+        (result["address"], result["outcome"], ", ".join(result["services"]) or "all", result["language"])
+        for result in results
+        if result["outcome"] != "refused"
+    ]
+    print_line(table(("ADDRESS", "OUTCOME", "SERVICES", "LANGUAGE"), rows))
+    for result in refused:
+        print_line(f"line {result['line']} is left out: {result['reason']}")
+    if args.dry_run:
+        print_line("nothing is saved")
+    return NOT_DONE if refused else DONE
 
 
 def _unsubscribe(api: Api, args: argparse.Namespace) -> int:

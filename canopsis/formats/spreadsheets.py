@@ -126,6 +126,20 @@ def find_header(lines: Iterable[str], is_header: IsHeader) -> Header | None:
     return None
 
 
+def find_column(names: Sequence[str], pattern: str) -> int | None:
+    """Return the index of the first column whose name matches, ignoring case and everything but its letters."""
+    letters = ("".join(filter(str.isalpha, name.lower())) for name in names)
+    return next((index for index, name in enumerate(letters) if re.fullmatch(pattern, name)), None)
+
+
+def read_cell(header: Header, cells: Sequence[str], pattern: str) -> str | None:
+    """Return a row's cell in the column that ``find_column`` finds, or None if the file has no such column."""
+    index = find_column(header.names, pattern)
+    if index is None:
+        return None
+    return cells[index] if index < len(cells) else ""
+
+
 def likely_columns(lines: Sequence[str]) -> list[str]:
     """Guess the column names of a CSV file with no known header: use the first row that fills most columns."""
     texts = [text for _, text in _top_rows(lines)]

@@ -11,6 +11,7 @@ from playwright.sync_api import expect
 
 from tests.console.browser import PHONE, visiting
 from tests.console.console_site import WITH_SENDER, check, running
+from tests.console.test_holidays import choose_file
 from tests.support.inbox import Inbox
 from tests.support.servers import HOST, eventually, free_port
 
@@ -117,6 +118,21 @@ def test_commands_manage_subscribers_and_name_affected_services(canopsis):
     assert "ann@" not in run("subscribers")
     run("publish", "--title", "Search is slow", "--service", "wiki=degraded", "We know.")
     assert json.loads(run("updates", "--json"))[0]["services"] == [{"business_service": "wiki", "state": "degraded"}]
+
+
+def test_subscribers_are_imported_by_command_and_after_a_preview(browser, site, canopsis, tmp_path):
+    file = tmp_path / "list.csv"
+    file.write_text("email,services\ncy@example.org,Store\nnobody,\n")
+    code, printed, *_ = canopsis("status-pages", "import-subscribers", "customers", str(file))
+    assert (code, "line 3 is left out" in printed) == (1, True)
+    with visiting(browser, site) as admin:
+        admin.log_in(query="screen=status-pages&item=customers")
+        choose_file(admin.page, admin.page, file.read_text() + "di@example.org,\n")
+        dialog = admin.page.get_by_role("dialog")
+        expect(dialog.get_by_role("heading", level=3)).to_have_text(["Skipped rows (1)", "Added (1)", "Unchanged (1)"])
+        admin.take_picture("subscriber-import")
+        dialog.get_by_role("button", name="Import").click()
+        expect(admin.page.get_by_role("heading", name="Subscribers (2)")).to_be_visible()
 
 
 @pytest.mark.parametrize(("action", "device"), [("hover", {}), ("focus", {"color_scheme": "dark"}), ("tap", PHONE)])

@@ -15,7 +15,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import CALENDAR, many, one, page_of
-from canopsis.api.on_call import absences, calendars
+from canopsis.api.on_call import absences, calendars, holidays
 from canopsis.api.on_call.rotas import (
     ROTAS,
     change_overrides,
@@ -38,6 +38,7 @@ from canopsis.core.parameters import integer, moment
 from canopsis.core.rules.rule import Time
 from canopsis.core.schedules.schedule import YEARS
 from canopsis.errors import InputError, RequestError
+from canopsis.formats.holidays import ImportedHoliday
 from canopsis.store import inactive_contacts, on_call_readiness
 from canopsis.store.mongo.query import Page
 from canopsis.store.rules import RuleQuery
@@ -244,6 +245,18 @@ resource.post(
     | _NOT_FOUND
     | _CONFLICT,
 )(calendars.import_shifts)
+
+resource.post(
+    "/holiday-imports",
+    "Convert a file to entries for the `holidays` of a rota or an SLA. Nothing is saved.",
+    own=True,
+    verb="read",
+    bounded=True,
+    audited=False,
+    body=body_of(holidays.HolidayFile, limit=MAX_RULE_BYTES),
+    answer=ImportedHoliday,
+    answers={200: "The holidays of this year and later."},
+)(holidays.convert_holidays)
 
 
 def _time(call: Call, given: float | None, field: str) -> float:

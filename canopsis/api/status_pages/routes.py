@@ -17,7 +17,7 @@ from canopsis.api.http.crud import Deleted
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
 from canopsis.api.notifications.references import demand_stored
-from canopsis.api.rules.crud import crud_of
+from canopsis.api.rules.crud import MAX_RULE_BYTES, crud_of
 from canopsis.api.status_pages import public, sign_up, subscribers, updates
 from canopsis.api.status_pages.updates import NewIncidentUpdate
 from canopsis.core.business_services import business_service
@@ -174,6 +174,23 @@ def list_subscribers(call: Call) -> Response:
 )
 def add_subscriber(call: Call) -> Response:
     return subscribers.add_subscriber(call, _find_page(call))
+
+
+@resource.post(
+    f"{_ONE}/subscriber-imports",
+    "Subscribe the addresses of a file without a confirmation. Nobody is removed.",
+    body=body_of(subscribers.SubscriberImport, limit=MAX_RULE_BYTES),
+    answer=subscribers.ImportedSubscriber,
+    answers={
+        200: "Imported.",
+        207: "Some rows are refused; the others are imported.",
+        409: "The page has no subscriptions.",
+    }
+    | _MISSING,
+    **_SUBSCRIBERS,
+)
+def import_subscribers(call: Call) -> Response:
+    return subscribers.import_subscribers(call, _find_page(call))
 
 
 @resource.delete(

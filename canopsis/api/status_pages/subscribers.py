@@ -1,7 +1,8 @@
-"""Lets administrators list, add and remove the subscribers of a status page."""
+"""Lets administrators list, add, import and remove the subscribers of a status page."""
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import Annotated, Literal
 
 import msgspec
@@ -11,12 +12,14 @@ from msgspec import Meta
 from canopsis.api.http.body import text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
-from canopsis.api.http.responses import one, page_of
+from canopsis.api.http.responses import many, one, page_of, partial_success
 from canopsis.core.status_pages.status_page import MAX_SERVICES, StatusPage
 from canopsis.core.status_pages.subscribers import MAX_SUBSCRIBERS, SignUp, Subscriber, parse_address, parse_services
 from canopsis.core.text import Language
 from canopsis.errors import InputError, RequestError
+from canopsis.formats.subscribers import SubscriberRow, merge_repeated, read_subscribers
 from canopsis.store import status_pages
+from canopsis.store.mongo.operations import Document
 from canopsis.store.status_pages import subscribers
 
 SubscriberState = Literal["subscribed", "unconfirmed", "suspended"]
@@ -47,6 +50,25 @@ class ShownSubscriber(msgspec.Struct, kw_only=True):
     error: Annotated[str, Meta(description="Why the last mail failed; empty if it did not.")]
 
 
+class SubscriberImport(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+    """A file of addresses to subscribe."""
+
+    content: Annotated[str, Meta(description="CSV with the column `email`, and optionally `services` and `language`.")]
+    language: Annotated[Language, Meta(description="For new subscribers whose row has no language.")] = "en"
+    dry_run: Annotated[bool, Meta(description="Only show what would happen.")] = False
+
+
+class ImportedSubscriber(msgspec.Struct, kw_only=True):
+    """What an import does with an address."""
+
+    line: int
+    address: str
+    outcome: Literal["added", "changed", "unchanged", "refused"]
+    services: list[str] = msgspec.field(default_factory=list)
+    language: str = ""
+    reason: str = ""
+
+
 def list_subscribers(call: Call, page: StatusPage) -> Response:
     found, link_key = call.ask(subscribers.listing, page.id, call.query), call.ask(status_pages.link_key, page.id)
     return page_of(found, [_show(msgspec.convert(each, Subscriber), page, link_key) for each in found.data])
@@ -55,14 +77,58 @@ def list_subscribers(call: Call, page: StatusPage) -> Response:
 def add_subscriber(call: Call, page: StatusPage) -> Response:
     sent: NewSubscriber = call.body
     address, services = parse_address(sent.address), parse_services(page, sent.services)
-    if not page.subscriptions:
-        raise RequestError(409, f"the status page {page.title} sends no mail; turn on its subscriptions first")
+    _demand_subscriptions(page)
     if not call.ask(subscribers.has_room_for, page.id, address):
         raise InputError.over_limit("address", "one more subscriber", f"at most {MAX_SUBSCRIBERS} on one page")
     choices = SignUp(at=call.now, services=services, language=sent.language, audience="")
     added = call.ask(subscribers.activate, page.id, address, choices=choices, added_by=call.user)
     call.changes["after"] = {"address": address, "services": services}
     return one(_show(added, page, link_key=""), 201)
+
+
+def import_subscribers(call: Call, page: StatusPage) -> Response:
+    sent: SubscriberImport = call.body
+    _demand_subscriptions(page)
+    rows = list(islice(read_subscribers(sent.content, page), MAX_SUBSCRIBERS + 1))
+    if not rows:
+        raise InputError.missing("content", sent.content, "at least one address")
+    stored = call.ask(subscribers.find_confirmed, page.id)
+    addresses = stored.keys() | {row.address for row in rows if not row.problem}
+    if max(len(rows), len(addresses)) > MAX_SUBSCRIBERS:
+        raise InputError.over_limit("content", "the number of subscribers", f"at most {MAX_SUBSCRIBERS} on one page")
+
+    results = [_plan_row(row, stored.get(row.address), sent.language) for row in merge_repeated(rows)]
+    changes: dict[str, Document] = {}
+    for result in results:
+        if result.outcome in ("added", "changed"):
+            author = {"added_by": call.user} if result.outcome == "added" else {}
+            changes[result.address] = {"services": result.services, "language": result.language, **author}
+    if changes and not sent.dry_run:
+        call.ask(subscribers.save_imported, page.id, changes, call.now)
+        call.changes["after"] = {"imported": len(changes)}
+    refused = sum(result.outcome == "refused" for result in results)
+    return partial_success(results, refused) if refused else many(results)
+
+
+def _plan_row(row: SubscriberRow, before: Subscriber | None, default_language: str) -> ImportedSubscriber:
+    if row.problem:
+        return ImportedSubscriber(line=row.line, address=row.address, outcome="refused", reason=row.problem)
+    services, language = (before.services, before.language) if before else ([], default_language)
+    result = ImportedSubscriber(
+        line=row.line,
+        address=row.address,
+        outcome="added",
+        services=services if row.services is None else row.services,
+        language=row.language or language,
+    )
+    if before:
+        result.outcome = "unchanged" if (result.services, result.language) == (services, language) else "changed"
+    return result
+
+
+def _demand_subscriptions(page: StatusPage) -> None:
+    if not page.subscriptions:
+        raise RequestError(409, f"the status page {page.title} sends no mail; turn on its subscriptions first")
 
 
 def remove_subscriber(call: Call, page: StatusPage) -> Response:

@@ -7,9 +7,10 @@ becomes a separate entry, called a *part*, whose id is derived from the id of it
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime, timedelta
+from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
 from canopsis.core.budget import spend
@@ -17,7 +18,7 @@ from canopsis.core.calendars import files, series
 from canopsis.core.calendars.events import Event, Timing, Version
 from canopsis.core.calendars.files import RawEvent
 from canopsis.core.calendars.writing import NO_END
-from canopsis.core.schedules.schedule import derived_id
+from canopsis.core.schedules.schedule import Period, Schedule, derived_id, with_zone
 from canopsis.errors import InputError
 
 if TYPE_CHECKING:
@@ -82,6 +83,33 @@ def read(content: str, timezone: str, reading: ImportHooks) -> dict[str, Calenda
     for series_id, events in by_series.items():
         entries |= _SeriesReader(series_id, reading).read(events)
     return entries
+
+
+def list_periods(entry: CalendarEntry, within: Period) -> Iterator[Period]:
+    """Return the occurrences of an entry that overlap a period. Raises InputError."""
+    fields = entry.fields
+    if "start" not in fields or not fields["enabled"]:
+        return iter(())
+    rule, zone = fields.get("rrule", ""), fields["timezone"]
+    start, stop = (_time(fields[name], name, zone) for name in ("start", "stop"))
+    schedule = Schedule(start, stop, rule, zone, [*fields["exceptions"], *entry.skips] if rule else ())
+    return takewhile(lambda each: each.start < within.stop, schedule.periods(within.start))
+
+
+def _time(given: datetime | str | None, field: str, zone: str) -> datetime:
+    """Return the start or stop of a calendar entry as an aware datetime. Raises InputError for ``field``.
+
+    Recurring entries give their times as local text, which is read in ``zone``.
+    """
+    found = (
+        datetime.fromisoformat(str(with_zone(given, field, zone, recurs=False))) if isinstance(given, str) else given
+    )
+    if found is None or found.tzinfo is None:
+        allowed = "a time from 1970 to 2198"
+        problem = "{value} is not a supported time"
+        advice = "Give the event a start and an end from 1970 to 2198, with a time zone"
+        raise InputError(field, given, allowed, problem=problem, advice=advice)
+    return found
 
 
 def uid_of(event: str) -> str:

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from hashlib import blake2b
-from itertools import islice, takewhile
+from itertools import islice
 from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 import msgspec
@@ -20,7 +19,7 @@ from canopsis.core.calendars.events import text_of
 from canopsis.core.on_call.calendar_export import NOBODY
 from canopsis.core.on_call.names import ContactMatcher, Guest, Guests
 from canopsis.core.on_call.rota import MAX_OVERRIDES, Override
-from canopsis.core.schedules.schedule import Period, Schedule, with_zone
+from canopsis.core.schedules.schedule import Period
 from canopsis.errors import InputError
 
 if TYPE_CHECKING:
@@ -89,7 +88,7 @@ def _convert_entry(entry: CalendarEntry, options: ImportOptions) -> tuple[EventI
     if entry.problem:
         return EventImportResult(title, "refused", reason=entry.problem), []
     try:
-        periods = list(islice(_periods(entry, options.period), MAX_OVERRIDES + 1))
+        periods = list(islice(entries.list_periods(entry, options.period), MAX_OVERRIDES + 1))
         if not periods or title.startswith(NOBODY):
             return EventImportResult(title, "skipped", reason=entry.note if entry.note == NO_LENGTH else ""), []
         contact = options.names.contact(title, entry.fields["guests"])
@@ -97,32 +96,6 @@ def _convert_entry(entry: CalendarEntry, options: ImportOptions) -> tuple[EventI
     except InputError as error:
         return EventImportResult(title, "refused", reason=str(error)), []
     return EventImportResult(title, "matched", contact), overrides
-
-
-def _periods(entry: CalendarEntry, within: Period) -> Iterator[Period]:
-    fields = entry.fields
-    if "start" not in fields or not fields["enabled"]:
-        return iter(())
-    rule, zone = fields.get("rrule", ""), fields["timezone"]
-    start, stop = (_time(fields[name], name, zone) for name in ("start", "stop"))
-    schedule = Schedule(start, stop, rule, zone, [*fields["exceptions"], *entry.skips] if rule else ())
-    return takewhile(lambda each: each.start < within.stop, schedule.periods(within.start))
-
-
-def _time(given: datetime | str | None, field: str, zone: str) -> datetime:
-    """Return the start or stop of a calendar entry as an aware datetime. Raises InputError for ``field``.
-
-    Recurring entries give their times as local text, which is read in ``zone``.
-    """
-    found = (
-        datetime.fromisoformat(str(with_zone(given, field, zone, recurs=False))) if isinstance(given, str) else given
-    )
-    if found is None or found.tzinfo is None:
-        allowed = "a time from 1970 to 2198"
-        problem = "{value} is not a supported time"
-        advice = "Give the event a start and an end from 1970 to 2198, with a time zone"
-        raise InputError(field, given, allowed, problem=problem, advice=advice)
-    return found
 
 
 def _override(contact: str, period: Period, options: ImportOptions) -> Override:

@@ -10,11 +10,12 @@ Beside the fields of ``Subscriber``, it has:
 from __future__ import annotations
 
 import secrets
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Annotated
 
 import msgspec
-from pymongo import ASCENDING, IndexModel, ReturnDocument
+from pymongo import ASCENDING, IndexModel, ReturnDocument, UpdateOne
 from pymongo.errors import DuplicateKeyError
 
 from canopsis.core.parameters import words
@@ -87,6 +88,28 @@ def activate(db: Store, page_id: str, address: str, *, choices: SignUp, added_by
     with store_errors("storing a subscriber"):
         stored = db[COLLECTION].find_one_and_update(key, change, upsert=True, return_document=ReturnDocument.AFTER)
     return msgspec.convert(stored, Subscriber)
+
+
+def find_confirmed(db: Store, page_id: str) -> dict[str, Subscriber]:
+    """Return the confirmed subscribers of a page by address, without their queues. Raises StoreError."""
+    with store_errors("reading subscribers"):
+        documents = db[COLLECTION].find({"page": page_id, "confirmed": {"$exists": True}}, {"queue": False})
+        return {document["address"]: msgspec.convert(document, Subscriber) for document in documents}
+
+
+def save_imported(db: Store, page_id: str, fields_by_address: Mapping[str, Document], now: float) -> None:
+    """Create confirmed subscribers, or set these fields of existing ones. Raises StoreError."""
+    writes = []
+    for address, fields in fields_by_address.items():
+        change = {
+            "$setOnInsert": _new_fields(page_id, address),
+            "$set": fields,
+            "$min": {"confirmed": now},
+            "$unset": {"purge_at": ""},
+        }
+        writes.append(UpdateOne({"_id": subscriber_id(page_id, address)}, change, upsert=True))
+    with store_errors("storing subscribers"):
+        db[COLLECTION].bulk_write(writes, ordered=False)
 
 
 def request_confirmation(db: Store, page_id: str, address: str, sign_up: SignUp) -> None:

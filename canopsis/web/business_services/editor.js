@@ -7,6 +7,7 @@ import { t } from "../base/text.js";
 import { zones } from "../base/zones.js";
 import { entityFields } from "../lists/rules.js";
 import { unusedId } from "../on_call/directory.js";
+import { HolidaysInput } from "../on_call/holidays.js";
 import { MORE_OPTIONS } from "../on_call/schemas.js";
 import { ask } from "../ui/dialog.js";
 import { nameOf, STATES } from "../ui/format.js";
@@ -92,7 +93,8 @@ function slaSchema({ properties, description }) {
       schedule: choice(HOURS, t("Service hours")),
       hours: { ...properties.hours, "x-when": { schedule: [HOURS.other.label] } },
       timezone: { ...properties.timezone, enum: zones(), format: "x-zone" },
-      ...folded(properties, ["holidays", "down", "unknown", "count_soft_states", "burn_alarm", "budget_exceeded"], SLA_OPTIONS),
+      holidays: { ...properties.holidays, "x-folded": SLA_OPTIONS, "x-control": HolidaysInput },
+      ...folded(properties, ["down", "unknown", "count_soft_states", "burn_alarm", "budget_exceeded"], SLA_OPTIONS),
     },
   };
 }

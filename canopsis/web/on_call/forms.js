@@ -7,6 +7,7 @@ import { zones } from "../base/zones.js";
 import { ask, confirm } from "../ui/dialog.js";
 import { say } from "../ui/toast.js";
 import { PEOPLE } from "./directory.js";
+import { HolidaysInput } from "./holidays.js";
 
 export const ROTAS = "/api/v1/rotas";
 export const ROTA = `${ROTAS}/{rule_id}`;
@@ -25,7 +26,7 @@ function fields() {
   const turnLabels = new Map([["covered", t("Only turns within the hours")], ["all", t("All turns")]]);
   const people = { ...members, description: t("In the order of their turns."), "x-addresses": "turns" };
   return { id, description, members: people, start: { ...start, "x-zoned": true }, timezone: { ...timezone, enum: zones(), format: "x-zone" }, every, hours, turns: { ...turns, "x-labels": turnLabels },
-    holidays: { ...holidays, "x-with": "hours" }, announce: { ...announce, "x-addresses": "fixed" } };
+    holidays: { ...holidays, "x-with": "hours", "x-control": HolidaysInput }, announce: { ...announce, "x-addresses": "fixed" } };
 }
 
 /** @param {(id: string) => void} done */

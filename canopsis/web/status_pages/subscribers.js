@@ -6,11 +6,13 @@ import { usePage } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { number, t } from "../base/text.js";
 import { ask, confirm } from "../ui/dialog.js";
+import { FileButton } from "../ui/file_button.js";
 import { serviceChoice } from "./update_form.js";
 
 /** @typedef {Record<string, any>} Item */
 
 const SUBSCRIBERS = "/api/v1/status-pages/{rule_id}/subscribers";
+const IMPORTS = "/api/v1/status-pages/{rule_id}/subscriber-imports";
 const MAX_SHOWN = 20;
 const REFRESH_MS = 10_000;
 const LANGUAGES = new Map(Object.entries({ en: "English", fr: "Français" }));
@@ -35,6 +37,12 @@ export function Subscribers({ page, changed }) {
       },
       { button: t("Add") },
     );
+  const importFile = (/** @type {string} */ content, /** @type {string} */ name) => {
+    const send = (/** @type {Item} */ given) => post(IMPORTS.replace("{rule_id}", page.id), { ...given, content });
+    const effect = async (/** @type {Item} */ given) => html`<${ImportPreview} rows=${(await send({ ...given, dry_run: true })).data} />`;
+    const language = { ...operation("POST", IMPORTS)?.body?.properties.language, "x-labels": LANGUAGES };
+    ask(t("Import {name}", { name }), { properties: { language } }, (given) => send(given).then(changed), { button: t("Import"), effect });
+  };
   const remove = (/** @type {Item} */ { id, address }) =>
     confirm(t("Unsubscribe {address}?", { address }), () => call("DELETE", `${path}/${id}`).then(changed));
   const names = serviceChoice(page)["x-labels"];
@@ -50,9 +58,23 @@ export function Subscribers({ page, changed }) {
   return html`<h3>${t("Subscribers")} (${number(found.total)})</h3>
     ${page.subscriptions ? html`<${MailServerWarning} id=${page.mail_server} />` : html`<p>${t("To mail its updates, edit the page and turn on its subscriptions.")}</p>`}
     ${page.subscriptions && may(operation("POST", SUBSCRIBERS)) && html`<button onClick=${add}>${t("Add a subscriber")}</button>`}
+    ${page.subscriptions && may(operation("POST", IMPORTS)) && html` <${FileButton} label=${t("Import a file")} accept=".csv,.tsv,.txt" onRead=${importFile} />`}
     ${(hidden > 0 || search) && searchBox}
     <ol class="steps">${found.data.map(row)}</ol>
     ${hidden > 0 && html`<p>${t("{count} more", { count: hidden })}</p>`}`;
+}
+
+/** @param {{rows: Item[]}} props */
+function ImportPreview({ rows }) {
+  const group = (/** @type {string} */ outcome, /** @type {string} */ title) => {
+    const matching = rows.filter((row) => row.outcome === outcome);
+    const items = matching
+      .slice(0, MAX_SHOWN)
+      .map((row) => html`<li>${row.address} <small class="error">${row.reason && t("Line {line}: {reason}", row)}</small></li>`);
+    return matching.length > 0 && html`<h3>${title} (${number(matching.length)})</h3><ul>${items}</ul>`;
+  };
+  return html`<p>${t("Dry run: nothing is saved yet.")} ${t("These addresses get updates without having to confirm.")}</p>
+    ${group("refused", t("Skipped rows"))}${group("added", t("Added"))}${group("changed", t("Changed"))}${group("unchanged", t("Unchanged"))}`;
 }
 
 /** @param {{id?: string}} props */

@@ -406,3 +406,21 @@ def test_the_list_is_for_administrators_has_a_limit_and_is_deleted_with_its_page
     site.call("DELETE", API)
     site.configure()
     assert site.states() == {}
+
+
+def test_an_import_adds_addresses_and_keeps_what_its_file_does_not_give(site, monkeypatch):
+    path, body = f"{API}/subscriber-imports", {"content": f"email,language\n{ANN},fr\n{BOB},\nnobody,"}
+    site.add(ANN, services=["web"])
+    assert site.call("POST", path, body, "operator").status == 403
+    preview = site.call("POST", path, body | {"dry_run": True})
+    assert (preview.status, [row["outcome"] for row in preview.json["data"]]) == (207, ["refused", "changed", "added"])
+    assert list(site.states()) == [ANN]
+
+    site.call("POST", path, body)
+    stored = [(row["services"], row["language"]) for row in site.get(f"{API}/subscribers")]
+    assert stored == [(["web"], "fr"), ([], "en")]
+    site.publish(services=[{"business_service": "shop"}])
+    assert recipients(site.deliver()) == [BOB]
+
+    monkeypatch.setattr("canopsis.api.status_pages.subscribers.MAX_SUBSCRIBERS", 2)
+    assert [site.call("POST", path, {"content": text}).status for text in (BOB, "cy@example.org")] == [200, 400]
