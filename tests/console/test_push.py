@@ -125,7 +125,7 @@ def test_a_page_is_encrypted_for_each_device_and_signed_for_each_service(site, s
         [payload], [headers] = service.bodies, service.headers
         assert payload["web_push"] == 8030
         assert name in payload["notification"]["title"]
-        assert headers.items() >= {"TTL": "3600", "Urgency": "high", "Content-Encoding": "aes128gcm"}.items()
+        assert headers.items() >= {"TTL": "86400", "Urgency": "high", "Content-Encoding": "aes128gcm"}.items()
         claims = service.verify_token(key["public_key"])
         assert claims["aud"] == f"https://{service.host}"
         assert 3600 < claims["exp"] - time.time() <= 12 * 3600

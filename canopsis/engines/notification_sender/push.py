@@ -35,7 +35,7 @@ _DECLARATIVE_FORMAT = 8030
 """Marks a payload that Safari can show without the service worker."""
 
 _MAX_TITLE_BYTES = 400
-_TTL_SECONDS = 3600
+_TTL_SECONDS = 86_400
 
 
 class _EndpointSettings(HttpSettings, frozen=True):
