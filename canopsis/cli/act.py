@@ -80,7 +80,10 @@ def _add_reason(parse: argparse.ArgumentParser, *, required: bool) -> None:
 
 def _add(parse: argparse.ArgumentParser, action: EventType) -> None:
     parse.add_argument(
-        "ids", nargs="*", metavar="ID", help="ids or names of alarms; or select them with the options below"
+        "ids",
+        nargs="*",
+        metavar="ID",
+        help="ids, names or HOST/SERVICE of alarms; or select them with the options below",
     )
     _add_reason(parse, required="output" in action.required)
     for name, own in action.fields.items():

@@ -26,6 +26,7 @@ from canopsis.client.pagination import parts
 from canopsis.core.alarms.alarm import MEMBER_RULE, Alarm
 from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import DISPLAY_NAME
+from canopsis.core.entities import entity
 from canopsis.core.facts import INFOS
 from canopsis.core.matching import search
 from canopsis.core.notifications.state_names import STATE_NAMES
@@ -80,6 +81,9 @@ FOLDED_COLUMNS = (*DEFAULT_COLUMNS[:-1], "group", "output")
 STEPS_HEADER = ("TIME", "STEP", "VALUE", "AUTHOR", "MESSAGE")
 
 NONE = "no alarms"
+
+ALARM_ID = re.compile("[0-9a-f]{32}")
+_MAX_SLASHES = 8
 
 _COLUMNS = ", ".join((*DEFAULT_COLUMNS, *FIELDS, *MARKS, f"{INFOS}.NAME"))
 _EXCLUDED = re.compile("-(?!-|h$)")
@@ -215,18 +219,38 @@ def filters(args: argparse.Namespace) -> dict[str, str | None]:
 def _query(args: argparse.Namespace) -> dict[str, object]:
     query = filters(args) | {name: getattr(args, name) for name in ("show", "sort", "limit")}
     query["q"] = search.write(args.words) or None
+    if "show:" in str(query["q"]) and args.show == "open":
+        # The API rejects a second value, and has the same default.
+        query["show"] = None
     query |= {"by": args.group_by} if args.group_by else {}
     query |= {"fold": "true"} if args.fold else {}
-    if args.fold and args.show == "open" and not (args.sort or args.group_by):
+    if args.fold and query["show"] == "open" and not (args.sort or args.group_by):
         return query | {"sort": "-followers"}
     return query | ({"sort": f"-{args.sort}"} if args.sort and args.descending else {})
 
 
 def id_of(api: Api, given: str) -> str:
-    """Resolve an open alarm's display name to its id. Any other value is returned as is. Raises SiteError."""
-    if not DISPLAY_NAME.fullmatch(given.upper()):
+    """Resolve an open alarm's display name, host or ``HOST/SERVICE`` to its id. Raises SiteError.
+
+    Any other value is returned as it is.
+    """
+    if ALARM_ID.fullmatch(given):
         return given
-    return str(api.data("GET", f"{PREFIX}/alarms/{given.upper()}")[0]["_id"])
+    response = api.call("GET", f"{PREFIX}/alarms/{given.upper()}") if DISPLAY_NAME.fullmatch(given.upper()) else None
+    if response and response.good:
+        return str(response.json()["data"][0]["_id"])
+    for entity_id in list_entity_ids(given):
+        for alarm in api.data("GET", f"{PREFIX}/alarms", query={"entity_id": entity_id, "limit": 1}):
+            return str(alarm["_id"])
+    if response or "/" in given:
+        raise SiteError(f"there is no open alarm {given!r}; canopsis alarms lists them")
+    return given
+
+
+def list_entity_ids(name: str) -> list[str]:
+    """Return the entities that ``HOST[/SERVICE]`` can mean. Both parts may contain slashes themselves."""
+    cuts = [place for place, character in enumerate(name) if character == "/"][:_MAX_SLASHES]
+    return [*(entity.id_of(name[:cut], name[cut + 1 :]) for cut in cuts), entity.id_of(name)]
 
 
 def states(text: str) -> str:

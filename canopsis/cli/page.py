@@ -16,7 +16,7 @@ from canopsis.client.apiclient import PREFIX, Api
 EXAMPLES = """
 canopsis page team:dba 'Orders are stuck'                        open an alarm, and page the team
 canopsis page contact:bob 'Is this yours?' --alarm K7QX-27AB     page about an alarm
-canopsis page --escalate K7QX-27AB 'I am driving'                take its next escalation step now
+canopsis page --escalate db1/mysql 'I am driving'                take its next escalation step now
 """
 
 
@@ -43,7 +43,9 @@ def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis page", "Page somebody by hand, or escalate an alarm now.", EXAMPLES)
     parse.add_argument("words", nargs="*", metavar="TO TEXT", help="addresses, separated by commas; then a note")
     about = parse.add_mutually_exclusive_group()
-    about.add_argument("--alarm", metavar="ID", help="page about this alarm, instead of opening one")
+    about.add_argument(
+        "--alarm", metavar="ID", help="page about this alarm (name, id or HOST/SERVICE), instead of opening one"
+    )
     about.add_argument("--escalate", metavar="ID", help="take the next step of this alarm; give no TO")
     about.add_argument("--component", metavar="HOST", help="open the alarm on this host")
     parse.add_argument("--json", action="store_true", help="print the result as JSON")

@@ -39,7 +39,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _parse(argv: Sequence[str] | None) -> argparse.Namespace:
     parse = parser("canopsis ticket", "Create a ticket for an alarm, or send it to another receiver.", EXAMPLES)
-    parse.add_argument("alarm", metavar="ALARM", help="the id or the name of an open alarm")
+    parse.add_argument("alarm", metavar="ALARM", help="the id, the name or the HOST/SERVICE of an open alarm")
     parse.add_argument("receiver", metavar="RECEIVER", help="the id of a receiver")
     parse.add_argument(
         "--wait",

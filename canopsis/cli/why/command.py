@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import re
 import time
 from collections.abc import Sequence
 from typing import Any
 
 import msgspec
 
+from canopsis.cli.alarms import ALARM_ID, list_entity_ids
 from canopsis.cli.common import DONE, command, parser, print_line, show_json
 from canopsis.cli.site_api import site_api
 from canopsis.cli.why.ignored_events import explain_ignored_events
 from canopsis.cli.why.texts import ExplanationFormatter
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.alarms.change import DISPLAY_NAME
-from canopsis.core.entities.entity import id_of
 from canopsis.core.notifications.why.explanation import AlarmExplanation
 from canopsis.errors import SiteError
 
@@ -28,9 +27,6 @@ canopsis why web1/disk --json | jq .told
 
 ALARM = "the id or name of an alarm, or HOST or HOST/SERVICE for their newest alarm"
 
-_ID = re.compile("[0-9a-f]{32}")
-_MAX_SLASHES = 8
-
 
 @command
 def main(argv: Sequence[str] | None = None) -> int:
@@ -41,7 +37,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     api = site_api()
     alarm = _find_alarm(api, args.alarm)
     if alarm is None:
-        ignored = [line for entity_id in _entity_ids(args.alarm) for line in explain_ignored_events(api, entity_id)]
+        ignored = [line for entity_id in list_entity_ids(args.alarm) for line in explain_ignored_events(api, entity_id)]
         raise (
             SiteError("\n  ".join([f"there is no alarm {args.alarm!r}:", *ignored]))
             if ignored
@@ -70,20 +66,14 @@ def _find_alarm(api: Api, given: str) -> dict[str, Any] | None:
     key = ""
     if DISPLAY_NAME.fullmatch(given.upper()):
         key = given.upper()
-    elif _ID.fullmatch(given):
+    elif ALARM_ID.fullmatch(given):
         key = given
     if key and (response := api.call("GET", f"{PREFIX}/alarms/{key}")).good:
         return dict(response.json()["data"][0])
-    for entity_id in _entity_ids(given):
+    for entity_id in list_entity_ids(given):
         for alarm in api.data("GET", f"{PREFIX}/alarms", query={"entity_id": entity_id, "show": "all", "limit": 1}):
             return dict(alarm)
     return None
-
-
-def _entity_ids(given: str) -> list[str]:
-    # Host and service names may contain slashes, so try each slash as the separator.
-    cuts = [place for place, character in enumerate(given) if character == "/"][:_MAX_SLASHES]
-    return [*(id_of(given[:cut], given[cut + 1 :]) for cut in cuts), id_of(given)]
 
 
 def _no_alarm(given: str) -> SiteError:

@@ -6,7 +6,7 @@ import msgspec
 import pytest
 
 from canopsis.api.events import intake
-from canopsis.cli import my_paging, page
+from canopsis.cli import alarms, my_paging, page
 from canopsis.cli.main import main
 from canopsis.client.apiclient import Api, ApiResponse
 from canopsis.client.settings import ClientSettings
@@ -48,7 +48,7 @@ def run(api, monkeypatch, capsys):
         return ApiResponse(got.status_code, got.status[4:], got.data, got.content_type)
 
     monkeypatch.setattr(Api, "_ask", ask)
-    for module in (page, my_paging):
+    for module in (alarms, page, my_paging):
         monkeypatch.setattr(module, "site_api", lambda: Api(ClientSettings(("http://site",), key_of("operator"))))
     return lambda *argv: (main(argv), "".join(capsys.readouterr()))
 
@@ -230,3 +230,17 @@ def test_the_command_builds_and_tests_a_ladder(site, run, monkeypatch):
     site.rejecting.add("sms/ann")
     monkeypatch.setattr(my_paging.wait, "until", lambda has_result, _timeout: site.run(1) or has_result())
     assert run("my-paging", "--test", "sms") == (1, "The test was not sent to sms: HTTP 404\n")
+
+
+@pytest.mark.parametrize("name", ["db", "db/disk /var"])
+def test_a_command_finds_an_open_alarm_by_its_host_and_service(site, run, name):
+    site.rule(escalate=[{"after": "1h", "to": ["contact:bob"]}])
+    site.check(2, name)
+    site.run(10, step=5)
+    assert run("page", "--escalate", name)[1].startswith("Paging bob.")
+    assert "no open alarm 'db/other'" in run("page", "--escalate", "db/other")[1]
+
+
+def test_the_search_of_a_command_can_choose_resolved_alarms(site, run):
+    open_alarm(site)
+    assert run("alarms", "show:resolved", "resolved_from:-1d") == (0, "no alarms\n")

@@ -9,6 +9,8 @@ from typing import Any
 
 from canopsis.client.apiclient import ApiResponse
 
+ALARM_ID, OTHER_ID = "a1" * 16, "a2" * 16
+
 Respond = Callable[["Asked"], ApiResponse]
 
 

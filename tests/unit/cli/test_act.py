@@ -11,7 +11,7 @@ import pytest
 
 from canopsis.cli import act
 from canopsis.client.apiclient import ApiResponse
-from tests.unit.cli.cli_fakes import Asked, FakeApi
+from tests.unit.cli.cli_fakes import ALARM_ID, OTHER_ID, Asked, FakeApi
 
 TASK = {"task_id": "t1", "total": 2, "pending": 0, "applied": 2, "failed": 0, "failures": []}
 
@@ -32,39 +32,39 @@ def posted(api: FakeApi) -> dict[str, Any]:
 
 
 def test_alarms_can_be_selected_by_id(done, capsys):
-    assert act.main(["ack", "a1", "a2", "--message", "on it"]) == 0
-    assert posted(done) == {"action": "ack", "parameters": {"message": "on it"}, "alarm_ids": ["a1", "a2"]}
+    assert act.main(["ack", ALARM_ID, OTHER_ID, "--message", "on it"]) == 0
+    assert posted(done) == {"action": "ack", "parameters": {"message": "on it"}, "alarm_ids": [ALARM_ID, OTHER_ID]}
     assert capsys.readouterr().out == "ack: 2 alarms, 2 changed, 0 failed\n"
 
 
 def test_snooze_accepts_a_display_name_and_a_duration_with_a_unit(done):
-    found = ApiResponse(200, "OK", json.dumps({"data": [{"_id": "a1"}]}).encode())
+    found = ApiResponse(200, "OK", json.dumps({"data": [{"_id": ALARM_ID}]}).encode())
     others = done.respond
     done.respond = lambda asked: found if "K7QX" in asked.path else others(asked)
     assert act.main(["snooze", "k7qx-27ab", "--duration", "4h"]) == 0
     assert done.asked[0].path == "/api/v1/alarms/K7QX-27AB"
-    assert posted(done) == {"action": "snooze", "parameters": {"duration": 14_400}, "alarm_ids": ["a1"]}
+    assert posted(done) == {"action": "snooze", "parameters": {"duration": 14_400}, "alarm_ids": [ALARM_ID]}
 
 
 def test_durations_may_have_several_units(done):
-    assert act.main(["snooze", "a1", "--duration", "1h30m", "--wait", "1m"]) == 0
+    assert act.main(["snooze", ALARM_ID, "--duration", "1h30m", "--wait", "1m"]) == 0
     assert posted(done)["parameters"] == {"duration": 5400}
 
 
 def test_sudo_user_is_recorded_as_the_author(done, monkeypatch):
     monkeypatch.setenv("SUDO_USER", "ann")
-    act.main(["ack", "a1"])
+    act.main(["ack", ALARM_ID])
     assert posted(done)["parameters"] == {"author": "ann"}
 
 
 def test_action_options_are_converted_to_their_field_types(done):
-    act.main(["snooze", "a1", "--duration", "3600"])
+    act.main(["snooze", ALARM_ID, "--duration", "3600"])
     assert posted(done)["parameters"] == {"duration": 3600}
     done.asked.clear()
-    act.main(["changestate", "a1", "--state", "critical"])
+    act.main(["changestate", ALARM_ID, "--state", "critical"])
     assert posted(done)["parameters"] == {"state": 2}
     done.asked.clear()
-    act.main(["assocticket", "a1", "--ticket", "4711"])
+    act.main(["assocticket", ALARM_ID, "--ticket", "4711"])
     assert posted(done)["parameters"] == {"ticket": "4711"}
 
 
@@ -82,11 +82,11 @@ def test_alarms_can_be_selected_by_a_search_query(done):
     ("argv", "text"),
     [
         (["ack"], "ids of alarms, or one of"),
-        (["ack", "a1", "--component", "web1"], "cannot be combined with filter options"),
-        (["snooze", "a1", "--duration", "long"], "--duration"),
-        (["snooze", "a1", "--duration", "1M"], "1m for minutes, or days such as 30d"),
-        (["changestate", "a1", "--state", "bad"], "--state"),
-        (["changestate", "a1", "--state", "warning,critical"], "one state"),
+        (["ack", ALARM_ID, "--component", "web1"], "cannot be combined with filter options"),
+        (["snooze", ALARM_ID, "--duration", "long"], "--duration"),
+        (["snooze", ALARM_ID, "--duration", "1M"], "1m for minutes, or days such as 30d"),
+        (["changestate", ALARM_ID, "--state", "bad"], "--state"),
+        (["changestate", ALARM_ID, "--state", "warning,critical"], "one state"),
     ],
 )
 def test_invalid_arguments_are_rejected_before_any_request(done, capsys, argv, text):
@@ -123,7 +123,7 @@ def test_command_waits_for_the_task_and_reports_failures(api, capsys):
         return ApiResponse(200, "OK", json.dumps({"data": [states.pop(0)], "total": 1}).encode())
 
     api.respond = respond
-    assert act.main(["ack", "a1", "a2"]) == 1
+    assert act.main(["ack", ALARM_ID, OTHER_ID]) == 1
     out, err = capsys.readouterr()
     assert out == "ack: 2 alarms, 1 changed, 1 failed\n"
     assert "a2: gone" in err
@@ -131,7 +131,7 @@ def test_command_waits_for_the_task_and_reports_failures(api, capsys):
 
 def test_zero_wait_prints_the_pending_task_id(api, capsys):
     api.answer([TASK | {"pending": 2, "applied": 0}])
-    assert act.main(["ack", "a1", "a2", "--wait", "0"]) == 1
+    assert act.main(["ack", ALARM_ID, OTHER_ID, "--wait", "0"]) == 1
     assert "2 pending (task t1)" in capsys.readouterr().out
-    assert act.main(["ack", "a1", "a2", "--wait", "0", "--json"]) == 1
+    assert act.main(["ack", ALARM_ID, OTHER_ID, "--wait", "0", "--json"]) == 1
     assert json.loads(capsys.readouterr().out)["task_id"] == "t1"

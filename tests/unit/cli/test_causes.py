@@ -7,6 +7,7 @@ from typing import Any
 
 from canopsis.cli import act, alarms
 from canopsis.client.apiclient import ApiResponse
+from tests.unit.cli.cli_fakes import ALARM_ID
 
 USUAL = {"state": 2, "status": 1, "created": 0.0, "output": "down"}
 WHY = {"by": "parent", "detail": "sw1"}
@@ -46,19 +47,21 @@ def test_the_grouped_alarms_of_a_cause_are_found_by_its_name(api):
 
 def test_action_can_include_the_grouped_alarms(api, capsys):
     api.answer([{"task_id": "t", "total": 1, "pending": 0, "applied": 1, "failed": 0, "failures": []}])
-    assert act.main(["ack", "c", "--with-followers"]) == 0
+    assert act.main(["ack", ALARM_ID, "--with-followers"]) == 0
     assert api.asked[0].json["with_followers"] is True
     assert capsys.readouterr().out == "ack: 1 alarm, 1 changed, 0 failed\n"
 
 
 def test_until_ok_is_a_flag_without_a_value(api):
     api.answer([{"task_id": "t", "total": 1, "pending": 0, "applied": 1, "failed": 0, "failures": []}])
-    assert act.main(["ack", "--until-ok", "c"]) == 0
+    assert act.main(["ack", "--until-ok", ALARM_ID]) == 0
     assert api.asked[0].json["parameters"]["until_ok"] is True
 
 
 def test_lead_command_promotes_a_grouped_alarm_to_cause(api, monkeypatch):
     monkeypatch.delenv("SUDO_USER", raising=False)
     api.answer([{"alarm_id": "f"}])
-    assert act.main(["lead", "f", "--message", "a loop"]) == 0
-    assert [(each.path, each.json) for each in api.asked] == [("/api/v1/alarms/f/lead", {"message": "a loop"})]
+    assert act.main(["lead", ALARM_ID, "--message", "a loop"]) == 0
+    assert [(each.path, each.json) for each in api.asked] == [
+        (f"/api/v1/alarms/{ALARM_ID}/lead", {"message": "a loop"})
+    ]

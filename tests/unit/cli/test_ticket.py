@@ -6,6 +6,7 @@ import pytest
 
 from canopsis.cli import ticket
 from canopsis.client.apiclient import ApiResponse
+from tests.unit.cli.cli_fakes import ALARM_ID
 
 ACCEPTED = {"alarm_id": "a1", "event_id": "e1", "status": "accepted"}
 WAITING = {"_id": "n1", "event_id": "e1", "state": "waiting"}
@@ -40,11 +41,11 @@ def test_command_waits_for_the_result_of_its_own_notification(api, capsys, resul
 @pytest.mark.parametrize(("seconds", "code"), [("0", 0), ("0.01", 1)])
 def test_pending_ticket_is_a_failure_only_when_waiting_was_requested(api, capsys, seconds, code):
     answer(api, [ACCEPTED], [])
-    assert ticket.main(["a1", "desk", "--wait", seconds]) == code
+    assert ticket.main([ALARM_ID, "desk", "--wait", seconds]) == code
     assert "desk: queued" in capsys.readouterr()[code]
 
 
 def test_api_error_is_printed(api, capsys):
     api.refuse(409, "it has the ticket OPS-7 there")
-    assert ticket.main(["a1", "desk"]) == 1
+    assert ticket.main([ALARM_ID, "desk"]) == 1
     assert "OPS-7" in capsys.readouterr().err
