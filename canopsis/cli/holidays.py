@@ -20,7 +20,7 @@ canopsis holidays closures.csv --business-service shop
 @command
 def main(argv: Sequence[str] | None = None) -> int:
     parse = parser("canopsis holidays", "Add the days of a file to the holidays of rotas and SLAs.", EXAMPLES)
-    parse.add_argument("file", metavar="FILE", help="iCalendar, or CSV with a column date; - reads standard input")
+    parse.add_argument("file", metavar="FILE", help="an .ics file, or CSV with a column date; - reads standard input")
     for option, noun in (("--rota", "this rota"), ("--business-service", "the SLA of this business service")):
         parse.add_argument(
             option, action="append", default=[], metavar="ID", help=f"add them to {noun}; can be repeated"
