@@ -124,7 +124,7 @@ def busy(web):
 
 def page_for(url, page):
     text = (ROOT / f"docs/connect/{page}.md").read_text()
-    return text.replace("web1:8082", url.removeprefix("http://")).replace("KEY", key_of("operator"))
+    return re.sub(r"\bKEY\b", key_of("operator"), text.replace("web1:8082", url.removeprefix("http://")))
 
 
 def pasted(page, url):
