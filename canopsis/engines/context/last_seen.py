@@ -57,7 +57,7 @@ class LastSeenRecorder:
 
 
 def _is_polled(event: Event) -> bool:
-    """Return whether the event's source sends at regular intervals, so that silence from it indicates a failure.
+    """Return whether the event's source may be a poller, so that its pauses are worth learning.
 
     This excludes alerting tools, which send nothing while all is healthy, and Canopsis's internal sources.
     """

@@ -8,12 +8,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from time import monotonic
 from zlib import crc32
 
 import msgspec
 
 from canopsis.core.entities import heartbeat, silence_rule
+from canopsis.core.entities.entity import connector_id
 from canopsis.core.entities.heartbeat import Heartbeat
+from canopsis.core.entities.polling import sends_only_changes
 from canopsis.core.entities.silence import SHORTEST_TIMEOUT, SendingPattern, SilenceTimeout
 from canopsis.core.entities.silence_rule import SilenceRule
 from canopsis.core.facts import host_of, subject_of
@@ -23,8 +26,11 @@ from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import RuleSet, build_rule_set
 from canopsis.errors import InvalidRule
 from canopsis.runtime.contract import Context
+from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import entities, rules
 from canopsis.store.entities import DUE_NOW
+from canopsis.store.entities import timers as entity_timers
+from canopsis.store.history import event_log
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.mongo.operations import Document
 
@@ -32,6 +38,11 @@ _RULES, _HEARTBEATS = silence_rule.KIND.name, heartbeat.KIND.name
 
 RECHECK_CLOSED_HOURS = 300.0
 """Seconds between two checks of an entity during its closed hours, because a user may end them early."""
+
+MAX_SEARCH_SECONDS = 1.0
+"""How long one run may search the event log for overdue sources. Further ones stay due until the next run."""
+
+_SAMPLED_ENTITIES, _SAMPLED_SEGMENTS = 50, 50
 
 ClosedUntil = Callable[[float], float | None]
 """A function that returns the end of the entity's closed hours at a given time, or None outside closed hours."""
@@ -45,6 +56,7 @@ class SilenceMonitor:
         self._rules: RuleSet[SilenceRule, SilenceTimeout | None] = RuleSet()
         self._heartbeats: dict[str, Heartbeat] = {}
         self._windows = LiveRules(maintenance_window.KIND)
+        self._search_seconds = 0.0
 
     @property
     def heartbeats(self) -> list[Heartbeat]:
@@ -71,7 +83,8 @@ class SilenceMonitor:
         return [name for name in service_ids if has_rule or name in self._heartbeats]
 
     def refresh(self, ctx: Context) -> None:
-        """Reload the silence rules and heartbeats if they have changed. Raises StoreError."""
+        """Begin a run: reload the silence rules and heartbeats if they have changed. Raises StoreError."""
+        self._search_seconds = 0.0
         found = ctx.ask(rules.read_if_changed, (_RULES, _HEARTBEATS), self._versions)
         if found is None:
             return
@@ -111,6 +124,13 @@ class SilenceMonitor:
         old = msgspec.convert(document.get("watch"), SilenceTimeout | None)
         fields: Document = {"habit": habit, "watch": watch}
         fields |= _silence(document, watch=watch, now=now, awake_since=awake_since, closed_until=closed_until)
+        is_learnt = watch is not None and not watch.rule
+        if is_learnt and fields["silent_since"] is not None:
+            if self._search_seconds > MAX_SEARCH_SECONDS:
+                return {}
+            if self._sends_only_changes(document, ctx):
+                # Learning starts again with its next event.
+                fields = dict.fromkeys([*fields, "polled"])
         is_source = document.get("type") == "connector"
         # Workers record activity only for entities that they know are watched. They reload sources periodically.
         workers_must_reload = not is_source and (old and old.slack) != (watch and watch.slack)
@@ -123,6 +143,19 @@ class SilenceMonitor:
             fields["wake_at"] = DUE_NOW
         plain: Document = msgspec.json.decode(msgspec.json.encode(fields))
         return {name: value for name, value in plain.items() if value != document.get(name)}
+
+    def _sends_only_changes(self, source: Document, ctx: Context) -> bool:
+        """Judge an overdue source by its logged events, so that nothing has to be tracked for each event."""
+        began, source_id = monotonic(), source["_id"]
+        entity_ids = ctx.ask(entity_timers.sample_entities_of_source, source_id, _SAMPLED_ENTITIES)
+        logs = (ctx.ask(event_log.latest_events, name, source["heard"], _SAMPLED_SEGMENTS) for name in entity_ids)
+        histories = (
+            [event for event in log if connector_id(event.connector, event.connector_name) == source_id] for log in logs
+        )
+        # A damaged part of the log must not hide a dead poller.
+        verdict = FailedItems().attempt(f"the logged events of {source_id}", sends_only_changes, histories)
+        self._search_seconds += monotonic() - began
+        return bool(verdict)
 
     def _watch_and_team(
         self, document: Document, stored: Mapping[str, Document], habit: SendingPattern | None, now: float

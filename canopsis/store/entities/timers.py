@@ -6,7 +6,7 @@ Fields of an entity document:
     announce: It stopped or resumed sending, and the event for that is not published yet.
     watch, watched_since: How often events are expected, and since when.
     heard: The time of the last recorded event. It is copied to ``silent_since`` when events become overdue.
-    polled, habit: Whether a source polls regularly, and its longest recent pauses.
+    polled, habit: Whether a source may be a poller, and its longest recent pauses.
 
 The collection ``entity_timers`` holds one document, with the progress of the job itself.
 """
@@ -94,6 +94,14 @@ def inheriting_entities(db: Store, hosts: Sequence[str]) -> list[Document]:
     wanted = {"$or": [{"component": names, "type": "resource"}, {"type": "connector", "name": names}]}
     with store_errors("reading entities"):
         return list(db[COLLECTION].find(wanted | {"deleted": {"$ne": True}}, ["connectors"]))
+
+
+def sample_entities_of_source(db: Store, source_id: str, size: int) -> list[str]:
+    """Return the ids of some hosts and services that a source has reported, chosen at random. Raises StoreError."""
+    reported = {"connectors": source_id, "type": {"$ne": "connector"}}
+    stages: list[Document] = [{"$match": reported}, {"$project": {"_id": True}}, {"$sample": {"size": size}}]
+    with store_errors("reading entities"):
+        return [document["_id"] for document in db[COLLECTION].aggregate(stages)]
 
 
 def record_event(entity_ids: Collection[str], now: float, *, polled: bool = False) -> Update:

@@ -296,6 +296,18 @@ def newest_alert_checks(
     return newest
 
 
+def latest_events(db: Store, entity_id: str, now: float, depth: int) -> list[Event]:
+    """Return the events in an entity's last ``depth`` segments, oldest first. Raises StoreError."""
+    needle = segments.needle("entity_id", entity_id)
+    return [
+        event
+        for segment in _newest_of(db, {entity_id: 0.0}, now, depth=depth, first_segment=0)
+        for group in segments.raw_groups(segment)
+        for event in segments.events(group, needle)
+        if event.entity_id == entity_id
+    ]
+
+
 def _newest_results(db: Store, since: Mapping[str, float], now: float, *, first_segment: int) -> dict[str, CheckResult]:
     results: dict[str, CheckResult] = {}
     for head in _search_checks(db, since, now, first_segment=first_segment, alerts={}):

@@ -100,6 +100,36 @@ def test_sources_without_a_regular_interval_are_not_watched_automatically(site, 
     assert site.db["alarms"].count_documents({}) == 0
 
 
+@pytest.mark.parametrize("pause", [55, 3600])
+@pytest.mark.parametrize(
+    "changes",
+    [
+        pytest.param([(f"site{number}", state) for number in range(7) for state in (2, 0)], id="one by one"),
+        pytest.param([("web", 2)] * 7 + [("web", 0)] * 7, id="monitors that share an entity"),
+        pytest.param([("web", 2), ("web", 2), ("web", 0), ("web", 0)] * 6, id="each change twice"),
+        pytest.param([("web", 2)] * 12 + [("web", 0)], id="reminders"),
+    ],
+)
+def test_a_tool_that_sends_only_changes_may_stay_quiet(site, changes, pause):
+    for number, (name, state) in enumerate(changes):
+        site.wait(pause)
+        site.check(state, name, output=f"monitor {number % 7}")
+    site.wait(0)
+    site.wait(10 * pause)
+    assert site.alarms(OF_SOURCE) == []
+
+
+@pytest.mark.parametrize("states", [[2] * 12, [0] * 9 + [2, 0, 2]])
+def test_a_poller_that_dies_while_its_check_fails_is_silent(site, states):
+    for state in states:
+        site.wait(60)
+        site.check(state)
+        site.restart()
+    site.wait(0)
+    site.wait(200)
+    assert site.alarm(OF_SOURCE)["state"] == 2
+
+
 def test_a_rule_can_turn_off_the_watch_of_a_source(site):
     poll(site, 12)
     site.wait(200)
