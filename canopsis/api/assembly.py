@@ -20,11 +20,11 @@ from canopsis.api.http.body import drain
 from canopsis.api.http.call import EXTENSION, create_site, current_site
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.error_responses import install
-from canopsis.api.masking import hide_keys
 from canopsis.api.reference import index
 from canopsis.api.settings import WebSettings
 from canopsis.api.status import health
 from canopsis.api.stream.streams import Streams
+from canopsis.core.masking import hide_keys
 from canopsis.ids import new_id
 from canopsis.store.mongo.settings import StoreSettings
 from canopsis.transport.settings import AmqpSettings

@@ -7,8 +7,8 @@ from typing import Any
 from werkzeug.wrappers import Request
 
 from canopsis.api.auth.proxies import client_address
-from canopsis.api.masking import hide_keys
 from canopsis.api.settings import Network
+from canopsis.core.masking import hide_keys
 from canopsis.store.access.audit import Entry
 
 

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from canopsis.api.json_encoding import encode
-from canopsis.api.masking import HIDDEN
+from canopsis.core.masking import HIDDEN
 from canopsis.core.notifications.ack_links import mask_tokens
 from canopsis.core.parameters import LATEST
 from canopsis.core.status import STATES

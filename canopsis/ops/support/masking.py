@@ -8,7 +8,7 @@ from base64 import b64encode
 from collections.abc import Iterable
 from urllib.parse import quote, quote_plus, unquote
 
-from canopsis.api.masking import hide_keys
+from canopsis.core.masking import hide_keys
 from canopsis.notifiers.notifier import MASK, Settings, parts_of, without_secrets
 
 _SECRET_PATTERNS = tuple(

@@ -9,12 +9,12 @@ from typing import ClassVar
 
 from werkzeug.wrappers import Request
 
-from canopsis.api import masking
 from canopsis.api.auth import BEARER, THIRD_PARTY_KEY, Identity, LoginContext, Schemes, unauthorized
 from canopsis.api.auth.key_usage import KeyUsageRecorder
 from canopsis.api.auth.logins import PasswordLogin
 from canopsis.api.backend.cache import LookupCache
 from canopsis.api.backend.interfaces import Database
+from canopsis.core import masking
 from canopsis.core.events.fields import SCALES, is_scale
 from canopsis.errors import InputError
 from canopsis.store.access import users

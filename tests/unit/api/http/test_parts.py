@@ -17,8 +17,8 @@ from canopsis.api.auth.providers.authkey import new_key
 from canopsis.api.backend.circuit_breaker import FAILURE_TTL, RETRY_INTERVAL, CircuitBreaker
 from canopsis.api.http import error_responses
 from canopsis.api.log_throttle import LogThrottle
-from canopsis.api.masking import HIDDEN, hide_keys
 from canopsis.api.server.access_log import AccessLogger
+from canopsis.core.masking import HIDDEN, hide_keys
 from canopsis.errors import StoreError
 
 

@@ -14,10 +14,10 @@ from gunicorn.http import errors
 
 from canopsis.api.http import body
 from canopsis.api.limits import Lease, Pool
-from canopsis.api.masking import hide_keys
 from canopsis.api.server.access_log import MaskingFormatter
 from canopsis.api.server.connection import connections_to_drop
 from canopsis.api.server.protocol_errors import status_and_detail
+from canopsis.core.masking import hide_keys
 from canopsis.errors import RequestError
 from canopsis.store.mongo.query import Page
 from tests.unit.api.api_fakes import alarm
