@@ -37,6 +37,7 @@ COMMANDS_BY_TASK = {
     "Check this site": {
         "status": SubCommand("status", "show running services and problems"),
         "doctor": SubCommand("doctor", "list problems, the most important first, and how to fix them"),
+        "sources": SubCommand("sources", "show what each source sent, and what was rejected or ignored"),
         "safety-check": SubCommand("safety_check", "list the critical alarms that no delivered message has named"),
         "watchdog": SubCommand("watchdog", "show, test or pause the reports of Canopsis's own outages"),
         "forecast": SubCommand("forecast", "show when disks, memory, queues and certificates run out"),

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from canopsis.cli import sources
 from canopsis.cli.common import command, own_prefix, parser, print_line, show_json, table
 from canopsis.client.apiclient import PREFIX, Api
 from canopsis.core.health import Problem
@@ -30,6 +31,8 @@ canopsis status           exit code 0: healthy; 1: something is wrong or still s
 canopsis status --json
 """
 
+MAX_SOURCES = 10
+
 _ROUTINE_LOG_LINE = re.compile(r'^\S+ \S+ (INFO|DEBUG|\[info\]|\[debug\]) |"s":"[ID]\d?"')
 """An informational line in the log format of Canopsis, RabbitMQ or MongoDB."""
 
@@ -44,7 +47,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     if args.json:
         show_json(report.facts())
     else:
-        print_line(render(report))
+        print_line(render(report, _fetch_sources(own_prefix()) if report.api else ()))
     # Failed deliveries leave the site healthy, because deployments wait for that and may be needed to fix them.
     has_failed_deliveries = bool(report.api and report.api.get("failing_destinations"))
     if report.healthy and has_failed_deliveries and args.check_deliveries:
@@ -87,6 +90,14 @@ def _fetch_api_status(prefix: Prefix) -> tuple[dict[str, Any] | None, list[Probl
         return None, [Problem("down", "the API", str(error))]
     todo = "on that host, run: service webserver status"
     return status, [Problem("degraded", f"web server {url}", why, todo) for url, why in silent.items()]
+
+
+def _fetch_sources(prefix: Prefix) -> list[Facts]:
+    try:
+        return list(Api(client(prefix)).data("GET", f"{PREFIX}/source-health", query={"limit": MAX_SOURCES}))
+    except CanopsisError:
+        # The report names the sources that have a problem, and any server that is down.
+        return []
 
 
 def _rejected_key_problems(prefix: Prefix, error: KeyRejectedError) -> list[Problem]:
@@ -137,10 +148,12 @@ STATE_HEADINGS = {
 }
 
 
-def render(report: HealthReport) -> str:
+def render(report: HealthReport, source_rows: Sequence[Facts] = ()) -> str:
     parts = [table(("PROGRAM", "STATE", ""), ((p.program, p.state, p.description) for p in report.programs))]
     if report.api is not None:
         parts.append(_render_site(report.api))
+    if source_rows:
+        parts.append(sources.render_table(source_rows, time.time()))
     if report.backup.archive:
         parts.append(f"last backup: {report.backup.age(time.time())} ago, {report.backup.archive}")
     if report.ahead:

@@ -231,6 +231,15 @@ class SilentSource:
 
 
 @dataclass(frozen=True, slots=True)
+class LostFailure:
+    """A source whose failures are rejected or ignored. ``text`` quotes one of them."""
+
+    source: str
+    text: str
+    advice: str
+
+
+@dataclass(frozen=True, slots=True)
 class UnnotifiedAlarms:
     """The number of open alarms that are marked "nobody notified" for one rule and one reason."""
 
@@ -275,6 +284,7 @@ class HealthFacts:
     unnotified: Sequence[UnnotifiedAlarms] = ()
     inactive: Sequence[InactiveContact] = ()
     failing: Sequence[FailingDestination] = ()
+    lost: Sequence[LostFailure] = ()
 
     def of_process(self, name: str) -> list[Instance]:
         return [each for each in self.instances or () if each.process == name]
@@ -302,7 +312,7 @@ def problems(facts: HealthFacts) -> tuple[Problem, ...]:
         found += _of_queues(facts)
     found += [*_of_dead_letters(facts.letters), *_of_unnotified(facts.unnotified)]
     found += [*_of_destinations(facts.failing), *map(inactive_contact_warning, facts.inactive)]
-    found += [*_of_sources(facts.silent), *_of_rules(facts.unusable)]
+    found += [*_of_lost_failures(facts.lost), *_of_sources(facts.silent), *_of_rules(facts.unusable)]
     return tuple(sorted(found, key=lambda problem: SEVERITIES.index(problem.severity)))
 
 
@@ -533,6 +543,16 @@ def _of_destinations(failing: Sequence[FailingDestination]) -> Iterator[Problem]
         yield Problem("warning", each.label, f"the latest notification {outcome}: {' '.join(each.error.split())}", todo)
 
 
+def _of_lost_failures(lost: Sequence[LostFailure]) -> Iterator[Problem]:
+    for failure in lost[:MAX_LISTED_SOURCES]:
+        todo = f"{failure.advice.removesuffix('.')}; see: canopsis sources"
+        yield Problem("warning", f"source {failure.source}", failure.text, todo)
+    if len(lost) > MAX_LISTED_SOURCES:
+        yield Problem(
+            "warning", "sources", f"{len(lost) - MAX_LISTED_SOURCES} more lose failures", "see: canopsis sources"
+        )
+
+
 def _of_sources(silent: Sequence[SilentSource]) -> Iterator[Problem]:
     for each in silent[:MAX_LISTED_SOURCES]:
         since = datetime.fromtimestamp(each.silent_since, UTC)
@@ -540,7 +560,7 @@ def _of_sources(silent: Sequence[SilentSource]) -> Iterator[Problem]:
         todo = "check that it runs and reaches this site; if it is gone for good, disable or delete its entity"
         yield Problem("warning", f"source {each.name}", what, todo)
     if len(silent) > MAX_LISTED_SOURCES:
-        todo = "see: canopsis api GET /api/v1/silent-sources"
+        todo = "see: canopsis sources"
         yield Problem("warning", "sources", f"{len(silent) - MAX_LISTED_SOURCES} more are silent", todo)
 
 

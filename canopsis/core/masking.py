@@ -1,4 +1,4 @@
-"""Mask keys and passwords in URLs before they are logged."""
+"""Mask keys and passwords in URLs and payloads before they are logged or quoted."""
 
 from __future__ import annotations
 
@@ -46,3 +46,23 @@ def hide_keys(text: str) -> str:
     if _PLAIN.fullmatch(text):
         return text
     return _USER.sub(rf"\1{HIDDEN}@", _NAMED.sub(rf"\1{HIDDEN}", _THIRD_PARTY_KEY.sub(rf"\1{HIDDEN}", text)))
+
+
+_SECRET_FIELD = re.compile(
+    r"""((?:secret|token|pass(?:word|wd|phrase)?|pwd|key|cookie|authorization|signature|credentials?|community)"""
+    r"""\\?["']?\s*[=:]\s*)(?:"(?:\\.|[^"])*"?|'[^']*'?|(?:Basic |Token )?[^\s&,;]+)""",
+    re.IGNORECASE,
+)
+"""Matches a field whose name ends like that of a secret, in JSON, in a form or in a header. It may be cut short."""
+
+_BEARER = re.compile(r"(\b(?:Bearer|GenieKey) )[\w.~+/=-]+")
+
+_URL_PATH = re.compile(r"""(https?://[^/?\s"']+[/?])(?=[^\s"']*?\w{20})[^\s"']+""")
+"""Matches a URL with a long word in its path or query, which may be the token of a webhook."""
+
+
+def hide_secrets(text: str) -> str:
+    """Mask whatever looks like a secret in a payload of another tool."""
+    for pattern in (_BEARER, _SECRET_FIELD, _URL_PATH):
+        text = pattern.sub(rf"\1{HIDDEN}", text)
+    return hide_keys(text)

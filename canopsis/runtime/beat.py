@@ -23,7 +23,7 @@ from canopsis.runtime.monitoring.counters import Counters, Tally
 from canopsis.runtime.monitoring.own_metrics import TallySnapshot, compute_metrics, perf_event, source_event
 from canopsis.runtime.partitions.assignment import Instance
 from canopsis.runtime.write_retry import apply_each
-from canopsis.store import rules
+from canopsis.store import rules, source_health
 from canopsis.store.coordination import leases
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Writes, no_writes
@@ -35,7 +35,7 @@ from canopsis.transport.topology import EVENTS, depth
 _LOG = logging.getLogger(__name__)
 
 RULES_SECONDS = 10.0
-"""Seconds between two writes of the rule match statistics."""
+"""Seconds between two writes of the statistics of rules and sources."""
 
 RETRY_SECONDS = 2.0
 """Seconds before unconfirmed messages are published again."""
@@ -156,6 +156,7 @@ class BeatScheduler:
         if self._thread.is_alive():
             self._thread.join(2.0)
         self._guard("the counts of rules", self.count_rules)
+        self._guard("the counts of sources", self._count_sources)
         if self._thread.is_alive() or self._thread.ident is None:
             self._release()
         self._publishing.close()
@@ -187,6 +188,7 @@ class BeatScheduler:
         if self._rules_due <= now:
             self._rules_due = now + RULES_SECONDS
             self._guard("the counts of rules", self.count_rules)
+            self._guard("the counts of sources", self._count_sources)
         due = [task for task in self._beatings if task.due <= now]
         late = [task for task in self._beatings if task not in due and task.unsent and task.retry <= now]
         for task in due:
@@ -296,6 +298,14 @@ class BeatScheduler:
             rules.count(self._db, counts)
         except StoreError:
             self._counters.rules.add(counts)
+            raise
+
+    def _count_sources(self) -> None:
+        counts = self._counters.observed.take()
+        try:
+            source_health.save(self._db, counts)
+        except StoreError:
+            self._counters.observed.put_back(counts)
             raise
 
     def _publish_metrics(self, due: Sequence[BeatTask], now: float) -> None:

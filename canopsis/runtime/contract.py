@@ -18,6 +18,7 @@ from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.event_types import LOGGED_EVENTS
 from canopsis.core.event_types.check import Check
 from canopsis.core.events.event import Event, routing_key
+from canopsis.core.source_health.observations import Observation
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.runtime.monitoring.source_counters import CounterName, Counts
 from canopsis.store import rules
@@ -135,6 +136,7 @@ class Effects:
         envelope: Information about the events for later engines, such as what this engine decided for each.
         afterwards: The periodic task's database writes that must wait until the broker has confirmed the messages in
             ``publish``, because they mark that work as done.
+        observed: What became of the events of each source, for the list of sources. The runner adds dead letters.
     """
 
     forward: list[Event] = field(default_factory=list)
@@ -149,6 +151,7 @@ class Effects:
     counts: Counts = field(default_factory=dict)
     envelope: Envelope = field(default_factory=Envelope)
     afterwards: Writes = field(default_factory=no_writes)
+    observed: list[Observation] = field(default_factory=list)
 
     def count(self, source: str, kind: CounterName) -> None:
         """Increment the counter ``kind`` of an event source. ``source`` has the form ``connector/connector_name``."""

@@ -10,6 +10,7 @@ from functools import partial
 
 from canopsis.core.decoding.envelope import Envelope
 from canopsis.core.events.event import Event
+from canopsis.core.source_health.observations import Observation
 from canopsis.errors import CanopsisError, StoreError, reason_of
 from canopsis.runtime.contract import (
     Batch,
@@ -77,6 +78,7 @@ class BatchResult:
     counts: source_counters.Counts = field(default_factory=dict)
     rules: Counts = field(default_factory=dict)
     envelope: Envelope = field(default_factory=Envelope)
+    observed: list[Observation] = field(default_factory=list)
 
 
 class Pipeline:
@@ -135,6 +137,7 @@ class Pipeline:
         outcome.dead += [(stage.name, dead) for dead in effects.dead]
         outcome.drop += [(stage.name, drop) for drop in effects.drop]
         source_counters.add(outcome.counts, effects.counts)
+        outcome.observed += effects.observed
         merge(outcome.rules, effects.rules)
         if effects.move:
             outcome.hops.setdefault(stage.name, []).extend(effects.move)

@@ -12,8 +12,10 @@ from dataclasses import dataclass
 from itertools import chain
 
 from canopsis.core.health import THROTTLE_BACKLOG, THROTTLE_LAG
+from canopsis.core.source_health.observations import observe_dead_letter
 from canopsis.errors import Fenced, StoreError, TransportError, WriteConflict, reason_of
 from canopsis.runtime.context import StoreContext
+from canopsis.runtime.contract import RejectedMessage
 from canopsis.runtime.manifest import Registry
 from canopsis.runtime.messages.backlog import BacklogEstimate, size_of
 from canopsis.runtime.messages.batcher import Batcher
@@ -227,6 +229,7 @@ class Runner:
         if rejected:
             self._pipeline.forget(None)
             _rejected_documents(self._store.write(dead_letter_writes(rejected, time.time()), alive))
+            self._observe_dead_letters(rejected)
 
     def take(self, deliveries: Sequence[Delivery]) -> ReceivedBatch:
         """Decode broker messages into a batch, and remember when the oldest was queued, to measure the lag."""
@@ -253,6 +256,7 @@ class Runner:
         if self._store.write({dead_letters.COLLECTION: [dead_letter]}, alive) is None:
             return False
         self._counters.add({engine: Tally(1, 0, 0, 1)})
+        self._observe_dead_letters([(engine, RejectedMessage.of(delivery, reason))])
         return True
 
     def mark_suspect(self, key: str, alive: Callable[[], object]) -> int | None:
@@ -290,9 +294,18 @@ class Runner:
         taken.time_in(outcome, time.time())
         self._counters.add(outcome.tallies)
         self._counters.sources.add(outcome.counts)
+        self._counters.observed.add(outcome.observed, time.time())
+        self._observe_dead_letters(outcome.dead)
         self._counters.rules.add(outcome.rules)
         for engine, drop in outcome.drop:
             _LOG.debug("%s dropped %s by rule %s: %s", engine, drop.event_id, drop.rule, drop.reason)
+
+    def _observe_dead_letters(self, rejections: Rejections) -> None:
+        for _, dead in rejections:
+            observations = observe_dead_letter(
+                dead.body, dead.reason, routing_key=dead.origin.routing_key, is_invalid=bool(dead.field)
+            )
+            self._counters.observed.add(observations, time.time())
 
     def record_marks(self, passed: Sequence[tuple[str, str]], alive: Callable[[], object]) -> None:
         """Record that marker messages have been processed, and with them all earlier messages in their queues.

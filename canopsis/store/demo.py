@@ -19,7 +19,17 @@ from canopsis.core.computed_metrics import computed_metric
 from canopsis.core.entities.entity import id_of
 from canopsis.core.reports.sums import Sums
 from canopsis.core.schedules.schedule import Period
-from canopsis.store import alarms, entities, expiry, metrics, notifications, recent_changes, rules, safety_check
+from canopsis.store import (
+    alarms,
+    entities,
+    expiry,
+    metrics,
+    notifications,
+    recent_changes,
+    rules,
+    safety_check,
+    source_health,
+)
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.business_services import history, proposals, states, sums
 from canopsis.store.history import event_log
@@ -181,6 +191,7 @@ def purge(db: Store, record: DemoRecord, alarm_ids: list[str]) -> int:
             (notices.COLLECTION, of_alarms),
             (runs.COLLECTION, of_alarms),
             (safety_check.COLLECTION, {"entity_id": own}),
+            (source_health.COLLECTION, {"source_id": own}),
             (recent_changes.COLLECTION, {"entity_id": own}),
             (ack_links.COLLECTION, of_alarms),
             (notifications.COLLECTION, of_alarms),

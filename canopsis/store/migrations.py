@@ -28,6 +28,7 @@ from canopsis.store import (
     recent_changes,
     rules,
     safety_check,
+    source_health,
     status_pages,
     suggestions,
     trap_uptimes,
@@ -143,6 +144,7 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     write_back.COLLECTION: (),
     safety_check.COLLECTION: safety_check.INDEXES,
     safety_check.PROGRESS: (),
+    source_health.COLLECTION: source_health.INDEXES,
 }
 
 RETIRED_INDEXES: dict[str, Sequence[str]] = {alarms.COLLECTION: alarms.RETIRED_INDEXES}

@@ -10,14 +10,14 @@ from tests.support.servers import eventually
 
 def test_a_dead_letter_can_be_edited_and_replayed(admin, site):
     broken = {"connector": "script", "connector_name": "lab", "event_type": "check", "component": "mended1", "state": 2}
-    site.send_raw(json.dumps(broken).replace("2}", "twice}").encode())
+    site.send_raw(json.dumps(broken).replace('"lab"', "lab").encode())
     eventually(lambda: site.web.get("/api/v1/dead-letters").json["total"])
     page = admin.page
     admin.open("screen=dead-letters")
     page.locator("tbody button").first.click()
     page.get_by_role("button", name="Replay").click()
     body = page.get_by_role("dialog").get_by_label("Body")
-    expect(body).to_have_value(json.dumps(broken).replace("2}", "twice}"))
+    expect(body).to_have_value(json.dumps(broken).replace('"lab"', "lab"))
     body.fill(json.dumps(broken))
     page.get_by_role("dialog").get_by_role("button", name="Replay").click()
     eventually(lambda: site.alarms("&component=mended1") == 1)

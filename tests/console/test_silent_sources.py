@@ -17,7 +17,7 @@ def dead_poller(site):
 
 
 @pytest.mark.usefixtures("dead_poller")
-def test_the_badge_warns_of_a_silent_source_and_links_to_the_status_page(admin):
+def test_the_badge_warns_of_a_silent_source_and_links_to_the_sources(admin):
     admin.open()
     admin.await_live()
     warning = admin.page.get_by_role("link", name="silent source")
@@ -26,5 +26,4 @@ def test_the_badge_warns_of_a_silent_source_and_links_to_the_status_page(admin):
     admin.take_picture("silent-source")
     assert admin.accessibility_violations() == []
     warning.click()
-    expect(admin.page.locator(".problems")).to_contain_text("source icinga/lyon")
-    expect(admin.page.get_by_role("table", name="Silent sources")).to_contain_text("lyon")
+    expect(admin.page.locator("details", has_text="icinga/lyon")).to_contain_text("Stopped sending")

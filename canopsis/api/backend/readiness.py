@@ -22,6 +22,7 @@ from canopsis.store import (
     notifications,
     rules,
     schema,
+    source_health,
 )
 from canopsis.store.alarms import OpenAlarmCount
 from canopsis.store.coordination import leases
@@ -166,6 +167,7 @@ class Readiness:
                 letters=DeadLetterSummary(*ask(dead_letters.recent, health.DEAD_LETTER_WINDOW)),
                 unusable=ask(rules.find_unusable),
                 silent=ask(entities.silent_sources),
+                lost=ask(source_health.find_lost_failures, self._backend.now()),
                 unnotified=ask(alarms.count_unnotified),
                 inactive=ask(inactive_contacts.find_in_use, self._backend.now()),
                 failing=self._failing_destinations(),

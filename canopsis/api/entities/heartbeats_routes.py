@@ -83,6 +83,7 @@ PING_OPTIONS: dict[str, Any] = {
     "subject": "events",
     "audited": False,
     "bounded": True,
+    "source": (CONNECTOR, CONNECTOR_NAME),
     "query": PingQuery,
     "segments": RULES.thing.segments,
     "answer": EventResult,

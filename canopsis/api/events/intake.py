@@ -62,12 +62,20 @@ class IntakeOptions(msgspec.Struct, frozen=True):
 
 
 class SenderPermissions(NamedTuple):
-    """The entities for which a client may send events, schedule downtimes and page. None means all entities."""
+    """The entities for which a client may send events, schedule downtimes and page. None means all entities.
+
+    ``call`` is the request that collects the rejected events.
+    """
 
     events: Scope | None
     downtimes: Scope | None
     pages: Scope | None = None
     is_internal: bool = False
+    call: Call | None = None
+
+    def record_rejection(self, raw: dict[str, Any] | InvalidEvent, reason: str) -> None:
+        if self.call is not None:
+            self.call.rejected.append((raw if isinstance(raw, dict) else self.call.content.data, reason))
 
     def demand_allowed(self, event: Event) -> None:
         """Raise InvalidEvent if the event is outside this client's permissions."""
@@ -86,7 +94,9 @@ class SenderPermissions(NamedTuple):
 def sender_of(call: Call) -> SenderPermissions:
     """Return the current user's permissions for sending events. Raises StoreError."""
     roles, identity = call.site.roles, cast(Identity, call.identity)
-    return SenderPermissions(call.scope, roles.reach(identity, *_DOWNTIME_RIGHTS), roles.reach(identity, "alarms:act"))
+    return SenderPermissions(
+        call.scope, roles.reach(identity, *_DOWNTIME_RIGHTS), roles.reach(identity, "alarms:act"), call=call
+    )
 
 
 _PAGING_EVENTS = (PageSomebody, Escalate)
@@ -154,6 +164,10 @@ def validate_events(
         except InputError as error:
             validated.results.append(_rejected_result(index, error, validated.refused < MAX_DETAILED_ERRORS))
             validated.refused += 1
+            sender.record_rejection(raw, str(error))
+    if options.atomic and validated.refused:
+        for valid in validated.taken:
+            sender.record_rejection(valid.raw, "another event of the same atomic request is invalid")
     return validated
 
 

@@ -28,6 +28,7 @@ resource = Resource("netdata", service="netdata", prefix="/v1")
     audited=False,
     bounded=True,
     takes_events=True,
+    source=(netdata.SOURCE.kind, "{user}"),
     key_parameter="apiKey",
     body=Body({}, (JSON,), limit=1 << 20),
     answer=EventResult,

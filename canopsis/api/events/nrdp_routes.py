@@ -33,6 +33,7 @@ _OPTIONS: dict[str, Any] = {
     "bounded": True,
     "key_parameter": "token",
     "query": ThirdPartyQuery,
+    "source": ("nrdp", "{user}"),
     "answer": str,
     "media": "*/*",
     "answers": {200: "The accepted checks are safely queued. The result is XML, or JSON for `JSONDATA`."},

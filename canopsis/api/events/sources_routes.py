@@ -174,6 +174,7 @@ def _declare(suffix: str) -> None:
         answer=EventResult,
         bounded=True,
         takes_events=True,
+        source=("{kind}", "{name}"),
         body=Body({}, (JSON, TEXT, FORM), limit=MAX_BODY),
         answers=INTAKE_RESPONSES | {404: "There is no such kind of source."},
     )(take)

@@ -85,6 +85,7 @@ _MESSAGE = msgspec.json.schema_components([GatewayMessage])[1]["GatewayMessage"]
     audited=False,
     bounded=True,
     takes_events=True,
+    source=("gateway", "{name}"),
     segments={"name": "Name of the gateway: the `connector_name` of its events."},
     body=Body({"type": "array", "items": _MESSAGE, "maxItems": MAX_MESSAGES}, (JSON,), limit=MAX_BODY),
     answer=GatewayReceipt,

@@ -45,6 +45,9 @@ A = TypeVar("A")
 
 EXTENSION = "canopsis"
 
+RejectedInput = tuple[Mapping[str, Any] | bytes, str]
+"""The fields of a rejected event, or a body that could not be converted, and the reason."""
+
 _VERBS: Mapping[str, Verb] = {
     "GET": "read",
     "POST": "create",
@@ -115,6 +118,8 @@ class Call:
     """Set during a configuration plan. Returns the rules of a kind by id, as they will be after this change."""
     via: str = ""
     """Set if another route, such as ``mcp``, calls this operation for its caller."""
+    rejected: list[RejectedInput] = field(default_factory=list)
+    """The events of this request that were rejected. They are counted for their source when the request ends."""
 
     def ask(self, function: Callable[Concatenate[Store, P], T], *args: P.args, **kwargs: P.kwargs) -> T:
         """Call ``function`` with the database handle as first argument, and return its result. Raises StoreError."""
@@ -198,6 +203,7 @@ class Endpoint:
         key_in_body: Extracts the API key from a request body, for clients that send it there.
         key_parameter: A query parameter that can hold the API key, as in the API of another product.
         key_in_basic: Basic authentication with only a name or only a password holds the API key.
+        source: The connector and the connector name of its events, as templates over its path and ``{user}``.
     """
 
     method: str
@@ -229,6 +235,7 @@ class Endpoint:
     key_parameter: str = ""
     key_in_basic: bool = False
     bad_request: Mapping[str, Any] | None = None
+    source: tuple[str, str] | None = None
 
     @property
     def parameters(self) -> tuple[Parameter, ...]:

@@ -13,15 +13,15 @@ from canopsis.api.auth import Identity
 from canopsis.api.auth.csrf import require_same_site
 from canopsis.api.auth.providers.authkey import given_key
 from canopsis.api.auth.proxies import client_address
-from canopsis.api.http import audit, idempotency, visibility
+from canopsis.api.http import audit, idempotency, rejections, visibility
 from canopsis.api.http.arguments import check_encoding, read_object
 from canopsis.api.http.arguments import read as read_query
 from canopsis.api.http.body import JSON, Content, read
-from canopsis.api.http.call import Call, Endpoint, Site, current_site
+from canopsis.api.http.call import Call, Endpoint, RejectedInput, Site, current_site
 from canopsis.api.json_encoding import encode
 from canopsis.api.limits import Lease
 from canopsis.core.entities.scope import Scope
-from canopsis.errors import RequestError
+from canopsis.errors import InputError, RequestError
 from canopsis.store.mongo.query import SizeCheck, allow_any_size
 
 Admitted = tuple[Identity | None, Scope | None]
@@ -47,14 +47,23 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
             site.backpressure.wait(request.content_length or 0)
         holder = identity.name if identity else address
         lease = Lease(site.memory, holder)
+        rejected: list[RejectedInput] = []
+        body = b""
         try:
             call = _call(endpoint, site, (identity, scope), path, lease, content)
+            rejected, body = call.rejected, call.content.data
             with site.slots.held(holder):
                 is_keyed = endpoint.is_keyed and idempotency.HEADER in request.headers
                 response = idempotency.once(call, _run_handler) if is_keyed else _run_handler(call)
                 visibility.restrict(call, response)
+        except (InputError, RequestError) as error:
+            if (endpoint.takes_events or endpoint.source) and rejections.is_rejection(error) and not rejected:
+                rejected.append((body, str(error)))
+            raise
         finally:
             lease.end()
+            if rejected:
+                rejections.record(rejected, site=site, endpoint=endpoint, path=path, user=holder, scope=scope)
         return _with_memory_lease(response, Lease(site.memory, holder))
 
     return view

@@ -76,7 +76,13 @@ def _queued_response(alerts: KeyedAlerts, alert_id: str) -> Response:
     return bare(OpsgenieResult(alert_id), 202)
 
 
-@resource.post("/alerts", "Open an alert, in the format of Opsgenie.", body=_body(OpsgenieAlert), **_SENDING | _QUEUED)
+@resource.post(
+    "/alerts",
+    "Open an alert, in the format of Opsgenie.",
+    source=(CONNECTOR, "{user}"),
+    body=_body(OpsgenieAlert),
+    **_SENDING | _QUEUED,
+)
 def create_alert(call: Call) -> Response:
     alert: OpsgenieAlert = call.body
     alert.alias = alert.alias or call.backend.new_id()

@@ -89,6 +89,7 @@ _OPTIONS: dict[str, Any] = {
 @resource.post(
     "/enqueue",
     "Open, acknowledge or close an alert, in the format of PagerDuty.",
+    source=(CONNECTOR, "{user}"),
     body=body_of(PagerDutyEvent, types=(JSON, ANY), limit=_MAX_BYTES),
     **_OPTIONS,
 )

@@ -39,6 +39,7 @@ class ZabbixResult(msgspec.Struct, omit_defaults=True):
     audited=False,
     bounded=True,
     takes_events=True,
+    source=(CONNECTOR, "{name}"),
     bare=True,
     segments={"name": "Name of the Zabbix server: the `connector_name` of its events."},
     body=Body({}, (ANY,), limit=MAX_BODY),
@@ -53,6 +54,7 @@ def receive(call: Call) -> Response:
         detail = errors[0] if errors else f"send 1 to {MAX_EVENTS} events; set the connector's records per message"
         raise RequestError(400, detail, {"field": "body", "error": detail})
 
+    call.rejected.extend((b"", reason) for reason in errors)
     alerts = KeyedAlerts(call, CONNECTOR, call.path["name"])
     alerts.load(alerts.id_of(each.problem_id) for each in events)
     for event in events:

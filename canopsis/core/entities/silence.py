@@ -10,6 +10,7 @@ from canopsis.core.entities.entity import connector_id, id_of
 from canopsis.core.schedules.cron import next_run
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.subject import names_in
+from canopsis.core.text import MAX_NAME
 
 MIN_INTERVAL = 60.0
 SILENCE_FACTOR = 3
@@ -27,6 +28,9 @@ _MAX_CRON_SLACK = 10.0
 
 _SOURCE_SUFFIX = " events"
 """The alarm for a silent source is raised on a service named after its connector plus this suffix."""
+
+_LOSS_SUFFIX = " lost failures"
+"""The same, for the alarm of a source whose failures are rejected or ignored."""
 
 
 class Timetable(msgspec.Struct, frozen=True):
@@ -138,18 +142,25 @@ def names_of_alarm(entity_id: str, connectors: Sequence[str]) -> dict[str, str |
 
 
 def source_of_alarm(entity_id: str) -> str | None:
-    """If this entity's alarm reports that a connector (an event source) is silent, return that connector's id."""
-    if not entity_id.endswith(_SOURCE_SUFFIX):
+    """If this entity's alarm is about a connector (an event source), return that connector's id."""
+    if not entity_id.endswith((_SOURCE_SUFFIX, _LOSS_SUFFIX)):
         return None
     kind, host, service = names_in(entity_id)
     if kind != "resource" or service is None:
         return None
-    return connector_id(service.removesuffix(_SOURCE_SUFFIX), host)
+    suffix = _LOSS_SUFFIX if service.endswith(_LOSS_SUFFIX) else _SOURCE_SUFFIX
+    return connector_id(service.removesuffix(suffix), host)
 
 
 def alarm_entity_of_source(source_id: str) -> str:
     _, connector, connector_name = names_in(source_id)
     return id_of(connector_name or "", connector + _SOURCE_SUFFIX)
+
+
+def loss_entity_of_source(source_id: str) -> str:
+    """Return the id of the service that has the alarm for a source's lost failures."""
+    _, connector, connector_name = names_in(source_id)
+    return id_of(connector_name or "", connector[: MAX_NAME - len(_LOSS_SUFFIX)] + _LOSS_SUFFIX)
 
 
 def silence_output(entity_id: str, watch: SilenceTimeout) -> str:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple, Protocol
 
-from canopsis.core.events.event import Event
+from canopsis.core.events.event import SOURCE_ALARM_AUTHOR, Event
 from canopsis.core.events.fields import EARLIEST
 
 OBSERVATION_PERIOD = 120.0
@@ -43,6 +43,8 @@ class SlowClocks:
         """Record an event's lag, and return whether it comes from a slow clock."""
         seconds = received - event.timestamp
         if seconds < MIN_LAG and event.connector not in self._lagging_connectors:
+            return False
+        if event.author == SOURCE_ALARM_AUTHOR:
             return False
         if len(self._lags) > MAX_CLOCKS:
             self._lags, self._lagging_connectors = {}, set()

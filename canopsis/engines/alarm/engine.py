@@ -29,6 +29,7 @@ from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, T
 from canopsis.core.maintenance import maintenance_window
 from canopsis.core.notifications import rule as notification_rule
 from canopsis.core.notifications.ack_timeout import find_ack_timeout
+from canopsis.core.source_health.ignored_checks import IgnoredChecks
 from canopsis.engines.alarm import ticket_numbers
 from canopsis.engines.alarm.check_order import CheckOrder
 from canopsis.engines.alarm.grouping import AlarmGrouper
@@ -152,6 +153,7 @@ class AlarmEngine(Engine):
         self._notification_rules = LiveRules(notification_rule.KIND)
         self._timers = AlarmTimers(self._rules, self.failed_items)
         self._sweep = WindowSweep(self._windows, self.failed_items)
+        self._ignored = IgnoredChecks()
         self._topics = FeedTopics()
         self._grouping = AlarmGrouper(self.failed_items)
         self._storms = StormLookups(self._memory)
@@ -193,6 +195,11 @@ class AlarmEngine(Engine):
             else:
                 effects.forward[index] = _with_outcome(own, known.alarm, None)
         effects.write = work.alarm_writes.writes(now, topics)
+        if effects.counts:
+            late = (event for event in effects.forward if type(event) is Check and event.late)
+            effects.observed += (
+                self._ignored.observe(check, "late", memory[check.entity_id].alarm, now) for check in late
+            )
         if checkpoints := find_checkpoints(events, self._partitions):
             effects.write |= states.checkpoints_update(checkpoints)
         return effects
@@ -274,6 +281,8 @@ class AlarmEngine(Engine):
         if is_duplicate or reuses_id:
             effects.count(source_of(event), "repeated")
         if is_duplicate:
+            if type(event) is Check:
+                effects.observed.append(self._ignored.observe(event, "repeated", alarm, now))
             repeat_change = history.repeat_change(own, alarm)
             if repeat_change is not None:
                 _publish_alert(repeat_change, own, effects)

@@ -17,12 +17,13 @@ from canopsis.core.event_types.entity_changes import EntityDeleted, EntityUpdate
 from canopsis.core.event_types.noevents import RESUMED_OUTPUT, WATCHED, NoEvents
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.event_types.wake import Wake
-from canopsis.core.events.event import Action, Event
+from canopsis.core.events.event import SOURCE_ALARM_AUTHOR, Action, Event
 from canopsis.core.facts import INFOS, UNKNOWN
+from canopsis.core.source_health.observations import Observation
 from canopsis.engines.context import new_services
 from canopsis.engines.context.downtimes import Downtimes
 from canopsis.engines.context.entity_cache import INVALIDATING_EVENTS, MAX_CACHED_ENTITIES, KnownEntities
-from canopsis.engines.context.last_seen import LastSeenRecorder
+from canopsis.engines.context.last_seen import LastSeenRecorder, group_by_source
 from canopsis.engines.context.timers import EntityTimers
 from canopsis.engines.context.writes import EntityWrites
 from canopsis.runtime.contract import Batch, Context, Drop, Effects, Engine
@@ -62,11 +63,15 @@ class ContextEngine(Engine):
             self.forget(None)
         events, now = batch.events, ctx.now
         effects, writes = Effects(), EntityWrites(now)
-        from_sources = [event for event in events if type(event) in _SIGNS_OF_LIFE]
+        from_sources = [
+            event for event in events if type(event) in _SIGNS_OF_LIFE and event.author != SOURCE_ALARM_AUTHOR
+        ]
         has_others = len(from_sources) < len(events)
         entity_events = [event for event in events if type(event) in INVALIDATING_EVENTS] if has_others else []
         downtimes = Downtimes(from_sources, ctx)
-        sources = self._last_seen.sources_due(from_sources, now)
+        by_source = group_by_source(from_sources)
+        effects.observed = [Observation(name, "accepted", own[-1], events=len(own)) for name, own in by_source.items()]
+        sources = self._last_seen.sources_due(by_source, now)
         # Read the rules first, because a StoreError must leave the caches unchanged.
         may_list = len(events) >= new_services.MIN_LISTED and not self._has_rule_for_services(ctx)
         stored = self._load_entities(events, entity_events, sources, writes, ctx)
@@ -163,7 +168,8 @@ class ContextEngine(Engine):
 
 def _registers(event: Event) -> bool:
     """Return whether the event may create its entity. Internal events and actions on a specific alarm do not."""
-    return type(event) not in _INTERNAL and not (isinstance(event, Action) and event.alarm_id)
+    is_internal = type(event) in _INTERNAL or event.author == SOURCE_ALARM_AUTHOR
+    return not is_internal and not (isinstance(event, Action) and event.alarm_id)
 
 
 def _to_alarm_event(event: Event, not_just_seen: Mapping[str, Document], *, is_enabled: bool) -> Event:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 
 import msgspec
@@ -25,9 +26,9 @@ class LastSeenRecorder:
         self._sources: dict[Source, tuple[float, float]] = {}
         self._entities: dict[str, float] = {}
 
-    def sources_due(self, events: Sequence[Event], now: float) -> dict[str, Event]:
+    def sources_due(self, by_source: Mapping[Source, Sequence[Event]], now: float) -> dict[str, Event]:
         """Return the latest event of each source whose last-seen time should be saved now, keyed by source id."""
-        last = {(event.connector, event.connector_name): event for event in events}
+        last = {source: events[-1] for source, events in by_source.items()}
         spans = ((source, self._sources.get(source, (0.0, 0.0))) for source in last)
         return {connector_id(*source): last[source] for source, (at, until) in spans if not at <= now < until}
 
@@ -54,6 +55,13 @@ class LastSeenRecorder:
                     written[name] = now
                     due.add(name)
         return due
+
+
+def group_by_source(events: Sequence[Event]) -> dict[Source, list[Event]]:
+    by_source = defaultdict(list)
+    for event in events:
+        by_source[event.connector, event.connector_name].append(event)
+    return by_source
 
 
 def _is_polled(event: Event) -> bool:

@@ -24,6 +24,7 @@ from canopsis.core.lifecycle.timers import internal_event
 from canopsis.core.subject import names_in
 from canopsis.engines.context import new_services
 from canopsis.engines.context.silence_monitor import SilenceMonitor
+from canopsis.engines.context.source_alarms import SourceAlarms
 from canopsis.engines.context.writes import EntityWrites
 from canopsis.engines.upgrades import is_upgrading
 from canopsis.runtime.contract import Context, Effects, to_the_chain
@@ -47,6 +48,7 @@ class EntityTimers:
     def __init__(self, failed: FailedItems) -> None:
         self._failed = failed
         self._monitor = SilenceMonitor()
+        self._source_alarms = SourceAlarms()
         self._renewed = -inf
         self._limit = MAX_ENTITIES_PER_BEAT
 
@@ -90,6 +92,7 @@ class EntityTimers:
         )
         if created.done:
             effects.afterwards[change_feed.COLLECTION] = created.done
+        self._failed.attempt("the alarms of sources", self._source_alarms.add_to, effects, now, ctx)
         return effects
 
     def _find_names(self, document: Document) -> Document | None:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 
 from canopsis.runtime.monitoring.source_counters import SourceCounts
 from canopsis.store.rule_counts import RuleCounts
+from canopsis.store.source_health import ObservationBuffer
 
 
 @dataclass(slots=True)
@@ -51,6 +52,7 @@ class Counters:
     def __init__(self, names: tuple[str, ...]) -> None:
         self._lock = threading.Lock()
         self.sources = SourceCounts()
+        self.observed = ObservationBuffer()
         self.rules = RuleCounts()
         self._tallies = {name: Tally() for name in names}
 

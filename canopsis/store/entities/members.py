@@ -11,7 +11,7 @@ from dataclasses import replace
 from canopsis.core.entities.entity import id_of, quote_name
 from canopsis.core.entities.scope import Scope, intersect_scopes
 from canopsis.core.entities.selection import Members, Selection, Term
-from canopsis.core.entities.silence import alarm_entity_of_source
+from canopsis.core.entities.silence import alarm_entity_of_source, loss_entity_of_source
 from canopsis.core.facts import INFOS
 from canopsis.core.matching import search, wildcards
 from canopsis.errors import InputError
@@ -46,8 +46,9 @@ def find(db: Store, selection: Selection) -> Members:
         sources = _lookup(db, "connector", {"$and": [_own_match(term) for term in terms]}, "_id", terms[0])
     also += sources
     if any(term.field == "team" for term in terms):
-        # The alarm of a silent source has the source's team, so that team must be able to see it.
+        # The alarms about a source have the source's team, so that team must be able to see them.
         also += map(alarm_entity_of_source, sources)
+        also += map(loss_entity_of_source, sources)
     return Members(frozenset(map(quote_name, hosts)), frozenset(but), frozenset(also))
 
 

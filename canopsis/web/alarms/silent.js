@@ -27,6 +27,6 @@ export function SilentSources() {
   }, []);
   const lines = sources.map((each) => t("{source} has been silent since {time}", { source: `${each.connector}/${each.connector_name}`, time: exact(each.silent_since) }));
   const words = sources.length === 1 ? t("silent source") : t("silent sources");
-  return html`<span class="silent-sources" aria-live="polite">${sources.length > 0 && html`<a class="warning" href=${link({ screen: "status" })} onClick=${follow} title=${lines.join("\n")}>
+  return html`<span class="silent-sources" aria-live="polite">${sources.length > 0 && html`<a class="warning" href=${link({ screen: "sources" })} onClick=${follow} title=${lines.join("\n")}>
     <i class="mark"></i>${number(sources.length)} <span>${words}</span></a>`}</span>`;
 }

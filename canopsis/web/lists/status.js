@@ -13,11 +13,9 @@ const AGAIN = 5000;
 const RATES = { search: "Engine_ cps_evt_per_sec", limit: 20 };
 /** @type {[string, string, string][]} what is shown of the answer, and with which columns */
 const PARTS = [
-  ["silent_sources", "Silent sources", "connector connector_name silent_since"],
   ["servers", "Servers", "name version hosts reachable error blocked"],
   ["engines", "Engines", "process host state alive partitions"],
   ["queues", "Queues", "name messages consumers exists"],
-  ["sources", "Sources", "source accepted refused"],
 ];
 
 /** @type {import("./table.js").Cells} */

@@ -61,7 +61,7 @@ export function Overview() {
       ${unnotified && html`<${UnnotifiedTile} marked=${unnotified.total} missed=${missed} filter=${filter} />`}
       ${
         silent &&
-        html`<${Tile} label=${t("Silent sources")} count=${silent.total} tone="warning" to=${{ screen: "status" }}
+        html`<${Tile} label=${t("Silent sources")} count=${silent.total} tone="warning" to=${{ screen: "sources" }}
         note=${silent.data.map((/** @type {Item} */ source) => source.connector_name).join(", ")} />`
       }
       ${windows && html`<${Tile} label=${t("Running maintenance")} count=${windows.total} tone="planned" to=${{ screen: "maintenance" }} />`}

@@ -21,6 +21,7 @@ from canopsis.store import alarms, entities, notifications, rules
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 from canopsis.store.mongo import write
 from canopsis.store.mongo.client import Store
+from canopsis.store.source_health import ObservationBuffer
 
 START = 2_139_948_000.0
 """Saturday 24 October 2037, midnight in Paris: clocks go back the next night, and MongoDB expires nothing."""
@@ -46,6 +47,7 @@ class Clockwork:
         self.db, self.now = db, START
         self.dropped: list[str] = []
         self.woken = 0
+        self.observed = ObservationBuffer()
         self.restart()
 
     def restart(self):
@@ -102,6 +104,7 @@ class Clockwork:
         outcome = self._pipeline.run({ORDER[0]: Batch(events)}, StoreContext(self.db, self.now))
         assert outcome.dead == [], outcome.dead
         self.dropped += [drop.reason for _, drop in outcome.drop]
+        self.observed.add(outcome.observed, self.now)
         write.apply(self.db, outcome.write)
 
     def wait(self, seconds: float):

@@ -80,7 +80,7 @@ LISTS = [path for path, names in PARAMETERS.items() if {"limit", "start"} <= nam
 def fill(site, web):
     site.notify_on("opened")
     site.send(*(site.event(f"{name}/disk", state=2) for name in NAMES))
-    site.send(*(site.event(f"{name}/disk", state=0) for name in NAMES))
+    site.send(*(site.event(f"{name}/disk", state=0, connector_name=name) for name in NAMES))
     site.wait(3600)
     site.send(*(site.event(name, state=2, perf_data="load=1") for name in NAMES))
     for name in NAMES:

@@ -36,6 +36,7 @@ from canopsis.store import (
     migrations,
     notifications,
     rules,
+    source_health,
     views,
 )
 from canopsis.store.access import accounts, audit, login_attempts, sessions, users
@@ -136,6 +137,8 @@ class FakeDatabase:
             exports.pages: lambda _condition: iter(()),
             entities.by_ids: lambda _ids: {},
             entities.silent_sources: list,
+            source_health.find_lost_failures: lambda _now: [],
+            source_health.save: lambda _counts: None,
             alarms.count_unnotified: list,
             inactive_contacts.find_in_use: lambda _now: [],
             failures.find_failing: lambda _now: [],

@@ -36,15 +36,21 @@ class FakeApi:
 
     respond: Respond | None = None
     asked: list[Asked] = field(default_factory=list)
+    sources: list[dict[str, Any]] = field(default_factory=list)
 
     def answer(self, data: object, status: int = 200, reason: str = "OK", **more: object):
-        """Answer every request with ``data`` in the envelope of the API."""
+        """Answer every request with ``data`` in the envelope of the API. The list of sources is ``sources``."""
         body: dict[str, object] = {
             "success": True,
             "data": data,
             "total": more.pop("total", len(data) if isinstance(data, list) else 1),
         }
-        self.respond = lambda _asked: ApiResponse(status, reason, json.dumps(body | more).encode())
+
+        def respond(asked: Asked) -> ApiResponse:
+            content = {"data": self.sources} if asked.path.endswith("/source-health") else body | more
+            return ApiResponse(status, reason, json.dumps(content).encode())
+
+        self.respond = respond
 
     def refuse(self, status: int, detail: str, **more: object):
         """Answer every request with a problem."""

@@ -14,7 +14,6 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ed25519
 
 from canopsis.cli import forecast, status
-from canopsis.client.apiclient import ApiResponse
 from canopsis.core.decoding.normalise import normalise
 from canopsis.core.forecasts.trend import DAY, HOUR
 from canopsis.errors import SiteError
@@ -36,7 +35,7 @@ def disk(prefix, api, monkeypatch, tmp_path):
     monkeypatch.setattr(shutil, "disk_usage", lambda _path: found)
     (tmp_path / "meminfo").write_text("MemTotal:  1000 kB\nMemFree:  1 kB\nMemAvailable:  550 kB\n")
     monkeypatch.setattr(gauges, "MEMINFO", tmp_path / "meminfo")
-    api.respond = lambda _asked: ApiResponse(200, "OK", json.dumps({"data": [SITE]}).encode())
+    api.answer([SITE])
     return found
 
 

@@ -160,6 +160,14 @@ def programs(prefix, monkeypatch):
 
 
 class TestStatus:
+    @pytest.mark.usefixtures("programs")
+    def test_status_lists_the_sources(self, api, capsys):
+        api.answer([SITE])
+        outcomes = [{"outcome": "accepted", "count": 9}, {"outcome": "late", "count": 4}]
+        api.sources = [{"name": "icinga/p1", "state": "losing", "last_sent": None, "outcomes": outcomes}]
+        status.main([])
+        assert "icinga/p1 LOSING FAILURES never 9 0 4" in " ".join(capsys.readouterr().out.split())
+
     def test_status_of_a_healthy_site_exits_with_0(self, api, programs, capsys):
         assert programs == PROGRAMS
         api.answer([SITE])

@@ -1,0 +1,1 @@
+"""The route that shows what became of the events of each source."""

@@ -1,0 +1,1 @@
+"""What became of the events of each source, and the alarm for failures that were lost."""

@@ -1,0 +1,74 @@
+"""Which input counts as a lost failure, whose it is, and what is quoted of it."""
+
+import pytest
+
+from canopsis.core.event_types.check import Check
+from canopsis.core.events.event import SOURCE_ALARM_AUTHOR
+from canopsis.core.events.slow_clocks import SlowClocks
+from canopsis.core.source_health.ignored_checks import IgnoredChecks
+from canopsis.core.source_health.observations import observe_dead_letter, observe_unprocessed
+from canopsis.runtime.contract import encode
+
+
+def check(**fields):
+    return Check(**{"connector": "icinga", "connector_name": "p1.lan", "component": "db", "state": 2} | fields)
+
+
+@pytest.mark.parametrize(
+    ("body", "routing_key", "is_failure"),
+    [
+        (encode(check()), "", True),
+        (b'[{"event_type": "envelope", "event": %s}]' % encode(check()), "", True),
+        (b"\xff not JSON", "icinga.p1.lan.check.component.db", True),
+        (encode(check(state=0)), "", False),
+        (encode(check(author=SOURCE_ALARM_AUTHOR)), "", False),
+    ],
+)
+def test_a_dead_letter_belongs_to_its_source(body, routing_key, is_failure):
+    [observation] = observe_dead_letter(body, "why", routing_key=routing_key, is_invalid=False)
+    assert (observation.source, observation.is_lost_failure) == (("icinga", "p1.lan"), is_failure)
+
+
+@pytest.mark.parametrize(
+    "secret",
+    [
+        '{"routing_key": "hunter2"}',
+        '{"basicAuthPass": "my \\" hunter2"}',
+        '{"headers": "{\\"X-Token\\": \\"hunter2\\"}"}',
+        "{'password': 'hunter2…",
+        "token=hunter2&cmd=submitcheck",
+        "Authorization: Bearer hunter2",
+        "postgres://app:hunter2@db/shop",
+        "https://chat.example.org/hooks/hunter2hunter2hunter2",
+    ],
+)
+def test_samples_hide_secrets(secret):
+    text = f"db is down {secret}"
+    for example in (text.encode(), {"output": text}):
+        sample = observe_unprocessed(example, "rejected", text, default_source=("a", "b")).to_sample(0)
+        assert "db is down" in sample.text
+        assert "hunter2" not in repr(sample)
+
+
+@pytest.mark.parametrize(
+    ("outcome", "pause", "lag", "fields", "is_lost"),
+    [
+        pytest.param("late", 5, 3600, {}, True, id="a slow clock"),
+        pytest.param("late", 0.1, 3600, {}, False, id="a backlog"),
+        pytest.param("late", 5, 2, {}, False, id="overtaken"),
+        pytest.param("late", 5, 3600, {"state": 0}, False, id="no failure"),
+        pytest.param("repeated", 5, 0, {}, False, id="each redelivered once"),
+    ],
+)
+def test_ignored_checks_are_lost_only_if_it_keeps_happening(outcome, pause, lag, fields, is_lost):
+    ignored = IgnoredChecks()
+    times = [10_000 + number * pause for number in range(20)]
+    checks = {now: check(timestamp=now - lag, event_id=str(now), **fields) for now in times}
+    assert any(ignored.observe(checks[now], outcome, None, now).is_lost_failure for now in times) == is_lost
+
+
+def test_the_alarm_of_a_source_does_not_delay_the_correction_of_its_clock():
+    clocks = SlowClocks()
+    clocks.observe(check(timestamp=0), 3600)
+    clocks.observe(check(timestamp=3660, author=SOURCE_ALARM_AUTHOR), 3660)
+    assert clocks.observe(check(timestamp=120), 3720)
