@@ -119,6 +119,7 @@ class Alert(msgspec.Struct, frozen=True, omit_defaults=True):
         marks: Its acknowledgement, snooze and cancellation. Those of the alarm apply too.
         maintenance: The window that covers it.
         pending_until: A delay rule holds it back until this time.
+        seen_state, seen_priority: What it had when a person last set the state of its alarm.
         overflow: Set if this entry stands for several alerts.
     """
 
@@ -141,6 +142,8 @@ class Alert(msgspec.Struct, frozen=True, omit_defaults=True):
     marks: tuple[AlertMark, ...] = ()
     maintenance: Maintenance | None = None
     pending_until: float | None = None
+    seen_state: int = 0
+    seen_priority: str = ""
     overflow: AlertOverflow | None = None
 
     @property
@@ -336,6 +339,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         paged_at: When an operator last paged somebody about it or escalated it, or 0.
         state_lock: Set when an operator chose the state. An OK check, a worse state or a new alert ends that.
         alerts: The firing alerts, unless only plain checks fail. The worst one sets the state.
+        maintenance_since: When it last entered maintenance, or 0.
         snoozed_alerts: The ids of the alerts that fired when the alarm was snoozed, if that is known.
         alert_labels: The combined labels of those alerts, for matching silences.
         needs: The parents that a service declares itself, as opposed to those of its host.
@@ -388,6 +392,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     alerts: list[Alert] = msgspec.field(default_factory=list)
     alert_labels: list[str] | None = None
     snoozed_alerts: list[str] | None = None
+    maintenance_since: float = 0.0
     tags: list[str] = msgspec.field(default_factory=list)
     entity_tags: list[str] = msgspec.field(default_factory=list)
     infos: dict[str, Any] = msgspec.field(default_factory=dict)

@@ -75,13 +75,18 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
         state_since=_state_since(known, report),
         occurrence=known.occurrence,
         marks=_remaining_marks(known, report),
+        seen_state=known.seen_state,
+        seen_priority=known.seen_priority,
         maintenance=known.maintenance,
         pending_until=known.pending_until,
     )
     if report.fingerprint and not has_start and report.ends is None:
         # Nothing shows that this trigger is still the false alarm that was cancelled.
         repeated = repeated.without_mark("cancel")
-    return AlertUpdate(_replace(alerts, known, repeated), is_worse=_is_worse(report, known))
+    seen = known
+    if alarm.state_lock is not None and known.seen_state:
+        seen = structs.replace(known, state=known.seen_state, priority=known.seen_priority)
+    return AlertUpdate(_replace(alerts, known, repeated), is_worse=_is_worse(report, seen))
 
 
 def reported_alerts(alarm: Alarm) -> list[Alert]:
@@ -174,7 +179,9 @@ def _covers_all(alarm: Alarm, kind: MutingMark, alerts: Sequence[Alert]) -> bool
     unmarked = {alert.id for alert in alerts if alert.find_mark(kind) is None}
     if kind == "snooze" and unmarked:
         # The operator chose a time, so a snooze also covers the return of its alerts after OK.
-        returned = unmarked.difference(alert.id for alert in firing_alerts(alarm))
+        seen = WEIGHTS[alarm.mark_states.get(kind, alarm.state)]
+        no_worse = {alert.id for alert in alerts if WEIGHTS[alert.state] <= seen}
+        returned = no_worse.difference(alert.id for alert in firing_alerts(alarm))
         unmarked -= returned if alarm.snoozed_alerts is None else returned.intersection(alarm.snoozed_alerts)
     return not unmarked
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from msgspec import structs
+
 from canopsis.core.alarms.alarm import Alarm, Mark
 from canopsis.core.alarms.change import Change, Draft, LifecycleRules, speaker
 from canopsis.core.event_types.check import STATE
@@ -23,6 +25,8 @@ def _changestate(event: ChangeState, alarm: Alarm, _rules: LifecycleRules, now: 
     draft.set(state=event.state, updated=draft.t, state_lock=Mark(speaker(event), event.output, draft.t))
     if alarm.state_lock is None:
         draft.set(mark_states=alarm.mark_states | {"state_lock": alarm.state})
+    seen = [structs.replace(alert, seen_state=alert.state, seen_priority=alert.priority) for alert in alarm.alerts]
+    draft.set(alerts=seen)
     draft.step("changestate", speaker(event), event.state)
     draft.follow_status()
     return draft.change()

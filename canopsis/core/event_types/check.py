@@ -144,7 +144,7 @@ def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Ch
         _store_update(draft, event, update)
         return draft.change()
 
-    if event.state and (event.tags or alarm.alert_labels) and event.tags != source_tags(alarm):
+    if event.state and (event.tags or alarm.alert_labels or not alarm.state) and event.tags != source_tags(alarm):
         # The entity's tags are added again with its other facts.
         draft.set(tags=event.tags, entity_tags=[])
     if event.state and alarm.alert_labels:

@@ -15,7 +15,16 @@ from canopsis.core.events.event import Event, event_type, routing_key
 from canopsis.core.lifecycle import kind_of
 
 _OMITTED = {"id", "rev", "last_event", "events_count", "initial_output", "steps", "older", "wake_at", "written_by"}
-_OMITTED |= {"entity_tags", "resolve_delay", "swings", "needs", "placed", "with_cause", "unnotified"}
+_OMITTED |= {
+    "entity_tags",
+    "resolve_delay",
+    "swings",
+    "needs",
+    "placed",
+    "with_cause",
+    "unnotified",
+    "maintenance_since",
+}
 _OMITTED |= {"mark_states", "ack_until_ok", "paged_at", "alert_labels", "failed_at", "last_ok", "snoozed_alerts"}
 _PUBLISHED_FIELDS = tuple(name for name in Alarm.__struct_fields__ if name not in _OMITTED)
 _FIELD_BY_STEP_TYPE = {kind: name for (name, _), kind in TRANSITION_STEP_TYPES.items()}

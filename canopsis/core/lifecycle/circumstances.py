@@ -195,6 +195,8 @@ def _update_unstable_status(draft: Draft, status_before: int) -> None:
 def _apply_maintenance(draft: Draft, mark: Maintenance | None) -> None:
     old = draft.alarm.maintenance
     draft.set(maintenance=mark)
+    if old is None and mark is not None:
+        draft.set(maintenance_since=draft.t)
     if (old and (old.window, old.excuses_downtime)) == (mark and (mark.window, mark.excuses_downtime)):
         return
     for kind, each in ((LEAVE, old), (ENTER, mark)):

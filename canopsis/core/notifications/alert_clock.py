@@ -72,13 +72,17 @@ class AlertClocks:
     def _note_deliveries(self) -> None:
         notice, situation = self._notice, self._situation
         pages = {recipient.name: recipient.delivered for recipient in notice.recipients if recipient.delivered}
-        for tracked in notice.alerts if pages else ():
+        of_any_rule = (recipient.delivered for other in situation.notices for recipient in other.recipients)
+        last_page_at = max((page.at for page in of_any_rule if page), default=0.0)
+        for tracked in notice.alerts if last_page_at else ():
             owners = situation.filter_owners(situation.owners_of_alert(tracked), self._rule.act)
             for run in (run for run in notice.runs if run.serves(owners)):
                 named = [name for name in run.audience if name in pages and pages[name].at >= tracked.news_at]
                 if tracked.is_firing or not tracked.is_reported:
                     tracked.paged = tuple(dict.fromkeys((*tracked.paged, *named)))
-                tracked.is_reported = tracked.is_reported or any(name not in run.bystanders for name in named)
+                relies_on_other_rules = not run.audience and not run.unnotified and last_page_at >= tracked.news_at
+                if relies_on_other_rules or any(name not in run.bystanders for name in named):
+                    tracked.is_reported, tracked.is_owed_page = True, False
 
     def _observe_all(self, matches: Collection[AlertMatch], *, at: float, is_complete: bool) -> None:
         """Apply some matches. With ``is_complete``, all other alerts have ended."""
@@ -113,7 +117,7 @@ class AlertClocks:
         return ["", match.team] if situation.alarm.team else [match.team]
 
     def _begin(self, match: AlertMatch, team: str, at: float) -> TrackedAlert:
-        since = at - self._inherited_seconds(team, at)
+        since = at - self._inherited_seconds(match, team, at)
         tracked = TrackedAlert(id=match.id, team=team, since=since, joined_at=at, occurrence=match.occurrence)
         self._note_news(tracked, at)
         return tracked
@@ -131,17 +135,19 @@ class AlertClocks:
             is_reported=notice.is_reported and not team,
         )
 
-    def _inherited_seconds(self, team: str, at: float) -> float:
+    def _inherited_seconds(self, match: AlertMatch, team: str, at: float) -> float:
         """Return how much of the rule's delay a new alert has already waited.
 
-        Some sources give each failure of a crash loop a new key, and these failures must still add up.
+        Some sources give each failure of a crash loop a new key, and these failures must still add up. A warning
+        that turns critical often gets a new key too, and does not wait again.
         """
         after, notice = self._rule.act.after, self._notice
         seconds = [0.0]
         for other in notice.alerts:
-            if other.team == team and at < other.ends_at and other.mute is None:
+            if other.team == team and at < other.ends_at:
                 fired_for = (other.break_at or at) - other.since
-                if fired_for < after or not other.is_firing:
+                adds_up = other.mute is None and (fired_for < after or not other.is_firing)
+                if adds_up or WEIGHTS[match.state] > WEIGHTS[other.state]:
                     seconds.append(fired_for)
         return min(max(seconds), after)
 
@@ -157,8 +163,8 @@ class AlertClocks:
             return
 
         if tracked.break_at is not None:
-            self._resume(tracked, at, paused_for=at - tracked.break_at)
-        elif match.occurrence > tracked.occurrence:
+            self._resume(tracked, match, at, paused_for=at - tracked.break_at)
+        if match.occurrence > tracked.occurrence:
             tracked.joined_at = at
             self._note_news(tracked, at)
         is_worse = WEIGHTS[match.state] > WEIGHTS[tracked.worst_state] or 0 < tracked.urgency < match.urgency
@@ -174,17 +180,20 @@ class AlertClocks:
         if matches_rule:
             tracked.matched_state, tracked.text = match.state, match.text
 
-    def _resume(self, tracked: TrackedAlert, at: float, *, paused_for: float) -> None:
+    def _resume(self, tracked: TrackedAlert, match: AlertMatch, at: float, *, paused_for: float) -> None:
         is_new_problem = at >= tracked.ends_at
         if is_new_problem:
             tracked.was_due = tracked.needs_report
-            tracked.since, tracked.joined_at = at - self._inherited_seconds(tracked.team, at), at
+            tracked.since, tracked.joined_at = at - self._inherited_seconds(match, tracked.team, at), at
             tracked.worst_state, tracked.urgency, tracked.paged = 0, 0, ()
         else:
             tracked.since += max(0.0, paused_for)
-        # A page that was sent during its break has not named it, unless it was due.
+        pages = (recipient.page for recipient in self._notice.recipients if recipient.page)
         if is_new_problem or not tracked.was_due:
             self._note_news(tracked, at)
+        elif any(page.at >= at - paused_for for page in pages):
+            # A page that was sent during its break has not named it as firing.
+            tracked.news_at = self._situation.now
         tracked.break_at, tracked.observed_at, tracked.changed_at = None, at, at
 
     def _note_news(self, tracked: TrackedAlert, at: float) -> None:

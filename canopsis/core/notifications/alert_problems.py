@@ -41,7 +41,9 @@ class AlertProblems:
         """Whether muted alerts fire while one that nobody muted is in a short break. Its escalation only pauses."""
         muted_at, now = holds.last_mute_time(self._situation.alarm) or 0.0, self._situation.now
         unmuted = (tracked for tracked in self._notice.alerts if tracked.mute is None and now < tracked.ends_at)
-        return self.mute is not None and any(muted_at < (tracked.break_at or 0.0) for tracked in unmuted)
+        # The muted alerts may be ones that this rule does not match.
+        are_others_muted = self.mute is not None or bool(muted_at and self._situation.alarm.state and not self._firing)
+        return are_others_muted and any(muted_at < (tracked.break_at or 0.0) for tracked in unmuted)
 
     def set_timers(self) -> None:
         for tracked in self._firing:

@@ -248,7 +248,7 @@ class Escalator:
             return "new_alerts" if self._is_summary_due(destination.name, page) else None
         if page.step < step:
             return "escalation"
-        if page.at < self._began_at or (page.severity < self._severity and self.rule.reports_worse):
+        if page.at < self._began_at or (self._is_worse_than(page) and self.rule.reports_worse):
             return "worse"
         if not page.covers_joining(self._last_joined_at):
             return "new_followers"
@@ -257,6 +257,16 @@ class Escalator:
         if self._is_back_for_good and page.at < self._situation.alarm.created:
             return "stayed_down"
         return self._flapping_occasion(page) if self.run.flapping else None
+
+    def _is_worse_than(self, page: Page) -> bool:
+        if page.severity < self._severity:
+            return True
+        # The page may have been about a worse alert, whose end an update has reported since.
+        was_reported_milder = 0 < WEIGHTS[self.notice.last_state or 0] < self._severity
+        return was_reported_milder and page.at < self._news_at and not self._has_alert_joined(page)
+
+    def _has_alert_joined(self, page: Page) -> bool:
+        return any(page.at < tracked.joined_at for tracked in self.notice.alerts)
 
     def _is_summary_due(self, name: str, page: Page) -> bool:
         """Whether to name the alerts that joined after a page. The first is named at once, and later ones together."""
@@ -401,7 +411,8 @@ class Escalator:
 
     def _name_alerts(self, context: MessageContext, recipient: Recipient) -> MessageContext:
         page = recipient.page
-        if page is not None and page.at < self._news_at and context.occasion in ("new_alerts", "worse"):
+        has_joined = page is not None and self._has_alert_joined(page)
+        if context.occasion == "new_alerts" or (context.occasion == "worse" and has_joined):
             recipient.alerts_named_at = self._now
         alert_ids = {problem.alert_id for problem in self.problems}
         paged_at = 0.0 if recipient.delivered is None else recipient.delivered.at

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from itertools import takewhile
 
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.muting import OPENED
+from canopsis.core.notifications import holds
 from canopsis.core.notifications.context import NO_CONTEXT, MessageContext, Occasion, PageRequest
 from canopsis.core.notifications.directory import Directory, owners_of
 from canopsis.core.notifications.escalation_and_handover import Escalator
@@ -71,15 +72,15 @@ def advance_requests(of_rules: Sequence[Escalator], situation: Situation) -> lis
         return []
 
     is_failing = situation.alarm.open and bool(worst_state(situation.alert))
-    notice.runs = [run for run in notice.runs if is_failing and _goes_on(run, situation.alarm)]
+    notice.runs = [run for run in notice.runs if is_failing and _goes_on(run, situation)]
     for _, request in _take_new_requests(notice, situation, kinds=("page", "escalate")):
         if request.kind == "escalate":
             _take_next_steps(request, of_rules, situation.now)
         if is_failing:
             now, owners = situation.now, owners_of(situation.alert)
-            notice.runs.append(
-                EscalationRun(owners=owners, request=request, started_at=now, step_at=now, reminded_at=now)
-            )
+            run = EscalationRun(owners=owners, request=request, started_at=now, step_at=now, reminded_at=now)
+            run.escalates = not _is_muted_since(request, situation)
+            notice.runs.append(run)
             notice.waited = 0.0
         else:
             _send_once(notice, request, situation)
@@ -101,11 +102,16 @@ def _take_next_steps(request: PageRequest, escalators: Sequence[Escalator], now:
             run.step, run.step_at = run.step + 1, now
 
 
-def _goes_on(run: EscalationRun, alarm: Alarm) -> bool:
+def _is_muted_since(request: PageRequest, situation: Situation) -> bool:
+    # The changes also have the mutes that began and ended while the sender was down.
+    later = takewhile(lambda change: change.request != request, reversed(situation.changes))
+    muted_at = [change.at for change in later if not holds.OPERATOR_MARKS.keys().isdisjoint(change.words)]
+    return max([holds.last_mute_time(situation.alarm) or 0.0, *muted_at]) > request.at
+
+
+def _goes_on(run: EscalationRun, situation: Situation) -> bool:
     """Whether a page by hand is still followed up. After a mute it only tries to deliver one message."""
-    # The history also has the mutes that began and ended while the sender was down.
-    mutes = (step for step in alarm.steps if step.type in ("ack", "snooze", "cancel"))
-    if run.request is not None and any(step.t > run.request.at for step in mutes):
+    if run.request is not None and _is_muted_since(run.request, situation):
         run.escalates = False
     return run.escalates or (run.unreached_since is not None and not run.unnotified)
 

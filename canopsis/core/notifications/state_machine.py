@@ -28,7 +28,6 @@ from math import inf
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm
-from canopsis.core.alarms.muting import ENTER
 from canopsis.core.notifications import holds, past_problems
 from canopsis.core.notifications.alert_problems import AlertProblems
 from canopsis.core.notifications.context import Occasion
@@ -195,8 +194,7 @@ def _is_muted_by_cause(notice: Notice, situation: Situation) -> bool:
     if was_in_group_then or cause.maintenance is None:
         return was_in_group_then
     # After a restart of the sender, the window may have begun when the problem was already over.
-    window_began = max((step.t for step in cause.steps if step.type == ENTER), default=0.0)
-    return window_began < (notice.break_at or inf)
+    return cause.maintenance_since < (notice.break_at or inf)
 
 
 def _has_outlasted_cause(notice: Notice, situation: Situation) -> bool:
@@ -298,8 +296,11 @@ class _Transition:
             notice.wake_by(off_hours.until or inf)
             owed = []
         own = structs.replace(self._own_problem(), joined_at=0.0)
+        # The page about the cause also stands for the ended alerts of the same recipients.
+        through_cause = alerts.group_by_owners(alerts.find_due()) if notice.under else {}
+        ended = [tracked for tracked in alerts.find_ended() if alerts.owners_of(tracked) not in through_cause]
         escalators = []
-        for owners, group in alerts.group_by_owners([*owed, *alerts.find_ended()]).items():
+        for owners, group in alerts.group_by_owners([*owed, *ended]).items():
             run = next((run for run in runs if run.serves(owners)), None) or EscalationRun(
                 owners=(*owners, SINGLE_PAGE), escalates=False, started_at=now, step_at=now, reminded_at=now
             )

@@ -136,8 +136,8 @@ class Updater:
         goes_on = self._pages and notice.is_failing and has_other_state
         matches = notice.rule == BY_HAND or notice.rule in change.triggered or goes_on
         has_new_state = matches and alarm.state == change.state and alarm.state != notice.last_state
-        if notice.alerts and notice.severity != WEIGHTS[alarm.state]:
-            has_new_state = False  # It is the state of an alert that this rule does not match.
+        if notice.alerts and not self._is_state_of_own_alert():
+            has_new_state = False
         words = [word for word in change.words if word in self._on and word != RESOLVED]
         if notice.is_recurring or notice.rule == BY_HAND:
             words = [word for word in words if word != OPENED]
@@ -154,6 +154,17 @@ class Updater:
                 own_words += takeover
             if own_words and (alarm.open or not self._is_unaware(name)):
                 self._send(tuple(own_words), [destination], event_id=change.event_id)
+
+    def _is_state_of_own_alert(self) -> bool:
+        """Whether the alarm has the state of an alert that the rule matches, and whose page is not still to come."""
+        notice, state = self._notice, self._situation.alarm.state
+        if notice.severity != WEIGHTS[state]:
+            return False
+        if WEIGHTS[state] < WEIGHTS[notice.last_state or 0] or self._rule is None:
+            return True
+        unmuted = (tracked for tracked in notice.alerts if tracked.is_firing and tracked.mute is None)
+        first_since = min((tracked.since for tracked in unmuted if tracked.state == state), default=0.0)
+        return first_since + self._rule.act.after <= self._situation.now
 
     def _must_learn_of_takeover(self, destination: Destination, change: AlarmChange) -> bool:
         """Whether a destination must be notified of an acknowledgement or a snooze even if the rule omits those."""

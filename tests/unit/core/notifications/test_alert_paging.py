@@ -19,6 +19,7 @@ from tests.unit.core.notifications.test_pipeline import HOUR, MINUTE, SOURCE, TO
 ANN, WEB = "ann@example.org", "web@example.org"
 BY_TEAM = [rule(to=["alarm:team"])]
 BY_TAG = [rule(team, pattern={"tags": f"team:{team}"}, to=[f"contact:{team}"]) for team in ("ann", "web")]
+ANY_STATE = {"state": {"$gt": 0}}
 EITHER_ROUTING = pytest.mark.parametrize("rules", [BY_TEAM, BY_TAG], ids=["one rule", "two rules"])
 
 
@@ -248,6 +249,83 @@ def test_an_alert_that_a_person_resolved_is_new_when_it_is_reported_again(key):
     assert (site.pages(), site.alarm.open, len(site.alarm.alerts)) == ([], bool(key), len(key))
     site.fire("a")
     assert site.pages() == [("pager", "a")]
+
+
+@pytest.mark.parametrize("action", ["comment", "ack"])
+def test_a_warning_that_turns_critical_under_a_new_key_does_not_wait_again(action):
+    site = paged_site(rule(after="2m", pattern=ANY_STATE), state=1)
+    site.act(action, output="mine")
+    site.fire("b")
+    assert site.pages() == [("pager", "b")]
+
+
+def test_no_update_announces_the_state_of_an_alert_whose_page_is_still_to_come():
+    site = paged_site(rule(to=["alarm:team", ANN], after="2m", pattern=ANY_STATE), team="ann", state=1)
+    site.fire("b", team="web")
+    site.pages(5)
+    assert site.desk.messages == []
+
+
+def test_a_page_about_a_worse_state_does_not_delay_the_first_alert_that_joins():
+    site = paged_site(rule(pattern=ANY_STATE), state=1)
+    site.fire("a")
+    site.pages()
+    site.fire("b")
+    assert site.pages() == [("pager", "b")]
+
+
+def test_an_alert_that_makes_its_alarm_critical_again_does_not_wait_for_the_summary():
+    site = paged_site(rule(pattern=ANY_STATE), state=1)
+    for state in (2, 0):
+        site.fire("b", state)
+        site.pages()
+    site.fire("a")
+    assert site.pages() == [("pager", "a")]
+
+
+def test_an_alert_that_returns_is_named_to_those_who_were_paged_during_its_break():
+    site = Site(rule(escalate=[{"after": "2m", "to": ["boss"]}]))
+    site.fire("a")
+    site.fire("b")
+    site.pages(MINUTE)
+    site.fire("b", 0)
+    assert site.pages(2 * MINUTE) == [("boss", "a")]
+    site.fire("b")
+    assert ("boss", "b") in site.pages()
+
+
+def test_an_alert_that_returns_worse_leaves_the_snooze_of_the_others():
+    site = paged_site(rule(to=["alarm:team"], pattern=ANY_STATE), team="ann", state=1)
+    site.fire("b", 1, team="web")
+    site.pages()
+    site.act("snooze", duration=HOUR)
+    site.fire("b", 0)
+    site.pages()
+    site.fire("b", team="web")
+    assert site.pages() == [(WEB, "b")]
+
+
+def test_a_new_start_is_paged_although_a_state_set_by_hand_had_paused_the_problem():
+    site = paged_site(rule(pattern={"state": 2}))
+    site.act("changestate", state=1)
+    site.pages()
+    site.fire("a", alert_new=True)
+    assert site.pages() == [("pager", "a")]
+
+
+def test_a_state_set_by_hand_outlasts_a_return_to_the_state_that_the_person_saw():
+    site = paged_site()
+    site.act("changestate", state=1)
+    site.fire("a", 1)
+    site.fire("a", 2)
+    assert site.alarm.state == 1
+
+
+def test_a_check_does_not_inherit_the_tags_of_an_alert_that_has_ended():
+    site = paged_site(team="ann")
+    site.fire("a", 0)
+    site.fire("")
+    assert site.alarm.tags == []
 
 
 def test_a_rule_matches_the_priority():

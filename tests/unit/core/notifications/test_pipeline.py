@@ -141,7 +141,8 @@ class Desk:
         alarm = self.alarms[name] = structs.replace(self.alarms[name], **fields)
         self.events += 1
         event_id = f"e{self.events}"
-        alert = snapshot_alert(alarm) | {"event_id": event_id, "steps": [{"type": word} for word in words.split()]}
+        steps = [{"type": word, "t": self.now} for word in words.split()]
+        alert = snapshot_alert(alarm) | {"event_id": event_id, "steps": steps}
         event = normalise(SOURCE | {"event_id": event_id, "state": alarm.state}, self.now)
         change = route_change(event, alert, self.rules, notified_by=(), now=self.now).change
         opened_on = alarm.entity_id if "opened" in words.split() else ""
