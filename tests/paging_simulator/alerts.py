@@ -132,15 +132,17 @@ class AlertStories:
         if alert.format != "pagerduty":
             labels = {"monitor": choice(("prod", "prod", "staging"))}
             alert = replace(alert, labels=labels, team=choice(("", "", "net", "dba", "web")))
+        if alert.format in PROMETHEUS_FORMATS and self.chance(0.3):
+            alert = replace(alert, replica="a")
         return with_severity(alert, state, priority=choice(("P1", "P3")))
 
     def send(self, alert: Report, at: float, **fields: object) -> None:
         self.add(replace(alert, at=round(at, 1), **fields))
 
     def fire(self, alert: Report, start: float, end: float, *, recovers: bool = True) -> None:
-        """Report an alert as its source would: with repeats, and sometimes from a second replica."""
+        """Report an alert as its source would: with repeats, and from a second replica if it has one."""
         replicas = {"": 0.0}
-        if alert.format in PROMETHEUS_FORMATS and not alert.lag and self.chance(0.3):
+        if alert.replica and not alert.lag:
             replicas = {"a": 0.0, "b": self.seconds(1, min(MINUTE - 1, end - start - 1))}
         is_frequent = alert.format == "prometheus" or alert.lag
         interval = RESEND_INTERVAL if is_frequent else self.random.choice((7 * MINUTE + 1, 19 * MINUTE, DAY))
@@ -242,7 +244,11 @@ class AlertStories:
 
 
 def with_severity(alert: Report, state: int, priority: str) -> Report:
-    labels = alert.labels | {"severity": "critical" if state == CRITICAL else "warning"}
-    if alert.format != "pagerduty":
-        labels["priority"] = priority if state == CRITICAL else "P4"
-    return replace(alert, state=state, labels=labels)
+    if state == WARNING:
+        labels = {"severity": "warning", "priority": "P4"}
+    elif alert.format == "pagerduty" and priority != "P1":
+        # PagerDuty's format has only a severity, which is also its priority.
+        labels = {"severity": "error", "priority": "P2"}
+    else:
+        labels = {"severity": "critical", "priority": priority}
+    return replace(alert, state=state, labels=alert.labels | labels)

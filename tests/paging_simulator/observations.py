@@ -101,6 +101,10 @@ class Message:
         return self.subject.startswith("Was ")
 
     @property
+    def is_fallback(self) -> bool:
+        return "(fallback" in self.subject
+
+    @property
     def is_resolution(self) -> bool:
         return "resolve" in self.happened
 

@@ -47,6 +47,8 @@ class Outbox:
         simulation, alert = self._simulation, rendered.alert
         keys, entity = simulation.alarms.keys, "/".join(filter(None, (alert["component"], alert["resource"])))
         named = {keys[firing.get("fingerprint", "")]: firing["state"] for firing in alert["alerts"]}
+        if alert["state_lock"]:
+            named = dict.fromkeys(named, alert["state"])
         ended_texts = getattr(rendered.context, "ended_alerts", ())  # Release 1.1.0 has none.
         message = Message(
             id=rendered.id,

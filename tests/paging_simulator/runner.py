@@ -54,14 +54,6 @@ def simulate(day: Day, pipeline: str = "current") -> Observations:
     return Simulation(day, adapter.Pipeline).run()
 
 
-def run_days_without_keys(seeds: Sequence[int], pipeline: str = "current") -> Summary:
-    """Ignore the days that need a page for each alert of an alarm, or its archived steps. The pipeline lacks both."""
-    summary = run_days(seeds, pipeline)
-    pending = {508820, *(seed for seed in seeds if "several_alerts" in generate_day(seed).incidents)}
-    summary.violations = {kind: days for kind, days in summary.violations.items() if set(days) - pending}
-    return summary
-
-
 def run_days(seeds: Sequence[int], pipeline: str = "current") -> Summary:
     summary, started = Summary(days=len(seeds)), time.process_time()
     for seed in seeds:

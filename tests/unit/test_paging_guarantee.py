@@ -265,7 +265,7 @@ class TestNewEvidence:
     @pytest.mark.parametrize(("action", "note"), [("ack", "acknowledgement"), ("cancel", "cancellation")])
     def test_a_new_alert_on_an_acknowledged_or_cancelled_alarm_pages_again(self, action, note):
         received = pages(self.FAILS, Act(MINUTE, "db/sql", action), replace(self.FAILS, at=10 * MINUTE, key="locks"))
-        assert received[1] == (10, ALICE, f"CRITICAL db sql ({note} ended)")
+        assert received[1] == (10, ALICE, f"CRITICAL db sql ({note} ended, 2 alerts)")
 
     def test_cancelling_a_cause_mutes_its_group_until_a_follower_gets_worse(self):
         storm = (Report(0, "sw", CRITICAL), Report(1, "web", CRITICAL), Report(1, "db", WARNING))
@@ -290,7 +290,6 @@ class TestNewEvidence:
 
 
 class TestPastProblems:
-    @pytest.mark.xfail(reason="the start of the window is read from steps that are archived", strict=False)
     def test_a_later_window_on_the_cause_does_not_swallow_the_report(self):
         reports = [Report(at, name, state) for at, state in ((0, CRITICAL), (600, OK)) for name in ("sw", "db")]
         window, rule = Window(630, 2 * HOUR, "sw", host_only=True), replace(ON_CALL, team="dba")

@@ -13,14 +13,17 @@ from tests.paging_simulator.generator import generate_day
 from tests.paging_simulator.known_faults import KNOWN_FAULTS
 from tests.paging_simulator.observations import CitedMessage, Prediction
 from tests.paging_simulator.oracle import check_day
-from tests.paging_simulator.runner import run_days_without_keys as run_days
-from tests.paging_simulator.runner import simulate
-from tests.paging_simulator.scenario import CRITICAL, HOUR, MINUTE, OK, AskWhy, Day, Host, Report, Rota, Rule, Step
+from tests.paging_simulator.runner import run_days, simulate
+from tests.paging_simulator.scenario import CRITICAL, HOUR, MINUTE, OK, Act, AskWhy, Day, Host, Report, Rota, Rule, Step
 from tests.support.checkout import ROOT
 
 INCIDENTS = {
     *("single_problem", "worsening_problem", "dips", "crash_loop", "slow_crash_loop", "several_alerts"),
     *("storm", "chain_of_causes", "flapping_switch", "blinking_switch", "wrong_host_check", "database_failure"),
+}
+ALERT_INCIDENTS = {
+    *("shared_alarm", "burst_of_alerts", "change_of_severity", "alert_without_host", "lost_recovery"),
+    *("returning_alert", "check_beside_alerts", "slow_clock", "late_reports", "reused_id"),
 }
 ACTIONS = {"ack", "ackremove", "snooze", "cancel"}
 
@@ -87,6 +90,10 @@ REGRESSIONS = {
     "a shift that begins during the wait for a repair does not delay the next step": 3000456,
     "a check does not rejoin a switch that its host has ruled out": 3009140,
     "the wait for a repair ends before the hours of the rule do": 3012811,
+    "an ended alert of a follower is not paged beside its cause": 10000510,
+    "a rule that names nobody relies on another rule's report of an ended alert": 10000924,
+    "an alert keeps its step beside an acknowledged one that the rule does not match": 10001043,
+    "a snoozed alert that returns does not get its one page twice": 10001248,
 }
 
 
@@ -116,6 +123,13 @@ def test_generated_days_contain_every_incident_and_operation(summary):
 def test_days_with_automatic_repairs_keep_the_guarantee():
     summary = run_days(range(repairs.FIRST_SEED, repairs.FIRST_SEED + 20))
     assert "Repair" in summary.operations
+    assert summary.violations == {}
+
+
+@pytest.mark.full
+def test_days_with_alerts_keep_the_guarantee():
+    summary = run_days(range(alerts.FIRST_SEED, alerts.FIRST_SEED + 100))
+    assert set(summary.operations) >= ALERT_INCIDENTS | {"SourceAck", "WorkerRestart", "changestate", "resolve"}
     assert summary.violations == {}
 
 
@@ -242,3 +256,59 @@ class TestTamperedDay:
             next=(Prediction(self.START + 5 * MINUTE, "page", "boss-phone"),),
         )
         assert self.kinds(day, seen) == {"why_untrue"}
+
+
+class TestTamperedAlerts:
+    """Three alerts of the web team begin a minute apart. Later, one of another team is acknowledged before its page."""
+
+    START = 10 * HOUR
+
+    @pytest.fixture
+    def day(self):
+        site = replace(
+            generate_day(0).site,
+            hosts={"server": Host("server")},
+            rotas=(Rota("ops", ("alice",), turn=12 * HOUR), Rota("dba", ("dave",), turn=12 * HOUR)),
+            rules=(Rule("page", ("alarm:team",)),),
+            business_services={},
+        )
+        starts = {"a": 0, "b": MINUTE, "c": 2 * MINUTE}
+        operations = (
+            *(Report(self.START + at, "server/app", CRITICAL, key, team="web") for key, at in starts.items()),
+            Report(self.START + HOUR, "server/app", CRITICAL, "d", team="dba"),
+            Act(self.START + HOUR + 1, "server/app", "ack"),
+        )
+        return Day(0, site, operations)
+
+    @pytest.fixture
+    def seen(self, day):
+        observations = simulate(day)
+        assert [message.destination for message in observations.messages] == [*["web-chat"] * 3, "dave-phone"]
+        assert check_day(day, observations) == []
+        return observations
+
+    @pytest.mark.parametrize(
+        ("number", "delay", "kind"),
+        [
+            pytest.param(1, 40, "silence", id="the first alert that joins is named late"),
+            pytest.param(2, MINUTE, "silence", id="the summary is late"),
+            pytest.param(2, -MINUTE, "flood", id="the summary is early"),
+        ],
+    )
+    def test_oracle_detects_a_message_at_the_wrong_time(self, day, seen, number, delay, kind):
+        message = seen.messages[number]
+        message.created = message.delivered = message.created + delay
+        assert kind in {violation.kind for violation in check_day(day, seen)}
+
+    def test_oracle_detects_an_alert_that_no_message_names(self, day, seen):
+        del seen.messages[2].alerts["c"]
+        assert {violation.detail for violation in check_day(day, seen)} == {"c"}
+
+    def test_oracle_detects_a_summary_without_a_new_alert(self, day, seen):
+        at = self.START + 30 * MINUTE
+        seen.messages.insert(3, replace(seen.messages[2], id="copy", created=at, delivered=at))
+        assert [violation.kind for violation in check_day(day, seen)] == ["flood"]
+
+    def test_oracle_detects_a_team_that_an_acknowledgement_left_unpaged(self, day, seen):
+        seen.messages.pop()
+        assert [violation.kind for violation in check_day(day, seen)] == ["other_team_unpaged"]

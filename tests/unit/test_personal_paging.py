@@ -6,8 +6,7 @@ import pytest
 
 from tests.paging_simulator.oracle import check_day
 from tests.paging_simulator.personal_paging import FIRST_SEED
-from tests.paging_simulator.runner import run_days_without_keys as run_days
-from tests.paging_simulator.runner import simulate
+from tests.paging_simulator.runner import run_days, simulate
 from tests.paging_simulator.scenario import (
     CRITICAL,
     HOUR,

@@ -82,11 +82,12 @@ class Check:
         )
 
     def next_worsening(self, moment: float) -> float:
+        """Return when the source next reports a state or priority worse than the one that a person saw at `moment`."""
         seen = SEVERITY[self.state_at(moment)]
-        worse = [at for at, state in self.changes if SEVERITY[state] > seen]
-        if earlier := [report for report in self.reports if report.at <= moment]:
-            worse += [report.at for report in self.reports if is_more_urgent(report, earlier[-1])]
-        return next_after(worse, moment)
+        if not seen or not self.reports:
+            return next_after((at for at, state in self.changes if SEVERITY[state] > seen), moment)
+        last = next(report for report in reversed(self.reports) if report.at <= moment)
+        return next_after((report.at for report in self.reports if is_worse_than(report, last)), moment)
 
     def next_new_problem(self, moment: float) -> float:
         """Return when the check next comes back after OK, or gets a new alert."""
@@ -96,6 +97,10 @@ class Check:
 
 def is_more_urgent(report: Report, seen: Report) -> bool:
     return report.labels.get("priority", "P5") < seen.labels.get("priority", "P5")
+
+
+def is_worse_than(report: Report, seen: Report) -> bool:
+    return SEVERITY[report.state] > SEVERITY[seen.state] or is_more_urgent(report, seen)
 
 
 @dataclass(frozen=True)
@@ -172,7 +177,7 @@ class EntityHistory:
         is_new, seen = key not in self._firing, self._seen_by_person.get(key, report)
         if is_new:
             self.check.new_alerts.append(report.at)
-        if is_new or SEVERITY[report.state] > SEVERITY[seen.state] or is_more_urgent(report, seen):
+        if is_new or is_worse_than(report, seen):
             self._state_by_hand = None
         self._firing[key] = report
 

@@ -15,6 +15,7 @@ from tests.paging_simulator.scenario import (
     CHECK_INTERVAL,
     CRITICAL,
     DAY,
+    HOUR,
     UNKNOWN,
     Day,
     DeleteRule,
@@ -25,6 +26,9 @@ from tests.paging_simulator.scenario import (
     Window,
     host_of,
 )
+
+CANCELLATION = HOUR
+"""A cancelled alarm is closed after this. If other alerts keep it open, the cancellation still ends."""
 
 
 class Facts:
@@ -113,7 +117,7 @@ class Facts:
         ends.append(action.at + action.duration if action.action == "snooze" else check.next_new_problem(action.at))
         if action.action == "ack":
             ends.append(self.expiry_of(action))
-        if action.action == "cancel" and check.key:
+        if action.action == "cancel" and check.key and action.entity == check.entity:
             # A source that gives no start says with each report that the alert has been triggered again.
             ends += [report.at for report in check.reports if report.started is None]
         # An action is replaced by the next of its kind, and ends with its alarm.
@@ -125,6 +129,8 @@ class Facts:
         if action.action == "cancel" and action.entity == check.entity:
             # Closing the cancelled alarm is no evidence that its check still fails. The next report is.
             ends += [closed + CHECK_INTERVAL, *(each.opened for each in alarms)]
+            if closed > action.at + CANCELLATION + CHECK_INTERVAL:
+                ends.append(action.at + CANCELLATION)
         else:
             ends.append(closed)
         return next_after(ends, action.at)

@@ -42,14 +42,19 @@ def repair_periods(facts: Facts, problem: Problem) -> Periods:
     return Periods(spans)
 
 
-def summary_periods(facts: Facts, problem: Problem) -> Periods:
+def summary_periods(facts: Facts, problem: Problem, addresses: tuple[str, ...]) -> Periods:
     """Return when an alert waits for the next summary, because its recipients have just had one about other alerts."""
-    check = problem.check
-    recipients = facts.staff.roster((*problem.addresses, *facts.site.fallback), check.team)
-    summaries = (message for message in facts.checks[check.entity].messages if message.is_summary)
-    sent_at = [message.created for message in summaries if message.destination in recipients]
-    due_at = (problem.lasted - check.muted).starts
-    return Periods((due, at + SUMMARY_INTERVAL) for at in sent_at for due in due_at if at <= due)
+    alert, alarm = problem.check, facts.checks[problem.check.entity]
+    sent_at = []
+    for name in facts.staff.roster((*addresses, *facts.site.fallback), alert.team):
+        for previous, message in pairwise(message for message in alarm.messages if message.destination == name):
+            is_worse = "stateinc" in message.happened or SEVERITY[message.state] > SEVERITY[previous.state]
+            has_new_alert = any(message.alerts) and next_after(alarm.new_alerts, previous.created) <= message.created
+            if message.is_summary or (is_worse and has_new_alert):
+                sent_at.append(message.created)
+    # An alert that only reaches the state which its alarm already has joins the alerts in that state.
+    joins = [*(problem.lasted - alert.muted).starts, *(dict(alert.changes).keys() - dict(alarm.changes).keys())]
+    return Periods((joined, at + SUMMARY_INTERVAL) for at in sent_at for joined in joins if at <= joined)
 
 
 def messages_about(facts: Facts, problem: Problem) -> list[tuple[Message, float]]:
@@ -128,7 +133,7 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
 
     retrying = Periods((each.created, min(each.delivered, each.failed)) for each, _ in messages)
     has_reason = union([retrying, facts.grouping_lag, repair_periods(facts, problem), *check.causes.values()])
-    has_reason |= summary_periods(facts, problem)
+    has_reason |= summary_periods(facts, problem, (*problem.addresses, *other_addresses))
     for kind, waits in (("silence", silent), ("page_late", late - silent)):
         if unexplained := (waits - has_reason).longer_than(ON_TIME):
             yield Violation(kind, unexplained.starts[0], **about)

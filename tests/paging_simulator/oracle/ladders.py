@@ -152,7 +152,7 @@ class LadderCheck:
                 active &= NEVER if has_own_pages else check.causes[subject.entity]
             # In a group, a later step may have been reached by the escalation of another team.
             is_only_team = all(each.check.team == check.team for each in self.group)
-            steps = problem.steps if is_only_team and "(fallback)" not in self.page.subject else problem.steps[:1]
+            steps = problem.steps if is_only_team and not self.page.is_fallback else problem.steps[:1]
             shifts = [self._on_call(addresses, check.team) for addresses in steps]
             # The page itself shows that the first step that names the person was due.
             yield active & next((each for each in shifts if self.page.created in each), NEVER)

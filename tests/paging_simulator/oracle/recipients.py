@@ -27,7 +27,7 @@ def check_recipients(facts: Facts, problems: list[Problem]) -> Iterator[Violatio
             is_meant = any(is_named(facts, message, (*each.addresses, *facts.site.fallback), each) for each in group)
             if not is_meant and message.destination not in facts.site.pagers:
                 yield Violation("update_off_call", *about)
-        elif "escalation" in message.happened and "(fallback)" not in message.subject:
+        elif "escalation" in message.happened and not message.is_fallback:
             began_at = find_escalation_start(message, group, of_rule)
             if not any(is_step_due(facts, message, each, began_at) for each in group):
                 yield Violation("step_too_early", *about)

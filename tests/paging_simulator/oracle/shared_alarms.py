@@ -12,25 +12,25 @@ from tests.paging_simulator.oracle.problems import Problem
 from tests.paging_simulator.oracle.violation import Violation
 
 
-def shared_acks(facts: Facts) -> Iterator[Action]:
-    """Yield the acknowledgements by people that covered several alerts, or an alert of several teams."""
+def shared_mutes(facts: Facts) -> Iterator[Action]:
+    """Yield the mutes by people that covered several alerts, or an alert of several teams."""
     for action in facts.observations.actions:
-        is_personal_ack = action.action == "ack" and not action.key
-        if is_personal_ack and sum(bool(alert.state_at(action.at)) for alert in facts.alerts[action.entity]) > 1:
+        is_personal_mute = action.action in ("ack", "snooze", "cancel") and not action.key
+        if is_personal_mute and sum(bool(alert.state_at(action.at)) for alert in facts.alerts[action.entity]) > 1:
             yield action
 
 
 def is_owed_after_ack(facts: Facts, problem: Problem, page: Message) -> bool:
-    """Whether a page is the first that its destination gets about an alert that was acknowledged along with others."""
+    """Whether a page is the first that its destination gets about an alert that was muted along with others."""
     alert = problem.check
-    if not any(ack.entity == alert.entity and ack.at <= page.created for ack in shared_acks(facts)):
+    if not any(mute.entity == alert.entity and mute.at <= page.created for mute in shared_mutes(facts)):
         return False
     earlier = (message for message in alert.messages if problem.start <= message.delivered < page.created)
     return not any(message.is_page and message.destination == page.destination for message in earlier)
 
 
 def check_shared_acks(facts: Facts, problems: list[Problem]) -> Iterator[Violation]:
-    for ack in shared_acks(facts):
+    for ack in (mute for mute in shared_mutes(facts) if mute.action == "ack"):
         covered = [problem for problem in problems if problem.check.entity == ack.entity and ack.at in problem.failing]
         paged = [
             problem

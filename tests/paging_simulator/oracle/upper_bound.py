@@ -36,7 +36,21 @@ def check_upper_bound(facts: Facts, problems: list[Problem]) -> Iterator[Violati
             group = [each for each in in_group if each.rule.id == rule_id]
             for kind, page in find_needless_pages(facts, subject, group, sent):
                 yield Violation(kind, page.created, subject.entity, rule_id, f"to {page.destination}")
+        yield from check_repeated_updates(facts, subject)
         yield from check_mark(facts, subject, problems)
+
+
+def check_repeated_updates(facts: Facts, subject: Check) -> Iterator[Violation]:
+    """Nobody is notified twice that the same alert has made an alarm worse."""
+    last: dict[tuple[str, str], Message] = {}
+    changed_at = [at for alert in facts.alerts[subject.entity] for at, _ in alert.changes]
+    for message in subject.messages:
+        previous, last[message.rule, message.destination] = last.get((message.rule, message.destination)), message
+        if previous is None or not any(message.alerts) or previous.delivered > message.created:
+            continue
+        is_repeat = message.happened == previous.happened == ("stateinc",) and message.state == previous.state
+        if is_repeat and not any(previous.created <= at <= message.created for at in changed_at):
+            yield Violation("flood", message.created, subject.entity, message.rule, f"to {message.destination}")
 
 
 def check_fallback_of_feed(facts: Facts, pages: list[Message]) -> Iterator[Violation]:
@@ -100,6 +114,8 @@ def is_responsible(facts: Facts, problem: Problem, page: Message) -> bool:
     on_call = facts.staff.roster(addresses, check.team).get(page.destination, NEVER)
     if not is_owed_after_ack(facts, problem, page):
         due -= check.muted_alone
+    if check.key in page.ended_alerts:
+        due = due.shifted(ends_by=inf)  # The page is also its report as past.
     # Failures that add up to exactly `after` differ from it by a rounding error.
     until = page.created + ROUNDING
     return all(each.overlaps(page.created - ON_TIME, until) for each in (due, on_call))
@@ -114,7 +130,8 @@ def find_news(facts: Facts, subject: Check, group: list[Problem], destination: s
     moments += [*subject.muted.ends, *facts.downtime.ends, *union(subject.listed_under.values()).ends]
     for problem in group:
         check = problem.check
-        moments += [*check.muted.ends, *check.failure_starts() * bool(check.muted | subject.muted)]
+        first_mute = (check.muted | subject.muted).first_from(0)
+        moments += [*check.muted.ends, *(at for at in check.failure_starts() if at >= first_mute)]
         moments += [report.at for before, report in pairwise(check.reports) if is_more_urgent(report, before)]
         for step in (*problem.steps, facts.site.fallback):
             moments += facts.staff.roster(step, check.team).get(destination, NEVER).starts

@@ -13,7 +13,7 @@ from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.directory import Directory
 from canopsis.core.notifications.manual_pages import find_next_step
 from canopsis.core.notifications.notice import DeliveryResult, Notice, Phase, Problem
-from canopsis.core.notifications.outgoing import OutgoingMessage, notification_id
+from canopsis.core.notifications.outgoing import OutgoingMessage
 from canopsis.core.notifications.rounds import RoundResult, run_round
 from canopsis.core.notifications.routing import is_relevant, route_change
 from canopsis.core.notifications.rule import DEFAULT_RULE, KIND
@@ -21,6 +21,7 @@ from canopsis.core.notifications.why.explanation import Delivery
 from canopsis.core.notifications.why.forecast import Scenario, forecast
 from canopsis.core.notifications.why.summary import NotificationSummary, label_cause_messages, rules_that_grouped
 from canopsis.engines.notification_sender.options import SenderOptions
+from canopsis.store.notifications import build_insert
 from tests.paging_simulator import documents
 from tests.paging_simulator.observations import Prediction
 from tests.paging_simulator.pipelines.repairs import find_holds
@@ -100,6 +101,14 @@ class Pipeline:
 
         return SafetyCheck(self._simulation, self._database)
 
+    def _subjects(self, alarm: Alarm) -> list:
+        from canopsis.core.alarms.alerts import subjects_of  # noqa: PLC0415 - not in release 1.1.0
+
+        return subjects_of(snapshot_alert(alarm))
+
+    def _snapshot(self, routing, rule, alert: dict) -> dict:
+        return routing.snapshots.get(rule.rule.id, alert)
+
     def next_step(self, alarm: Alarm) -> tuple[str, ...]:
         notices = self._database.notices([alarm.id, *([alarm.cause.alarm_id] if alarm.cause else [])])
         return tuple(find_next_step(alarm.id, notices, self._rules) or self._directory.fallback)
@@ -112,9 +121,10 @@ class Pipeline:
         senders = {entry.message.rule for entry in self._simulation.outbox.by_alarm.get(alert["alarm_id"], ())}
         routing = route_change(event, alert, self._rule_set, notified_by=senders, now=self._simulation.now)
         for rule in routing.send_now:
-            message_id = notification_id(rule.rule.id, alert["alarm_id"], alert["event_id"])
+            snapshot = self._snapshot(routing, rule, alert)
+            message_id = build_insert(rule.rule.id, snapshot, (), self._simulation.now).document["_id"]
             if message_id not in self._simulation.outbox.by_id:
-                self._send(message_id, rule.rule.id, alert, destination=rule.rule.id)
+                self._send(message_id, rule.rule.id, snapshot, destination=rule.rule.id)
         self._watched.update(routing.change.queued.values())
         self._changes.append(routing.change)
 
@@ -192,7 +202,8 @@ class Pipeline:
                 self._woken.add(notice.alarm_id)
         rules = [rule for name, rule in self._rules.items() if name in edited and rule.act.pages_any_match]
         for alarm in simulation.alarms.open_alarms():
-            matching = tuple(rule.rule.id for rule in rules if alarm.state and rule.matches(snapshot_alert(alarm)))
+            subjects = self._subjects(alarm) if alarm.state else ()
+            matching = tuple(rule.rule.id for rule in rules if any(map(rule.matches, subjects)))
             if matching:
                 self._changes.append(AlarmChange(alarm.id, event_id="", at=simulation.now, matching=matching))
 

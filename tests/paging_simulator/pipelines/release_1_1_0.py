@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+from canopsis.core.lifecycle.alert import snapshot_alert
 from tests.paging_simulator.pipelines import current
 
 
 class Pipeline(current.Pipeline):
-    """Leaves out the safety check and `why`, which take other arguments in that release."""
+    """Its rules see only whole alarms. The safety check and `why` take other arguments, and are left out."""
 
     def _start_safety_check(self):
         return None
+
+    def _subjects(self, alarm):
+        return [snapshot_alert(alarm)]
+
+    def _snapshot(self, _routing, _rule, alert):
+        return alert
 
     def explain(self, _alarm):
         return [], []
