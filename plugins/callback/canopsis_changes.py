@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import threading
 import time
-from datetime import UTC, datetime
+from datetime import datetime, timezone
 from http.client import HTTPException
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -84,10 +84,12 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]  # Ansible has no type
         self._time_left = TIME_LIMIT
 
     def v2_runner_on_ok(self, result: CallbackTaskResult) -> None:
-        is_real = not result.task.check_mode and result.task.action.rpartition(".")[2] not in _INVENTORY_ACTIONS
-        host = result.host.get_name().removesuffix(f".{self.get_option('domain')}")
+        # The public names exist from ansible-core 2.19 on.
+        task, target = (result.task, result.host) if hasattr(result, "task") else (result._task, result._host)
+        is_real = not task.check_mode and task.action.rpartition(".")[2] not in _INVENTORY_ACTIONS
+        host = target.get_name().removesuffix(f".{self.get_option('domain')}")
         if is_real and result.is_changed() and host not in self._reported:
-            self._pending.setdefault(host, datetime.now(UTC))
+            self._pending.setdefault(host, datetime.now(timezone.utc))  # noqa: UP017 - UTC needs Python 3.11
 
     def v2_runner_on_failed(self, result: CallbackTaskResult, ignore_errors: bool = False) -> None:  # noqa: ARG002
         self.v2_runner_on_ok(result)

@@ -1,10 +1,12 @@
 """A real playbook runs with the collection's callback, which reports changed hosts."""
 
 import os
+import runpy
 import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 
 import msgspec
 import pytest
@@ -88,3 +90,13 @@ def test_a_server_that_never_responds_costs_two_attempts_and_a_warning(project, 
     canopsis.statuses = [0, 0, 0]
     assert "not reported to Canopsis: no response within 3 seconds" in play(project, canopsis)
     assert canopsis.statuses == [0]
+
+
+def test_a_result_in_the_form_of_ansible_before_2_19_is_reported(canopsis):
+    callback = runpy.run_path(str(ROOT / "plugins/callback/canopsis_changes.py"))["CallbackModule"]()
+    callback.get_option = {"url": f"http://127.0.0.1:{canopsis.port}", "authkey": "the-key"}.get
+    task, host = SimpleNamespace(check_mode=False, action="copy"), SimpleNamespace(get_name=lambda: "web1")
+    callback.v2_playbook_on_start(SimpleNamespace(_file_name="deploy.yml"))
+    callback.v2_runner_on_ok(SimpleNamespace(_task=task, _host=host, is_changed=lambda: True))
+    callback.v2_playbook_on_stats(None)
+    assert [body["hosts"] for body in canopsis.bodies] == [["web1"]]
