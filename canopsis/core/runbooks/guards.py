@@ -7,9 +7,10 @@ from typing import Any
 
 from canopsis.core.alarms.alarm import SYSTEM, TEST_TAG
 from canopsis.core.alarms.alerts import subjects_of
+from canopsis.core.alarms.labels import REPLICA_LABELS
 from canopsis.core.runbooks import transitions
 from canopsis.core.runbooks.automation import Automation
-from canopsis.core.runbooks.job import SavedJob, check_host
+from canopsis.core.runbooks.job import SavedJob
 from canopsis.core.runbooks.run import ACTIVE_STATES, AUTOMATIC, LAUNCHED_STATES, Run, new_run
 from canopsis.core.runbooks.runbook import Runbook, Runbooks
 from canopsis.errors import InputError
@@ -65,8 +66,8 @@ def plan_run(runbook: Runbook, alert: Alert, *, jobs: Mapping[str, SavedJob], is
             saved = jobs.get(step.job)
             if saved is None or saved.job.approval:
                 raise InputError("job", step.job, "a job that exists and needs no approval")
-            step.variables, step.job_saved_at = saved.job.render_variables(alert), saved.saved_at
-        check_host(run.host)
+            step.variables, step.job_saved_at = saved.job.render_variables(alert, run.labels), saved.saved_at
+            saved.job.check_host(run.host)
     except InputError as error:
         transitions.finish(run, "refused", now, reason=str(error))
     return run
@@ -94,11 +95,19 @@ def check_launch(
         return reason
     if not any(each.rule.id == run.runbook for each in runbooks.matching_any(_unmuted_subjects(alert), now)):
         return "The runbook no longer matches the alarm."
+    if run.labels and not _is_firing_unhandled(run.labels, alert):
+        return "Its alert has ended, or somebody handles it."
     return _check_limits(run, [each for each in related if each.id != run.id], now)
 
 
 def _unmuted_subjects(alert: Alert) -> list[Alert]:
     return [subject for subject in subjects_of(alert) if not _check_blocking_fields(subject)]
+
+
+def _is_firing_unhandled(labels: Sequence[str], alarm: Alert) -> bool:
+    """Return whether the alert with these labels, from whichever replica, still needs a repair."""
+    identity = {label for label in labels if label.partition("=")[0] not in REPLICA_LABELS}
+    return any(identity.issubset(alert.get("alert_labels") or ()) for alert in _unmuted_subjects(alarm))
 
 
 def _check_alarm(alert: Alert) -> str:
@@ -109,11 +118,18 @@ def _check_blocking_fields(alert: Alert) -> str:
     return next((reason for field, reason in _BLOCKING_FIELDS.items() if alert.get(field) is not None), "")
 
 
+def _is_same_host(host: str, other: str) -> bool:
+    """Return whether two names differ only in case, or in that one lacks the domain. A job treats those as one."""
+    host, other = host.lower(), other.lower()
+    return host in (other, other.partition(".")[0]) or other == host.partition(".")[0]
+
+
 def _check_limits(run: Run, others: Sequence[Run], now: float) -> str:
     host_ages, runbook_ages = [], []
     for other in others:
+        is_same_host = _is_same_host(other.host, run.host)
         is_between_jobs = other.state in ACTIVE_STATES and other.launched_at is not None
-        if other.host == run.host and (other.state in LAUNCHED_STATES or is_between_jobs):
+        if is_same_host and (other.state in LAUNCHED_STATES or is_between_jobs):
             return "Another job is running on the host."
         # Dry runs count for each other, so that they show what an armed runbook would do.
         started_at = other.ended_at if run.is_dry_run and other.state == "dry_run" else other.launched_at
@@ -121,7 +137,7 @@ def _check_limits(run: Run, others: Sequence[Run], now: float) -> str:
             continue
         if other.alarm_id == run.alarm_id:
             return "A job has already run for this alarm."
-        if other.is_automatic and other.host == run.host:
+        if other.is_automatic and is_same_host:
             host_ages.append(now - started_at)
         if other.is_automatic and other.runbook == run.runbook:
             runbook_ages.append(now - started_at)

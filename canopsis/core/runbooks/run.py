@@ -8,6 +8,8 @@ from typing import Any, Literal, get_args
 
 import msgspec
 
+from canopsis.core.alarms.labels import labels_by_name
+from canopsis.core.runbooks.job import JobValue
 from canopsis.core.runbooks.runbook import Runbook
 from canopsis.core.structs import prepare
 
@@ -45,7 +47,7 @@ class RunStep(msgspec.Struct, kw_only=True):
     by: str = ""
     at: float = 0.0
     approved_by: str = ""
-    variables: dict[str, str] = {}
+    variables: dict[str, JobValue] = {}
     job_saved_at: float = 0.0
     due_at: float = 0.0
     launched_at: float | None = None
@@ -71,6 +73,7 @@ class Run(msgspec.Struct, kw_only=True):
         number: 0 for the automatic run. The runs by people of one runbook for one alarm count from 1.
         name: The name of the runbook.
         host: The only host that its jobs act on.
+        labels: The labels of the alert that it is for, as ``name=value``. All its jobs get the same ones.
         current: The index of the step whose job is active, or was last.
         launched_at: When its first job was launched.
         is_dry_run: Whether its runbook was not armed, so that it only records what would have happened.
@@ -90,6 +93,7 @@ class Run(msgspec.Struct, kw_only=True):
     alarm_id: str
     entity_id: str
     host: str
+    labels: list[str] = []
     author: str
     created: float
     state: RunState = "open"
@@ -123,7 +127,8 @@ def run_id(alarm_id: str, runbook_id: str, number: int) -> str:
 
 
 def copy_steps(runbook: Runbook, alert: Mapping[str, Any]) -> list[RunStep]:
-    return [RunStep(text=step.text, link=step.render_link(alert), job=step.job) for step in runbook.steps]
+    fields = {**alert, "labels": labels_by_name(runbook.find_labels(alert))}
+    return [RunStep(text=step.text, link=step.render_link(fields), job=step.job) for step in runbook.steps]
 
 
 def new_run(runbook: Runbook, alert: Mapping[str, Any], *, number: int, author: str, now: float) -> Run:
@@ -136,6 +141,7 @@ def new_run(runbook: Runbook, alert: Mapping[str, Any], *, number: int, author: 
         alarm_id=alert["alarm_id"],
         entity_id=alert["entity_id"],
         host=alert["component"],
+        labels=runbook.find_labels(alert),
         author=author,
         created=now,
         steps=copy_steps(runbook, alert),

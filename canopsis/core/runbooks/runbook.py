@@ -9,7 +9,9 @@ from urllib.parse import quote
 import msgspec
 from msgspec import Meta
 
+from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.lifecycle.alert import PUBLISHED_PATHS
+from canopsis.core.matching import pattern as patterns
 from canopsis.core.rules.rule import Rule
 from canopsis.core.rules.rule_set import RuleKind, RuleSet
 from canopsis.core.rules.template import Template
@@ -21,6 +23,8 @@ MAX_LINK = 4000
 
 MAX_HOLD = 360.0
 """The longest that a repair may delay a page, in seconds. Retries then still fit in the guarantee's ten minutes."""
+
+_HANDLED_FIELDS = ("maintenance", "pending_until", "ack", "snooze", "cancel")
 
 
 class RunbookStep(msgspec.Struct, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -87,6 +91,12 @@ class Runbook(Rule, kw_only=True):
     @property
     def job_ids(self) -> list[str]:
         return [step.job for step in self.steps if step.job]
+
+    def find_labels(self, alarm: Mapping[str, Any]) -> list[str]:
+        """Return the labels of the alert that a new run is for: the first that matches, preferably an unhandled one."""
+        alerts = list(filter(patterns.compile(self.selector()), subjects_of(alarm)))
+        unhandled = [alert for alert in alerts if not any(map(alert.get, _HANDLED_FIELDS))]
+        return next((alert.get("alert_labels") or [] for alert in unhandled or alerts), [])
 
     def check(self) -> None:
         super().check()

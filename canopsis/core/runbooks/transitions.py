@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from canopsis.core.runbooks.job import SavedJob, check_host
+from canopsis.core.runbooks.job import SavedJob
 from canopsis.core.runbooks.run import ACTIVE_STATES, LAUNCHED_STATES, HistoryNote, Result, Run, RunState
 from canopsis.errors import InputError, bounded
 
@@ -53,8 +53,8 @@ def request_job(run: Run, index: int, *, saved: SavedJob, alert: Mapping[str, An
     step = run.steps[index]
     if run.state != "open" or step.state != "open":
         return False
-    check_host(run.host)
-    step.variables, step.job_saved_at = saved.job.render_variables(alert), saved.saved_at
+    saved.job.check_host(run.host)
+    step.variables, step.job_saved_at = saved.job.render_variables(alert, run.labels), saved.saved_at
     step.by, step.at, step.due_at = user, now, now
     run.current = index
     _enter(run, "awaiting_approval" if saved.job.approval else "queued", now)

@@ -10,7 +10,7 @@ from dataclasses import replace
 from math import inf
 
 from canopsis.core.runbooks import transitions
-from canopsis.core.runbooks.job import Job, check_host
+from canopsis.core.runbooks.job import Job
 from canopsis.core.runbooks.run import LAUNCHED_STATES, Run
 from canopsis.core.schedules.durations import text_of
 from canopsis.errors import CanopsisError, DeliveryError, StoreError, UncertainLaunchError
@@ -70,7 +70,7 @@ class JobThread(threading.Thread):
         self._settings = executor.read(self._job.settings)
         if run.step.remote_id and executor.resume is not None:
             return executor.resume(run.step.remote_id, self._settings)
-        check_host(run.host)
+        self._job.check_host(run.host)
         request = JobRequest(
             key=f"{run.id}-{run.current + 1}",
             job=self._job.id,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Collection
 from typing import Annotated
 
@@ -85,9 +86,13 @@ def find_unreported(db: Store, attempt: Attempt = skip_nothing) -> list[Run]:
 
 def find_related(db: Store, run: Run, now: float) -> list[Run]:
     """Return the started runs that count towards the limits on an automatic run. Raises StoreError."""
+    # A search that ignores case could not use the index.
+    spellings = {run.host, run.host.lower(), run.host.upper()}
+    short_names = [name.partition(".")[0] for name in spellings]
+    full_names = [re.compile(rf"^{re.escape(name)}\.") for name in spellings]
     related = [
         {"alarm_id": run.alarm_id},
-        {"host": run.host, "ended_at": {"$not": {"$lt": now - DAY}}},
+        {"host": {"$in": [*spellings, *short_names, *full_names]}, "ended_at": {"$not": {"$lt": now - DAY}}},
         {"runbook": run.runbook, "ended_at": {"$not": {"$lt": now - STARTS_PERIOD}}},
     ]
     return _find(db, {"$or": related, "$nor": [{"launched_at": None, "state": {"$ne": "dry_run"}}]})

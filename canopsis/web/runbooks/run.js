@@ -85,7 +85,7 @@ function JobStep({ step, host, canStart, act }) {
   const canApprove = needsApproval && mayStart() && step.by !== me.value?.name;
   const values = [[t("Host"), host], ...Object.entries(step.variables)];
   return html`<p role="status"><code>${job}</code> <${RunState} state=${state} /> ${t(step.reason)}</p>
-    ${(needsApproval || state === "dry_run") && html`<dl>${values.map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>`}
+    ${(needsApproval || state === "dry_run") && html`<dl>${values.map(([name, value]) => html`<dt>${name}</dt><dd>${String(value)}</dd>`)}</dl>`}
     ${canApprove && html`<p><button class="main" onClick=${() => act("approve").catch(complain)}>${t("Approve")}</button></p>`}
     ${needsApproval && !canApprove && html`<p>${t("Ask another operator to approve it within 30 minutes.")}</p>`}
     ${/^https?:/.test(step.url) && html`<p><a href=${step.url} target="_blank" rel="noopener noreferrer">${step.url}</a></p>`}

@@ -3,7 +3,7 @@
 import pytest
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import TEST_TAG, Alarm, Cause, Mark
+from canopsis.core.alarms.alarm import TEST_TAG, Alarm, Alert, Cause, Mark
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import build_rule_set
@@ -249,3 +249,33 @@ def test_a_hold_needs_evidence_that_the_repair_can_still_work():
     assert not is_held(succeeded, seconds=300)
     assert not is_held(succeeded, last_ok=NOW + 2)
     assert not is_held(succeeded, cause=Cause("sw", "sw", "parent", "sw", "sw", NOW))
+
+
+@pytest.mark.parametrize("host", ["https://shop.example.org/cart?id=1", "db:5432", "[2001:db8::1]:443", "shop/cart"])
+def test_only_a_webhook_runs_for_a_host_that_is_a_url(host):
+    assert planned(ALERT | {"component": host}).state == "queued"
+    assert planned(ALERT | {"component": host}, runner="ansible").state == "refused"
+
+
+def with_failed_units(*alerts):
+    return snapshot_alert(structs.replace(ALARM, alerts=list(alerts)))
+
+
+def failed_unit(name, state=2, **fields):
+    return Alert(name, state, labels=(f"unit={name}",), connector="prometheus", **fields)
+
+
+def test_jobs_get_the_labels_of_the_matching_alert_even_after_it_has_ended():
+    alarm = with_failed_units(failed_unit("cron", 1), failed_unit("sshd", pending_until=NOW), failed_unit("nginx"))
+    variables = {"unit": "{{ labels.unit }}"}
+    assert planned(alarm, variables=variables).step.variables == {"unit": "nginx"}
+
+    run = new_run(RUNBOOK, alarm, number=1, author="ann", now=NOW)
+    transitions.request_job(run, 1, saved=job(variables=variables), alert=ALERT, user="ann", now=NOW)
+    assert run.step.variables == {"unit": "nginx"}
+
+
+def test_an_automatic_run_is_refused_when_only_other_alerts_than_its_own_are_left():
+    alarm = with_failed_units(failed_unit("nginx"), failed_unit("cron"))
+    assert refusal(planned(alarm), alarm) == ""
+    assert "Its alert has ended" in refusal(planned(alarm), with_failed_units(failed_unit("cron")))
