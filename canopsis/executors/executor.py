@@ -5,11 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Literal, Protocol
+from typing import Annotated, Any, Literal, Protocol
 
-from canopsis.notifiers.notifier import ConfigurableKind
+from canopsis.core.runbooks.job import JobValue
+from canopsis.notifiers.notifier import ConfigurableKind, setting
 
 JobState = Literal["running", "succeeded", "failed", "cancelled", "unknown"]
+SkipOtherPlays = Annotated[bool, setting("Allow a playbook whose plays for other hosts are skipped.")]
 
 RAW_OUTPUT_LENGTH = 1 << 17
 """Executors keep more output than is stored, so that a secret that is cut in two is never in the stored part."""
@@ -21,7 +23,7 @@ class AnsibleInstallation:
 
     Attributes:
         python: The interpreter of an environment that has ansible-runner.
-        folder: Holds ``playbooks/``, ``inventory/`` and ``ssh_key``.
+        folder: Holds ``playbooks/``, ``inventory/`` and ``ssh_key``. A file ``inventory_path`` names another inventory.
     """
 
     python: Path
@@ -34,7 +36,7 @@ class JobRequest:
 
     Attributes:
         key: Identifies the execution, for a service that detects duplicates.
-        host: A name that has passed ``check_host``.
+        host: A name that has passed ``Job.check_host``.
         variables: Rendered values. They may quote an alarm, and so must never be evaluated.
         timeout: Seconds after which a local job is cancelled, even if nobody polls it.
     """
@@ -43,7 +45,7 @@ class JobRequest:
     job: str
     alarm_id: str
     host: str
-    variables: Mapping[str, str]
+    variables: Mapping[str, JobValue]
     timeout: float
     ansible: AnsibleInstallation
 
@@ -97,4 +99,4 @@ class Executor(ConfigurableKind):
 
     launch: Callable[[JobRequest, Any], Execution]
     resume: Callable[[str, Any], Execution] | None = None
-    check_connection: Callable[[Mapping[str, str], Any], None] | None = None
+    check_connection: Callable[[Mapping[str, JobValue], Any], None] | None = None

@@ -8,6 +8,8 @@ from http import HTTPStatus
 from canopsis.errors import DeliveryError, UncertainLaunchError
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, request
 
+MAX_INVENTORY_BYTES = 32 << 20
+
 
 def post_once(settings: HttpSettings, url: str, *, body: object, headers: Mapping[str, str]) -> HttpResponse:
     """Return the service's response. Raises UncertainLaunchError if it is lost, DeliveryError if nothing was sent."""

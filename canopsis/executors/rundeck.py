@@ -3,10 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Annotated
+from contextlib import suppress
+from http import HTTPStatus
+from typing import Annotated, Any
+from urllib.parse import quote
 
+import yaml
+
+from canopsis.core.runbooks.job import JobValue, check_host_name, format_value
+from canopsis.errors import JobError
 from canopsis.executors.executor import Executor, JobRequest, JobState, JobStatus
-from canopsis.executors.http_launch import post_once, read_remote_id
+from canopsis.executors.host_names import find_host
+from canopsis.executors.http_launch import MAX_INVENTORY_BYTES, post_once, read_remote_id
 from canopsis.notifiers.http_call import HttpResponse, HttpSettings, check_token, check_url, request
 from canopsis.notifiers.notifier import secret, setting
 
@@ -16,6 +24,7 @@ _STATES: dict[str, JobState] = {
     "queued": "running",
     "scheduled": "running",
     "running": "running",
+    "failed-with-retry": "running",
     "succeeded": "succeeded",
     "aborted": "cancelled",
 }
@@ -47,9 +56,14 @@ class RundeckExecution:
         self._settings = settings
 
     def poll(self) -> JobStatus:
-        status = self._call("GET", "").read(str, "Rundeck", "status")
+        execution = self._call("GET", "")
+        status = execution.read(str, "Rundeck", "status")
         entries = self._call("GET", f"/output?lastlines={OUTPUT_LINES}").at("entries") or []
         output = "".join(f"{entry.get('log', '')}\n" for entry in entries)
+        if execution.at("retriedExecution"):
+            self.remote_id = str(execution.read(int, "Rundeck", "retriedExecution", "id"))
+            self.link = _read_link(execution, "retriedExecution", "permalink") or self.link
+            return JobStatus("running", output)
         if status in _STATES:
             return JobStatus(_STATES[status], output)
         return JobStatus("failed", output, f"Rundeck reports the status {status}.")
@@ -63,18 +77,52 @@ class RundeckExecution:
 
 
 def launch(job: JobRequest, settings: RundeckSettings) -> RundeckExecution:
-    # Rundeck reads the name as a regular expression, in which "web.." would select web01 and web02.
-    body = {"filter": f"name: {job.host.replace('.', '[.]')}", "options": job.variables}
+    body: dict[str, Any] = {"options": {name: format_value(value) for name, value in job.variables.items()}}
+    # A filter would send a job that is set to run on the Rundeck server to the node.
+    if _dispatches_to_nodes(settings):
+        # Rundeck reads the name as a regular expression, in which "web.." would select web01 and web02.
+        body["filter"] = f"name: {_find_node(settings, job.host).replace('.', '[.]')}"
     url = settings.endpoint(f"job/{settings.job}/run")
     response = post_once(settings, url, body=body, headers=settings.login_headers())
-    permalink = str(response.at("permalink"))
-    link = permalink if permalink.startswith(("http://", "https://")) else ""
-    return RundeckExecution(read_remote_id(response, "id"), settings, link)
+    return RundeckExecution(read_remote_id(response, "id"), settings, _read_link(response, "permalink"))
 
 
-def check_connection(_variables: Mapping[str, str], settings: RundeckSettings) -> None:
-    url = settings.endpoint(f"job/{settings.job}/info")
-    request(settings, "GET", url, headers=settings.login_headers()).read(str, "Rundeck", "id")
+def check_connection(_variables: Mapping[str, JobValue], settings: RundeckSettings) -> None:
+    _dispatches_to_nodes(settings)
+
+
+def _dispatches_to_nodes(settings: RundeckSettings) -> bool:
+    # Definitions are available as JSON only from version 44 of the API on.
+    url = settings.endpoint(f"job/{settings.job}?format=yaml")
+    response = request(settings, "GET", url, headers=settings.login_headers() | {"Accept": "text/yaml"}).accepted()
+    with suppress(yaml.YAMLError):
+        match yaml.load(response.content, yaml.BaseLoader):  # noqa: S506 - this loader builds no objects
+            case [{"sequence": _} as definition]:
+                return "nodefilters" in definition
+    raise JobError("The response is not the definition of a Rundeck job. Check url.")
+
+
+def _find_node(settings: RundeckSettings, host: str) -> str:
+    headers = settings.login_headers()
+    job = request(settings, "GET", settings.endpoint(f"job/{settings.job}/info"), headers=headers)
+    url = settings.endpoint(f"project/{quote(job.read(str, 'Rundeck', 'project'))}/resources")
+    response = request(settings, "GET", url, headers=headers, max_bytes=MAX_INVENTORY_BYTES)
+    if response.status != HTTPStatus.OK:
+        # A token that may not list the nodes can still run the job by the exact name.
+        return host
+    nodes = response.read(dict[str, dict[str, Any]], "Rundeck")
+    # A node's hostname may end with a port.
+    addresses = {name: str(node.get("hostname", "")).rsplit(":", 1)[0] for name, node in nodes.items()}
+    name, problem = find_host(host, addresses)
+    if problem:
+        raise JobError(f"{problem} in Rundeck.")
+    check_host_name(name)
+    return name
+
+
+def _read_link(response: HttpResponse, *path: str) -> str:
+    link = str(response.at(*path))
+    return link if link.startswith(("http://", "https://")) else ""
 
 
 EXECUTOR = Executor(

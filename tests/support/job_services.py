@@ -27,6 +27,9 @@ class Awx(JobService):
     kind, success = "awx", "successful"
     prefix = "/api/v2/"
     asks_limit = asks_variables = touches_host = True
+    survey = ()
+    slices = 1
+    output = f"working with {KEY}\n"
 
     def settings(self):
         return {"url": self.url, "token": KEY, "template": 7}
@@ -36,7 +39,15 @@ class Awx(JobService):
         match request.method, *request.path.removeprefix(self.prefix).split("/"):
             case "GET", "job_templates", "7", "launch", "":
                 prompts = {"ask_limit_on_launch": self.asks_limit, "ask_variables_on_launch": self.asks_variables}
+                required = [question["variable"] for question in self.survey if question["required"]]
+                prompts |= {"survey_enabled": bool(self.survey), "variables_needed_to_start": required}
                 return ScriptedResponse(200, prompts | {"defaults": {"inventory": {"id": 3}}})
+            case "GET", "job_templates", "7", "":
+                return ScriptedResponse(200, {"job_slice_count": self.slices})
+            case "GET", "job_templates", "7", "survey_spec", "":
+                return ScriptedResponse(200, {"spec": self.survey})
+            case "GET", "inventories", "3", "script", "":
+                return ScriptedResponse(200, {"_meta": {"hostvars": {"web": {"ansible_host": "192.0.2.7"}, "db": {}}}})
             case "GET", "inventories", "3", ("hosts" | "groups") as kind, "":
                 names = ("web", "db") if kind == "hosts" else ("db",)
                 return ScriptedResponse(200, {"count": names.count(request.query["name"])})
@@ -47,7 +58,7 @@ class Awx(JobService):
                 counts = {"ok": 1} if self.touches_host else {}
                 return ScriptedResponse(200, {"status": self.status, "host_status_counts": counts})
             case "GET", "jobs", _, "stdout", "":
-                return ScriptedResponse(200, f"working with {KEY}\n")
+                return ScriptedResponse(200, self.output)
             case "POST", "jobs", _, "cancel", "":
                 demand(self.status == "running", 405, "too late")
                 self.status = "canceled"
@@ -57,19 +68,30 @@ class Awx(JobService):
 
 class Rundeck(JobService):
     kind, success = "rundeck", "succeeded"
+    definition = "- sequence: {commands: [{exec: uptime}]}\n  nodefilters: {filter: 'tags: shop'}\n"
+    lists_nodes = True
+    retries = False
 
     def settings(self):
         return {"url": self.url, "token": KEY, "job": "a-b"}
 
     def take(self, request):
         demand(request.headers["X-Rundeck-Auth-Token"] == KEY, 403, "no login")
+        if request.path.rpartition("/")[0] == "/api/41/job" and request.query["format"] == "yaml":
+            demand(request.path.endswith("/a-b"), 404, "no such job")
+            return ScriptedResponse(200, self.definition)
         demand(request.headers["Accept"] == "application/json", 200, "<xml/>")
         match request.method, *request.path.removeprefix("/api/41/").split("/"):
             case "GET", "job", "a-b", "info":
                 return ScriptedResponse(200, {"id": "a-b", "name": "Restart", "project": "ops"})
             case "POST", "job", "a-b", "run":
-                self.launches.append(json_of(request, fields({"filter": text()}, options={"type": "object"})))
+                self.launches.append(json_of(request, fields({}, filter=text(), options={"type": "object"})))
                 return ScriptedResponse(200, {"id": len(self.launches), "permalink": f"{self.url}/execution"})
+            case "GET", "project", "ops", "resources":
+                demand(self.lists_nodes, 403, "unauthorized")
+                return ScriptedResponse(200, {"web": {"hostname": "192.0.2.7:22"}, "web.1": {}})
+            case "GET", "execution", "1" if self.retries:
+                return ScriptedResponse(200, {"status": "failed-with-retry", "retriedExecution": {"id": 2}})
             case "GET", "execution", _:
                 return ScriptedResponse(200, {"status": self.status})
             case "GET", "execution", _, "output":

@@ -12,7 +12,8 @@ JOB = "/api/v1/jobs/connection-test"
 def check(web):
     def save_and_check(service, role="admin", **settings):
         with serving(service):
-            job = {"runner": service.kind, "settings": service.settings() | settings, "variables": {"name": "nginx"}}
+            variables = {"name": "nginx", "days": 30, "reboot": False}
+            job = {"runner": service.kind, "settings": service.settings() | settings, "variables": variables}
             assert web.call("PUT", JOB, "admin", job).status == 201
             response = web.call("POST", f"{JOB}/check", role)
         assert service.launches == []

@@ -66,7 +66,10 @@ def test_rundeck_gets_a_filter_without_wildcards_and_aborts_an_overdue_job(site)
         ({"asks_limit": False}, "web", "Prompt on launch for its Limit"),
         ({"asks_variables": False}, "web", "Prompt on launch for its Variables"),
         ({}, "db", "is a group"),
-        ({}, "mail", "is not in the template's inventory"),
+        ({}, "mail", "is not in the inventory. Add it in AWX"),
+        ({}, "DB", "is a group"),
+        ({"slices": 3}, "web", "set its Job Slicing to 1"),
+        ({"survey": [{"variable": "ticket", "type": "text", "required": True}]}, "web", "survey requires ticket"),
     ],
 )
 def test_an_awx_template_is_not_launched_unless_it_would_run_as_requested(site, template, host, reason):
@@ -97,7 +100,9 @@ def test_an_automation_platform_job_that_touched_no_host_fails(site):
     ],
 )
 def test_an_unconfirmed_launch_is_not_repeated(site, kind, status, state):
-    with serving(kind(script=[ScriptedResponse(status)])) as service:
+    with serving(kind()) as service:
+        take = service.take
+        service.take = lambda request: ScriptedResponse(status) if request.method == "POST" else take(request)
         site.add_remote_job(service)
         assert site.run_job().state == state
     assert service.launches == []
@@ -128,3 +133,80 @@ def test_a_launch_follows_no_redirect(site):
     with serving(Webhook(script=[ScriptedResponse(307, headers={"Location": "/moved"})])) as webhook:
         site.add_remote_job(webhook)
         assert (site.run_job().state, webhook.launches) == ("failed", [])
+
+
+def test_a_rundeck_job_that_runs_locally_gets_no_filter_and_only_texts(site):
+    with serving(Rundeck(status="succeeded")) as rundeck:
+        rundeck.definition = "- sequence: {commands: [{exec: uptime}]}"
+        site.add_remote_job(rundeck)
+        assert site.run_job().state == "succeeded"
+        assert "filter" not in rundeck.launches[0]
+        site.add_remote_job(rundeck, variables={"days": 30, "reboot": False, "checks": ["{{ resource }}", "io"]})
+        site.run_job("web/load")
+    assert rundeck.launches[1] == {"options": {"days": "30", "reboot": "false", "checks": "load,io"}}
+
+
+def test_a_rundeck_job_with_an_unreadable_definition_is_not_launched(site):
+    with serving(Rundeck(status="succeeded")) as rundeck:
+        rundeck.definition = "<html>Please log in</html>"
+        site.add_remote_job(rundeck)
+        assert "not the definition" in site.run_job().reason
+    assert rundeck.launches == []
+
+
+def test_a_rundeck_token_that_cannot_list_nodes_runs_by_the_exact_name(site):
+    with serving(Rundeck(status="succeeded")) as rundeck:
+        rundeck.lists_nodes = False
+        site.add_remote_job(rundeck)
+        site.run_job("mail/disk")
+    assert rundeck.launches[0]["filter"] == "name: mail"
+
+
+def test_a_rundeck_job_has_the_result_of_its_retry(site):
+    with serving(Rundeck(status="succeeded")) as rundeck:
+        rundeck.retries = True
+        site.add_remote_job(rundeck)
+        step = site.run_job()
+    assert (step.state, step.remote_id) == ("succeeded", "2")
+
+
+@pytest.mark.parametrize(("kind", "field", "value"), [(Awx, "limit", "web"), (Rundeck, "filter", "name: web")])
+def test_a_remote_job_finds_its_host_by_address(site, kind, field, value):
+    with serving(kind(status=kind.success)) as service:
+        site.add_remote_job(service)
+        site.run_job("192.0.2.7/disk")
+    assert [launch[field] for launch in service.launches] == [value]
+
+
+def test_an_awx_survey_gets_its_types_and_defaults_without_a_prompt_for_variables(site):
+    with serving(Awx(status="successful")) as awx:
+        awx.asks_variables = False
+        awx.survey = [
+            {"variable": "level", "type": "integer", "required": True},
+            {"variable": "zones", "type": "multiselect", "required": True, "default": "a\nb"},
+        ]
+        site.add_remote_job(awx, variables={"level": "{{ state }}"})
+        assert site.run_job().state == "succeeded"
+    assert awx.launches[0]["extra_vars"] == {"level": 2, "zones": ["a", "b"]}
+
+
+def test_an_awx_job_that_skipped_a_play_fails_unless_that_is_allowed(site):
+    with serving(Awx(status="successful")) as awx:
+        awx.output = "PLAY [Drain]\r\nskipping: no hosts matched\r\n"
+        site.add_remote_job(awx)
+        assert "skipped a play" in site.run_job().reason
+        site.save("job", "fix", runner="awx", settings=awx.settings() | {"skip_other_plays": True})
+        assert site.run_job("web/load").state == "succeeded"
+
+
+@pytest.mark.parametrize(("first", "second"), [("web", "WEB.example.org"), ("web.example.org", "WEB")])
+def test_two_spellings_of_a_host_share_its_limit_of_automatic_runs(site, first, second):
+    with serving(Webhook()) as webhook:
+        site.add_remote_job(webhook)
+        site.add_automatic_runbook(after="0s")
+        site.wait(10)
+        for host in (first, second):
+            site.check(2, f"{host}/disk")
+            site.wait(10)
+            site.finish_jobs()
+    assert [launch["host"] for launch in webhook.launches] == [first]
