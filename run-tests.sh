@@ -66,7 +66,7 @@ bring_packages() {
     ! wants types || need tsc node-typescript
     ! wants_beyond_quick servers || { need sftp openssh-client && need swaks swaks; }
     ! { wants_beyond_quick servers || wants_beyond_quick console; } || need snmptrap snmp
-    ! { [[ $size == all ]] && wants servers; } || need npm npm
+    ! { [[ $size == all ]] && wants servers; } || { need npm npm && need /usr/sbin/sshd openssh-server; }
     ! wants console || need chromium-headless-shell chromium-headless-shell
     # The headless shell cannot show notifications.
     ! wants_beyond_quick console || need chromium chromium

@@ -10,8 +10,8 @@ from __future__ import annotations
 import ctypes
 import json
 import os
-import re
 import select
+import shlex
 import shutil
 import signal
 import subprocess
@@ -24,7 +24,8 @@ from pathlib import Path
 from typing import Any
 
 _PR_SET_CHILD_SUBREAPER = 36
-_SECRET_NAME = re.compile(r"(pass(word|wd|phrase)?|secret|token|api_?key)$", re.IGNORECASE)
+_PLANNER = Path(__file__).with_name("playbook_plan.py")
+_SSH_WRAPPER = Path(__file__).with_name("ssh_wrapper.py")
 
 
 def main() -> None:
@@ -61,8 +62,31 @@ def execute(request: dict[str, Any], private: str) -> str:
         return "ansible-runner is not installed. Deploy with engines_runner, or install canopsis[runner]."
     folder = Path(request["folder"])
     os.chdir(folder / "playbooks")
+    set_environment(folder, private)
+    wrap_ssh(folder, private)
+
+    command = [sys.executable, "-IB", str(_PLANNER)]
+    planner = subprocess.run(command, input=json.dumps(request), capture_output=True, text=True, check=False)
+    if planner.returncode:
+        report(output=planner.stderr)
+        return "Ansible cannot load the playbook or the inventory. Correct the error in the output, and deploy again."
+    plan = json.loads(planner.stdout.splitlines()[-1])
+    report(secrets=plan["secrets"])
+    return str(plan["refusal"]) or run_playbook(request, plan, private)
+
+
+def set_environment(folder: Path, private: str) -> None:
+    inventory = "inventory"
+    with suppress(FileNotFoundError):
+        inventory = (folder / "inventory_path").read_text()
+    # The deployment has decrypted everything, but Ansible stops if the password file of ansible.cfg is missing.
+    vault_password = Path(private, "vault_password")
+    vault_password.write_text("unused")
     os.environ.update(
-        ANSIBLE_INVENTORY=str(folder / "inventory"),
+        ANSIBLE_VAULT_PASSWORD_FILE=str(vault_password),
+        ANSIBLE_VAULT_IDENTITY_LIST=str(vault_password),
+        ANSIBLE_ASK_VAULT_PASS="false",  # noqa: S106 - not a password
+        ANSIBLE_INVENTORY=str(folder / inventory),
         ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED="true",
         PYTHONDONTWRITEBYTECODE="1",
         ANSIBLE_NOCOLOR="true",
@@ -71,38 +95,47 @@ def execute(request: dict[str, Any], private: str) -> str:
         ANSIBLE_SSH_CONTROL_PATH_DIR=private,
         # ansible-runner turns this check off by default.
         ANSIBLE_HOST_KEY_CHECKING="true",
-        ANSIBLE_SSH_COMMON_ARGS=f"-o StrictHostKeyChecking=accept-new -o UserKnownHostsFile={folder / 'known_hosts'}",
     )
     if (folder / "ssh_key").exists():
         os.environ["ANSIBLE_PRIVATE_KEY_FILE"] = str(folder / "ssh_key")
-    return check_inventory(request["host"]) or run_playbook(request, private)
 
 
-def check_inventory(host: str) -> str:
-    """Report the inventory's secrets. Return why ``host`` cannot be the limit, or an empty string."""
-    command = ["ansible-inventory", "--list", "--playbook-dir", "."]
-    listing = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-    if listing.returncode:
-        report(output=listing.stderr)
-        return "The inventory cannot be read. Correct engines_runner_inventory, and deploy again."
-    groups = json.loads(listing.stdout, object_hook=lambda value: value.get("__ansible_unsafe", value))
-    variables = groups.pop("_meta", {}).get("hostvars", {}).get(host, {})
-    report(secrets=[each for name, each in variables.items() if _SECRET_NAME.search(name) and isinstance(each, str)])
-    if host in groups:
-        return f"{host} is a group in the inventory, and a job runs on one host. Rename the group."
-    if not any(host in group.get("hosts", ()) for group in groups.values()):
-        return f"{host} is not in the inventory. Add it to engines_runner_inventory, and deploy again."
-    return ""
+def wrap_ssh(folder: Path, private: str) -> None:
+    """Put scripts first on the PATH that send ssh, scp and sftp through ``ssh_wrapper.py``."""
+    can_execute = not os.statvfs(private).f_flag & os.ST_NOEXEC
+    scripts = Path(private if can_execute else folder, "bin")
+    scripts.mkdir(exist_ok=True)
+    for name in ("ssh", "scp", "sftp"):
+        program = shutil.which(name)
+        if program is None:
+            continue
+        if name == "ssh":
+            command = [sys.executable, "-IS", str(_SSH_WRAPPER), program, str(folder)]
+        else:
+            command = [program, "-S", str(scripts / "ssh")]
+        # In the runner's folder, another job may be using the script.
+        draft = scripts / f"{name}.{os.getpid()}"
+        draft.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n')
+        draft.chmod(0o700)
+        draft.replace(scripts / name)
+    os.environ["PATH"] = f"{scripts}:{os.environ['PATH']}"
 
 
-def run_playbook(request: dict[str, Any], private: str) -> str:
+def run_playbook(request: dict[str, Any], plan: dict[str, Any], private: str) -> str:
     """Return why the playbook failed, or an empty string."""
     import ansible_runner  # noqa: PLC0415 - an optional dependency
 
-    host = request["host"]
+    host = plan["limit"][0]
     stats: dict[str, Any] = {}
+    has_added_hosts = has_skipped_added_hosts = False
 
     def report_event(event: dict[str, Any]) -> None:
+        nonlocal has_added_hosts, has_skipped_added_hosts
+        # The plan cannot know the hosts that a task adds.
+        if event.get("event_data", {}).get("task_action", "").rpartition(".")[2] == "add_host":
+            has_added_hosts = True
+        if has_added_hosts and event.get("event") == "playbook_on_no_hosts_matched":
+            has_skipped_added_hosts = True
         if event.get("stdout"):
             report(output=event["stdout"] + "\n")
         if event.get("event") == "playbook_on_stats":
@@ -112,9 +145,9 @@ def run_playbook(request: dict[str, Any], private: str) -> str:
         private_data_dir=private,
         project_dir=str(Path.cwd()),
         playbook=request["playbook"],
-        limit=host,
-        # Ansible would evaluate {{ }} in a plain string.
-        extravars={name: {"__ansible_unsafe": value} for name, value in request["variables"].items()},
+        limit=",".join(plan["limit"]),
+        extravars=request["variables"],
+        envvars={"ANSIBLE_CALLBACK_PLUGINS": ":".join(plan["callback_folders"])},
         event_handler=report_event,
         # Without a callback, ansible-runner replaces our signal handler.
         cancel_callback=lambda: False,
@@ -125,7 +158,10 @@ def run_playbook(request: dict[str, Any], private: str) -> str:
         return f"{host} is unreachable. Check that it is up, and that it accepts the runner's SSH key."
     if result.status != "successful":
         return "The playbook failed."
-    if host not in stats.get("processed", {}):
+    if has_skipped_added_hosts and not request["skip_other_plays"]:
+        return "A play after add_host was skipped. Use delegate_to, or set skip_other_plays in the job's settings."
+    processed = stats.get("processed", {})
+    if host not in processed and not (plan["is_local"] and processed):
         return "No task ran on the host. Check the hosts line of the playbook."
     return ""
 

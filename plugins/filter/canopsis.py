@@ -374,35 +374,11 @@ def releases(text: str) -> dict[str, str]:
     return {word[1]: word[2] for word in words if len(word) > 2 and word[0] in ("current", "installed")}
 
 
-def text_files(source: str, target: str) -> list[dict[str, str]]:
-    """List a file, or the visible files below a folder, with the path and mode of a private copy below ``target``."""
-    if not source:
-        return []
-    root = Path(source).expanduser()
-    if not root.exists():
-        raise AnsibleFilterError(f"{source} does not exist on the controller. Correct the path.")
-    paths = {root.name: root} if root.is_file() else {}
-    for parent, folders, names in os.walk(root, followlinks=True):
-        folders[:] = [name for name in folders if not name.startswith((".", "__pycache__"))]
-        visible = [Path(parent, name) for name in names if not name.startswith(".")]
-        paths |= {str(path.relative_to(root)): path for path in visible}
-    found = []
-    for name, path in sorted(paths.items()):
-        try:
-            path.read_bytes().decode()
-        except UnicodeDecodeError:
-            raise AnsibleFilterError(f"{path} is not a UTF-8 text file. Move it out of {source}.") from None
-        mode = "0700" if os.access(path, os.X_OK) else "0600"
-        found.append({"source": str(path), "path": f"{target}/{name}", "mode": mode})
-    return found
-
-
 class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
             "canopsis_site_user": site_user,
             "canopsis_source_folder": source_folder,
-            "canopsis_text_files": text_files,
             "canopsis_chain": chain_of,
             "canopsis_engine_programs": engine_programs,
             "canopsis_members": members,

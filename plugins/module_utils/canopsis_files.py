@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from base64 import b64decode
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from fnmatch import fnmatch
@@ -45,13 +46,17 @@ def parse_files(files: Iterable[Mapping[str, Any]]) -> list[DesiredFile]:
     """Parse the ``files`` option of the canopsis_files module. Raises ValueError for an invalid entry."""
     wanted = []
     for file in files:
-        plain, secret = file.get("content"), file.get("secret_content")
-        if (plain is None) == (secret is None):
-            raise ValueError(f"files: {file['path']}: give either content or secret_content")
+        plain, secret, encoded = file.get("content"), file.get("secret_content"), file.get("secret_base64")
+        if sum(value is not None for value in (plain, secret, encoded)) != 1:
+            raise ValueError(f"files: {file['path']}: give either content or secret_content or secret_base64")
+        if encoded is None:
+            content = _with_final_newline(secret if plain is None else plain)
+        else:
+            content = b64decode(encoded).decode(errors="surrogateescape")
         wanted.append(
             DesiredFile(
                 safe_relative_path(file["path"]),
-                _with_final_newline(secret if plain is None else plain),
+                content,
                 parse_file_mode(file["mode"]),
                 plain is None,
             )
@@ -99,6 +104,7 @@ def differences(steps: Plan, found: Mapping[str, ExistingFile]) -> list[dict[str
     shown = []
     for file in steps.write:
         before, after = found[file.path].content or "", file.content
+        before = before.encode(errors="replace").decode()
         if file.secret:
             before, after = "(hidden)\n" if before else "", "(hidden, differs)\n"
         shown.append(_difference(file.path, before, after))

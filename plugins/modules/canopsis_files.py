@@ -51,6 +51,7 @@ options:
       mode: {description: Octal mode in quotes., type: str, required: true}
       content: {description: The text. Shown with --diff., type: str}
       secret_content: {description: The text of a file with secrets. Never shown., type: str}
+      secret_base64: {description: The exact bytes of a file in base64. Never shown., type: str}
   prune:
     description: Patterns of files that are removed unless they are among the wanted ones.
     type: list
@@ -82,6 +83,7 @@ _FILE = {
     "mode": {"type": "str", "required": True},
     "content": {"type": "str"},
     "secret_content": {"type": "str", "no_log": True},
+    "secret_base64": {"type": "str", "no_log": True},
 }
 _DIRECTORY = {"path": {"type": "str", "required": True}, "mode": {"type": "str", "required": True}}
 ARGUMENTS: dict[str, Any] = {
@@ -96,7 +98,7 @@ def observe(root: Path, wanted: DesiredFile) -> ExistingFile:
     """Read the current content and mode of a file."""
     path = root / wanted.path
     try:
-        return ExistingFile(path.read_bytes().decode("utf-8", "replace"), stat.S_IMODE(path.stat().st_mode))
+        return ExistingFile(path.read_bytes().decode(errors="surrogateescape"), stat.S_IMODE(path.stat().st_mode))
     except FileNotFoundError:
         return ExistingFile(None)
 
@@ -133,7 +135,7 @@ def replace(path: Path, wanted: DesiredFile) -> None:
     try:
         with os.fdopen(handle, "wb") as file:
             os.fchmod(file.fileno(), wanted.mode)
-            file.write(wanted.content.encode())
+            file.write(wanted.content.encode(errors="surrogateescape"))
             file.flush()
             os.fsync(file.fileno())
         Path(name).replace(path)

@@ -21,35 +21,17 @@
       {%- endfor -%}
       {{ files }}
 
-# The runner reads these for each job, so a change needs no restart. The lookup decrypts files of Ansible Vault.
+# The runner reads these for each job, so a change needs no restart.
 - name: Copy the playbooks, the inventory and the SSH key of the runner
   canopsis_files:
     root: "{{ engines_prefix }}/etc"
     directories:
       - {path: runner, mode: "0700"}
-    files: "{{ engines_runner_copies + ([] if engines_runner_inventory else engines_runner_localhost) }}"
-    prune: [runner/ssh_key, runner/playbooks/*, runner/playbooks/**/*, runner/inventory/*, runner/inventory/**/*]
+    files: >-
+      {{ engines_runner_playbooks | canopsis_runner_files(
+           inventory=engines_runner_inventory, ssh_key=engines_runner_ssh_key, examples=role_path ~ '/files/examples') }}
+    prune: [runner/ssh_key, runner/inventory_path, runner/playbooks/*, runner/playbooks/**/*, runner/inventory/*, runner/inventory/**/*]
   when: engines_runner | bool
-  vars:
-    engines_runner_localhost:
-      - path: runner/inventory/hosts
-        mode: "0600"
-        content: localhost ansible_connection=local ansible_python_interpreter=auto_silent
-    engines_runner_sources: >-
-      {{ engines_runner_playbooks | canopsis_text_files('runner/playbooks')
-         + (role_path ~ '/files/examples') | canopsis_text_files('runner/playbooks/examples')
-         + engines_runner_inventory | canopsis_text_files('runner/inventory')
-         + engines_runner_ssh_key | canopsis_text_files('runner') | map('combine', {'path': 'runner/ssh_key'}) | list }}
-    engines_runner_copies: >-
-      {%- set files = [] -%}
-      {%- for each in engines_runner_sources | unique(case_sensitive=true, attribute='path') -%}
-      {{- files.append({
-            'path': each.path,
-            'mode': each.mode,
-            'secret_content': lookup('ansible.builtin.file', each.source, rstrip=false),
-          }) -}}
-      {%- endfor -%}
-      {{ files }}
 
 - name: Write the backup settings and their supervisord program
   canopsis_files:

@@ -25,6 +25,15 @@
     preflight_all: "{{ preflight_site + (ansible_play_hosts | canopsis_findings_of(hostvars)) }}"
   run_once: true
 
+# Otherwise a missing Vault password would stop an upgrade halfway.
+- name: Check that the files of the runner can be read
+  ansible.builtin.assert:
+    that: >-
+      engines_runner_playbooks | default('') | canopsis_runner_files(
+        inventory=engines_runner_inventory | default(''), ssh_key=engines_runner_ssh_key | default('')) | length > 0
+    quiet: true
+  when: "'engines' in group_names and engines_runner | default(false) | bool"
+
 - name: Show the warnings
   ansible.builtin.debug:
     msg: "{{ preflight_all | canopsis_findings_table }}\n"
