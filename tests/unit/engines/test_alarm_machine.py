@@ -129,10 +129,11 @@ class Model:
             before, status = alarm.state, alarm.status
             alarm.state, alarm.output = event.state, event.output
             self._moved("state", before, alarm.state, name, alarm)
-            ends_cancellation = alarm.cancelled and alarm.state > alarm.cancelled_at_state
+            has_returned = bool(alarm.state) and not before
+            ends_cancellation = alarm.cancelled and (has_returned or alarm.state > alarm.cancelled_at_state)
             alarm.cancelled = alarm.cancelled and not ends_cancellation
             self._moved("status", status, alarm.status, name, alarm)
-            if (alarm.state and not before) or alarm.state > alarm.acked_at_state:
+            if has_returned or alarm.state > alarm.acked_at_state:
                 self._ackremove(event, name, alarm)
             if ends_cancellation:
                 alarm.steps.append(("uncancel", alarm.state, name))
