@@ -7,7 +7,7 @@ lost, so it gets a new, deterministic id.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from hashlib import blake2b
+from zlib import crc32
 
 import msgspec
 from msgspec import structs
@@ -41,7 +41,7 @@ def digest_of(event: Event) -> str:
     """Return a short hash of an event's id and content and, for a check, its time. A redelivery has the same."""
     content = content_of(event)
     sent_at = source_time(event) if content[0] == "check" else None
-    return blake2b(_ENCODER.encode((event.event_id, content, sent_at)), digest_size=4).hexdigest()
+    return crc32(_ENCODER.encode((event.event_id, content, sent_at))).to_bytes(4).hex()
 
 
 def with_derived_id(event: Event) -> Event:
@@ -85,9 +85,12 @@ class UsedIds:
             is_taken: An event that the log does not show has used the id.
         """
         uses = self._uses.get(event.event_id)
+        if uses is None and not is_taken:
+            self._uses[event.event_id] = {event.entity_id: [event]}
+            return event, False
         if uses and (original := _find_original(event, uses.get(event.entity_id, ()), resolved_at)):
             return structs.replace(event, event_id=original.event_id), True
-        own = with_derived_id(event) if uses or is_taken else event
+        own = with_derived_id(event)
         self.add(event.event_id, own)
         return own, False
 

@@ -7,6 +7,7 @@ alarm also has the ids and digests of the events of its last write, in ``written
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from operator import attrgetter
 
 from canopsis.core.alarms.alarm import Alarm, Step
 from canopsis.core.alarms.change import Change, alarm_id
@@ -20,6 +21,8 @@ from canopsis.runtime.contract import Context
 from canopsis.store import alarms as stored_alarms
 from canopsis.store.alarms import steps as alarm_steps
 from canopsis.store.history import event_log
+
+_EVENT_OF_STEP = attrgetter("e")
 
 
 class ProcessedEvents:
@@ -48,19 +51,21 @@ class ProcessedEvents:
             return self._used_ids.identify(event)
         digest, resolved_at, is_taken = digest_of(event), 0.0, False
         for alarm in self._alarms[event.entity_id]:
+            if alarm.resolved is not None:
+                resolved_at = max(resolved_at, alarm.resolved)
+            if not _has_id(alarm, event):
+                continue
+            is_taken = True
             if own := self._find_in_alarm(event, digest, alarm):
                 self._used_ids.add(event.event_id, own)
                 is_duplicate = True
                 break
-            if alarm.resolved is not None:
-                resolved_at = max(resolved_at, alarm.resolved)
-            is_taken = is_taken or _has_id(alarm, event)
         else:
             own, is_duplicate = self._used_ids.identify(event, resolved_at=resolved_at, is_taken=is_taken)
-            if not is_duplicate:
+            if own is not event and not is_duplicate:
                 self.logged.setdefault(own.event_id, ())
         # Also if it has no effect: an acknowledgement from before the alarm must not apply when it is redelivered.
-        names = dict.fromkeys((event.event_id, own.event_id, digest))
+        names = (event.event_id, digest) if own is event else (event.event_id, digest, own.event_id)
         self._written_by[event.entity_id] += names
         if is_duplicate and (recovered := self._open_alarms[event.entity_id]) and not recovered.state:
             # The resolution stores this, or a redelivery of the retry would then count as a new failure.
@@ -86,7 +91,7 @@ class ProcessedEvents:
 
     def _find_in_alarm(self, event: Event, digest: str, alarm: Alarm) -> Event | None:
         """Return the event with the id under which it was applied, if the alarm shows that this very event was."""
-        if event.event_id in alarm.written_by and digest in alarm.written_by:
+        if digest in alarm.written_by:
             renamed = with_derived_id(event)
             return renamed if renamed.event_id in alarm.written_by else event
         if alarm.open or event.event_id in self._used_ids:
@@ -128,6 +133,6 @@ class ProcessedEvents:
 
 def _has_id(alarm: Alarm, event: Event) -> bool:
     """Return whether an event with this one's id has changed the alarm lately, or opened it and it is resolved."""
-    if event.event_id in alarm.written_by or steps_of_event(event.event_id, alarm):
+    if event.event_id in alarm.written_by or event.event_id in map(_EVENT_OF_STEP, alarm.steps):
         return True
     return not alarm.open and alarm.id == alarm_id(event.entity_id, event.event_id)
