@@ -283,6 +283,8 @@ class AlarmEngine(Engine):
         if is_duplicate:
             if type(event) is Check:
                 effects.observed.append(self._ignored.observe(event, "repeated", alarm, now))
+            if type(own) is Check and not history.logged.get(own.event_id):
+                self._order.record(own, now)
             repeat_change = history.repeat_change(own, alarm)
             if repeat_change is not None:
                 _publish_alert(repeat_change, own, effects)

@@ -405,6 +405,13 @@ def test_late_ok_does_not_close_an_alarm_written_by_another_worker():
     assert (effects.write, by_kind(effects)) == ({}, {"late": 1})
 
 
+def test_a_late_check_stays_late_if_its_batch_is_redelivered_before_it_was_logged():
+    database = Database()
+    batch = Batch([check(2, 5), check(0, 6), event(event_type="resolve"), check(2, 0)])
+    database.apply(engine().process(batch, database.context()))
+    assert engine().process(batch, database.context()).write == {}
+
+
 def _ahead(state: int) -> Event:
     """Return a check that came when the clock was three hours ahead."""
     return msgspec.structs.replace(check(state, 0, "ahead"), timestamp=NOW + 3 * 3600)
