@@ -82,4 +82,5 @@ def notification_id(*parts: str) -> str:
 def change_id(alert: Mapping[str, Any]) -> str:
     """Identify one change of an alarm. A source can use an event id again hours later, so the time counts too."""
     event_id: str = alert["event_id"]
-    return f"{event_id} {alert['steps'][0]['t']}" if alert.get("event_type") == "check" and alert["steps"] else event_id
+    steps = alert.get("steps")
+    return f"{event_id} {steps[0].get('t')}" if steps and alert.get("event_type") == "check" else event_id
