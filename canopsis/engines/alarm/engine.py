@@ -187,7 +187,7 @@ class AlarmEngine(Engine):
             if history is not None and event.entity_id in may_change:
                 effects.forward[index] = self._apply_event(event, work, history)
                 continue
-            own = event if history is None else history.identify(event)[0]
+            own = history.identify(event)[0] if history is not None and event.event_id in history.logged else event
             known = memory[own.entity_id]
             if type(own) is Check:
                 known.unwritten += 1
