@@ -28,7 +28,7 @@ class AnsibleSettings(Settings, frozen=True):
     playbook: Annotated[
         str, setting("A file in the deployed playbook folder, such as examples/restart_service.yml.", max_length=200)
     ]
-    skip_other_plays: SkipOtherPlays = False
+    skip_other_plays: SkipOtherPlays = True
 
     def check(self) -> None:
         if not _PLAYBOOK.fullmatch(self.playbook):

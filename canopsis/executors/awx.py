@@ -28,7 +28,7 @@ class AwxSettings(HttpSettings, frozen=True):
     url: Annotated[str, setting("The address of AWX. For Automation Platform 2.5 or later, add /api/controller/v2.")]
     token: Annotated[str, secret("A token that may launch the template and read its inventory.")]
     template: Annotated[int, setting("The number of the job template. It must prompt for a limit.", ge=1)]
-    skip_other_plays: SkipOtherPlays = False
+    skip_other_plays: SkipOtherPlays = True
 
     def check(self) -> None:
         check_url(self.url)

@@ -79,7 +79,9 @@ class RundeckExecution:
 def launch(job: JobRequest, settings: RundeckSettings) -> RundeckExecution:
     body: dict[str, Any] = {"options": {name: format_value(value) for name, value in job.variables.items()}}
     # A filter would send a job that is set to run on the Rundeck server to the node.
-    if _dispatches_to_nodes(settings):
+    definition = _fetch_definition(settings)
+    # A token that may only run the job keeps the filter, which is what limits the job to one node.
+    if definition.status == HTTPStatus.FORBIDDEN or _dispatches_to_nodes(definition):
         # Rundeck reads the name as a regular expression, in which "web.." would select web01 and web02.
         body["filter"] = f"name: {_find_node(settings, job.host).replace('.', '[.]')}"
     url = settings.endpoint(f"job/{settings.job}/run")
@@ -88,13 +90,17 @@ def launch(job: JobRequest, settings: RundeckSettings) -> RundeckExecution:
 
 
 def check_connection(_variables: Mapping[str, JobValue], settings: RundeckSettings) -> None:
-    _dispatches_to_nodes(settings)
+    _dispatches_to_nodes(_fetch_definition(settings))
 
 
-def _dispatches_to_nodes(settings: RundeckSettings) -> bool:
+def _fetch_definition(settings: RundeckSettings) -> HttpResponse:
     # Definitions are available as JSON only from version 44 of the API on.
     url = settings.endpoint(f"job/{settings.job}?format=yaml")
-    response = request(settings, "GET", url, headers=settings.login_headers() | {"Accept": "text/yaml"}).accepted()
+    return request(settings, "GET", url, headers=settings.login_headers() | {"Accept": "text/yaml"})
+
+
+def _dispatches_to_nodes(response: HttpResponse) -> bool:
+    response.accepted()
     with suppress(yaml.YAMLError):
         match yaml.load(response.content, yaml.BaseLoader):  # noqa: S506 - this loader builds no objects
             case [{"sequence": _} as definition]:
@@ -105,6 +111,8 @@ def _dispatches_to_nodes(settings: RundeckSettings) -> bool:
 def _find_node(settings: RundeckSettings, host: str) -> str:
     headers = settings.login_headers()
     job = request(settings, "GET", settings.endpoint(f"job/{settings.job}/info"), headers=headers)
+    if job.status == HTTPStatus.FORBIDDEN:
+        return host
     url = settings.endpoint(f"project/{quote(job.read(str, 'Rundeck', 'project'))}/resources")
     response = request(settings, "GET", url, headers=headers, max_bytes=MAX_INVENTORY_BYTES)
     if response.status != HTTPStatus.OK:

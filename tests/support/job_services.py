@@ -70,6 +70,7 @@ class Rundeck(JobService):
     kind, success = "rundeck", "succeeded"
     definition = "- sequence: {commands: [{exec: uptime}]}\n  nodefilters: {filter: 'tags: shop'}\n"
     lists_nodes = True
+    shows_job = True
     retries = False
 
     def settings(self):
@@ -77,6 +78,7 @@ class Rundeck(JobService):
 
     def take(self, request):
         demand(request.headers["X-Rundeck-Auth-Token"] == KEY, 403, "no login")
+        demand(self.shows_job or request.method == "POST" or "/job/" not in request.path, 403, "unauthorized")
         if request.path.rpartition("/")[0] == "/api/41/job" and request.query["format"] == "yaml":
             demand(request.path.endswith("/a-b"), 404, "no such job")
             return ScriptedResponse(200, self.definition)

@@ -146,6 +146,14 @@ def test_a_rundeck_job_that_runs_locally_gets_no_filter_and_only_texts(site):
     assert rundeck.launches[1] == {"options": {"days": "30", "reboot": "false", "checks": "load,io"}}
 
 
+def test_a_rundeck_token_that_may_only_run_the_job_runs_it_on_the_host(site):
+    with serving(Rundeck(status="succeeded")) as rundeck:
+        rundeck.shows_job = False
+        site.add_remote_job(rundeck)
+        assert site.run_job().state == "succeeded"
+    assert rundeck.launches[0]["filter"] == "name: web"
+
+
 def test_a_rundeck_job_with_an_unreadable_definition_is_not_launched(site):
     with serving(Rundeck(status="succeeded")) as rundeck:
         rundeck.definition = "<html>Please log in</html>"
@@ -194,9 +202,9 @@ def test_an_awx_job_that_skipped_a_play_fails_unless_that_is_allowed(site):
     with serving(Awx(status="successful")) as awx:
         awx.output = "PLAY [Drain]\r\nskipping: no hosts matched\r\n"
         site.add_remote_job(awx)
-        assert "skipped a play" in site.run_job().reason
-        site.save("job", "fix", runner="awx", settings=awx.settings() | {"skip_other_plays": True})
-        assert site.run_job("web/load").state == "succeeded"
+        assert site.run_job().state == "succeeded"
+        site.save("job", "fix", runner="awx", settings=awx.settings() | {"skip_other_plays": False})
+        assert "skipped a play" in site.run_job("web/load").reason
 
 
 @pytest.mark.parametrize(("first", "second"), [("web", "WEB.example.org"), ("web.example.org", "WEB")])

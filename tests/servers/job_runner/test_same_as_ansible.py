@@ -124,7 +124,7 @@ def test_encrypted_variables_need_their_password_when_they_are_deployed(project)
 )
 def test_a_playbook_that_would_run_in_part_or_on_another_host_does_not_start(project, plays, reason):
     install(project, play("web", record("restart")), *plays, hosts="localhost" + HOSTS)
-    assert reason in project.run_job("web2", {"target": "localhost"}).reason
+    assert reason in project.run_job("web2", {"target": "localhost"}, skip_other_plays=False).reason
     assert project.take_results() == {}
 
 
@@ -144,15 +144,15 @@ def test_a_localhost_in_the_inventory_gets_only_the_plays_that_name_it(project, 
 
 
 @pytest.mark.long
-def test_plays_for_other_hosts_are_skipped_if_the_job_allows_it(project):
+def test_plays_for_other_hosts_are_skipped_as_with_a_limit(project):
     install(project, play("balancers", record("reload")), play("web", record("restart")))
-    assert project.results_of_job("web2", skip_other_plays=True) == {"log": b"web2 restart\n"}
+    assert project.results_of_job("web2") == {"log": b"web2 restart\n"}
 
 
 @pytest.mark.long
 def test_a_job_fails_if_it_skipped_the_play_for_an_added_host(project):
     install(project, play("web", {"add_host": {"name": "lb1", "groups": "added"}}), play("added", record("drain")))
-    assert "was skipped" in project.run_job("web2").reason
+    assert "was skipped" in project.run_job("web2", skip_other_plays=False).reason
     assert project.take_results() == {}
 
 
@@ -165,7 +165,7 @@ def test_a_failed_play_on_localhost_stops_the_playbook(project):
 @pytest.mark.long
 def test_alarm_text_is_not_evaluated_while_the_hosts_of_plays_are_checked(project):
     install(project, play("{{ 'web' if text == '{' ~ '{ 6*7 }' ~ '}' else 'balancers' }}", record("{{ text }}")))
-    assert project.results_of_job("web2", {"text": "{{ 6*7 }}"}) == {"log": b"web2 {{ 6*7 }}\n"}
+    assert project.results_of_job("web2", {"text": "{{ 6*7 }}"}, skip_other_plays=False) == {"log": b"web2 {{ 6*7 }}\n"}
 
 
 def test_values_keep_their_types_and_a_host_is_found_by_its_address(project):
