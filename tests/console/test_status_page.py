@@ -132,7 +132,7 @@ def test_subscribers_are_imported_by_command_and_after_a_preview(browser, site, 
         expect(dialog.get_by_role("heading", level=3)).to_have_text(["Skipped rows (1)", "Added (1)", "Unchanged (1)"])
         admin.take_picture("subscriber-import")
         dialog.get_by_role("button", name="Import").click()
-        expect(admin.page.get_by_role("heading", name="Subscribers (2)")).to_be_visible()
+        expect(admin.page.locator(".steps").get_by_text("di@example.org")).to_be_visible()
 
 
 @pytest.mark.parametrize(("action", "device"), [("hover", {}), ("focus", {"color_scheme": "dark"}), ("tap", PHONE)])
