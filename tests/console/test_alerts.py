@@ -21,14 +21,17 @@ def test_an_operator_acknowledges_one_alert_resolves_another_and_then_the_alarm(
     expect(alerts.get_by_role("link")).to_have_attribute("href", "https://prom.example/disk")
 
     alerts.first.get_by_role("button", name="Acknowledge this alert").click()
-    expect(alerts).to_contain_text(["Muted", "Not notified"])
+    expect(alerts).to_contain_text(["has acknowledged this alert", "Not notified"])
     assert admin.accessibility_violations() == []
+    expect(admin.row("shared")).to_contain_text("2 alerts")
     admin.take_picture("alerts")
 
     alerts.last.get_by_role("button", name="Resolve this alert").click()
+    admin.page.get_by_role("dialog").get_by_label("Message").fill("replica removed")
     confirm.click()
     expect(alerts).to_have_count(1)
     expect(admin.page.locator(".steps .what")).to_contain_text(["alert ended", "new alert"])
+    expect(admin.page.locator(".steps")).to_contain_text("replica removed")
     admin.choose_action("Resolve")
     confirm.click()
     eventually(lambda: not site.alarms("&component=shared"))

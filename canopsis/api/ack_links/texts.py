@@ -11,6 +11,7 @@ ENGLISH: Texts = {
     "unknown": "Unknown",
     "started": "Started {duration} ago",
     "team": "Team: {team}",
+    "alerts": "Firing alerts: {count}. Your action covers all of them.",
     "followers": "Related alarms: {count}. Your action covers them too.",
     "acknowledged_by": "{author} acknowledged it earlier. That does not cover everything that is active now.",
     "snoozed_by": "Snoozed by {author}.",

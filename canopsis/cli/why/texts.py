@@ -71,7 +71,11 @@ class ExplanationFormatter:
         return f"{name}: {which}{_through(found.through)}{details}{author}{self._until(found.until)}{rule}"
 
     def _alert(self, listed: AlertState) -> list[str]:
-        return [*format_alert(listed.alert, listed.paged), f"  {self._problem_state(listed.problem_state)}"]
+        state = listed.problem_state
+        # The alert's own lines name its mute.
+        is_muted_itself = state.state == "muted" and not state.through
+        headline = f"MUTED{self._until(state.until)}" if is_muted_itself else self._problem_state(state)
+        return [*format_alert(listed.alert, listed.paged), f"  {headline}"]
 
     def _stage(self, result: StageResult) -> str:
         details = "; ".join(map(self._finding, result.verdicts))
@@ -147,11 +151,15 @@ def _headlines(found: AlarmExplanation) -> Iterator[str]:
 
 def _describe_sent(sent: Sequence[Delivery], explanation: AlarmExplanation) -> Iterator[str]:
     state = explanation.problem_state
-    lacks_page = state is not None and state.state in ("waiting", "not_notified")
-    has_paged_others = lacks_page and any(listed.problem_state.state == "paged" for listed in explanation.alerts)
+    # During a delivery, a sent message may be the page, whose result the sender has not read yet.
+    lacks_page = state is not None and state.state in ("waiting", "not_notified") and state.reason != "delivering"
+    has_paged_others = lacks_page and any(
+        listed.paged and listed.problem_state.state in ("paged", "muted") for listed in explanation.alerts
+    )
     counting = [] if lacks_page and not has_paged_others else [message for message in sent if not message.feed]
     if counting:
-        yield f"{'Messages about its other alerts went to' if lacks_page else 'Delivered to'}: {_receivers(counting)}."
+        lead = "Messages about some of its alerts went to" if lacks_page else "Delivered to"
+        yield f"{lead}: {_receivers(counting)}."
     if others := _receivers(message for message in sent if message not in counting):
         yield f"Sent, but not in place of a page: {others}."
 

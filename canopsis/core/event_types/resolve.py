@@ -50,6 +50,8 @@ def _resolve(event: Resolve, alarm: Alarm, rules: LifecycleRules, now: float) ->
         show_worst_alert(draft, left, ended_text=f"Resolved by {event.author}")
         record_ended_alerts(draft, left)
         store_alerts(draft, left)
+        if left and event.output:
+            draft.step("comment", event.author, alarm.state)
         if left:
             return draft.change()
     draft.set(open=False, resolved=draft.t)

@@ -128,7 +128,7 @@ def _choose_note(alert: Mapping[str, Any], happened: Sequence[str], context: Mes
         return "escalated"
     if context.occasion == "resumed":
         return _RESUMPTION_NOTES.get(context.resumed_after, "still active")
-    if context.occasion == "reminder" or REPEATED in happened:
+    if context.occasion == "reminder" or (REPEATED in happened and context.occasion != "new_alerts"):
         return "reminder"
     if is_flapping(alert, happened, context):
         return "flapping"

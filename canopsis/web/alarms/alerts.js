@@ -5,6 +5,7 @@ import { personName } from "../on_call/directory.js";
 import { State } from "../ui/format.js";
 import { ProblemState } from "../why/problem_state.js";
 import { actions, actOnAlert } from "./actions.js";
+import { countAlerts } from "./columns.js";
 
 /** @typedef {Record<string, any>} Alert */
 /** @typedef {import("./list.js").Row} Alarm */
@@ -12,7 +13,6 @@ import { actions, actOnAlert } from "./actions.js";
 const FIRST_SHOWN = 5;
 /** The rank of the states OK, warning, critical and unknown. */
 const SEVERITIES = [0, 1, 3, 2];
-const MARK_REASONS = { cancel: "cancelled", ack: "acknowledged", snooze: "snoozed" };
 
 /** @param {{alarm: Alarm, explanation: Record<string, any> | null}} props */
 export function Alerts({ alarm, explanation }) {
@@ -21,7 +21,6 @@ export function Alerts({ alarm, explanation }) {
   const alerts = alarm.open ? [...(alarm.alerts ?? [])] : [];
   if (!alerts.length) return null;
   alerts.sort((one, other) => (SEVERITIES[other.state] ?? 0) - (SEVERITIES[one.state] ?? 0));
-  const total = alerts.reduce((sum, alert) => sum + countOf(alert), 0);
   const shown = showsAll ? alerts : alerts.slice(0, FIRST_SHOWN);
   const items = shown.map((alert) => {
     // Releases up to 1.1.0 stored the connector only on the alarm.
@@ -30,26 +29,23 @@ export function Alerts({ alarm, explanation }) {
     return html`<${AlertItem} key=${id} id=${id} alarm=${alarm} alert=${alert} paging=${paging} />`;
   });
   return html`<section class="firing-alerts" aria-label=${t("Firing alerts")}>
-    <h3>${t("Firing alerts")} <small>${number(total)}</small></h3>
+    <h3>${t("Firing alerts")} <small>${number(countAlerts(alerts))}</small></h3>
     <ul>${items}</ul>
     ${shown.length < alerts.length && html`<button class="more" onClick=${() => setShowsAll(true)}>${t("Show all alerts")}</button>`}
   </section>`;
 }
 
-/** @param {Alert} alert @returns {number} */
-const countOf = (alert) => alert.overflow?.keys.length ?? 1;
-
 /** @param {{id: string, alarm: Alarm, alert: Alert, paging: Record<string, any> | undefined}} props */
 function AlertItem({ id, alarm, alert, paging }) {
   const started = alert.started ?? alarm.created;
   const isOneOfSeveral = alarm.alerts.length > 1;
-  const state = paging?.problem_state ?? muteOf(alert);
+  const state = muteOf(alarm, alert) ?? paging?.problem_state;
   const pagedEarlier = (paging?.paged ?? []).filter((/** @type {string} */ name) => !state?.reached?.includes(name));
   const names = pagedEarlier.map(personName).join(", ");
   const facts = [alert.priority, alert.team, alert.connector_name || alert.connector].filter(Boolean);
   return html`<li>
     <p><${State} state=${alert.state} /> <b>${alert.output}</b>
-      ${countOf(alert) > 1 && ` ${t("and {number} more", { number: number(countOf(alert) - 1) })}`}</p>
+      ${countAlerts([alert]) > 1 && ` ${t("and {number} more", { number: number(countAlerts([alert]) - 1) })}`}</p>
     <p><small><time title=${exact(started)}>${t("Started: {time}", { time: brief(started) })}</time>${facts.map((fact) => ` · ${fact}`)}</small>
       ${/^https?:\/\//i.test(alert.url ?? "") && html` <a href=${alert.url} target="_blank" rel="noopener noreferrer">${t("Open in the source")}</a>`}</p>
     <p class="labels">${labelsOf(alert).map((label) => html`<span class="tag">${label}</span>`)}</p>
@@ -66,15 +62,22 @@ function labelsOf({ labels, tags, overflow }) {
 }
 
 /**
- * Returns an alert's own mute, for users who may not read who was notified.
- * @param {Alert} alert
+ * Returns the problem state of an alert that is muted by itself. A mark on the whole alarm is shown as that.
+ * @param {Alarm} alarm @param {Alert} alert
  */
-function muteOf({ maintenance, marks = [], pending_until: pendingUntil }) {
-  if (maintenance) return { state: "muted", reason: "maintenance", detail: maintenance.window, until: maintenance.until };
-  /** @type {{kind: keyof typeof MARK_REASONS, author: string, until?: number} | undefined} */
-  const mark = marks[0];
-  if (mark) return { state: "muted", reason: MARK_REASONS[mark.kind], detail: mark.author, until: mark.until };
-  return pendingUntil ? { state: "muted", reason: "pending", until: pendingUntil } : null;
+function muteOf(alarm, { maintenance, marks = [], pending_until: pendingUntil }) {
+  const muted = (/** @type {string | undefined} */ text, /** @type {number} */ until) => ({ state: "muted", text, until });
+  if (maintenance) return muted(t("the maintenance window {window} covers this alert", maintenance), maintenance.until);
+  const mark = marks.find((/** @type {Alert} */ own) => !alarm[own.kind]);
+  if (!mark) return pendingUntil ? muted(t("a delay rule holds this alert back"), pendingUntil) : null;
+  const name = personName(mark.author);
+  /** @type {Record<string, string>} */
+  const texts = {
+    ack: t("{name} has acknowledged this alert", { name }),
+    snooze: t("{name} has snoozed this alert", { name }),
+    cancel: t("{name} has cancelled this alert", { name }),
+  };
+  return muted(texts[mark.kind], mark.until);
 }
 
 /** @param {{id: string, alarm: Alarm, alert: Alert}} props */

@@ -81,12 +81,17 @@ export const written = (columns) =>
  */
 export function marks(alarm) {
   const { ack, assignee, cancel, snooze, last_comment: said } = alarm;
+  const count = alarm.open ? countAlerts(alarm.alerts ?? []) : 0;
   return html`
     ${!alarm.open && html`<span class="tag resolved" title=${exact(alarm.resolved)}>${t("resolved after {duration}", { duration: lasted(alarm.updated - alarm.created) })}</span>`}
     ${ack && html`<span class="tag" title=${`${exact(ack.t)} ${ack.message}`}>✓ ${personName(ack.author)}</span>`}
     ${assignee && html`<span class="tag" title=${`${t("Assigned by {name}", { name: personName(assignee.author) })}, ${exact(assignee.t)} ${assignee.message}`}>→ ${personName(assignee.name)}</span>`}
     ${cancel && html`<span class="tag" title=${cancel.message}>⊘ ${t("cancelled")}</span>`}
     ${snooze && html`<span class="tag" title=${snooze.message}>⏾ <${Moment} at=${snooze.until ?? snooze.t} /></span>`}
+    ${count > 1 && html`<span class="tag">${t("{number} alerts", { number: count })}</span>`}
     <${Tickets} alarm=${alarm} />
     ${said && html`<span class="said" title=${`${personName(said.author)}, ${exact(said.t)}`}>“${said.message}”</span>`}`;
 }
+
+/** @param {Record<string, any>[]} alerts @returns {number} */
+export const countAlerts = (alerts) => alerts.reduce((sum, alert) => sum + (alert.overflow?.keys.length ?? 1), 0);

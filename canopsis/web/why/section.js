@@ -82,8 +82,8 @@ function Summary({ found }) {
   const nameOf = (/** @type {Item} */ { state, receiver }) => (state === "sent" ? recipientName(receiver) : destinationInWords(receiver));
   const named = (/** @type {string} */ state, earlier = false, among = messages) =>
     [...new Set(among.filter((/** @type {Item} */ each) => each.state === state && Boolean(each.earlier) === earlier).map((/** @type {Item} */ each) => each.receiver ? nameOf(each) : ruleOf(each.rule)))].join(", ");
-  const lacksPage = ["waiting", "not_notified"].includes(found.problem_state?.state);
-  const hasPagedOthers = lacksPage && found.alerts.some((/** @type {Item} */ listed) => listed.problem_state.state === "paged");
+  const lacksPage = ["waiting", "not_notified"].includes(found.problem_state?.state) && found.problem_state.reason !== "delivering";
+  const hasPagedOthers = lacksPage && found.alerts.some((/** @type {Item} */ listed) => listed.paged.length && ["paged", "muted"].includes(listed.problem_state.state));
   const counts = (/** @type {Item} */ message) => (!lacksPage || hasPagedOthers) && !message.feed;
   const notCounted = named("sent", false, messages.filter((/** @type {Item} */ message) => !counts(message)));
   const [sent, failed, aboutCause] = [named("sent", false, messages.filter(counts)), named("failed"), named("sent", true)];
@@ -95,7 +95,7 @@ function Summary({ found }) {
     : onlyEarlier ? t("No message since this alarm opened. Its cause was reported earlier to: {names}.", { names: aboutCause })
     : messages.length ? t("No message has been delivered.") : t(found.incomplete ? "No message can be shown." : "Nobody was told.");
   return html`<p class="verdict">${!matching.length && `${t("No notification rule matches this alarm.")} `}
-      ${sent ? t(lacksPage ? "Messages about its other alerts went to: {names}." : "Delivered to: {names}.", { names: sent }) : (!notCounted || isPagedWithCause) && none}
+      ${sent ? t(lacksPage ? "Messages about some of its alerts went to: {names}." : "Delivered to: {names}.", { names: sent }) : (!notCounted || isPagedWithCause) && none}
       ${notCounted && ` ${t("Sent, but not in place of a page: {names}.", { names: notCounted })}`}
       ${failed && html` <span class="bad">${t("Delivery failed to: {names}.", { names: failed })}</span>`}</p>
     ${told.length > 0 && html`<${Messages} all=${told} />`}

@@ -152,6 +152,14 @@ def test_a_page_whose_buttons_are_rejected_arrives_with_links(kind, service):
 
 
 @of("telegram")
+def test_a_source_whose_host_name_has_no_dot_does_not_cost_a_telegram_page_its_buttons(kind, service):
+    alerts = [{"fingerprint": "a", "connector": "alertmanager", "state": 2, "url": "http://prometheus:9090/graph"}]
+    send(kind, replace(PAGE, alert={**PAGE.alert, "alerts": alerts}), service.settings())
+    assert service.buttons["Acknowledge"] == ACK_LINK
+    assert "Source: http://prometheus:9090/graph" in service.shown
+
+
+@of("telegram")
 def test_telegram_delivers_a_page_whose_console_host_name_has_no_dot(kind, service):
     send(kind, replace(LONG["emoji"], ack_link="http://canopsis:8082/ack/t0ken"), service.settings())
     assert "Acknowledge: http://canopsis:8082/ack/t0ken" in service.shown

@@ -356,7 +356,7 @@ def test_an_alarm_is_not_paged_while_one_of_its_alerts_has_reached_nobody(paged,
     paged.run(6)
     assert run("why", "web/disk")[1].splitlines()[2:18] == [
         'NOT NOTIFIED: the alert "slow": no rule pages for it',
-        "Messages about its other alerts went to: ann@example.org.",
+        "Messages about some of its alerts went to: ann@example.org.",
         "",
         "Alerts",
         "  CRITICAL full",

@@ -37,7 +37,7 @@ def test_a_new_alert_comes_first_and_each_has_its_own_details():
     ack = AlertMark(kind="ack", author="ann", message="", t=BEGAN, state=2)
     old = critical_alert("disk", labels=("env=prod", "job=node"), url="https://prom.example/a", marks=(ack,))
     new = critical_alert("lag", BEGAN + 60, state=1, labels=("env=prod", "job=sql"))
-    message = page_for(old, new, occasion="new_alerts", alerts=(new.id,), new_alerts=1)
+    message = page_for(old, new, happened=("reminder",), occasion="new_alerts", alerts=(new.id,), new_alerts=1)
     assert message.subject == "CRITICAL db (1 new alert, 2 firing): lag fails"
     assert "Labels: env=prod" in message.details
     assert message.content.list_lines == [
