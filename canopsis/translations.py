@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
@@ -11,6 +12,8 @@ from typing import get_args
 from canopsis.core.text import Language
 
 LANGUAGES: tuple[Language, ...] = get_args(Language)
+
+_LOG = logging.getLogger(__name__)
 
 Texts = Mapping[str, str]
 """The texts of one feature in one language, by name."""
@@ -24,7 +27,11 @@ def translate(english: Texts, language: str) -> Texts:
     """
     if language == "en":
         return english
-    catalogue = load_catalogue(language)
+    try:
+        catalogue = load_catalogue(language)
+    except (OSError, ValueError) as error:
+        _LOG.warning("the language %s cannot be loaded, so English is used: %s", language, error)
+        return english
     return {name: catalogue.get(f"{text} [{name}]") or catalogue.get(text, text) for name, text in english.items()}
 
 

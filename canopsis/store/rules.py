@@ -5,6 +5,7 @@
     since: When the rule last replaced a version that is now in ``past_rules``.
     origin: What created the rule. It is kept when the rule changes.
     deleted_user: The name of a contact's user, once that user has been deleted. It is kept when the contact changes.
+    message_warnings: The last failure of each optional part of a rule's messages. Saving the rule clears them.
     unusable: Why this release cannot use a rule that an earlier release stored.
 ``rule_versions`` holds ``{_id: <kind>, version}``. Each change increments it in the same transaction (an engine does so
 right afterwards). Workers poll it every second, and reload the rules when it differs.
@@ -196,6 +197,20 @@ def of_origin(db: Store, kind: str, rule_ids: Collection[str], origin: str) -> s
         return {each["id"] for each in db[COLLECTION].find(_id_filter(kind, rule_ids) | {"origin": origin}, ["id"])}
 
 
+def add_message_warnings(db: Store, kind: str, rule_id: str, by_part: Mapping[str, str]) -> None:
+    """Record why parts of a rule's messages were left out, if the rule still exists. Raises StoreError."""
+    fields = {f"message_warnings.{part}": warning for part, warning in by_part.items()}
+    with store_errors("writing rules"):
+        db[COLLECTION].update_one({"_id": _key(kind, rule_id)}, {"$set": fields})
+
+
+def find_message_warnings(db: Store, kind: str) -> dict[str, dict[str, str]]:
+    """Return the warnings of the enabled rules, by rule id and part of the message. Raises StoreError."""
+    condition = {"kind": kind, "message_warnings": {"$exists": True}, "rule.enabled": {"$ne": False}}
+    with store_errors("reading rules"):
+        return {stored["id"]: stored["message_warnings"] for stored in db[COLLECTION].find(condition)}
+
+
 def _id_filter(kind: str, rule_ids: Collection[str]) -> Document:
     return {"_id": {"$in": [_key(kind, each) for each in rule_ids]}}
 
@@ -204,6 +219,8 @@ def _to_api(stored: Document, counts: Document | None) -> Document:
     """Return a rule as the API shows it: its own fields, plus storage metadata and counters."""
     own = {name: (counts or {}).get(name, 0) for name in ("matched", "dropped", "failed")}
     counters = {name: counts[name] for name in ("last", "failure") if name in counts} if counts else {}
+    if "message_warnings" in stored:
+        stored = stored | {"warnings": [*stored.get("warnings", ()), *stored["message_warnings"].values()]}
     rule: Document = stored["rule"]
     return rule | {name: stored[name] for name in SERVER_FIELDS if name in stored} | {"counts": own | counters}
 

@@ -28,3 +28,7 @@ def test_the_same_english_word_can_have_different_translations_by_context():
 
 def test_a_text_without_a_translation_stays_in_english():
     assert translate({"greeting": "Good morning"}, "fr") == {"greeting": "Good morning"}
+
+
+def test_a_call_is_in_english_if_its_catalogue_is_missing():
+    assert twiml.speak("Down", "missing") == twiml.speak("Down", "en")

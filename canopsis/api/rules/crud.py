@@ -49,7 +49,9 @@ class RuleCounts(msgspec.Struct):
 
 _Unusable = Annotated[str, msgspec.Meta(description="The reason why this release cannot use the stored rule.")]
 _Ambiguous = Annotated[str, msgspec.Meta(description="A value of the stored rule that may not mean what was intended.")]
-_Warnings = Annotated[list[str], msgspec.Meta(description="The conditions that name a field which does not exist.")]
+_Warnings = Annotated[
+    list[str], msgspec.Meta(description="Conditions on unknown fields, and parts of messages that failed.")
+]
 _READ_ONLY_FIELDS: tuple[Any, ...] = (
     ("rev", int),
     ("author", str),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import tzinfo
 from hashlib import blake2b
 from typing import Any
@@ -59,6 +59,7 @@ class Message:
         zone: The time zone of the times in the text, or None for that of this host.
         attachments: The files of a scheduled report.
         changes: The deployments and other changes that may explain the problem, the newest first.
+        failures: Why each optional part that failed was left out, by its name, such as ``subject`` or ``links``.
     """
 
     id: str
@@ -79,6 +80,7 @@ class Message:
     zone: tzinfo | None = None
     attachments: tuple[Attachment, ...] = ()
     changes: tuple[RecentChange, ...] = ()
+    failures: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def incident(self) -> str:

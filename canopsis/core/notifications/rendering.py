@@ -12,6 +12,7 @@ from canopsis.core.notifications.message_subjects import default_subject
 from canopsis.core.rules.template import Template
 from canopsis.core.status import STATES
 from canopsis.core.text import escape_controls
+from canopsis.errors import RuleFailure
 
 SUBJECT = (
     "[{{ 'resolved' if 'resolve' in happened else state_name }}] "
@@ -33,28 +34,37 @@ def render_message(
     has_default_subject: bool,
     groups_alarms: bool,
 ) -> Message:
-    """Return the message for an alert. Raises RuleFailure if a template cannot be rendered."""
+    """Return the message for an alert. The default wording replaces a template that cannot be rendered."""
     alert, context = split_context(stored_alert)
     values = alert | {"rule": rule_id, "happened": list(happened), "state_name": STATES[alert["state"]]}
 
-    if has_default_subject:
+    rendered, failures = {}, {}
+    for part, template in (("subject", None if has_default_subject else subject), ("body", body)):
+        if template is not None:
+            try:
+                rendered[part] = template.render(values)
+            except RuleFailure as error:
+                failures[part] = str(error)
+
+    if "subject" not in rendered:
         is_group = groups_alarms and alert.get("followers")
         format_for_webhook = webhook_subjects.group_subject if is_group else webhook_subjects.alarm_subject
         subject_text = default_subject(alert, happened, context)
         webhook_subject = format_for_webhook(alert, happened)
     else:
-        subject_text = webhook_subject = subject.render(values)
+        subject_text = webhook_subject = rendered["subject"]
 
     return Message(
         id=notification_id,
         rule=rule_id,
         happened=happened,
         subject=escape_controls(_as_subject_line(subject_text)),
-        body=None if body is None else body.render(values),
+        body=rendered.get("body"),
         alert=alert,
         people=tuple(alert.get("people", ())),
         context=context,
         webhook_subject=_as_subject_line(webhook_subject),
+        failures=failures,
     )
 
 

@@ -198,7 +198,7 @@ class CompiledRule:
         return self.mode is Mode.PAGING and OPENED in self.on
 
     def message(self, notification_id: str, alert: Mapping[str, Any]) -> Message:
-        """Return the message for an alert from the outbox. Raises RuleFailure if a template cannot be rendered."""
+        """Return the message for an alert from the outbox."""
         # A fallback message uses the default templates: the rule's own may be the reason why it reached nobody.
         is_fallback = alert.get(CONTEXT_KEY, {}).get("occasion") == "fallback"
         templates = DEFAULT_RULE if is_fallback else self

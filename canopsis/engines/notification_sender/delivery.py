@@ -8,7 +8,7 @@ import time
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 from math import inf
 from typing import Any
 
@@ -23,17 +23,19 @@ from canopsis.core.push import push_contact_id
 from canopsis.engines.notification_sender import reports, safety_summary, shift_notices, tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
 from canopsis.engines.notification_sender.links import LinkBuilder
+from canopsis.engines.notification_sender.optional_parts import OptionalParts
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.outbox import CLAIM_SECONDS, BatchedOutbox, TurnProgress, TurnRequest
 from canopsis.engines.notification_sender.recent_changes import ChangeLookup
 from canopsis.engines.notification_sender.resolving_alarms import ResolvingAlarms
-from canopsis.errors import CanopsisError, DeliveryError, InputError, RuleFailure, StoreError, bounded
+from canopsis.errors import CanopsisError, DeliveryError, InputError, StoreError, bounded
 from canopsis.notifiers.notifier import Notifier, Settings, notifier_of
 from canopsis.outbound.timers import call_later
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications, rules
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import ClaimedNotification, Delivery, Lane, lanes
+from canopsis.store.notifications.digests import DigestCandidate
 from canopsis.store.notifications.lanes import LaneLock
 
 RENEW_SECONDS = 3.0
@@ -109,7 +111,8 @@ class DeliveryTurn:
         self.resume_at = 0.0
         self._snapshot = snapshot
         self._ask = snapshot.ctx.ask
-        self._digests = Digests(lane, snapshot.rules, snapshot.ctx, add_names=snapshot.add_names)
+        self._optional = OptionalParts()
+        self._digests = Digests(lane, snapshot.ctx, render=self._render)
         self._held: LaneLock | None = None
         self._claimed: ClaimedNotification | None = None
         self._blocked: set[str] = set()
@@ -185,6 +188,7 @@ class DeliveryTurn:
             finished.set()
             timer.cancel()
             self._record(TurnProgress(self._last_delivery, release=held))
+            self._optional.save_warnings(self._snapshot.ctx)
 
     def _resolve_channel(self) -> _Channel:
         """Resolve the receiver's notifier and settings. Raises DeliveryError if they are missing or invalid."""
@@ -321,9 +325,12 @@ class DeliveryTurn:
         return Delivery(claimed, bounded(self._deliver(message, held, channel)))
 
     def _deliver(self, message: Message, held: LaneLock, channel: _Channel) -> str:
+        def send(version: Message) -> str:
+            return tickets.deliver(version, self.lane, channel.notifier, channel.settings, self._snapshot.ctx)
+
         is_unavailable = True
         try:
-            receipt = tickets.deliver(message, self.lane, channel.notifier, channel.settings, self._snapshot.ctx)
+            receipt = self._optional.deliver(message, send)
             is_unavailable = False
         except DeliveryError as error:
             is_unavailable = error.again
@@ -336,7 +343,7 @@ class DeliveryTurn:
         return receipt
 
     def _message(self, claimed: ClaimedNotification) -> Message:
-        """Render an outbox entry into a message with links. Raises DeliveryError if its template fails."""
+        """Render an outbox entry into a message with links."""
         if reports.is_report(claimed.rule):
             return reports.message_of(claimed, self._snapshot.links)
         if shift_notices.is_shift_notice(claimed.rule):
@@ -345,18 +352,18 @@ class DeliveryTurn:
             return safety_summary.message_of(claimed, self._snapshot.links)
         if WINDOW in claimed.alert:
             return Message(claimed.id, claimed.rule, (WINDOW,), claimed.subject, None, claimed.alert)
-        if claimed.folded:
-            message = message_of(claimed)
-        else:
-            alert = self._snapshot.add_names(claimed.alert)
-            try:
-                message = self._snapshot.rules.get(claimed.rule, DEFAULT_RULE).message(claimed.id, alert)
-            except RuleFailure as error:
-                raise DeliveryError(str(error), again=False) from None
+        message = message_of(claimed) if claimed.folded else self._render(claimed)
         message = replace(message, rule=claimed.rule, reached=claimed.reached)
-        message = self._snapshot.changes.add_changes(message, self._snapshot.ctx, self._snapshot.now)
+        snapshot = self._snapshot
         destination = self.lane.name if self.lane.field == "receiver" else ""
-        return self._snapshot.links.add_links(message, destination, self._snapshot.now)
+        add_changes = partial(snapshot.changes.add_changes, ctx=snapshot.ctx, now=snapshot.now)
+        add_links = partial(snapshot.links.add_links, destination=destination, now=snapshot.now)
+        message = self._optional.add("recent changes", message, add_changes)
+        return self._optional.add("links", message, add_links)
+
+    def _render(self, entry: ClaimedNotification | DigestCandidate) -> Message:
+        rule = self._snapshot.rules.get(entry.rule, DEFAULT_RULE)
+        return self._optional.render(rule, entry.id, self._snapshot.add_names(entry.alert))
 
     def _retry_or_give_up(self, claimed: ClaimedNotification, error: DeliveryError) -> None:
         """Schedule a retry of a failed message, or mark it as permanently failed."""

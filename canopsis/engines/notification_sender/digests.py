@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from canopsis.core.notifications import webhook_subjects
 from canopsis.core.notifications.digest_summary import digest_subject, summarize_alarm
 from canopsis.core.notifications.message import DigestItem, Message
-from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
-from canopsis.errors import RuleFailure
 from canopsis.runtime.contract import Context
 from canopsis.store import notifications
-from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import ClaimedNotification, Lane, digests
 from canopsis.store.notifications.digests import DigestCandidate, PendingDigest
 
@@ -26,13 +23,10 @@ _RECOUNT_SHARE = 0.1
 class Digests:
     """Creates and claims the digests of one receiver during a delivery run. Every method raises StoreError."""
 
-    def __init__(
-        self, lane: Lane, rules: Mapping[str, CompiledRule], ctx: Context, *, add_names: Callable[[Document], Document]
-    ) -> None:
+    def __init__(self, lane: Lane, ctx: Context, *, render: Callable[[DigestCandidate], Message]) -> None:
         self._lane = lane
-        self._rules = rules
         self._ctx = ctx
-        self._add_names = add_names
+        self._render = render
         self._unsent: list[PendingDigest] | None = None if lane.field == "receiver" else []
         self._calls_until_count = 0
 
@@ -96,14 +90,6 @@ class Digests:
         if self._unsent is None:
             self._unsent = self._ctx.ask(digests.find_pending, self._lane)
         return self._unsent
-
-    def _render(self, waiting: DigestCandidate) -> Message:
-        alert = self._add_names(waiting.alert)
-        try:
-            return self._rules.get(waiting.rule, DEFAULT_RULE).message(waiting.id, alert)
-        except RuleFailure:
-            # One broken template must not block the other messages.
-            return DEFAULT_RULE.message(waiting.id, alert)
 
 
 def build_digest(messages: Sequence[Message]) -> Message:

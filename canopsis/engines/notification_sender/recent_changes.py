@@ -42,7 +42,7 @@ class ChangeLookup:
             changes = None
         if changes is None:
             self._paused_until = now + PAUSE_AFTER_FAILURE
-            return message
+            return replace(message, failures={"recent changes": "they could not be read in time"})
         return replace(message, changes=tuple(changes))
 
     def _find_changes(self, message: Message, ctx: Context, now: float) -> list[RecentChange]:

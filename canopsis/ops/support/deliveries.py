@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterator
 
 from canopsis.core.health import Problem
-from canopsis.core.notifications import mail_server
+from canopsis.core.notifications import mail_server, rule
 from canopsis.core.rules.rule import parse
 from canopsis.errors import ConfigError, DeliveryError, InvalidRule, StoreError
 from canopsis.notifiers import mail
@@ -30,9 +30,17 @@ def problems(prefix: Prefix) -> list[Problem]:
         # An OAuth 2 login must fetch its token through the same proxy as the notification sender.
         set_site_proxy(settings.proxy(prefix))
         with client.opened(settings.storage(prefix, "engines")) as db:
-            return [*check_mail_servers(db), *check_readiness(db, time.time())]
+            return [*check_mail_servers(db), *check_templates(db), *check_readiness(db, time.time())]
     except (ConfigError, StoreError) as error:
         return [Problem("warning", "notifications", f"could not be checked: {error}", "run the doctor again")]
+
+
+def check_templates(db: Store) -> Iterator[Problem]:
+    """Yield the templates that have failed since their rule was saved. Raises StoreError."""
+    remedy = "correct the template, or give the field a default, as in {{ infos.site | default('') }}"
+    for rule_id, by_part in rules.find_message_warnings(db, rule.KIND.name).items():
+        for part in sorted(by_part.keys() & {"subject", "body"}):
+            yield Problem("warning", f"rule {rule_id}", by_part[part].removesuffix("."), remedy)
 
 
 def check_readiness(db: Store, now: float) -> list[Problem]:

@@ -1,4 +1,4 @@
-/** The warnings of a saved rule: conditions that name a field which does not exist. */
+/** The warnings of a saved rule: conditions that name a field which does not exist, and parts of messages that failed. */
 import { html } from "../base/html.js";
 import { t } from "../base/text.js";
 import { say } from "../ui/toast.js";
@@ -15,5 +15,5 @@ export function reportWarnings(rule) {
 /** @param {{rule: SavedRule}} props */
 export function RuleWarnings({ rule }) {
   if (!rule?.warnings?.length) return null;
-  return html`<p class="error">${headline()}</p>${rule.warnings.map((warning) => html`<p lang="en">${warning}</p>`)}`;
+  return html`<p class="error">${t("This rule has warnings. Correct it if necessary, then save it again.")}</p>${rule.warnings.map((warning) => html`<p lang="en">${warning}</p>`)}`;
 }

@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Callable
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -15,11 +16,12 @@ from canopsis.engines.notification_sender import delivery, outbox, subscribers, 
 from canopsis.engines.notification_sender.engine import MANIFEST, NotificationSender
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.engines.notification_sender.resolving_alarms import ResolvingAlarms
-from canopsis.errors import ConfigError, DeliveryError, TransportError
+from canopsis.errors import ConfigError, DeliveryError, StoreError, TransportError
 from canopsis.notifiers.mail import MailSettings
 from canopsis.notifiers.notifier import Notifier
 from canopsis.notifiers.phones.sms import SmsSettings
 from canopsis.notifiers.webhook import WebhookSettings
+from canopsis.ops.support import deliveries
 from canopsis.ops.wait import until
 from canopsis.runtime.beat import BeatPublisher, BeatScheduler, BeatTask
 from canopsis.runtime.context import StoreContext
@@ -192,13 +194,64 @@ def test_a_notifier_exception_sets_the_state_and_reason_of_the_notification(out,
     assert out.after(1) == (opened("b") if state == "failed" else [])
 
 
-def test_a_template_error_fails_the_message_and_missing_configuration_delays_it(out):
-    out.rule("bad", body="{{ nothing }}")
+def warnings_of(out: Sending) -> list[str]:
+    return rules.get(out.db, "notification-rule", "r").get("warnings", [])
+
+
+@pytest.mark.parametrize("hosts", ["a", "abc"], ids=["alone", "in a digest"])
+def test_a_failing_template_sends_the_default_text_and_warns_until_the_rule_is_saved(out, hosts):
+    out.receiver(per_minute=1)
+    out.rule(to=["room"], subject="{{ infos.site }}")
+    for host in hosts:
+        out.put(host)
+    [subject] = out.after()
+    assert subject.startswith("CRITICAL a")
+    assert "infos.site" in "".join(warnings_of(out))
+    [problem] = deliveries.check_templates(out.db)
+    assert problem.text().startswith("rule r: subject: ")
+    out.rule(to=["room"], subject="{{ infos.site | default('no site') }}")
+    out.put("d", infos={})
+    assert out.after(61) == ["no site"]
+    assert "infos.site" not in "".join(warnings_of(out))
+
+
+@pytest.mark.parametrize(
+    ("part", "function", "error"),
+    [
+        ("links", "store.notifications.ack_links.save", StoreError("S3CRET")),
+        ("links", "store.notifications.ack_links.ensure_key", KeyError("S3CRET")),
+        ("recent changes", "store.recent_changes.is_empty", StoreError("S3CRET")),
+        ("templates", "core.rules.template.Template.render", OverflowError("S3CRET")),
+    ],
+)
+def test_a_page_goes_out_without_the_part_that_fails(out, monkeypatch, part, function, error):
+    monkeypatch.setattr(f"canopsis.{function}", Mock(side_effect=error))
+    out.restart(console_url="https://c.example.org")
+    out.receiver()
+    out.rule(to=["room"], body="{{ component }}")
+    out.put("a")
+    assert out.after() == opened("a")
+    [warning] = [warning for warning in warnings_of(out) if warning.startswith(part)]
+    assert "S3CRET" not in warning
+
+
+def test_a_notifier_that_crashes_gets_the_page_again_without_extras(out):
+    out.restart(console_url="https://c.example.org")
+    out.receiver()
+    out.rule(to=["room"])
+    out.before = Mock(side_effect=[ValueError("bad link"), None])
+    out.put("a", context={"runbooks": ["Restart"]})
+    assert out.after() == opened("a")
+    assert (out.last.link, out.last.ack_link, out.last.context.runbooks) == ("", "", ())
+    assert "ValueError" in "".join(warnings_of(out))
+
+
+def test_missing_configuration_delays_a_message(out):
     out.rule("moved", to=["room"])
-    keys = [out.put("a", to="", rule=rule) for rule in ("bad", "moved", "gone")] + [out.put("a")]
+    keys = [out.put("a", to="", rule=rule) for rule in ("moved", "gone")] + [out.put("a")]
     assert out.after() == []
-    assert [out.row(key)["state"] for key in keys] == ["failed", "failed", "waiting", "waiting"]
-    assert [out.row(key)["reason"] for key in keys[1:]] == [
+    assert [out.row(key)["state"] for key in keys] == ["failed", "waiting", "waiting"]
+    assert [out.row(key)["reason"] for key in keys] == [
         "the rule moved has no notifier of its own any more",
         "there is no active rule gone; enable it to send this notification",
         "there is no receiver room; create it, or change the rule",

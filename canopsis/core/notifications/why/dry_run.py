@@ -26,7 +26,6 @@ from canopsis.core.notifications.rule import ActiveRule, Mode
 from canopsis.core.notifications.verdicts import Stage, Verdict
 from canopsis.core.notifications.why.findings import Finding, verdict_at
 from canopsis.core.notifications.why.forecast import Scenario, forecast
-from canopsis.errors import RuleFailure
 
 _WEBHOOKS = ("webhook", "ticket-webhook")
 """The notifiers that send the subject in its fixed form for programs."""
@@ -168,14 +167,13 @@ class _DryRun:
         sent_now = [each for each in plan if each.stage == "outbox" and each.t == now]
         results.append(StageResult("outbox", bool(sent_now), sent_now))
         found = RuleDryRun(alarm_id=self.inputs.alarm.id, rule=rule.id, on=rule.on, stages=results, plan=plan)
-        try:
-            if self.ready.is_active(now):
-                message = self.ready.act.message("", self._first_alert(plan))
-                found.subject, found.body = message.subject, message.text
-                if rule.notifier in _WEBHOOKS:
-                    found.subject = message.webhook_subject or message.subject
-        except RuleFailure as error:
-            found.failure = str(error)
+        if self.ready.is_active(now):
+            message = self.ready.act.message("", self._first_alert(plan))
+            found.subject, found.body = message.subject, message.text
+            if rule.notifier in _WEBHOOKS:
+                found.subject = message.webhook_subject or message.subject
+            if message.failures:
+                found.failure = "; ".join(message.failures.values())
         return found
 
     def _run_write_back(self) -> RuleDryRun:

@@ -9,7 +9,7 @@ import pytest
 from canopsis.core.rules.notification import KIND, NotificationRule, Telling
 from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import compile_action
-from canopsis.errors import InvalidRule, RuleFailure
+from canopsis.errors import InvalidRule
 
 ALERT: dict[str, Any] = {
     "kind": "opened",
@@ -43,8 +43,14 @@ def test_templates_can_use_alert_and_entity_fields():
     body = "{{ ack.author }} {{ state_name }} {{ output|tojson }}"
     message = compile_rule(subject="{{ rule }}\n{{ infos.owner }}", body=body).message("n1", ALERT)
     assert (message.subject, message.text) == ("r dba", 'ann critical "a \\"quote\\""')
-    with pytest.raises(RuleFailure, match="undefined value"):
-        compile_rule(body="{{ nothing }}").message("n1", ALERT)
+
+
+def test_the_default_wording_replaces_only_the_template_that_fails():
+    default = compile_rule().message("n1", ALERT)
+    message = compile_rule(subject="{{ infos.site }}", body="own").message("n1", ALERT)
+    assert (message.subject, message.body, list(message.failures)) == (default.subject, "own", ["subject"])
+    message = compile_rule(subject="own", body="{{ output + 1 }}").message("n1", ALERT)
+    assert (message.subject, message.body, list(message.failures)) == ("own", None, ["body"])
 
 
 @pytest.mark.parametrize(
