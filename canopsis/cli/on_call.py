@@ -31,6 +31,8 @@ canopsis on-call now --at 'saturday 03:00'
 canopsis on-call shifts ops --for 8w
 canopsis on-call override ops bob --from 18:00 --until 09:00
 canopsis on-call away alice --from 'monday 09:00' --for 2w
+canopsis on-call absences
+canopsis on-call back alice
 canopsis on-call readiness
 canopsis on-call replace alice --with bob
 canopsis on-call overrides ops
@@ -62,7 +64,7 @@ def _parse(argv: Sequence[str]) -> argparse.Namespace:
     parsers = {name: verbs.add_parser(name, help=summary, description=summary) for name, (_, summary) in _VERBS.items()}
     for name in ("shifts", "override", "overrides", "remove", "import"):
         parsers[name].add_argument("rota", metavar="ROTA")
-    for name in ("now", "shifts", "override", "overrides", "import", "away"):
+    for name in ("now", "shifts", "override", "overrides", "import", "away", "absences"):
         parsers[name].add_argument("--zone", help="the time zone, such as Europe/Paris (default: this machine's)")
         parsers[name].add_argument("--json", action="store_true", help="print JSON")
     for name in ("override", "import"):
@@ -81,6 +83,9 @@ def _parse(argv: Sequence[str]) -> argparse.Namespace:
     parsers["override"].add_argument("contact", metavar="CONTACT", help="who stands in")
     parsers["remove"].add_argument(
         "id", metavar="ID", help="the id of an override, or 'imported' for all imported overrides"
+    )
+    parsers["back"].add_argument(
+        "id", metavar="CONTACT_OR_ID", help="a contact who is away now, or the id of an absence"
     )
     return parse.parse_args(argv)
 
@@ -182,14 +187,43 @@ def _add_absence(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     start, stop = (datetime.fromtimestamp(each or 0, zone).isoformat() for each in _period(args, zone))
     body = {name: getattr(args, name) for name in ("contact", "replacement", "dry_run")}
     found = _request(api, "POST", f"{PREFIX}/absences", body | {"start": start, "stop": stop})["data"]
-    nobody = f"{_NOBODY}: {args.contact} stays second on call"
+    nobody = f"{_NOBODY}: there is no second on call"
     rows = [
         (each["rota"], each["place"], times.format_period(each["start"], each["stop"], zone), each["name"] or nobody)
         for each in found
     ]
     _show(args, found, ("ROTA", "PLACE", "WHEN", "STANDS IN"), rows, f"{args.contact} has no shift in this period")
-    if args.dry_run and not args.json:
-        print_line("nothing is saved")
+    if not args.json:
+        print_line("nothing is saved" if args.dry_run else "the absence is saved")
+    return DONE
+
+
+def _list_absences(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
+    absences = _request(api, "GET", f"{PREFIX}/absences")["data"]
+    rows = [
+        (
+            absence["id"],
+            absence["name"],
+            times.format_period(absence["start"], absence["stop"], zone),
+            absence["replacement_name"] or "the next in each rota",
+            ", ".join(absence["rotas"] or ["all"]),
+        )
+        for absence in absences
+    ]
+    return _show(args, absences, ("ID", "CONTACT", "WHEN", "STANDS IN", "ROTAS"), rows, "there are no absences")
+
+
+def _remove_absence(api: Api, args: argparse.Namespace, _zone: ZoneInfo) -> int:
+    absence_ids = [
+        absence["id"]
+        for absence in _request(api, "GET", f"{PREFIX}/absences")["data"]
+        if absence["id"] == args.id or (absence["contact"] == args.id and absence["start"] <= time.time())
+    ]
+    if not absence_ids:
+        raise InputError("CONTACT_OR_ID", args.id, "a contact who is away now, or an id from canopsis on-call absences")
+    for absence_id in absence_ids:
+        _request(api, "DELETE", f"{PREFIX}/absences/{absence_id}")
+        print_line(f"{absence_id}: removed")
     return DONE
 
 
@@ -312,7 +346,9 @@ _VERBS: dict[str, tuple[Verb, str]] = {
     "override": (_override, "let a contact stand in for a time"),
     "overrides": (_overrides, "list the overrides that have not ended"),
     "remove": (_remove, "remove an override; one that is running ends now"),
-    "away": (_add_absence, "add the overrides for somebody who is away, in all their rotas"),
+    "away": (_add_absence, "store that somebody is away, so that rotas skip them"),
+    "absences": (_list_absences, "list the absences that have not ended"),
+    "back": (_remove_absence, "remove an absence; one that is running ends now"),
     "replace": (_replace_contact, "list what names a contact, or replace the contact there"),
     "readiness": (_check_readiness, "list the coming gaps, and the people on call without a working channel"),
     "import": (_import, "replace the imported overrides with the shifts of an iCalendar file"),

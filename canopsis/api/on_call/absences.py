@@ -1,33 +1,48 @@
-"""Adds the overrides for somebody who is away, in all the rotas that the caller may change."""
+"""Adds, lists and removes absences."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from functools import partial
+from datetime import UTC, datetime
+from hashlib import blake2b
 from typing import Annotated
 
 import msgspec
 from flask import Response
-from msgspec import Meta
+from msgspec import Meta, structs
 
 from canopsis.api.http.call import Call
-from canopsis.api.http.responses import many
+from canopsis.api.http.crud import Deleted
+from canopsis.api.http.responses import many, one
 from canopsis.api.notifications.references import demand_stored
-from canopsis.api.on_call.rotas import change_overrides, demand_contact, list_rotas, names_of, own_contact_id
-from canopsis.api.on_call.team_scope import demand_own_person
+from canopsis.api.on_call.rotas import (
+    demand_contact,
+    list_own_rotas,
+    names_of,
+    own_contact_id,
+)
+from canopsis.api.on_call.team_scope import (
+    demand_own_person,
+    find_own_people,
+    find_own_rota_ids,
+    is_own_rota,
+    read_attendance,
+)
+from canopsis.core.notifications.wording import format_time
 from canopsis.core.on_call import contact
-from canopsis.core.on_call.absences import Cover, plan_covers
-from canopsis.core.on_call.overrides import prune_overrides
+from canopsis.core.on_call.absences import Absence
+from canopsis.core.on_call.covers import Cover, list_covers
+from canopsis.core.on_call.overrides import RETENTION
 from canopsis.core.on_call.rota import Override
-from canopsis.core.rules.rule import Time
-from canopsis.core.schedules.schedule import Period
-from canopsis.errors import InputError
-from canopsis.store import inactive_contacts
+from canopsis.core.rules.rule import Time, document_of
+from canopsis.core.schedules.zones import zone_of
+from canopsis.errors import InputError, RequestError
+from canopsis.store.absences import ABSENCES
 
 _MAX_DAYS = 731
+_MAX_PER_CONTACT = 200
 
 
-class Absence(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
+class NewAbsence(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     """A period in which a contact cannot be on call."""
 
     contact: Annotated[str, Meta(description="The contact who is away; empty: yours.", max_length=64)] = ""
@@ -37,48 +52,150 @@ class Absence(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
     dry_run: Annotated[bool, Meta(description="Only show what would happen.")] = False
 
 
+class ShownAbsence(msgspec.Struct, kw_only=True):
+    """A stored absence. Times are seconds since the epoch."""
+
+    id: str
+    contact: str
+    name: str
+    start: float
+    stop: float
+    replacement: Annotated[str, Meta(description="Who stands in; empty: the next in each rota.")]
+    replacement_name: str
+    rotas: Annotated[list[str] | None, Meta(description="The rotas that it applies to; null: all.")]
+    by: str
+
+
 def add_absence(call: Call) -> Response:
-    sent: Absence = call.body
-    absent = sent.contact or own_contact_id(call)
-    period = _period_of(sent, call.now)
-    demand_own_person(call, absent, "contact")
-    demand_stored(call, (contact.KIND.name, absent), "contact", absent)
-    inactive = call.ask(inactive_contacts.find_ids)
+    new, attendance = _build_absence(call, call.body), read_attendance(call)
+    demand_own_person(call, new.contact, "contact")
+    demand_stored(call, (contact.KIND.name, new.contact), "contact", new.contact)
+    if new.replacement:
+        _check_replacement(call, new)
+    count = sum(absence.contact == new.contact for absence in _find_visible(call))
+    if count >= _MAX_PER_CONTACT:
+        raise InputError.over_limit("absences", count + 1, f"at most {_MAX_PER_CONTACT} for a contact: remove some")
 
     covers: list[Cover] = []
-    planned: dict[str, list[Override]] = {}
-    for rota in list_rotas(call, absent):
-        if sent.replacement:
-            demand_contact(call, rota.id, sent.replacement, "replacement")
-            if sent.replacement in (absent, *inactive):
-                raise InputError("replacement", sent.replacement, "another contact, whose user is enabled")
-        of_rota = plan_covers(rota, absent, period, stand_in=sent.replacement, inactive=inactive)
-        if any(each.place == 1 and not each.contact for each in of_rota):
-            problem = f"the rota {rota.id} has nobody else"
+    for rota in list_own_rotas(call):
+        if new.contact not in attendance.apply(rota).contacts():
+            continue
+        if new.replacement:
+            demand_contact(call, rota.id, new.replacement, "replacement")
+        covers += list_covers(rota, new, attendance)
+        if gap := next((cover for cover in covers if cover.place == 1 and not cover.contact), None):
+            problem = f"the rota {rota.id} has nobody else from {format_time(gap.start, zone_of(rota.timezone))}"
             raise InputError("replacement", "", "a contact", problem=problem, advice="Choose who stands in")
-        covers += of_rota
-        if overrides := [each.as_override(call.user) for each in of_rota if each.contact]:
-            # This rejects too many overrides before any rota is changed.
-            prune_overrides(_append(overrides, rota.overrides), call.now)
-            planned[rota.id] = overrides
 
-    names = names_of(call, (each.contact for each in covers))
+    names = names_of(call, (cover.contact for cover in covers))
     for cover in covers:
         cover.name = names.get(cover.contact, cover.contact)
-    if not sent.dry_run:
-        for rota_id, overrides in planned.items():
-            change_overrides(call, rota_id, partial(_append, overrides))
-        call.changes.update(before=None, after={"contact": absent, "covers": msgspec.to_builtins(covers)})
+    if not call.body.dry_run:
+        if expired := [old.id for old in attendance.absences if old.stop.timestamp() < call.now - RETENTION]:
+            call.ask(ABSENCES.delete_all, expired)
+        call.ask(ABSENCES.put, new, call.user, None)
+        call.changes.update(before=None, after=document_of(new) | {"covers": msgspec.to_builtins(covers)})
     return many(covers)
 
 
-def _append(new: Sequence[Override], stored: list[Override]) -> list[Override]:
-    return [*stored, *new]
+def list_absences(call: Call) -> Response:
+    visible = sorted(_find_visible(call), key=lambda absence: (absence.start, absence.contact))
+    names = names_of(call, (person for absence in visible for person in (absence.contact, absence.replacement)))
+    own_people, shown = find_own_people(call), []
+    for absence in visible:
+        replacement = absence.replacement if own_people is None or absence.replacement in own_people else ""
+        shown.append(
+            ShownAbsence(
+                id=absence.id,
+                contact=absence.contact,
+                name=names.get(absence.contact, absence.contact),
+                start=absence.start.timestamp(),
+                stop=absence.stop.timestamp(),
+                replacement=replacement,
+                replacement_name=names.get(replacement, replacement),
+                rotas=absence.rotas and [rota_id for rota_id in absence.rotas if is_own_rota(call, rota_id)],
+                by=absence.by,
+            )
+        )
+    return many(shown)
 
 
-def _period_of(sent: Absence, now: float) -> Period:
-    start = int(max(sent.start.timestamp(), now) if sent.start else now)
+def remove_absence(call: Call) -> Response:
+    absence_id = call.path["absence_id"]
+    absence = next((absence for absence in _find_visible(call) if absence.id == absence_id), None)
+    if absence is None:
+        detail = f"There is no absence {absence_id}, or it has ended. List the absences again."
+        raise RequestError(404, detail, {"field": "absence_id", "value": absence_id})
+    own_rotas = find_own_rota_ids(call)
+    if own_rotas is not None and (absence.rotas is None or not own_rotas.issuperset(absence.rotas)):
+        raise RequestError(403, "This absence also applies to the rotas of other teams. Ask an admin to remove it.")
+
+    now, ended = datetime.fromtimestamp(int(call.now), UTC), None
+    if absence.start < now:
+        # The part that has passed stays, as a record of who was on call.
+        ended = call.ask(ABSENCES.put, structs.replace(absence, stop=now), call.user, None)
+    else:
+        call.ask(ABSENCES.delete, absence.id, None)
+    call.changes.update(before=document_of(absence), after=ended)
+    return one(Deleted(absence.id))
+
+
+def replace_stand_in(call: Call, old: str, new: str) -> None:
+    """Let the contact ``new`` stand in wherever ``old`` was chosen to. Raises StoreError."""
+    for absence in _find_visible(call):
+        if absence.replacement == old:
+            call.ask(ABSENCES.put, structs.replace(absence, replacement=new), call.user, None)
+
+
+def demand_present(call: Call, rota_id: str, override: Override) -> None:
+    """Raise InputError if the contact of an override is away during it."""
+    for absence in _find_visible(call):
+        overlaps = absence.start < override.stop and override.start < absence.stop
+        if overlaps and absence.contact == override.contact and absence.applies_to(rota_id):
+            raise _away_error("contact", absence)
+
+
+def _check_replacement(call: Call, new: Absence) -> None:
+    demand_own_person(call, new.replacement, "replacement")
+    demand_stored(call, (contact.KIND.name, new.replacement), "replacement", new.replacement)
+    if new.replacement == new.contact or new.replacement not in read_attendance(call).active_contacts:
+        raise InputError("replacement", new.replacement, "another contact, whose user is enabled")
+    for absence in _find_visible(call):
+        lasts_throughout = absence.start <= new.start and new.stop <= absence.stop
+        if lasts_throughout and absence.contact == new.replacement:
+            raise _away_error("replacement", absence)
+
+
+def _away_error(field: str, absence: Absence) -> InputError:
+    start, stop = (format_time(moment.timestamp(), None) for moment in (absence.start, absence.stop))
+    problem, advice = f"{{value}} is away from {start} to {stop}", "Choose somebody else, or remove the absence"
+    return InputError(field, absence.contact, "a contact who is not away", problem=problem, advice=advice)
+
+
+def _find_visible(call: Call) -> list[Absence]:
+    """Return the running and coming absences in the caller's scope."""
+    coming = [absence for absence in read_attendance(call).absences if absence.stop.timestamp() > call.now]
+    rota_ids, people = find_own_rota_ids(call), find_own_people(call)
+    if rota_ids is None or people is None:
+        return coming
+    return [absence for absence in coming if absence.contact in people and any(map(absence.applies_to, rota_ids))]
+
+
+def _build_absence(call: Call, sent: NewAbsence) -> Absence:
+    start = int(max(sent.start.timestamp(), call.now) if sent.start else call.now)
     stop = int(sent.stop.timestamp())
-    if not start < stop <= now + _MAX_DAYS * 86_400:
+    if not start < stop <= call.now + _MAX_DAYS * 86_400:
         raise InputError("stop", sent.stop.isoformat(), f"a time after start, within the next {_MAX_DAYS} days")
-    return Period(start, stop)
+    absent, own_rotas = sent.contact or own_contact_id(call), find_own_rota_ids(call)
+    rotas = None if own_rotas is None else sorted(own_rotas)
+    return Absence(
+        # Sending the same period again replaces the absence.
+        id=blake2b(msgspec.json.encode([absent, start, stop, rotas]), digest_size=6).hexdigest(),
+        contact=absent,
+        start=datetime.fromtimestamp(start, UTC),
+        stop=datetime.fromtimestamp(stop, UTC),
+        replacement=sent.replacement,
+        rotas=rotas,
+        by=call.user,
+        added=call.now,
+    )

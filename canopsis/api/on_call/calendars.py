@@ -19,6 +19,7 @@ from canopsis.api.on_call.rotas import (
     list_rotas,
     names_of,
     rota_of,
+    rota_with_absences,
 )
 from canopsis.api.on_call.team_scope import demand_own_person
 from canopsis.api.rules.crud import stored_rule
@@ -56,7 +57,7 @@ def export(call: Call) -> Response:
     """Return the shifts of a rota or a contact as iCalendar. Raises InputError, RequestError (404), StoreError."""
     query: ShiftExportQuery = call.query
     if query.rota and not query.contact:
-        found = rota_of(find(call, query.rota))
+        found = rota_with_absences(call, find(call, query.rota))
         return calendar(calendar_export.of_rota(found, names_of(call, found.contacts()), call.now), query.rota)
     if query.rota or not query.contact:
         problem = "exactly one calendar must be chosen"

@@ -10,6 +10,7 @@ from msgspec import Meta
 from canopsis.api.config_as_code.sections import sections
 from canopsis.api.http.call import Call
 from canopsis.api.notifications.references import demand_stored, find_referrers
+from canopsis.api.on_call.absences import replace_stand_in
 from canopsis.api.rules.crud import parse_storable_rule
 from canopsis.core.on_call.contact import KIND
 from canopsis.core.on_call.inactive import Dependent
@@ -55,4 +56,5 @@ def replace_everywhere(call: Call, old: str, new: str) -> list[Dependent]:
             raise RequestError(409, f"The {crud.thing.noun} {found['id']} has just changed. Retry to replace the rest.")
         call.changes["before"].append(found)
         call.changes["after"].append(stored)
+    replace_stand_in(call, old, new)
     return references

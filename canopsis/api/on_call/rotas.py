@@ -10,7 +10,13 @@ from msgspec import structs
 
 from canopsis.api.http.call import Call
 from canopsis.api.notifications.references import demand_known, demand_no_cycle, demand_stored, demand_unused
-from canopsis.api.on_call.team_scope import demand_own_person, demand_own_rota, find_own_people, is_own_rota
+from canopsis.api.on_call.team_scope import (
+    demand_own_person,
+    demand_own_rota,
+    find_own_people,
+    is_own_rota,
+    read_attendance,
+)
 from canopsis.api.rules.crud import crud_of, stored_rule, stored_rules
 from canopsis.core.notifications import receiver
 from canopsis.core.notifications.shift_notices import QUIET_NOTIFIERS
@@ -121,15 +127,24 @@ def rota_of(stored: Document) -> Rota:
     return parse(Rota, rules.without_metadata(stored))
 
 
+def rota_with_absences(call: Call, stored: Document) -> Rota:
+    return read_attendance(call).apply(rota_of(stored))
+
+
 def find(call: Call, rota_id: str) -> Document:
     """Return a stored rota. Raises RequestError (404), StoreError."""
     return ROTAS.thing.find(replace(call, path={ROTAS.thing.segment: rota_id}))
 
 
-def list_rotas(call: Call, contact_id: str) -> list[Rota]:
-    """Return the rotas in the caller's scope that name a contact. Raises StoreError."""
+def list_own_rotas(call: Call) -> list[Rota]:
+    """Return the rotas in the caller's scope, as they are stored. Raises StoreError."""
     rotas = parse_usable(KIND, stored_rules(call, KIND.name)[KIND.name])
-    return [each for key, each in rotas if contact_id in each.contacts() and is_own_rota(call, key)]
+    return [rota for rota_id, rota in rotas if is_own_rota(call, rota_id)]
+
+
+def list_rotas(call: Call, contact_id: str) -> list[Rota]:
+    """Return the rotas in the caller's scope that can put a contact on call, with absences. Raises StoreError."""
+    return [rota for rota in map(read_attendance(call).apply, list_own_rotas(call)) if contact_id in rota.contacts()]
 
 
 def list_people(call: Call) -> list[contact.Contact]:

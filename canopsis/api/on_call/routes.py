@@ -24,13 +24,14 @@ from canopsis.api.on_call.rotas import (
     names_of,
     own_contact_id,
     rota_of,
+    rota_with_absences,
 )
 from canopsis.api.on_call.team_scope import demand_own_rota, find_own_rota_ids
 from canopsis.api.rules.crud import MAX_RULE_BYTES
 from canopsis.core.notifications import readiness
 from canopsis.core.on_call import overrides, shifts
-from canopsis.core.on_call.absences import Cover
 from canopsis.core.on_call.calendar_import import EventImportResult
+from canopsis.core.on_call.covers import Cover
 from canopsis.core.on_call.duty import Duty, Person, duty_of
 from canopsis.core.on_call.inactive import InactiveContact
 from canopsis.core.on_call.rota import OnCallPosition, Override
@@ -102,7 +103,7 @@ class ShownOverride(Override, kw_only=True, frozen=True):
 def list_on_call(call: Call) -> Response:
     at = _time(call, call.query.at, "at")
     page = call.ask(ROTAS.listing, call.query)
-    rotas = [rota_of(each) for each in page.data if "unusable" not in each]
+    rotas = [rota_with_absences(call, each) for each in page.data if "unusable" not in each]
     names = names_of(call, (name for each in rotas for name in each.contacts(at)))
     inactive = call.ask(inactive_contacts.find_ids) if rotas else ()
     return page_of(page, [duty_of(each, at, names, inactive=inactive) for each in rotas])
@@ -138,13 +139,27 @@ def check_readiness(call: Call) -> Response:
 
 resource.post(
     "/absences",
-    "Add the overrides that cover the shifts of somebody who is away.",
+    "Store that somebody is away, so that rotas skip them.",
     role="operator",
     bounded=True,
-    body=body_of(absences.Absence),
+    body=body_of(absences.NewAbsence),
     answer=Cover,
-    answers={200: "The shifts, and who takes each."} | _CONFLICT,
+    answers={200: "The shifts, and who takes each."},
 )(absences.add_absence)
+
+resource.get("/absences", "List the absences that have not ended.", answer=absences.ShownAbsence, bounded=True)(
+    absences.list_absences
+)
+
+resource.delete(
+    "/absences/<absence_id>",
+    "Remove an absence; one that is running ends now.",
+    role="operator",
+    segments={"absence_id": "Id of the absence."},
+    bounded=True,
+    answer=Deleted,
+    answers={404: "There is no such absence, or it has ended."},
+)(absences.remove_absence)
 
 
 @resource.get(f"{_PATH}/shifts", "List the shifts and gaps of a rota.", query=ShiftQuery, answer=NamedShift, **_OF_ROTA)
@@ -156,7 +171,7 @@ def list_shifts(call: Call) -> Response:
         allowed = "a time after from, at most 366 days later"
         advice = "Choose a time within 366 days after 'from'"
         raise InputError("to", until, allowed, problem="{value} is out of range", advice=advice)
-    rota = rota_of(ROTAS.thing.find(call))
+    rota = rota_with_absences(call, ROTAS.thing.find(call))
     found, names = list(islice(shifts.between(rota, since, until), query.limit + 1)), names_of(call, rota.contacts())
     data = [
         NamedShift(each.start, each.stop, each.contacts, each.reason, [names.get(one, one) for one in each.contacts])
@@ -197,6 +212,7 @@ def add_override(call: Call) -> Response:
     new.check()
     if stop.timestamp() <= call.now:
         raise InputError("stop", stop.isoformat(), "a time in the future", problem="{value} is in the past")
+    absences.demand_present(call, rota_id, new)
     change_overrides(call, rota_id, lambda before: overrides.append_override(before, new))
     return one(_show_override(new), status=201)
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from canopsis.api.http.call import Call
 from canopsis.core.on_call import rota
+from canopsis.core.on_call.absences import Attendance
 from canopsis.core.on_call.team import Team
 from canopsis.errors import RequestError
-from canopsis.store import rules, team_rotas
+from canopsis.store import absences, rules, team_rotas
 from canopsis.store.live_rules import parse_usable
 
 
@@ -16,6 +17,14 @@ def _find_teams(call: Call) -> list[Team]:
     if call.scope is not None and call.scope not in by_scope:
         by_scope[call.scope] = call.ask(team_rotas.find_teams, call.scope)
     return list(by_scope.get(call.scope, ()))
+
+
+def read_attendance(call: Call) -> Attendance:
+    """Return the site's absences, which are read once for each request. Raises StoreError."""
+    if "attendance" not in call.cache:
+        call.cache["attendance"] = call.ask(absences.read_attendance)
+    attendance: Attendance = call.cache["attendance"]
+    return attendance
 
 
 def find_own_rota_ids(call: Call) -> set[str] | None:
@@ -43,7 +52,7 @@ def find_own_people(call: Call) -> set[str] | None:
     stored = call.ask(rules.get_all, rota.KIND.name, rota_ids).values()
     rotas = parse_usable(rota.KIND, [rules.without_metadata(each) for each in stored])
     in_teams = {name for each in _find_teams(call) for name in (*each.members, each.manager) if name}
-    return in_teams.union(*(each.contacts(call.now) for _, each in rotas))
+    return in_teams.union(*(read_attendance(call).apply(each).contacts(call.now) for _, each in rotas))
 
 
 def demand_own_person(call: Call, contact_id: str, field: str) -> None:

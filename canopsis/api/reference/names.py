@@ -265,6 +265,7 @@ SCHEMA_NAMES = {
     "Several": "PUT /api/v1/roles body",
     "Shift": "Duty.gap",
     "ShiftImport": "POST /api/v1/on-call-calendar body",
+    "ShownAbsence": "GET /api/v1/absences",
     "ShownContact": "GET /api/v1/contacts",
     "ShownDelayRule": "GET /api/v1/delay-rules",
     "ShownFacts": "Entity.inherited",

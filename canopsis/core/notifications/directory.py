@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from canopsis.core.notifications import notification_settings, receiver
 from canopsis.core.notifications.verdicts import Verdict
-from canopsis.core.on_call import contact, rota, shifts, team
+from canopsis.core.on_call import absences, contact, rota, shifts, team
 from canopsis.core.on_call.addresses import Address, address_of
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
@@ -19,7 +19,7 @@ from canopsis.core.on_call.shifts import Shift
 from canopsis.core.on_call.team import Team
 from canopsis.core.push import push_contact_id
 
-KINDS = (receiver.KIND, contact.KIND, rota.KIND, team.KIND, notification_settings.KIND)
+KINDS = (receiver.KIND, contact.KIND, rota.KIND, team.KIND, absences.KIND, notification_settings.KIND)
 """The kinds of configuration objects that are needed to resolve recipients."""
 
 SHIFT_LOOKAHEAD = 7 * 86_400.0
@@ -135,10 +135,12 @@ class Directory:
         """Build the directory from the stored receivers, contacts, rotas, teams and settings, keyed by kind and id."""
         receivers = by_kind[receiver.KIND.name]
         settings = by_kind[notification_settings.KIND.name].get(notification_settings.DEFAULT)
+        active_contacts = by_kind[contact.KIND.name].keys() - inactive
+        attendance = absences.Attendance.of(by_kind.get(absences.KIND.name, {}).values(), active_contacts)
         return cls(
             receivers=receivers,
             contacts=by_kind[contact.KIND.name],
-            rotas=by_kind[rota.KIND.name],
+            rotas={name: attendance.apply(stored) for name, stored in by_kind[rota.KIND.name].items()},
             teams=by_kind.get(team.KIND.name, {}),
             fallback=() if settings is None else settings.fallback,
             tracking={name for name, each in receivers.items() if each.notifier in tracking_notifiers},

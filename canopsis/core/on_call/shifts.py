@@ -1,4 +1,4 @@
-"""Computes the shifts of a rota from its turns, hours and overrides.
+"""Computes the shifts of a rota from its turns, hours, overrides and absences.
 
 Handovers keep their local time. If daylight saving repeats or skips that time, the earliest moment applies.
 """
@@ -15,6 +15,7 @@ import msgspec
 from msgspec import Meta
 
 from canopsis.core.budget import spend
+from canopsis.core.on_call.absences import RotaWithAbsences
 from canopsis.core.on_call.rota import Override, Rota
 from canopsis.core.on_call.turns import turn_at
 from canopsis.core.schedules.holidays import list_covered_periods
@@ -38,8 +39,7 @@ class Shift(msgspec.Struct, frozen=True):
 
 def on_call(rota: Rota, now: float) -> list[str]:
     """Return the ids of the contacts on call at ``now``, in escalation order. The list is empty if nobody is."""
-    current = [each for each in rota.overrides if each.start.timestamp() <= now < each.stop.timestamp()]
-    return _apply_overrides(_regular_shift(rota, now).contacts, current)
+    return next(_pieces(rota, now, now + 1)).contacts
 
 
 def between(rota: Rota, since: float, until: float) -> Iterator[Shift]:
@@ -57,8 +57,22 @@ def _pieces(rota: Rota, now: float, until: float) -> Iterator[Shift]:
             turn = _regular_shift(rota, now)
             contacts = _apply_overrides(turn.contacts, overrides)
             end = min(turn.stop, stop)
-            yield Shift(now, end, contacts, turn.reason if contacts == turn.contacts else "override")
-            now = end
+            piece = Shift(now, end, contacts, turn.reason if contacts == turn.contacts else "override")
+            if isinstance(rota, RotaWithAbsences):
+                piece = _apply_absences(rota, piece)
+            yield piece
+            now = piece.stop
+
+
+def _apply_absences(rota: RotaWithAbsences, shift: Shift) -> Shift:
+    """Return a shift without those who are away at its start. It ends when the next absence begins or ends."""
+    spend(2 * len(rota.absences))
+    edges = (moment.timestamp() for absence in rota.absences for moment in (absence.start, absence.stop))
+    stop = min((edge for edge in edges if shift.start < edge < shift.stop), default=shift.stop)
+    contacts, reason = rota.without_absent(shift.contacts, shift.start), shift.reason
+    if contacts[:1] != shift.contacts[:1]:
+        reason = "override" if contacts else "gap"
+    return Shift(shift.start, stop, contacts, reason)
 
 
 def _override_intervals(

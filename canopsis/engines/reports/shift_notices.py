@@ -43,6 +43,7 @@ class ShiftNotices:
     def __init__(self, failed: FailedItems) -> None:
         self._failed = failed
         self._declared: Mapping[str, Mapping[str, Any]] = {}
+        self._directory = Directory(receivers=(), contacts={}, rotas={})
         self._shifts: dict[str, list[PrimaryShift]] = {}
         self._cached_at = 0.0
         self._finished_minute: float | None = None
@@ -51,6 +52,7 @@ class ShiftNotices:
     def step(self, declared: Mapping[str, Mapping[str, Any]], now: float, ctx: Context) -> Effects | None:
         """Return the writes that queue the due notices and then update the records, or None. Raises StoreError."""
         if declared is not self._declared or not 0 <= now - self._cached_at < _CACHE_SECONDS:
+            self._directory = Directory.of(declared, inactive=ctx.ask(inactive_contacts.find_ids))
             self._declared, self._shifts, self._cached_at = declared, {}, now
             self._finished_minute, self._is_unused = None, False
         if self._is_unused or self._finished_minute == now // 60:
@@ -73,13 +75,13 @@ class ShiftNotices:
             # Only a run that finds nothing to do finishes the minute, because the writes of another run may fail.
             self._finished_minute, self._is_unused = now // 60, not checks
             return None
-        entries = self._build_outbox_entries(decisions, now, ctx)
+        entries = self._build_outbox_entries(decisions, now)
         write = {notifications.COLLECTION: entries} if entries else {}
         return Effects(write=write, afterwards={shift_notices.COLLECTION: updates})
 
     @property
     def _rotas(self) -> Mapping[str, Rota]:
-        return self._declared["rota"]
+        return self._directory.rotas
 
     def _list_coming_shifts(self, rota: Rota, now: float) -> list[PrimaryShift]:
         if rota.id not in self._shifts:
@@ -109,11 +111,10 @@ class ShiftNotices:
         )
         return None if record == known else _Decision(record, notices, [f"contact:{person.id}"])
 
-    def _build_outbox_entries(self, decisions: Mapping[str, _Decision], now: float, ctx: Context) -> list[Operation]:
-        directory = Directory.of(self._declared, inactive=ctx.ask(inactive_contacts.find_ids))
+    def _build_outbox_entries(self, decisions: Mapping[str, _Decision], now: float) -> list[Operation]:
         entries: list[Operation] = []
         for owner, decision in decisions.items():
-            destinations = find_quiet_destinations(decision.addresses, directory, self._declared["receiver"], now)
+            destinations = find_quiet_destinations(decision.addresses, self._directory, self._declared["receiver"], now)
             entries += [
                 shift_notices.build_outbox_entry(owner, notice, destination=name, notifier=notifier, now=now)
                 for notice in decision.notices

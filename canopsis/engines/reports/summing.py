@@ -20,6 +20,7 @@ from canopsis.core.schedules.schedule import Period
 from canopsis.core.schedules.zones import local
 from canopsis.runtime.contract import Context, Effects
 from canopsis.runtime.failed_items import FailedItems
+from canopsis.store import absences
 from canopsis.store.coordination import leases
 from canopsis.store.live_rules import LiveDeclared
 from canopsis.store.mongo.operations import Document
@@ -122,7 +123,10 @@ class Summing:
             receivers=declared[receiver.KIND.name],
             settings=settings,
         )
-        if (on_call := sum_on_call(declared[rota.KIND.name].values(), span)).people:
+        rotas = list(declared[rota.KIND.name].values())
+        if rotas:
+            rotas = list(map(ctx.ask(absences.read_attendance).apply, rotas))
+        if (on_call := sum_on_call(rotas, span)).people:
             found[ON_CALL] = on_call
         return found
 

@@ -53,7 +53,7 @@ def select_needed(documents: Documents) -> dict[str, list[dict[str, Any]]]:
         kinds = {INACTIVE, *(kind.name for kind in KINDS)}
         addresses.update(text for person in documents[contact.KIND.name] for text in person.get("to", ()))
     return {
-        kind: [dict(each) for each in documents[kind] if kind != receiver_kind or each.get("id") in addresses]
+        kind: [dict(each) for each in documents.get(kind, ()) if kind != receiver_kind or each.get("id") in addresses]
         for kind in sorted(kinds)
     }
 

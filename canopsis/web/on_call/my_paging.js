@@ -11,7 +11,7 @@ import { Moment, State } from "../ui/format.js";
 import { Loading } from "../ui/placeholder.js";
 import { complain, say } from "../ui/toast.js";
 import { ensurePushChannel, Ladder, OWN_CONTACT } from "./ladder.js";
-import { AwayButton, Reminders } from "./own_shifts.js";
+import { Absences, AwayButton, Reminders } from "./own_shifts.js";
 
 /** @typedef {Record<string, any>} Item */
 /** @typedef {{rota: string, place: number, start: number, stop: number | null, is_running: boolean}} Shift */
@@ -61,6 +61,7 @@ function Cards({ own, shifts, devices, reload }) {
       <${Ladder} own=${own} hasDevice=${Boolean(devices?.length)} reload=${reload} />
       ${devices && html`<${Devices} devices=${devices} onAdded=${() => ensurePushChannel(own)} reload=${reload} />`}
       <${Shifts} title=${t("My next shifts")} shifts=${coming} empty=${t("No shift begins in the next 60 days.")}>
+        <${Absences} contact=${own.contact.id} revision=${shifts} done=${reload} />
         <footer><${AwayButton} done=${reload} /><${Reminders} contact=${own.contact} done=${reload} /></footer><//>
     </div></div>`;
 }

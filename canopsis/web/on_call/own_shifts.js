@@ -1,12 +1,12 @@
 /** What people arrange for their own shifts: absences and reminders. */
-import { call, post } from "../base/api.js";
+import { call, get, post } from "../base/api.js";
 import { operation } from "../base/document.js";
-import { html } from "../base/html.js";
-import { optionalItems } from "../base/loading.js";
+import { html, useEffect, useState } from "../base/html.js";
+import { mayRead, optionalItems } from "../base/loading.js";
 import { may } from "../base/me.js";
 import { t } from "../base/text.js";
 import { inWords } from "../maintenance/days.js";
-import { ask } from "../ui/dialog.js";
+import { ask, confirm } from "../ui/dialog.js";
 import { complain, say } from "../ui/toast.js";
 import { PEOPLE, personField } from "./directory.js";
 
@@ -36,8 +36,8 @@ async function askForAbsence(done) {
     return data.length ? html`<ul>${data.map(coverInWords)}</ul>` : html`<p>${t("There is no shift in this period.")}</p>`;
   };
   const save = async (/** @type {Item} */ given) => {
-    const { data } = await post(ABSENCES, given);
-    say({ text: t("Overrides added: {count}", { count: data.filter((/** @type {Item} */ cover) => cover.contact).length }) });
+    await post(ABSENCES, given);
+    say({ text: t("The absence is saved.") });
     done?.();
   };
   ask(t("I am away"), { properties, required: ["stop"] }, save, { effect: preview, button: t("Save") });
@@ -46,8 +46,32 @@ async function askForAbsence(done) {
 /** @param {Cover} cover */
 function coverInWords({ rota, place, start, stop, name }) {
   const who = place === 1 ? name : t("second: {name}", { name });
-  return html`<li>${name ? html`<b>${who}</b>` : html`<b class="error">${t("Still second on call: nobody else is available")}</b>`}
+  return html`<li>${name ? html`<b>${who}</b>` : html`<b class="error">${t("No second on call: nobody else is available")}</b>`}
     <p>${rota} · ${inWords({ start, stop })}</p></li>`;
+}
+
+/** @param {{contact?: string, revision: unknown, done: () => void}} props it loads again whenever `revision` changes */
+export function Absences({ contact, revision, done }) {
+  const [absences, setAbsences] = useState(/** @type {Item[]} */ ([]));
+  useEffect(() => {
+    if (!mayRead(ABSENCES)) return;
+    const request = new AbortController();
+    get(ABSENCES, {}, request.signal).then(
+      (page) => setAbsences(page.data),
+      (problem) => request.signal.aborted || complain(problem),
+    );
+    return () => request.abort();
+  }, [revision]);
+  const shown = absences.filter((absence) => !contact || absence.contact === contact);
+  if (!shown.length) return "";
+  const mayRemove = may(operation("DELETE", `${ABSENCES}/{absence_id}`));
+  const remove = (/** @type {string} */ id) => confirm(t("Remove this absence?"), () => call("DELETE", `${ABSENCES}/${id}`).then(done));
+  const row = (/** @type {Item} */ absence) => html`<li key=${absence.id}><b>${absence.name}</b>
+    <span>${inWords({ start: absence.start, stop: absence.stop })}</span>
+    ${absence.replacement && html`<small>${t("{contact} stands in", { contact: absence.replacement_name })}</small>`}
+    ${absence.rotas && html`<small>${t("only in {rotas}", { rotas: absence.rotas.join(", ") })}</small>`}
+    ${mayRemove && html`<button type="button" class="quiet" onClick=${() => remove(absence.id)}>${t("Remove")}</button>`}</li>`;
+  return html`<div class="absences"><h3>${t("Away")}</h3><ul class="overrides">${shown.map(row)}</ul></div>`;
 }
 
 /** @param {{contact: {remind?: string[]}, done: () => void}} props */

@@ -13,7 +13,7 @@ import { ShiftBars } from "./bars.js";
 import { nameOnCall } from "./directory.js";
 import { ROTAS, makeRota, mayForAnyRota } from "./forms.js";
 import { InactiveContacts } from "./inactive.js";
-import { AwayButton } from "./own_shifts.js";
+import { Absences, AwayButton } from "./own_shifts.js";
 import { Readiness } from "./readiness.js";
 import { Rota } from "./rota.js";
 
@@ -73,7 +73,8 @@ export function OnCall({ screen }) {
       ${chosen && html`<table class="duties" aria-label=${t("On call now")}>
         <thead><tr>${[t("Rota"), t("On call now"), t("Second on call"), t("Next handover"), t("Next gap"), t("Next two weeks")].map((each) => html`<th>${each}</th>`)}</tr></thead>
         <tbody>${duties?.map((each, place) => html`<${Row} key=${each.rota} duty=${each} revision=${place < MOST_BARS || each.rota === chosen ? turns.read : null} isChosen=${each.rota === chosen} />`)}</tbody></table>
-        <${Rota} key=${chosen} id=${chosen} turn=${turns.read} changed=${again} />`}
+        <${Rota} key=${chosen} id=${chosen} turn=${turns.read} changed=${again} />
+        <${Absences} revision=${turns.read} done=${again} />`}
     </section>
   </main>`;
 }

@@ -250,8 +250,8 @@ def test_the_command_exports_shifts_and_imports_them_into_an_empty_rota(run, sit
 def test_an_absence_covers_the_shifts_as_first_and_second_in_every_rota(run, site):
     apply(site, [SITE[-1] | {"id": "web", "members": ["alice", "bob", "some-operator"]}])
     away = ("away", "alice", "--for", "3w")
-    assert "NOBODY: alice stays second on call" in "".join(run(*away, "--dry-run")[1])
-    assert site.data("GET", OVERRIDES) == []
+    assert "NOBODY: there is no second on call" in "".join(run(*away, "--dry-run")[1])
+    assert site.data("GET", "/absences") == []
 
     def on_call_in(rota, places):
         shifts = site.data("GET", f"/rotas/{rota}/shifts?to={NOW + 20 * DAY:.0f}")
@@ -261,7 +261,7 @@ def test_an_absence_covers_the_shifts_as_first_and_second_in_every_rota(run, sit
     assert (on_call_in("ops", 1), on_call_in("web", 2)) == ({"bob"}, {"bob", "some-operator"})
     assert run(*away, "--with", "some-operator")[0] == 0
     assert on_call_in("ops", 2) == {"bob", "some-operator"}
-    assert run(*away) == (0, ["alice has no shift in this period"])
+    assert len(site.data("GET", "/absences")) == 1
     assert first(site, "2026-04-21T12:00:00Z") == "alice"
 
 
@@ -271,7 +271,45 @@ def test_an_absence_that_nobody_can_cover_changes_no_rota(site):
     absence = {"contact": "alice"} | TONIGHT
     assert "the rota web has nobody else" in refusal(site, "POST", "/absences", absence)
     assert "whose user is enabled" in refusal(site, "POST", "/absences", absence | {"replacement": "gone"})
-    assert site.data("GET", OVERRIDES) == []
+    assert site.data("GET", "/absences") == []
+
+
+def test_somebody_who_is_away_is_not_chosen_to_stand_in(site):
+    apply(site, [SITE[-1] | {"members": ["alice", "bob", "some-operator"]}])
+    for person in ("some-operator", "bob"):
+        site.data("POST", "/absences", {"contact": person} | TONIGHT)
+    absence = {"contact": "alice"} | TONIGHT
+    assert "Choose who stands in" in refusal(site, "POST", "/absences", absence)
+    assert "is away from" in refusal(site, "POST", "/absences", absence | {"replacement": "bob"})
+    assert "is away from" in refusal(site, "POST", OVERRIDES, {"contact": "bob"} | TONIGHT)
+
+
+def test_a_new_member_who_is_away_is_paged_only_after_coming_back(run, site):
+    def paged():
+        site.db[notifications.COLLECTION].delete_many({})
+        site.data("POST", "/notification-rules/page/test", role="admin")
+        return site.db[notifications.COLLECTION].distinct("receiver")
+
+    for name in ("cy", "di"):
+        apply(site, [{"kind": "receiver", "id": name, "notifier": "log"}, PEOPLE[0] | {"id": name, "to": [name]}])
+    assert run("away", "cy", "--for", "2d")[0] == 0
+    rule = {"kind": "notification-rule", "id": "page", "pattern": {"state": 2}, "to": ["rota:ops"]}
+    apply(site, [SITE[-1] | {"members": ["cy", "di"]}, rule])
+    assert (first(site), paged()) == ("di", ["di"])
+    assert "the next in each rota" in run("absences")[1][1]
+
+    site.now += 3600
+    assert run("back", "cy")[0] == 0
+    assert (first(site), paged()) == ("cy", ["cy"])
+    assert first(site, "2026-03-25T12:30:00Z") == "di"
+    assert run("absences") == (0, ["there are no absences"])
+
+
+def test_a_stand_in_sees_the_shift_and_passes_it_to_their_successor(site):
+    site.data("POST", "/absences", {"contact": "alice", "replacement": "some-operator"} | TONIGHT)
+    assert [shift["start"] for shift in site.data("GET", "/me/shifts")] == [at(TONIGHT["start"])]
+    site.data("PUT", "/contacts/some-operator/references", {"replacement": "bob"}, "admin")
+    assert first(site) == "bob"
 
 
 @pytest.fixture
@@ -319,8 +357,8 @@ def test_a_team_changes_only_its_own_rota_with_its_own_people(teams):
     [added] = teams.data("POST", "/rotas/foreign-rota/overrides", override)
     before = teams.data("GET", "/rotas/foreign-rota")
     teams.data("PATCH", "/rotas/ops", {"members": ["alice", "some-operator"]}, "lead")
-    assert {each["rota"] for each in teams.data("POST", "/absences", override, "lead")} == {"ops"}
     teams.data("POST", OVERRIDES, override, "lead")
+    assert {each["rota"] for each in teams.data("POST", "/absences", override, "lead")} == {"ops"}
     denied = [
         ("PUT", "/rotas/foreign-rota", {}),
         ("PATCH", "/rotas/foreign-rota", {"every": "1d"}),
@@ -339,6 +377,17 @@ def test_a_team_changes_only_its_own_rota_with_its_own_people(teams):
     teams.call("PUT", "/rotas", {"data": [{"id": "foreign-rota"}]}, "lead")
     teams.call("POST", "/config/apply", {"items": [{"kind": "rota", "id": "foreign-rota"}]}, "lead")
     assert teams.data("GET", "/rotas/foreign-rota") == before
+
+
+def test_a_team_sees_and_removes_only_its_own_absences(teams):
+    teams.data("POST", "/absences", {"contact": "alice", "replacement": "some-operator"} | TONIGHT, "lead")
+    for person in ("bob", "foreign-person"):
+        teams.data("POST", "/absences", {"contact": person} | TONIGHT)
+    duties = teams.data("GET", f"/on-call?at={TONIGHT['start']}")
+    assert {duty["rota"]: duty["first"]["id"] for duty in duties} == {"ops": "some-operator", "foreign-rota": "alice"}
+    assert [absence["contact"] for absence in teams.data("GET", "/absences", role="viewer")] == ["alice", "bob"]
+    paths = [f"/absences/{absence['id']}" for absence in teams.data("GET", "/absences")]
+    assert [teams.call("DELETE", path, role="lead").status for path in paths] == [200, 403, 404]
 
 
 def test_a_replaced_contact_can_be_deleted_and_nobody_elses_turn_moves(run, site):

@@ -1,24 +1,53 @@
-"""Choosing who stands in for an absent contact."""
+"""Who is on call while people are away."""
 
-from msgspec import structs
+from datetime import UTC, datetime, timedelta
 
-from canopsis.core.on_call.absences import plan_covers
-from canopsis.core.on_call.rota import Rota
-from canopsis.core.rules.rule import parse
-from canopsis.core.schedules.schedule import Period
+import pytest
 
+from canopsis.core.on_call import shifts
+from canopsis.core.on_call.absences import Absence, Attendance
+from canopsis.core.on_call.rota import Override, Rota
 
-def test_a_shift_is_not_handed_back_to_somebody_who_is_away():
-    rota = parse(Rota, {"id": "ops", "members": ["ann", "bob", "cy"], "start": "2025-01-06T00:00:00Z", "every": "7d"})
-    monday = Period(1736121600, 1736208000)
-    away = [each.as_override() for each in plan_covers(rota, "ann", monday, stand_in="", inactive=())]
-    covers = plan_covers(structs.replace(rota, overrides=away), "cy", monday, stand_in="", inactive=())
-    assert [(each.place, each.contact) for each in covers] == [(2, "")]
+START, DAY = datetime(2025, 1, 6, tzinfo=UTC), timedelta(days=1)
+ACTIVE = {"ann", "bob", "cy", "di", "eve"}
 
 
-def test_somebody_who_is_away_in_another_week_can_stand_in():
-    bob_is_away = {"contact": "cy", "start": "2025-01-13T00:00:00Z", "stop": "2025-01-20T00:00:00Z"}
-    ops = {"id": "ops", "members": ["ann", "bob", "cy"], "start": "2025-01-06T00:00:00Z", "overrides": [bob_is_away]}
-    first_monday = Period(1736121600, 1736208000)
-    covers = plan_covers(parse(Rota, ops), "ann", first_monday, stand_in="", inactive=())
-    assert [(each.place, each.contact) for each in covers] == [(1, "bob")]
+def away(contact, replacement="", **fields):
+    period = {"start": START, "stop": START + DAY}
+    return Absence(id=contact, contact=contact, replacement=replacement, **period | fields)
+
+
+def rota_with(absences, members="ann bob cy", **fields):
+    return Attendance.of(absences, ACTIVE).apply(Rota(id="ops", members=members.split(), start=START, **fields))
+
+
+@pytest.mark.parametrize(
+    ("absences", "order"),
+    [
+        ([away("ann")], "bob cy"),
+        ([away("bob"), away("ann")], "cy"),
+        ([away("ann"), away("bob", start=START + DAY, stop=START + 2 * DAY)], "bob cy"),
+        ([away("ann", "cy")], "cy bob"),
+        ([away("bob", "ann")], "ann cy"),
+        ([away("ann", "di"), away("di")], "bob cy"),
+        ([away("ann", "di"), away("di", "eve")], "eve bob cy"),
+        ([away("ann", "bob"), away("bob", "ann")], "cy"),
+        ([away("ann", "disabled")], "bob cy"),
+        ([away("ann", "eve", added=2), away("ann", "di", added=1)], "eve bob cy"),
+        ([away("ann", rotas=["other"])], "ann bob cy"),
+    ],
+)
+def test_somebody_who_is_away_has_no_place_in_the_order(absences, order):
+    assert shifts.on_call(rota_with(absences), START.timestamp()) == order.split()
+
+
+def test_a_disabled_member_does_not_move_up():
+    assert shifts.on_call(rota_with([away("ann")], "ann disabled cy"), START.timestamp()) == ["cy"]
+
+
+def test_an_absence_interrupts_an_override_and_leaves_a_gap_if_nobody_is_left():
+    override = Override(contact="di", start=START - DAY, stop=START + 2 * DAY)
+    rota = rota_with([away("di")], "", overrides=[override])
+    before, gap, after = shifts.between(rota, override.start.timestamp(), override.stop.timestamp())
+    assert before.contacts == after.contacts == ["di"]
+    assert gap == shifts.Shift(START.timestamp(), (START + DAY).timestamp(), [], "gap")

@@ -1,0 +1,45 @@
+"""Lists who takes the shifts of somebody who is away."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Annotated
+
+import msgspec
+from msgspec import Meta
+
+from canopsis.core.on_call import shifts
+from canopsis.core.on_call.absences import Absence, Attendance
+from canopsis.core.on_call.rota import OnCallPosition, Rota
+
+
+class Cover(msgspec.Struct):
+    """A shift of an absent contact, and who stands in. Times are seconds since the epoch."""
+
+    rota: str
+    place: OnCallPosition
+    start: float
+    stop: float
+    contact: Annotated[str, Meta(description="Empty if the rota has nobody else for this place.")]
+    name: str = ""
+
+
+def list_covers(rota: Rota, new: Absence, attendance: Attendance) -> list[Cover]:
+    """Return who takes each shift in which the contact of a new absence would be first or second on call."""
+    kept = [absence for absence in attendance.absences if absence.id != new.id]
+    of_others = [absence for absence in kept if absence.contact != new.contact]
+    if_present = replace(attendance, absences=of_others).apply(rota)
+    if_away = replace(attendance, absences=[*kept, new]).apply(rota)
+
+    covers: list[Cover] = []
+    for shift in shifts.between(if_present, new.start.timestamp(), new.stop.timestamp()):
+        if new.contact not in shift.contacts[:2]:
+            continue
+        place = shift.contacts.index(new.contact) + 1
+        for part in shifts.between(if_away, shift.start, shift.stop):
+            stand_in = part.contacts[place - 1] if len(part.contacts) >= place else ""
+            if covers and (covers[-1].stop, covers[-1].place, covers[-1].contact) == (part.start, place, stand_in):
+                covers[-1].stop = part.stop
+            else:
+                covers.append(Cover(rota=rota.id, place=place, start=part.start, stop=part.stop, contact=stand_in))
+    return covers
