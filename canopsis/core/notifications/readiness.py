@@ -1,25 +1,33 @@
-"""The on-call readiness check: the coming gaps in rotas, and the people on call whom a page would not reach."""
+"""The on-call readiness check: the coming gaps in rules and rotas, and the people whom a page would not reach."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Annotated, Literal
 
 import msgspec
 from msgspec import Meta
 
+from canopsis.core.budget import spend
 from canopsis.core.health import Problem
-from canopsis.core.notifications.directory import Directory
+from canopsis.core.matching import pattern
+from canopsis.core.notifications.directory import Audience, Destination, Directory
 from canopsis.core.notifications.receiver import Receiver
+from canopsis.core.notifications.rule import ActiveRule, Mode
 from canopsis.core.notifications.shift_notices import find_quiet_destinations
-from canopsis.core.notifications.wording import format_time, one_line
+from canopsis.core.notifications.wording import counted, format_time, one_line
 from canopsis.core.on_call import shifts
+from canopsis.core.on_call.absences import Absence
+from canopsis.core.on_call.addresses import address_of
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.push import push_contact_id
+from canopsis.core.schedules.schedule import Period
 from canopsis.core.text import MAX_NAME
 
 DAYS = 14
+
+_STEPS_PER_AUDIENCE = 20
 
 Reason = Literal["gap", "inactive", "no-channel", "push-only", "no-reminders"]
 
@@ -33,18 +41,26 @@ _WORDING: Mapping[Reason, tuple[str, str]] = {
 
 
 class ReadinessFinding(msgspec.Struct, frozen=True):
-    """A gap in a rota, or a problem of somebody who is first or second on call. Times are seconds since the epoch."""
+    """A gap in a rota or a rule, or a problem of the first or second on call. Times are seconds since the epoch."""
 
-    rota: str
+    rota: Annotated[str, Meta(description="For a rule, one of its rotas that has nobody then, if any.")]
     reason: Reason
     start: Annotated[float, Meta(description="The start of the gap, or of the first shift that is affected.")]
     stop: Annotated[float, Meta(description="Its end, or the end of the days checked.")]
     contact: str = ""
     name: str = ""
+    rule: Annotated[str, Meta(description="The notification rule that reaches nobody in this gap.")] = ""
+    team: Annotated[str, Meta(description="The name of the team for whose alarms it reaches nobody.")] = ""
+    later_gaps: Annotated[int, Meta(description="How many more gaps the rule has in the days checked.")] = 0
 
     def as_problem(self) -> Problem:
         problem, remedy = _WORDING[self.reason]
         period = f"from {format_time(self.start, None)} to {format_time(self.stop, None)}"
+        if self.rule:
+            team = f" for the team {one_line(self.team, MAX_NAME)}" if self.team else ""
+            later = f", and {counted(self.later_gaps, 'more time')}" if self.later_gaps else ""
+            remedy = "cover these hours in a rota, or add a recipient to the rule"
+            return Problem("warning", f"rule {self.rule}", f"reaches nobody{team} {period}{later}", remedy)
         who = one_line(self.name, MAX_NAME) or "nobody"
         return Problem("warning", f"rota {self.rota}", f"{who} is on call {period}{problem}", remedy)
 
@@ -62,6 +78,67 @@ class ReadinessCheck:
     receivers: Mapping[str, Receiver]
     broken: Collection[str]
     has_mail_server: bool
+    absences: Sequence[Absence] = ()
+
+    def check_rule(self, rule: ActiveRule, now: float) -> Iterator[ReadinessFinding]:
+        """Yield the first time within its hours at which a rule pages nobody. With ``alarm:team``, do so by team."""
+        if rule.act.mode is not Mode.PAGING:
+            return
+        # An empty step passes the page to the next one at once, so the steps count together.
+        addresses = [address for step in rule.act.steps for address in step.to]
+        for team_name, owners in self._list_teams(rule):
+            gaps: list[ReadinessFinding] = []
+            for period, audience in self._list_audiences(rule, addresses, owners=owners, now=now):
+                if not self._reaches_nobody(audience, period.start, is_team_known=bool(owners)):
+                    continue
+                if gaps and gaps[-1].stop >= period.start:
+                    gaps[-1] = msgspec.structs.replace(gaps[-1], stop=period.stop)
+                else:
+                    rotas = (address_of(verdict.detail).name for verdict in audience.missing if verdict.reason == "gap")
+                    gaps.append(ReadinessFinding(next(rotas, ""), "gap", start=period.start, stop=period.stop))
+            if gaps:
+                yield msgspec.structs.replace(gaps[0], rule=rule.rule.id, team=team_name, later_gaps=len(gaps) - 1)
+
+    def _list_teams(self, rule: ActiveRule) -> list[tuple[str, list[str]]]:
+        """Return the name and the alarm owners of each team that a rule pages, or one entry if teams do not matter."""
+        if "team" not in rule.act.alarm_roles:
+            return [("", [])]
+        matches = pattern.compile({"team": rule.rule.pattern.get("team", {"$exists": True})})
+        teams = (team for team in self.directory.teams.values() if matches({"team": team.id}))
+        return [(team.name or team.id, [f"team:{team.id}"]) for team in teams]
+
+    def _list_audiences(
+        self, rule: ActiveRule, addresses: Sequence[str], *, owners: Sequence[str], now: float
+    ) -> Iterator[tuple[Period, Audience]]:
+        """Split the coming hours of a rule wherever its recipients change, leave or return."""
+        start, horizon = now, now + DAYS * 86_400
+        while (hours := rule.schedule.next(start)) and (start := max(start, hours.start)) < horizon:
+            spend(_STEPS_PER_AUDIENCE)
+            audience = self.directory.audience(addresses, owners, start)
+            absences = (absence for target in audience.destinations.values() for absence in self._absences_of(target))
+            edges = (moment.timestamp() for absence in absences for moment in (absence.start, absence.stop))
+            stop = min(hours.stop, horizon, audience.valid_until, *(edge for edge in edges if edge > start))
+            yield Period(start, stop), audience
+            start = stop
+
+    def _absences_of(self, destination: Destination) -> list[Absence]:
+        if destination.via_rota:
+            return []
+        return [absence for absence in self.absences if absence.contact == destination.contact]
+
+    def _reaches_nobody(self, audience: Audience, at: float, *, is_team_known: bool) -> bool:
+        unknown = ("alarm:owner", "alarm:assignee") if is_team_known else ("alarm:",)
+        depends_on_alarm = any(verdict.detail.startswith(unknown) for verdict in audience.missing)
+        if depends_on_alarm or not audience.names_people:
+            return False
+        return not any(self._is_reachable(audience.destinations[name], at) for name in audience.counting)
+
+    def _is_reachable(self, destination: Destination, at: float) -> bool:
+        if any(absence.includes(at) for absence in self._absences_of(destination)):
+            return False
+        if self._is_working(destination.name):
+            return True
+        return bool(destination.contact) and self._find_problem(destination.contact, at) != "no-channel"
 
     def check_rota(self, rota: Rota, now: float) -> Iterator[ReadinessFinding]:
         """Yield every gap, and one finding for each person who has a problem."""

@@ -6,7 +6,7 @@ import { follow, link } from "../base/route.js";
 import { t } from "../base/text.js";
 import { inWords } from "../maintenance/days.js";
 
-/** @typedef {{rota: string, reason: string, start: number, stop: number, name: string}} Finding */
+/** @typedef {{rota: string, reason: string, start: number, stop: number, name: string, rule: string, team: string, later_gaps: number}} Finding */
 
 /** @type {Record<string, (name: string) => string>} */
 const REASONS = {
@@ -38,7 +38,11 @@ export function Readiness({ revision }) {
 }
 
 /** @param {Finding} finding */
-function findingInWords({ rota, reason, start, stop, name }) {
+function findingInWords({ rota, reason, start, stop, name, rule, team, later_gaps: count }) {
+  if (rule) {
+    return html`<li class="critical"><b>${t("The rule {rule} reaches nobody. Cover these hours in a rota, or add a recipient.", { rule })}</b>
+      <p>${[team, inWords({ start, stop }), count && t("Later gaps: {count}", { count })].filter(Boolean).join(" · ")}</p></li>`;
+  }
   return html`<li class=${reason === "gap" || reason === "no-channel" ? "critical" : ""}><b>${REASONS[reason](name)}</b>
     <p><a href=${link({ screen: "on-call", item: rota })} onClick=${follow}>${rota}</a> · ${inWords({ start, stop })}</p></li>`;
 }

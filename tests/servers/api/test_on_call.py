@@ -461,3 +461,18 @@ def test_readiness_reports_a_disabled_user_and_reminders_that_have_no_address(si
     users.save(site.db, users.User(name="alice", enabled=False))
     findings = {each["name"]: each["reason"] for each in site.data("GET", "/on-call-readiness")}
     assert findings == {"Alice": "inactive", "Bob": "no-reminders"}
+
+
+def test_readiness_finds_the_hours_between_two_rotas_and_the_manual_leaves_none(run, site):
+    days = SITE[-1] | {"members": ["bob"], "hours": ["Mon-Fri 09:00-18:00"]}
+    nights = days | {"id": "nights", "hours": ["Mon-Fri 18:00-09:00", "Sat,Sun"]}
+    rule = {"kind": "notification-rule", "id": "page", "pattern": {"state": 2}, "to": ["rota:ops", "rota:nights"]}
+    pager = {"kind": "receiver", "id": "pager", "notifier": "log"}
+    apply(site, [pager, PEOPLE[1] | {"to": ["pager"]}, days, nights, rule])
+    gaps = [(gap["start"], gap["stop"]) for gap in site.data("GET", "/on-call-readiness")]
+    assert gaps == [(at("2026-03-29T22:00:00Z"), at("2026-03-30T07:00:00Z"))]
+    assert run("readiness")[1][0].startswith("rule page: reaches nobody from ")
+
+    example = re.search(r"periods, such as `(.+?)`", MANUAL.read_text())[1]
+    apply(site, [nights | {"hours": re.findall("'(.+?)'", example)}])
+    assert run("readiness")[0] == 0
