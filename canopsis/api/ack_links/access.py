@@ -13,8 +13,10 @@ from canopsis.api.http.call import Call
 from canopsis.api.rules.crud import stored_rule
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.entities.scope import Scope
+from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications import receiver, rule
 from canopsis.core.notifications.ack_links import AckLink, parse_link_id, verify_token
+from canopsis.core.notifications.digest_summary import hash_problem
 from canopsis.core.on_call import contact, team
 from canopsis.core.push import push_contact_id
 from canopsis.errors import CanopsisError, RequestError
@@ -51,6 +53,8 @@ class Grant:
         alarms: The link's alarm, then the open alarms grouped under it, limited to the user's scope. Never empty.
         names: The names of the recipient, and of whoever acknowledged or snoozed the first alarm, by their ids.
         team_name: The name of the first alarm's team.
+        parts: For a digest, a grant for each alarm that is still as it was listed. ``alarms`` then has those alarms.
+        changed_count: How many active alarms of a digest are left out because they have changed.
     """
 
     link: AckLink
@@ -58,6 +62,8 @@ class Grant:
     alarms: list[Alarm]
     names: dict[str, str] = field(default_factory=dict)
     team_name: str = ""
+    parts: tuple[Grant, ...] = ()
+    changed_count: int = 0
 
     def get_name(self, author: str) -> str:
         return self.names.get(author, author)
@@ -98,6 +104,8 @@ def authorize(call: Call, link: AckLink) -> Grant:
     _check_recipient_exists(call, link)
     user = _find_user(call, link)
     scope = None if user is None else _scope_of(call, user)
+    if link.listed:
+        return _authorize_digest(call, link, user=user, scope=scope)
 
     alarm = _find_open_alarm(call, link.alarm_id)
     # A team can be paged about a root cause that belongs to another team. It then acts only on its own related alarms.
@@ -113,6 +121,40 @@ def authorize(call: Call, link: AckLink) -> Grant:
         alarms=group,
         names=call.ask(display_names.find_person_names, people),
         team_name=call.ask(display_names.find_item_name, team.KIND.name, first.team) if first.team else "",
+    )
+
+
+def _authorize_digest(call: Call, link: AckLink, *, user: User | None, scope: Scope | None) -> Grant:
+    """Grant the alarms of a digest that have not changed, so that its link mutes nothing that it did not report."""
+    listed_ids = {listed.alarm_id for listed in link.listed}
+    current = {alarm.id: alarm for alarm in call.ask(alarms.by_ids, sorted(listed_ids)) if alarm.open}
+    parts, changed_count, room = [], 0, members.MAX_ALARMS_PER_ACTION
+
+    def is_in_scope(alarm: Alarm) -> bool:
+        return scope is None or scope.holds(alarm.entity_id)
+
+    for listed in link.listed:
+        alarm = current.get(listed.alarm_id)
+        if alarm is None or not is_in_scope(alarm):
+            continue
+        followers = call.ask(alarms.followers, [alarm.id], None, max(room, 1)) if alarm.followers else []
+        has_new_failure = any(follower.state and follower.updated > listed.seen_at for follower in followers)
+        is_paged_again = alarm.paged_at > listed.seen_at
+        if has_new_failure or is_paged_again or hash_problem(snapshot_alert(alarm)) != listed.problem_hash:
+            changed_count += any(member.state for member in (alarm, *followers))
+            continue
+        room -= len(followers)
+        own = [follower for follower in followers if is_in_scope(follower) and follower.id not in listed_ids]
+        parts.append(Grant(msgspec.structs.replace(link, alarm_id=alarm.id), user, [alarm, *own]))
+    if not parts:
+        raise LinkError(HTTPStatus.CONFLICT, "digest_outdated")
+    return Grant(
+        link=link,
+        user=user,
+        alarms=[part.alarms[0] for part in parts],
+        names=call.ask(display_names.find_person_names, [user.name if user else recipient_of(link)]),
+        parts=tuple(parts),
+        changed_count=changed_count,
     )
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from hashlib import blake2b
@@ -45,8 +46,20 @@ class Choice:
     typed_name: str = ""
 
 
-def select_alarms(grant: Grant, action: ActionName) -> list[Alarm]:
-    """Return the alarms that an action would change. Raises LinkError if all are already acknowledged or snoozed."""
+def select_alarms(grant: Grant, action: ActionName) -> list[tuple[Grant, Alarm]]:
+    """Return the alarms that an action would change, each with its group's grant. Raises LinkError if there is none."""
+    if not grant.parts:
+        return [(grant, alarm) for alarm in _select_in_group(grant, action)]
+    selected = []
+    for part in grant.parts:
+        with suppress(LinkError):  # Somebody has taken this alarm meanwhile.
+            selected += select_alarms(part, action)
+    if not selected:
+        raise LinkError(HTTPStatus.CONFLICT, "digest_outdated")
+    return selected
+
+
+def _select_in_group(grant: Grant, action: ActionName) -> list[Alarm]:
     first = grant.alarms[0]
     pending = [alarm for alarm in grant.alarms if _is_pending(alarm, action, grant.link)]
     # Related alarms that have recovered do not justify acting again on a root cause that is already handled.
@@ -84,7 +97,9 @@ def perform(call: Call, link: AckLink, choice: Choice) -> Grant:
         grant = authorize(call, link)
         entry.user = author = grant.author(choice.typed_name)
         entry.after = details | {"alarm_id": grant.link.alarm_id}
-        events = [_build_event(call, grant, alarm, choice) for alarm in select_alarms(grant, choice.action)]
+        events = [_build_event(call, part, alarm, choice) for part, alarm in select_alarms(grant, choice.action)]
+        if grant.parts:
+            entry.after = details | {"alarm_ids": [event["alarm_id"] for event in events]}
     except LinkError as error:
         entry.status, entry.reason = int(error.status), error.explain(ENGLISH)
         call.ask(audit.add, entry)

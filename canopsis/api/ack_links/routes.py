@@ -138,9 +138,7 @@ def act(call: Call) -> Response:
             return _error_page(error, link)
         return _plain_response(error.status, error.explain(texts))
 
-    result = texts[f"done_{choice.action}"].format(
-        author=grant.get_name(grant.author(choice.typed_name)), duration=format_duration(choice.duration, texts)
-    )
+    result = _describe_result(grant, choice, texts)
     if wants_page:
         return render_page(HTTPStatus.OK, grant=grant, alarm_id=grant.alarms[0].id, now=call.now, result=result)
     return _plain_response(HTTPStatus.OK, result)
@@ -189,7 +187,14 @@ def _acknowledge(call: Call, choice: Choice, texts: Texts) -> tuple[HTTPStatus, 
             grant = perform(call, load_link(call, call.path["token"]), choice)
     except LinkError as error:
         return error.status, error.explain(texts)
-    return HTTPStatus.OK, texts["done_ack"].format(author=grant.get_name(grant.author(choice.typed_name)))
+    return HTTPStatus.OK, _describe_result(grant, choice, texts)
+
+
+def _describe_result(grant: Grant, choice: Choice, texts: Texts) -> str:
+    result = texts[f"done_{choice.action}"].format(
+        author=grant.get_name(grant.author(choice.typed_name)), duration=format_duration(choice.duration, texts)
+    )
+    return f"{result} {texts['digest_changed'].format(count=grant.changed_count)}" if grant.changed_count else result
 
 
 @contextmanager

@@ -38,6 +38,9 @@ ENGLISH: Texts = {
     "already_acknowledged": "{author} has already acknowledged this alarm.",
     "already_snoozed": "{author} has already snoozed this alarm.",
     "unavailable": "Canopsis could not confirm the request. The link still works: try again in a moment.",
+    "digest_title": "Alarms in this message: {count}",
+    "digest_changed": "Left out because they have changed since the message: {count}. Check them in Canopsis.",
+    "digest_outdated": "These alarms are resolved, taken, changed or not in your scope. Check them in Canopsis.",
     "try_again": "Try again",
 }
 

@@ -35,6 +35,19 @@ class LinkUse(msgspec.Struct, frozen=True):
     action: str
 
 
+class ListedAlarm(msgspec.Struct, frozen=True):
+    """An alarm as a digest reported it.
+
+    Attributes:
+        problem_hash: Differs once the alarm has another state, other alerts or other followers.
+        seen_at: When its message was queued.
+    """
+
+    alarm_id: str
+    problem_hash: str
+    seen_at: float
+
+
 class AckLink(msgspec.Struct, frozen=True, kw_only=True):
     """The database record of an acknowledgement link.
 
@@ -46,6 +59,7 @@ class AckLink(msgspec.Struct, frozen=True, kw_only=True):
         contact: The id of the contact that the destination belongs to, if any.
         expires: When the link stops working, in seconds since the epoch.
         used: Who used the link and for which action, or None if it is unused.
+        listed: The alarms that the link of a digest acts on. Its ``alarm_id`` is empty.
     """
 
     id: str = msgspec.field(name="_id")
@@ -54,6 +68,7 @@ class AckLink(msgspec.Struct, frozen=True, kw_only=True):
     contact: str = ""
     expires: float
     used: LinkUse | None = None
+    listed: tuple[ListedAlarm, ...] = ()
 
 
 def derive_link_id(message_id: str, destination: str) -> str:
@@ -64,7 +79,7 @@ def derive_link_id(message_id: str, destination: str) -> str:
 
 def sign_link(link: AckLink, key: bytes) -> str:
     # The expiry is not signed, because each delivery attempt moves it.
-    claims = msgspec.json.encode([link.id, link.alarm_id, link.destination, link.contact])
+    claims = msgspec.json.encode([link.id, link.alarm_id, link.destination, link.contact, *link.listed])
     return link.id + _encode(hmac.digest(key, claims, "sha256"))[:_SIGNATURE_LENGTH]
 
 

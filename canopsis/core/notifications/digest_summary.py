@@ -6,10 +6,13 @@ import re
 from collections import Counter, defaultdict
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from hashlib import blake2b
 from typing import Any
 
 import msgspec
 
+from canopsis.core.alarms.alerts import read_alerts
+from canopsis.core.notifications.ack_links import ListedAlarm
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.message_alerts import MAX_ALERT_TEXT, MAX_NAMED_ALERTS, count_alerts, rank_alerts
 from canopsis.core.notifications.message_content import MessageContent
@@ -47,6 +50,8 @@ class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
         is_handover: Whether the message was sent because its recipient came on call.
         alert_count: How many alerts the message reports. 0 for plain checks.
         alert_texts: The texts of the first few.
+        contact: The contact that the message is for, if any.
+        listed: What the acknowledgement link needs. Older releases did not store it.
     """
 
     status: str
@@ -60,6 +65,8 @@ class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
     is_handover: bool = False
     alert_count: int = 0
     alert_texts: tuple[str, ...] = ()
+    contact: str = ""
+    listed: ListedAlarm | None = None
 
 
 class DigestItem(msgspec.Struct, frozen=True, omit_defaults=True):
@@ -93,7 +100,26 @@ def summarize_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: 
         is_handover=context.occasion == "handover",
         alert_count=count_alerts(firing) + len(context.ended_alerts),
         alert_texts=tuple(one_line(text, MAX_ALERT_TEXT) for text in texts),
+        contact=context.contact,
+        listed=ListedAlarm(alert["alarm_id"], hash_problem(alert), float(alert.get("timestamp", 0))),
     )
+
+
+def hash_problem(snapshot: Mapping[str, Any]) -> str:
+    """Hash what acknowledging an alarm would mute. A repeated check or a new output does not change the result."""
+    alerts = sorted(
+        (alert.id, alert.state, alert.priority, float(alert.since), alert.occurrence, alert.count)
+        for alert in read_alerts(snapshot)
+    )
+    followers = (snapshot.get("followers") or {}).get("alarms")
+    problem = [snapshot["state"], float(snapshot.get("updated", 0)), alerts, followers]
+    return blake2b(msgspec.json.encode(problem), digest_size=8).hexdigest()
+
+
+def find_acknowledgeable(folded: Sequence[DigestItem]) -> list[DigestAlarm]:
+    """Return the unhandled alarms on the lines that a digest shows."""
+    listed, _ = _split_lines(_summarize(folded))
+    return [alarm for line in listed for alarm in line.alarms if alarm.is_urgent]
 
 
 def digest_subject(folded: Sequence[DigestItem]) -> str:
@@ -121,20 +147,13 @@ def describe_digest(folded: Sequence[DigestItem]) -> MessageContent:
         return MessageContent(items=subjects, list_footer=f"and {unlisted} more" if unlisted > 0 else "")
 
     lines = _summarize(folded)
-    unusual = [line for line in lines if line.is_unusual]
-    common = [line for line in lines if not line.is_unusual]
-    # If not everything fits, neither kind of line may push the other out.
-    room_for_unusual = MAX_LISTED - min(len(common), MAX_LISTED // 4)
-    room_for_common = MAX_LISTED - min(len(unusual), room_for_unusual)
-    listed = unusual[:room_for_unusual] + common[:room_for_common]
-    omitted = unusual[room_for_unusual:] + common[room_for_common:]
-
+    listed, omitted = _split_lines(lines)
     has_handover = any(message.alarm and message.alarm.is_handover for message in folded)
     total = sum(len(line.alarms) for line in lines)
     alert_count = sum(alarm.alert_count or 1 for line in lines for alarm in line.alarms)
     with_alerts = f" with {alert_count} alerts" if alert_count > total else ""
     return MessageContent(
-        reason="You are now on call. Acknowledge these alarms in the console." if has_handover else "",
+        reason="You are now on call. Acknowledge the alarms that you take." if has_handover else "",
         list_title=f"{counted(total, 'alarm')}{with_alerts}:",
         items=tuple(one_line(line.text, MAX_LINE) for line in listed),
         list_footer=f"Not listed: {_count_statuses(omitted)}" if omitted else "",
@@ -164,6 +183,18 @@ class _Line:
     @property
     def is_unusual(self) -> bool:
         return self.is_urgent and len(self.alarms) == 1
+
+
+def _split_lines(lines: Sequence[_Line]) -> tuple[list[_Line], list[_Line]]:
+    """Return the lines that a digest shows, and those that it only counts."""
+    unusual = [line for line in lines if line.is_unusual]
+    common = [line for line in lines if not line.is_unusual]
+    # If not everything fits, neither kind of line may push the other out.
+    room_for_unusual = MAX_LISTED - min(len(common), MAX_LISTED // 4)
+    room_for_common = MAX_LISTED - min(len(unusual), room_for_unusual)
+    listed = unusual[:room_for_unusual] + common[:room_for_common]
+    omitted = unusual[room_for_unusual:] + common[room_for_common:]
+    return listed, omitted
 
 
 def _latest_lines(folded: Sequence[DigestItem]) -> list[_Line]:

@@ -10,6 +10,7 @@ from canopsis.call_batcher import BatchedFunction
 from canopsis.core import status
 from canopsis.core.notifications import rule
 from canopsis.core.notifications.ack_links import LIFETIME, PATH, AckLink, derive_link_id, sign_link
+from canopsis.core.notifications.digest_summary import find_acknowledgeable
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.notification_settings import NotificationSettings
 from canopsis.core.push import push_contact_id
@@ -46,7 +47,8 @@ class LinkBuilder:
         if not self.site_url:
             return message
         if message.folded:
-            return replace(message, link=self.console_link(screen="notifications", digest=message.id))
+            link = self.console_link(screen="notifications", digest=message.id)
+            return replace(message, link=link, ack_link=self._build_digest_link(message, destination, now))
 
         message = replace(message, link=self.console_link(screen="alarms", item=message.alert["alarm_id"]))
         if not _awaits_acknowledgement(message):
@@ -55,6 +57,24 @@ class LinkBuilder:
         if not destination:
             return message
         return replace(message, ack_link=f"{self.site_url}{PATH}/{self._issue_token(message, destination, now)}")
+
+    def _build_digest_link(self, digest: Message, destination: str, now: float) -> str:
+        alarms = find_acknowledgeable(digest.folded)
+        listed = tuple(alarm.listed for alarm in alarms if alarm.listed)
+        contacts = {push_contact_id(destination) or alarm.contact for alarm in alarms}
+        # A link acts with the name and the rights of one person.
+        if not listed or len(contacts) > 1:
+            return ""
+        link = AckLink(
+            # A digest can lose messages between two attempts, and then needs another link.
+            id=derive_link_id(f"{digest.id} {len(digest.folded)}", destination),
+            alarm_id="",
+            listed=listed,
+            destination=destination,
+            contact=contacts.pop(),
+            expires=now + LIFETIME,
+        )
+        return f"{self.site_url}{PATH}/{self._save_and_sign(link)}"
 
     def _find_mail_destination(self, rule_id: str) -> str:
         """Return the recipient to name in the acknowledgement link of a rule that has its own mail settings.

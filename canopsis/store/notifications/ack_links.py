@@ -32,6 +32,8 @@ def save(db: Store, links: Sequence[AckLink]) -> None:
     updates = []
     for link in links:
         claims = {"alarm_id": link.alarm_id, "destination": link.destination, "contact": link.contact}
+        if link.listed:
+            claims["listed"] = msgspec.to_builtins(link.listed)
         times = {"expires": link.expires, "purge_at": datetime.fromtimestamp(link.expires, UTC) + _KEPT_AFTER_EXPIRY}
         updates.append(UpdateOne({"_id": link.id}, {"$setOnInsert": claims, "$set": times}, upsert=True))
     with store_errors("saving an acknowledgement link"):

@@ -22,6 +22,7 @@ from canopsis.core.notifications.ack_links import LIFETIME
 from canopsis.core.notifications.context import MessageContext
 from canopsis.core.notifications.message import DigestItem, Message
 from canopsis.core.notifications.notification_settings import NO_SETTINGS, NotificationSettings
+from canopsis.engines.notification_sender.digests import build_digest
 from canopsis.engines.notification_sender.links import LinkBuilder
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.errors import StoreError, TransportError
@@ -131,7 +132,9 @@ def test_links_prefer_the_stored_console_url_and_are_omitted_without_any_url(sit
         pytest.param(message_about("statedec", state=0), False, id="recovered"),
         pytest.param(message_about("resolve"), False, id="resolved"),
         pytest.param(message_about("test"), False, id="test"),
-        pytest.param(replace(message_about(), folded=(DigestItem("n", "a1", "", ()),)), False, id="digest"),
+        pytest.param(
+            replace(message_about(), folded=(DigestItem("n", "a1", "", ()),)), False, id="digest of an earlier release"
+        ),
     ],
 )
 def test_only_a_message_about_an_unacknowledged_problem_has_a_link(site, message, has_link):
@@ -374,3 +377,63 @@ def test_the_page_names_a_contact_and_does_not_ask_who_they_are(site):
 def test_the_page_shows_the_full_name_of_a_user(site):
     site.change_alice(full_name="Alice Martin")
     assert "acting as Alice Martin." in site.client.get(site.issue()).text
+
+
+def issue_digest(site, contacts=("alice", "alice")):
+    """Return the path of the link in a digest about a1, a2 and so on, with one contact for each."""
+    messages = []
+    for number, contact in enumerate(contacts, 1):
+        [alarm] = alarms.by_ids(site.db, [f"a{number}"])
+        alert, context = snapshot_alert(alarm) | {"timestamp": NOW}, MessageContext(contact=contact)
+        messages.append(replace(message_about(), id=f"n{number}", alert=alert, context=context))
+    return site.add_links(build_digest(messages)).ack_link.removeprefix(SITE)
+
+
+def test_a_digest_acknowledges_its_alarms_with_their_followers_and_no_other(site):
+    site.save_alarm(1, followers=GROUP)
+    site.save_alarm(2)
+    site.save_alarm(3, cause=CAUSE)
+    site.save_alarm(4)
+    path = issue_digest(site)
+    site.save_alarm(2, output="<b>99 %")
+    assert "&lt;b&gt;99 %" in site.client.get(path).text
+    assert [site.client.post(path).status_code for _ in range(2)] == [200, 410]
+    assert sorted(site.published("alarm_id", "author")) == [("a1", "alice"), ("a2", "alice"), ("a3", "alice")]
+
+
+@pytest.mark.parametrize(
+    ("change", "is_reported"),
+    [
+        pytest.param({"state": 2}, True, id="worse"),
+        pytest.param({"updated": NOW + 1}, True, id="failed again"),
+        pytest.param({"alerts": [{"fingerprint": "new", "state": 1}]}, True, id="new alert"),
+        pytest.param({"followers": GROUP}, True, id="new followers"),
+        pytest.param({"paged_at": NOW + 1}, True, id="paged by hand"),
+        pytest.param({"ack": ACK}, False, id="taken"),
+        pytest.param({"state": 0}, False, id="recovered"),
+    ],
+)
+def test_a_digest_does_not_acknowledge_an_alarm_that_has_changed(site, change, is_reported):
+    site.save_alarm(2, state=1)
+    path = issue_digest(site)
+    site.save_alarm(2, **{"state": 1} | change)
+    assert ("changed since the message: 1" in site.client.post(path).text) == is_reported
+    assert site.published("alarm_id") == [("a1",)]
+
+
+def test_a_digest_does_not_acknowledge_the_alarms_that_it_has_no_room_for(site):
+    for number in range(1, 24):
+        site.save_alarm(number, state=2, output="x" * number, parents=[f"switch{number}"])
+    site.client.post(issue_digest(site, ["alice"] * 23))
+    assert site.published("alarm_id") == [(f"a{number}",) for number in range(1, 21)]
+
+
+def test_the_link_of_a_digest_has_the_scope_of_one_person(site):
+    site.save_alarm(2)
+    assert issue_digest(site, ["alice", "bob"]) == ""
+    site.save_rule("role", "web1", rights=["alarms:*"], perimeter=["web1"])
+    site.change_alice(roles=["web1"])
+    path = issue_digest(site)
+    assert "web2" not in site.client.get(path).text
+    site.client.post(path)
+    assert site.published("alarm_id") == [("a1",)]

@@ -11,6 +11,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from canopsis.core.notifications.ack_links import parse_link_id
 from canopsis.core.rules.notification import BY_HAND, Filed, Message
 from canopsis.engines.notification_sender import delivery, outbox, subscribers, threads
 from canopsis.engines.notification_sender.engine import MANIFEST, NotificationSender
@@ -31,7 +32,7 @@ from canopsis.store import notifications, rules
 from canopsis.store.mongo.client import Store
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.write import apply
-from canopsis.store.notifications import Lane, NotificationQuery, digests, lanes, tickets
+from canopsis.store.notifications import Lane, NotificationQuery, ack_links, digests, lanes, tickets
 from canopsis.store.rules import RuleUpdate
 from canopsis.transport.settings import AmqpSettings
 from tests.servers.store.conftest import plans, values
@@ -741,3 +742,12 @@ def test_teams_gets_at_most_25_posts_in_five_minutes(out):
         out.put(f"host{number}")
         out.after(6)
     assert 15 <= len(out.got) <= 25
+
+
+def test_a_digest_has_a_link_for_its_unhandled_alarms(out):
+    out.restart(console_url="https://c.example.org")
+    out.receiver(per_minute=1)
+    out.put("a"), out.put("b"), out.put("b", "resolve"), out.put("c")
+    out.after()
+    link = ack_links.get(out.db, parse_link_id(out.last.ack_link.rpartition("/")[2]))
+    assert [listed.alarm_id for listed in link.listed] == ["a", "c"]
