@@ -12,7 +12,7 @@ from canopsis.engines.reports.shift_notices import ShiftNotices
 from canopsis.runtime.context import StoreContext
 from canopsis.runtime.contract import Effects
 from canopsis.runtime.failed_items import FailedItems
-from canopsis.store import notifications
+from canopsis.store import notifications, rules
 from canopsis.store.access import users
 from canopsis.store.live_rules import LiveDeclared
 from canopsis.store.mongo import write
@@ -165,3 +165,11 @@ def test_two_senders_mail_a_reminder_once_outside_the_queue_of_pages(site):
         "",
         "https://canopsis.example.org/console?screen=on-call",
     ]
+
+
+def test_an_absence_is_announced_and_the_stand_in_is_notified(site):
+    absence = {"id": "leave", "contact": "ann", "start": at(DAY), "stop": at(2 * DAY)}
+    rules.put(site.db, rules.RuleUpdate("absence", absence))
+    site.wait(1)
+    site.go_to(DAY)
+    assert site.queued() == [MOVED, "room: Bob is now on call for ops"]
