@@ -147,6 +147,14 @@ def replace_stand_in(call: Call, old: str, new: str) -> None:
             call.ask(ABSENCES.put, structs.replace(absence, replacement=new), call.user, None)
 
 
+def demand_no_stand_in(call: Call, contact_id: str) -> None:
+    """Raise RequestError (409) if a contact is chosen to stand in for somebody."""
+    for absence in _find_visible(call):
+        if absence.replacement == contact_id:
+            advice = f"Remove that absence, or run canopsis on-call replace {contact_id} --with CONTACT."
+            raise RequestError(409, f"{contact_id} stands in for {absence.contact}. {advice}")
+
+
 def demand_present(call: Call, rota_id: str, override: Override) -> None:
     """Raise InputError if the contact of an override is away during it."""
     for absence in _find_visible(call):

@@ -17,6 +17,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import many, one
 from canopsis.api.notifications.references import demand_known, demand_no_cycle, demand_stored, demand_unused
+from canopsis.api.on_call.absences import demand_no_stand_in
 from canopsis.api.on_call.replacement import ContactReplacement, list_references, replace_everywhere
 from canopsis.api.rules.crud import crud_of, stored_rule
 from canopsis.core.notifications import receiver
@@ -41,6 +42,7 @@ def _allow(call: Call, sent: Contact | None, found: Document | None) -> None:
         _demand_usable_receivers(call, sent)
     elif found is not None:
         demand_unused(call, KIND.name, found["id"])
+        demand_no_stand_in(call, found["id"])
 
 
 def _demand_usable_receivers(call: Call, person: Contact) -> None:

@@ -69,7 +69,7 @@ export function Absences({ contact, revision, done }) {
   const row = (/** @type {Item} */ absence) => html`<li key=${absence.id}><b>${absence.name}</b>
     <span>${inWords({ start: absence.start, stop: absence.stop })}</span>
     ${absence.replacement && html`<small>${t("{contact} stands in", { contact: absence.replacement_name })}</small>`}
-    ${absence.rotas && html`<small>${t("only in {rotas}", { rotas: absence.rotas.join(", ") })}</small>`}
+    ${absence.rotas && html`<small>${t("Only in:")} ${absence.rotas.join(", ")}</small>`}
     ${mayRemove && html`<button type="button" class="quiet" onClick=${() => remove(absence.id)}>${t("Remove")}</button>`}</li>`;
   return html`<div class="absences"><h3>${t("Away")}</h3><ul class="overrides">${shown.map(row)}</ul></div>`;
 }

@@ -308,6 +308,7 @@ def test_a_new_member_who_is_away_is_paged_only_after_coming_back(run, site):
 def test_a_stand_in_sees_the_shift_and_passes_it_to_their_successor(site):
     site.data("POST", "/absences", {"contact": "alice", "replacement": "some-operator"} | TONIGHT)
     assert [shift["start"] for shift in site.data("GET", "/me/shifts")] == [at(TONIGHT["start"])]
+    assert "stands in for alice" in refusal(site, "DELETE", "/contacts/some-operator")
     site.data("PUT", "/contacts/some-operator/references", {"replacement": "bob"}, "admin")
     assert first(site) == "bob"
 

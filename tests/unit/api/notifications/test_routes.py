@@ -49,7 +49,9 @@ def stored(api):
         notification_rules_routes.RULES.thing.get: lambda name: next(
             (notifier_settings.mask_settings(each | FACTS) for each in found if each["id"] == name), None
         ),
-        rules.read_if_changed: lambda _kinds, _known: Rules({}, {"notification-rule": found} | DIRECTORY),
+        rules.read_if_changed: lambda _kinds, _known: Rules(
+            {}, {"notification-rule": found, "absence": []} | DIRECTORY
+        ),
         alarms.by_ids: lambda ids: [stored_alarm()] if "a1" in ids else [],
         inactive_contacts.find_ids: lambda: (),
         notifications.add: lambda _write: None,
