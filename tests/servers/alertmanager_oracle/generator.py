@@ -176,6 +176,11 @@ def generate_episodes(seed, alert_count):
         if rng.random() < 0.25:
             episode.replicas = two_replicas(rng.uniform(1, 30), rng.choice(("prometheus_replica", None)))
         story(episode, rng.uniform(5, 60), rng)
+        if episode.acknowledged_at:
+            episode.acknowledged_at -= episode.acknowledged_at % 10
+            # With this label, one request acknowledges all alarms of the same second.
+            for alert in episode.alerts:
+                alert.labels["monitor"] = f"batch{int(episode.acknowledged_at)}"
         episodes.append(episode)
         alert_count -= len(episode.alerts)
     return episodes

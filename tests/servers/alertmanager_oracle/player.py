@@ -3,6 +3,7 @@
 import json
 import time
 from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from http.client import HTTPConnection
@@ -39,6 +40,7 @@ def call(port, method, path, body=None):
 def call_successfully(port, method, path, body=None):
     status, content = call(port, method, path, body)
     assert status < 300, (path, content)
+    return content
 
 
 def alertmanager_configuration(web_port, inbox_url=None):
@@ -80,23 +82,34 @@ class Player:
     web_port: int
     alertmanager_ports: list[int]
     began: float = field(default_factory=time.time)
+    acknowledged_alarms: int = 0
+    longest_lag: float = 0.0
 
     def play(self, episodes, seconds):
         for silence in SILENCES:
             self._add_silence(silence)
-        reports, acknowledgements = defaultdict(lambda: defaultdict(list)), defaultdict(list)
+        timelines = defaultdict(lambda: defaultdict(list))
         for episode in episodes:
-            if episode.acknowledged_at:
-                acknowledgements[int(episode.acknowledged_at)].append(episode.subject)
             for second, report in _reports_of(episode, seconds):
-                reports[second][episode.sender].append(report)
+                timelines[episode.sender][second].append(report)
+        with ThreadPoolExecutor(len(timelines)) as pool:
+            senders = [pool.submit(self._play_sender, *timeline, seconds) for timeline in timelines.items()]
+            for second in sorted({int(episode.acknowledged_at) for episode in episodes if episode.acknowledged_at}):
+                self._wait_until(second)
+                self._acknowledge(second)
+            for sender in senders:
+                sender.result()
+
+    def _play_sender(self, sender, reports_by_second, seconds):
         for second in range(seconds):
-            time.sleep(max(0, self.began + second - time.time()))  # noqa: TID251 - the servers run in real time
-            for sender, due in reports[second].items():
-                self._post(sender, due)
-            if acknowledgements[second]:
-                self._acknowledge(acknowledgements[second])
-            assert time.time() < self.began + second + 25, "this machine is too busy for so many alerts"
+            self._wait_until(second)
+            if reports_by_second[second]:
+                self._post(sender, reports_by_second[second])
+
+    def _wait_until(self, second):
+        remaining = self.began + second - time.time()
+        self.longest_lag = max(self.longest_lag, -remaining)
+        time.sleep(max(0, remaining))  # noqa: TID251 - the servers run in real time
 
     def _time(self, second):
         return datetime.fromtimestamp(self.began + second, UTC).isoformat()
@@ -128,10 +141,10 @@ class Player:
             # Like Prometheus, ignore a rejection.
             call(self.web_port, "POST", f"{prefix}/api/v2/alerts", payload)
 
-    def _acknowledge(self, subjects):
-        for subject in subjects:
-            body = {"action": "ack", "filter": {"search": subject}}
-            call_successfully(self.web_port, "POST", "/api/v1/alarms/actions", body)
+    def _acknowledge(self, second):
+        body = {"action": "ack", "filter": {"tag": f"monitor:batch{second}"}}
+        [task] = json.loads(call_successfully(self.web_port, "POST", "/api/v1/alarms/actions", body))["data"]
+        self.acknowledged_alarms += task["total"]
 
 
 @dataclass

@@ -61,6 +61,7 @@ class Run:
     episodes: list[Episode]
     inbox: Inbox
     began: float
+    longest_lag: float
 
     def message_counts(self, story):
         return {
@@ -86,12 +87,17 @@ def run(web, tmp_path_factory):
             ports.append(stack.enter_context(server.running()).port)
         player = Player(web.port, ports)
         player.play(episodes, SECONDS)
+    assert player.acknowledged_alarms, "the acknowledgements found no alarm"
     transcript = {
         f"{subject} {receiver}": [(round(message.received - player.began), message.text) for message in messages]
         for (receiver, subject), messages in inbox.messages.items()
     }
     TRANSCRIPT.write_text(json.dumps(transcript, indent=1, sort_keys=True))
-    return Run(episodes, inbox, player.began)
+    return Run(episodes, inbox, began=player.began, longest_lag=player.longest_lag)
+
+
+def test_the_alerts_were_sent_on_time(run):
+    assert run.longest_lag < 25, "this machine is too busy for so many alerts, so the other results are not reliable"
 
 
 def test_each_receiver_that_alertmanager_notifies_gets_a_message_that_names_or_counts_the_alert(run):
