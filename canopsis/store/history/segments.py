@@ -82,10 +82,9 @@ def entity_keys(hour: int, entity_id: str) -> list[int]:
     return [own | part << _ENTITY_BITS for part in range(_SLOTS_PER_HOUR + 1)]
 
 
-def _slot_key(part: int, entity_id: str) -> int:
-    """Return an entity's index key for a five-minute slot, counted from the epoch."""
-    hour, number = divmod(part, _SLOTS_PER_HOUR)
-    return hour << _HASH_BITS | (number + 1) << _ENTITY_BITS | _hash(entity_id, _ENTITY_BITS)
+def _slot_key(moment: float) -> int:
+    """Return the high bits of an entity's index key: the hour and the five-minute slot of a Unix time."""
+    return hour_of(moment) << _HASH_BITS | int(moment % HOUR // _SLOT_SECONDS + 1) << _ENTITY_BITS
 
 
 def _key_of_hour(key: int) -> int:
@@ -120,11 +119,6 @@ def hour_of(moment: float) -> int:
     if moment <= 0:
         return 0
     return int(moment // HOUR) if moment < _LAST_HOUR * HOUR else _LAST_HOUR
-
-
-def _slot_of(moment: float) -> int:
-    """Return the number of the five-minute slot since the epoch that contains a Unix time."""
-    return hour_of(moment) * _SLOTS_PER_HOUR + int(moment % HOUR // _SLOT_SECONDS)
 
 
 def first_key(hour: int) -> int:
@@ -196,7 +190,8 @@ def _payload(events: Sequence[Event], trail: Mapping[str, Sequence[Decision]], r
 
 def _document(segment_id: int, events: Sequence[Event], payload: bytes, received: float) -> Document:
     times = [event.timestamp for event in events]
-    entities = {(_slot_of(event.timestamp), event.entity_id) for event in events}
+    entities = {(event.timestamp // _SLOT_SECONDS, event.entity_id) for event in events}
+    slot_keys = {slot: _slot_key(slot * _SLOT_SECONDS) for slot in dict(entities)}
     id_index = [id_keys(event.event_id, event.timestamp)[0] for event in events]
     # A duplicate is looked up as its source sent it. Canopsis changes no event without a warning.
     as_sent = {id_keys(name, source_time(event))[0] for event in events if event.warnings for name in ids_of(event)}
@@ -207,8 +202,8 @@ def _document(segment_id: int, events: Sequence[Event], payload: bytes, received
         "t1": max(times),
         "at": datetime.fromtimestamp(received, UTC),
         "ids": id_index + sorted(as_sent.difference(id_index)),
-        "entities": [_slot_key(part, entity) for part, entity in entities],
-        "types": sorted({event_type(event) for event in events}),
+        "entities": [slot_keys[slot] | _hash(entity, _ENTITY_BITS) for slot, entity in entities],
+        "types": sorted(map(event_type, {type(event): event for event in events}.values())),
         "states": sorted({getattr(event, "state", None) for event in events} - {None}),
         "z": compress(payload),
         "v": _packed_values(events),
