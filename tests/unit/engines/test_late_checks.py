@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from canopsis.core.events import slow_clocks
 from canopsis.engines.cleaner_events import CleanerEvents
 from tests.unit.engines.memory_chain import MemoryChain
 
@@ -129,3 +130,22 @@ def test_a_host_with_a_slow_clock_is_grouped_under_its_switch(chain):
     chain.check(2, age=600)
     chain.wait(1)
     assert chain.open_alarm()["cause"]["name"] == "switch"
+
+
+def test_a_firing_alert_shows_a_recovery_to_be_late_without_the_log(chain):
+    chain.check(1, **B)
+    chain.check(2, **A)
+    chain.store["event_log"].documents.clear()
+    chain.check(0, age=30, **A)
+    assert chain.states() == [2]
+
+
+def test_the_slow_clocks_are_forgotten_when_there_are_too_many(chain, monkeypatch):
+    report_for_two_minutes(chain, 0)
+    monkeypatch.setattr(slow_clocks, "MAX_CLOCKS", 2)
+    assert chain.check(0, age=3600)[0].sent_timestamp is None
+
+
+def test_a_check_of_a_business_service_keeps_its_time(chain):
+    report_for_two_minutes(chain, 0, connector="canopsis")
+    assert chain.check(0, age=3600, connector="canopsis")[0].sent_timestamp is None

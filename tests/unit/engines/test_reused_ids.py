@@ -25,8 +25,14 @@ def test_a_failure_with_the_id_that_opened_an_alarm_hours_ago_opens_a_new_one(ch
 @pytest.mark.parametrize("pause", [61, 7200])
 @pytest.mark.parametrize(
     ("down", "up"),
-    [("x", "x"), ("down", "up"), ("f" * 64, "f" * 64), ("f" * 55 + ".89abcdef",) * 2],
-    ids=["one id", "two ids", "longest", "like a derived id"],
+    [
+        ("x", "x"),
+        ("down", "up"),
+        ("f" * 64, "f" * 64),
+        ("f" * 55 + ".89abcdef",) * 2,
+        ("x" * 12 + "7xxx8" + "x" * 15,) * 2,
+    ],
+    ids=["one id", "two ids", "longest", "like a derived id", "like an id from the API"],
 )
 def test_each_outage_opens_and_ends_although_its_ids_never_change(chain, down, up, pause):
     for earlier in range(4):
