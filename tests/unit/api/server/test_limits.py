@@ -108,7 +108,7 @@ class TestBodies:
         assert api.call("POST", "/event", data={"event": "[" + "[]," * 60 + "1]"}).status_code == 413
 
     @pytest.mark.parametrize(
-        ("path", "size"), [("/api/v1/login", 20_000), ("/api/v1/alarms/a/ack", 60_000), (EVENTS, body.MAX_BODY + 1)]
+        ("path", "size"), [("/api/v1/login", 20_000), ("/api/v1/alarms/a/ack", 75_000), (EVENTS, body.MAX_BODY + 1)]
     )
     def test_each_route_enforces_its_body_size_limit(self, api, path, size):
         answer = api.call("POST", path, data=b" " * size, content_type="application/json")
