@@ -129,11 +129,11 @@ def receive(call: Call) -> Response:
 
 
 def _mark_restarts(call: Call, outputs: Sequence[RuleOutput], origins: Sequence[Message]) -> dict[str, Uptime]:
-    """Give a new fingerprint to each problem trap that follows a device's reboot. Return the uptimes to store."""
+    """Mark each problem trap that follows a device's reboot as a new alert. Return the uptimes to store."""
     problems = []
     for output, message in zip(outputs, origins, strict=True):
         event, uptime = output.found, restarts.uptime_of(message) if message["kind"] == "snmp" else None
-        if uptime is not None and isinstance(event, dict) and restarts.may_get_fingerprint(event):
+        if uptime is not None and isinstance(event, dict) and restarts.is_failure(event):
             names = ascii((call.user, message.get("host"), event.get("component"), event.get("resource")))
             problems.append((blake2b(names.encode(), digest_size=16).hexdigest(), event, message, uptime))
     if not problems:
@@ -143,7 +143,7 @@ def _mark_restarts(call: Call, outputs: Sequence[RuleOutput], origins: Sequence[
     latest = {key: Uptime(*values) for key, values in stored.items()}
     for key, event, trap, uptime in problems:
         if key in latest and restarts.has_restarted(trap, latest[key], uptime):
-            event["alert_fingerprint"] = f"restart-{trap['id']}"
+            event["alert_new"] = True
         latest[key] = uptime
     return latest
 

@@ -1,8 +1,7 @@
 """Recognises the first problem trap after a device has restarted, so that an old acknowledgement does not cover it.
 
-A restarting device sends no clearing traps, so the alarm from before the restart is still open. That one trap gets a
-new ``alert_fingerprint``. Other traps get none: a check without one describes the entire entity, so the clearing trap
-ends the alarm whichever fingerprints it has.
+A restarting device sends no clearing traps, so the alarm from before the restart is still open. That one trap gets
+``alert_new``.
 """
 
 from __future__ import annotations
@@ -14,7 +13,6 @@ from canopsis.core.events.warnings import Warnings
 from canopsis.core.mappers.rule import RawEvent
 from canopsis.errors import InvalidEvent
 from canopsis.sources.gateway import Message
-from canopsis.sources.gateway.standard_traps import EXPIRES_SOON
 
 MIN_RESTART_SECONDS = 5.0
 """No device restarts faster. Traps that are closer together may have been reordered or duplicated."""
@@ -42,16 +40,11 @@ def uptime_of(trap: Message) -> Uptime | None:
     )
 
 
-def may_get_fingerprint(event: RawEvent) -> bool:
-    """Return whether an event is a non-OK check whose alarm would still clear if its fingerprint were replaced."""
+def is_failure(event: RawEvent) -> bool:
     try:
-        is_problem = event.get("event_type", "check") == "check" and fields.state(event.get("state"), Warnings()) > 0
+        return event.get("event_type", "check") == "check" and fields.state(event.get("state"), Warnings()) > 0
     except InvalidEvent:
         return False
-    # A mapper's own fingerprint must stay, because its clearing trap uses the same one.
-    fingerprint = event.get("alert_fingerprint")
-    ends_by_itself = fingerprint == EXPIRES_SOON["alert_fingerprint"] and "alert_ends" in event
-    return is_problem and (not fingerprint or ends_by_itself)
 
 
 def has_restarted(trap: Message, previous: Uptime, current: Uptime) -> bool:

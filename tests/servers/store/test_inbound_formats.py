@@ -503,12 +503,12 @@ def send_trap(site, oid, uptime_seconds):
     return site.request("/api/v1/sources/gateway/gw1", json=[trap]).status_code
 
 
-def test_a_trap_gets_a_new_fingerprint_after_each_restart_and_its_clearing_trap_ends_the_alarm(site):
+def test_a_trap_is_a_new_alert_after_each_restart_and_its_clearing_trap_ends_the_alarm(site):
     counts = []
     for uptime in (9000, 9600, 60, 61):
         site.wait(600)
         send_trap(site, LINK_DOWN, uptime)
-        counts.append(len(site.alarm("sw1/interface 7").get("alerts", ())))
+        counts.append(sum(alert["occurrence"] for alert in site.alarm("sw1/interface 7")["alerts"]))
     site.wait(10)
     send_trap(site, LINK_UP, 71)
     assert (counts, site.states()) == ([0, 0, 1, 2], {"sw1/interface 7": 0})

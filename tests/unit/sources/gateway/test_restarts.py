@@ -2,7 +2,7 @@
 
 import pytest
 
-from canopsis.sources.gateway.restarts import Uptime, has_restarted, may_get_fingerprint
+from canopsis.sources.gateway.restarts import Uptime, has_restarted, is_failure
 
 DAY = 86_400
 
@@ -30,9 +30,9 @@ def test_a_restart_is_recognised_from_two_uptimes(name, before, after, elapsed, 
         ({"state": 1, "alert_fingerprint": "message", "alert_ends": 900}, True),
         ({"state": "0"}, False),
         ({"state": "broken"}, False),
-        ({"state": 2, "alert_fingerprint": "fan 1"}, False),
+        ({"state": 2, "alert_fingerprint": "fan 1"}, True),
         ({"state": 2, "event_type": "log"}, False),
     ],
 )
-def test_a_device_restart_can_renew_only_the_fingerprint_of_a_clearable_problem(event, expected):
-    assert may_get_fingerprint(event) is expected
+def test_a_device_restart_renews_only_a_failure(event, expected):
+    assert is_failure(event) is expected
