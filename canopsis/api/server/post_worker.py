@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import lru_cache, partial
 from http import HTTPStatus
+from threading import Thread
 from typing import Any
 
 from gunicorn import SERVER, util
@@ -18,6 +19,7 @@ from canopsis.api.http.call import Site
 from canopsis.api.server.access_log import AccessLogEntry
 from canopsis.api.server.connection import Connection
 from canopsis.api.server.fast_path import Admission, FastPath, FastPathResponse, error_response
+from canopsis.api.server.heartbeat import send_heartbeats
 from canopsis.api.server.post_queue import PostQueue
 from canopsis.api.server.posts import Post, PostReader
 from canopsis.api.server.worker import RESPONSE_TIMEOUT, Application, Start, Worker
@@ -42,6 +44,8 @@ class PostWorker(Worker):
         self._reader = PostReader(site.endpoints)
         self._fast_path = FastPath(site)
         self._queue = PostQueue(self._fast_path.admission, site.slots.most)
+        if site.streams is None:
+            Thread(target=send_heartbeats, args=(site.backend.database,), name="heartbeat", daemon=True).start()
 
     def enqueue_req(self, conn: Connection) -> None:
         """Queue a small POST that has arrived completely; pass any other request to a thread."""

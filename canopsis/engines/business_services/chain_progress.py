@@ -9,7 +9,7 @@ from canopsis.core.business_services.checkpoints import checkpoint_events, check
 from canopsis.core.business_services.history import MAX_EVALUATION_GAP, MAX_PROVISIONAL
 from canopsis.core.events.event import Event
 from canopsis.runtime.contract import Context
-from canopsis.store.business_services.states import Progress
+from canopsis.store.business_services.states import Progress, web_heartbeat_age
 from canopsis.store.coordination import leases
 
 CHECKPOINT_INTERVAL = 5
@@ -66,6 +66,12 @@ class ChainProgress:
             times = [max(each, self._older_progress.get(partition, 0)) for partition, each in enumerate(times)]
         # A time in the future is from a clock that was ahead.
         processed = max(self.known_until, min(times) if max(times) <= now else 0)
+        if processed > self.known_until:
+            # Checkpoints do not pass through a web server, but the events of most tools do.
+            web_silence = ctx.ask(web_heartbeat_age)
+            processed = max(self.known_until, min(processed, int(now) - web_silence))
+            if web_silence > MAX_PROVISIONAL and not self.interrupted:
+                self.interrupted = int(now)
         if not self.interrupted and now - processed > MAX_EVALUATION_GAP:
             self.interrupted = int(now)
         if processed < min(self.interrupted, int(now)) or now - processed > MAX_EVALUATION_GAP:

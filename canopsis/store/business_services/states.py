@@ -108,6 +108,22 @@ def checkpoints_update(times: Mapping[str, int]) -> Writes:
     return {PROGRESS: [Update({"_id": _PROGRESS_ID}, {"$set": {f"checkpoints.{name}": times[name] for name in times}})]}
 
 
+def record_web_heartbeat(db: Store) -> None:
+    """Record that a web server is running. It writes nothing on a site without business services. Raises StoreError."""
+    with store_errors("recording the web server's heartbeat"):
+        db[PROGRESS].update_one({"_id": _PROGRESS_ID}, {"$currentDate": {"web_seen": True}})
+
+
+def web_heartbeat_age(db: Store) -> int:
+    """Return the seconds since any web server's last heartbeat, by the database's clock. Raises StoreError.
+
+    It is 0 if there has never been one, because the web servers of earlier releases send none.
+    """
+    with store_errors("reading business services"):
+        stored = db[PROGRESS].find_one({"_id": _PROGRESS_ID}, {"milliseconds": {"$subtract": ["$$NOW", "$web_seen"]}})
+    return int((stored or {}).get("milliseconds") or 0) // 1000
+
+
 def read_states(
     db: Store, service_ids: Collection[str] | None = None, attempt: Attempt = skip_nothing
 ) -> dict[str, State]:
