@@ -12,6 +12,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.api.maintenance.history import history_of, known_since, requested_range
+from canopsis.api.maintenance.host_outages import apply_host_outages
 from canopsis.core.maintenance.availability import intervals, measure, totals
 from canopsis.core.parameters import moment, several, text
 from canopsis.core.status import STATES
@@ -76,7 +77,7 @@ def availability(call: Call) -> Response:
     query: AvailabilityQuery = call.query
     entity, requested = _entity(call, query.entity_id), requested_range(query.since, query.until, call.now)
     history = history_of(call, entity, requested, TIME_LIMIT)
-    span, timeline = history.span, intervals(*history)
+    span, timeline = history.span, apply_host_outages(call, entity["_id"], intervals(*history), TIME_LIMIT)
     times, share = measure(timeline), totals(timeline, query.down or (1, 2, 3)).availability
     apart = {"maintenance": times.maintenance, "no_data": times.no_data}
     return one(

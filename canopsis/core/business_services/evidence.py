@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 from math import inf
 
-from canopsis.core.business_services.health import CRITICAL, NOT_EVALUATED, UNKNOWN, Status
+from canopsis.core.business_services.health import CRITICAL, NOT_EVALUATED, OK, UNKNOWN, WARNING, Status
 from canopsis.core.business_services.journal import GAP, OFF, ON, Journal, Key
 from canopsis.core.business_services.member_changes import MemberChange
 from canopsis.core.business_services.members import status_of_entity
@@ -16,6 +16,9 @@ CHECK_VALIDITY = 600
 """The longest time, in seconds, that is assumed to pass between two checks of a service."""
 
 HOST_DOWN = (CRITICAL, UNKNOWN)
+
+WORKING = (OK, WARNING)
+"""The check results that show that a service works although its host is reported down. A dead host gives the others."""
 
 _OF_ENTITY = ("alarm", "soft", "missing", "reachable")
 _OF_SOURCE = ("quiet", "silent")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
-from canopsis.core.business_services.evidence import CHECK_VALIDITY, Evidence
+from canopsis.core.business_services.evidence import CHECK_VALIDITY, WORKING, Evidence
 from canopsis.core.business_services.health import CRITICAL
 from canopsis.core.business_services.journal import OFF, ON
 from canopsis.core.grouping import rule as grouping_rule
@@ -47,7 +47,7 @@ class DeadHosts:
         return affected.union(*map(evidence.services_behind, found))
 
     def find_reachable(self, failed_at: Mapping[str, float], second: int, ctx: Context) -> set[str]:
-        """Record which members were checked after their host failed. ``failed_at`` has the start of each failure."""
+        """Record which members passed a check after their host failed. ``failed_at`` has the start of each failure."""
         journal, since = self._evidence.journal, self._evidence.checks_needed_since(failed_at, second)
         # A member that is critical itself is down either way, so its checks need not be read.
         since = {
@@ -56,12 +56,13 @@ class DeadHosts:
             if name in self._reachable or journal.status(("alarm", name)).state != CRITICAL
         }
         checks = self._checks.find_newest(since, second, ctx)
-        reachable = {name: int(each.timestamp) for name, each in checks.items() if each.timestamp > since[name]}
+        checked_at = {name: int(check.timestamp) for name, check in checks.items() if check.timestamp > since[name]}
+        reachable = {name: moment for name, moment in checked_at.items() if checks[name].state in WORKING}
         for name in reachable.keys() - self._reachable.keys():
             journal.append(("reachable", name), ON, reachable[name])
         for name in self._reachable.keys() - reachable.keys():
             # If the host is still down, nothing shows that the member has worked after its last check.
-            last_check = self._reachable[name] or second - CHECK_VALIDITY
+            last_check = checked_at.get(name) or self._reachable[name] or second - CHECK_VALIDITY
             journal.append(("reachable", name), OFF, last_check if name in since else second)
         changed, self._reachable = reachable.keys() ^ self._reachable.keys(), reachable
         return changed

@@ -8,13 +8,13 @@ from time import monotonic
 from typing import Any, NamedTuple
 
 from canopsis.core.business_services.business_service import BusinessService
-from canopsis.core.business_services.evidence import HOST_DOWN, Evidence
+from canopsis.core.business_services.evidence import HOST_DOWN, WORKING, Evidence
 from canopsis.core.business_services.graph import Graph
 from canopsis.core.business_services.health import CRITICAL
 from canopsis.core.business_services.journal import ON, Journal
 from canopsis.core.business_services.members import ALARM_FIELDS, status_of_alarm
 from canopsis.core.entities.entity import connector_id, id_of
-from canopsis.core.facts import BUSINESS_SERVICES, FACTS, subject_of
+from canopsis.core.facts import BUSINESS_SERVICES, FACTS, host_of, subject_of
 from canopsis.core.grouping.node import Rules
 from canopsis.core.rules.rule_set import RuleSet
 from canopsis.core.subject import names_in
@@ -139,6 +139,13 @@ def host_checks_among(
     return [name for name, subject in failing.items() if any(matches(subject) for matches in matchers)]
 
 
+def checks_of_host(db: Store, host_id: str, rules: Rules) -> list[str]:
+    """Return a host, and those of its services whose failure means that it is down. Raises StoreError."""
+    with store_errors("reading entities"):
+        service_ids = db[entities.COLLECTION].distinct("_id", {"type": "resource", "parents": host_id})
+    return [host_id, *host_checks_among(db, [name for name in service_ids if host_of(name) == host_id], rules)]
+
+
 def container_updates(changes: Mapping[str, Containers]) -> list[Operation]:
     """Return the writes that store each entity's business services, and flag it so that its alarm is updated too."""
     groups: dict[Containers, list[str]] = {}
@@ -204,7 +211,7 @@ def _read_evidence(db: Store, evidence: Evidence, open_alarms: Mapping[str, Docu
         journal.append(("silent", source_id), ON, int(now))
     since = evidence.checks_needed_since(failed_at, now)
     for entity_id, check in event_log.recent_check_results(db, since, now).items():
-        if check.timestamp > since[entity_id]:
+        if check.timestamp > since[entity_id] and check.state in WORKING:
             journal.append(("reachable", entity_id), ON, int(now))
 
 

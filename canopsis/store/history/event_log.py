@@ -278,6 +278,19 @@ def recent_check_results(db: Store, since: Mapping[str, float], now: float) -> d
     return _newest_results(db, since, now, first_segment=segments.position(earliest - _CLOCK_SKEW))
 
 
+def first_check_time(db: Store, entity_id: str, states: Collection[int], *, since: float, until: float) -> float | None:
+    """Return the time of an entity's first check in one of ``states`` between two times. Raises StoreError."""
+    keys = entity_keys(entity_id, range(segments.hour_of(since), segments.hour_of(until) + 1)[:_HOURS_PER_QUERY])
+    with store_errors("reading events"):
+        segment_ids = sorted(row["_id"] for row in db[COLLECTION].find({"entities": {"$in": keys}}, {"_id": 1}))
+        with db[COLLECTION].find({"_id": {"$in": segment_ids}}, {"z": 1}, batch_size=10).sort("_id") as cursor:
+            for head in (head for segment in cursor for head in segments.heads(segment)):
+                is_own_check = head.event_type == "check" and head.entity_id == entity_id
+                if is_own_check and head.state in states and since <= head.timestamp < until:
+                    return head.timestamp
+    return None
+
+
 def newest_alert_checks(
     db: Store, wanted: Mapping[str, Mapping[AlertKey, float]], now: float
 ) -> dict[str, dict[AlertKey, Head]]:

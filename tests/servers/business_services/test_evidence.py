@@ -58,6 +58,50 @@ def test_a_member_is_up_despite_its_hosts_alarm_only_as_long_as_its_checks_arriv
     assert outages(shop) == [(began, began + 20), (began + 40, shop.now)]
 
 
+def availability(shop):
+    return shop.get("/availability?entity_id=resource:db1/postgres")[0]["seconds"]
+
+
+@pytest.mark.parametrize(("state", "state_type"), [(3, 1), (3, 0), (2, 0)])
+def test_a_failing_check_does_not_end_the_outage_of_a_dead_host(shop, state, state_type):
+    died = shop.now
+    shop.report(2, "db1")
+    shop.wait(9)
+    shop.report(state, "db1/postgres", state_type=state_type)
+    shop.wait(39)
+    assert shop.health()["state"] == shop.get("/business-services/shop/tree")[0]["state"] == 2
+    shop.report(0, "db1", "db1/postgres")
+    assert (outages(shop), availability(shop)["critical"]) == ([(died, died + 50)], 50)
+
+
+@pytest.mark.parametrize("host_check", ["db1", "db1/ping"])
+def test_a_service_on_a_dead_host_is_unavailable_while_it_passes_no_checks(shop, host_check):
+    shop.save("grouping-rule", "ping", by="host", pattern={"resource": "ping"})
+    shop.check(2, host_check)
+    shop.wait(30)
+    assert availability(shop)["critical"] == 30
+    for _ in range(3):
+        shop.check(0, "db1/postgres")
+        shop.wait(390)
+    assert availability(shop)["critical"] == 30
+    shop.wait(600)
+    assert availability(shop)["critical"] == 630
+
+
+def test_the_time_without_a_web_server_has_no_data(shop):
+    shop.wait(10)
+    up = shop.seconds()["up"]
+    for silence in range(5, 45, 5):
+        last_heartbeat = {"$subtract": ["$$NOW", silence * 1000]}
+        shop.db[states.PROGRESS].update_one({}, [{"$set": {"web_seen": last_heartbeat}}])
+        shop.wait(5)
+    assert shop.seconds()["up"] == up + 1
+    states.record_web_heartbeat(shop.db)
+    shop.wait(5)
+    shop.wait(5)
+    assert (shop.seconds()["up"], shop.seconds()["no_data"]) == (up + 6, 44)
+
+
 def test_no_time_counts_as_up_while_the_worker_is_stopped(shop, monkeypatch):
     shop.wait(10)
     stopped, up = shop.now, shop.seconds()["up"]
