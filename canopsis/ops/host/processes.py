@@ -27,12 +27,25 @@ class Process:
 
 
 def all_processes(proc: Path = PROC) -> Iterator[Process]:
-    """Yield the running processes, skipping any that exit while /proc is being read."""
+    """Yield the running processes, skipping any that exit while /proc is being read.
+
+    Processes in containers on this host are left out: the same paths mean another site there.
+    """
+    own_depth = _namespace_depth(proc / "self")
     for folder in proc.iterdir():
-        if folder.name.isdecimal():
+        if folder.name.isdecimal() and _namespace_depth(folder) == own_depth:
             process = _read_process(folder)
             if process is not None:
                 yield process
+
+
+def _namespace_depth(folder: Path) -> int:
+    """Return in how many nested PID namespaces a process is, or 0 if unknown. Any user can read this, unlike ns/pid."""
+    try:
+        status = (folder / "status").read_bytes()
+    except OSError:
+        return 0
+    return len(status.partition(b"\nNSpid:")[2].partition(b"\n")[0].split())
 
 
 def _read_process(folder: Path) -> Process | None:

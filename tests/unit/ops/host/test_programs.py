@@ -142,6 +142,15 @@ class TestProcesses:
         (folder / "cmdline").write_bytes(b"prog\0")
         assert list(processes.all_processes(tmp_path)) == []
 
+    def test_processes_in_a_container_are_not_listed(self, tmp_path):
+        for name, pids in {"self": "7", "42": "42", "43": "43\t1"}.items():
+            folder = tmp_path / name
+            folder.mkdir()
+            (folder / "status").write_text(f"Name:\tprog\nNSpid:\t{pids}\nNSpgid:\t{pids}\n")
+            (folder / "stat").write_text(f"{name} (prog) S 1 42 3 0")
+            (folder / "cmdline").write_bytes(b"prog\0")
+        assert [process.pid for process in processes.all_processes(tmp_path)] == [42]
+
     def test_an_environment_that_may_not_be_read_is_empty(self, tmp_path):
         folder = tmp_path / "42"
         folder.mkdir()
