@@ -12,7 +12,7 @@ from pymongo.errors import ServerSelectionTimeoutError
 from canopsis.api.backend.circuit_breaker import CircuitBreaker
 from canopsis.core.health import Server
 from canopsis.errors import StoreError
-from canopsis.store.mongo.client import Store, connect, store_errors
+from canopsis.store.mongo.client import Store, connect, connection_failure_reason, store_errors
 from canopsis.store.mongo.settings import StoreSettings
 
 P = ParamSpec("P")
@@ -86,7 +86,7 @@ def _unusable_members(db: Store) -> dict[str, str]:
     found = {}
     for (host, port), member in db.client.topology_description.server_descriptions().items():
         if member.error is not None:
-            found[f"{host}:{port}"] = str(member.error)[:_ERROR_LENGTH]
+            found[f"{host}:{port}"] = connection_failure_reason(member.error)[:_ERROR_LENGTH]
         elif member.server_type_name in ("RSOther", "RSGhost"):
             found[f"{host}:{port}"] = "it is neither primary nor secondary"
     return found

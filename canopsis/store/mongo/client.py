@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -130,6 +131,7 @@ _TRANSIENT_LABELS = (
 
 DUPLICATE_KEY = 11000
 
+_DRIVER_DETAILS = re.compile(r" \(configured timeouts: [^)]*\)|, Timeout: [\d.]+s, Topology Description: .*", re.DOTALL)
 _UNTRUSTED_CERTIFICATE = "CERTIFICATE_VERIFY_FAILED"
 _CLOSED_CLIENT = "after close"
 
@@ -188,7 +190,7 @@ def store_errors(what: str) -> Iterator[None]:
         yield
     except CONNECTION_ERRORS as error:
         hint = "; see ca_file in etc/storage.conf" if _UNTRUSTED_CERTIFICATE in str(error) else ""
-        raise StoreError(f"{what}: the database does not answer: {bounded(str(error))}{hint}") from error
+        raise StoreError(f"{what}: the database does not answer: {connection_failure_reason(error)}{hint}") from error
     except OperationFailure as error:
         if _can_be_retried(error):
             reason = rejection_reason(error) if isinstance(error, BulkWriteError) else bounded(str(error))
@@ -199,6 +201,11 @@ def store_errors(what: str) -> Iterator[None]:
         if _CLOSED_CLIENT in str(error):
             raise StoreError(f"{what}: the process has closed its database connection") from error
         raise
+
+
+def connection_failure_reason(error: Exception) -> str:
+    """Return the driver's message without its list of time-outs and its description of the cluster."""
+    return bounded(_DRIVER_DETAILS.sub("", str(error)))
 
 
 def _can_be_retried(error: OperationFailure) -> bool:
