@@ -19,7 +19,7 @@ from canopsis.ops.backup import record
 from canopsis.ops.config_files.files import backup, client
 from canopsis.ops.forecasts import watch
 from canopsis.ops.health import Facts, HealthReport
-from canopsis.ops.host import daemon, hypcontrol, programs, services
+from canopsis.ops.host import daemon, hypcontrol, programs, services, watchdog_heartbeat
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.rabbitmqctl import list_queues
 from canopsis.ops.support import broker_cluster
@@ -118,6 +118,8 @@ def _keeper_problems(prefix: Prefix) -> Iterator[Problem]:
     if daemon.answers(prefix) and not daemon.keepers(prefix):
         what = "the keeper is not running: nothing will restart supervisord if it is killed"
         yield Problem("degraded", "this host", what, "do: hypcontrol start")
+    if (delay := watchdog_heartbeat.describe_delay(prefix, time.time())) and daemon.answers(prefix):
+        yield Problem("degraded", "the watchdog", delay, "the keeper restarts it; see var/log/keeper.log")
     if pause := active_pause(prefix, time.time()):
         what = f"is paused {pause.describe()}"
         yield Problem("warning", "the watchdog", what, "after the work; do: canopsis watchdog resume")

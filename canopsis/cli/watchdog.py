@@ -20,7 +20,7 @@ from canopsis.core.watchdog.messages import sample_message
 from canopsis.errors import DeliveryError, InputError, SiteError
 from canopsis.notifiers.http_call import call_heartbeat
 from canopsis.ops.config_files import settings
-from canopsis.ops.host import daemon
+from canopsis.ops.host import daemon, watchdog_heartbeat
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.watchdog import files, program
 from canopsis.ops.watchdog.fallback import Fallback
@@ -59,7 +59,8 @@ def main(argv: Sequence[str] | None = None) -> int:
 def _status(prefix: Prefix, _args: argparse.Namespace) -> int:
     now, fallback = time.time(), Fallback(files.settings_file(prefix).read())
     is_running = bool(daemon.watchdogs(prefix))
-    print_line(f"watchdog   {'running' if is_running else 'not running; do: hypcontrol start'}")
+    fault = watchdog_heartbeat.describe_delay(prefix, now) if is_running else "not running; do: hypcontrol start"
+    print_line(f"watchdog   {fault or 'running'}")
     print_line(f"notifies   {', '.join(fallback.audience(now).destinations) or 'nobody'}")
     print_line(f"heartbeat  {'set' if fallback.settings.heartbeat_url else 'not set'}")
     if pause := files.active_pause(prefix, now):
@@ -69,7 +70,7 @@ def _status(prefix: Prefix, _args: argparse.Namespace) -> int:
         print_line(f"problem    {KEY_IS_REJECTED}")
     for outage in memory.outages:
         print_line(f"reported   {format_time(outage.began_at, None)}: {'; '.join(outage.details)}")
-    return DONE if is_running and not memory.key_is_rejected else NOT_DONE
+    return NOT_DONE if fault or memory.key_is_rejected else DONE
 
 
 def _test(prefix: Prefix, _args: argparse.Namespace) -> int:

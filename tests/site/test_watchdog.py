@@ -120,6 +120,12 @@ def test_a_frozen_engine_is_reported_and_restarted(site, outside, record_propert
         assert f"has restarted {program}" in await_mail()
 
 
+def test_a_frozen_web_server_is_reported_and_restarted(site, outside, record_property):
+    with reported_outage(site, outside, record_property) as await_mail:
+        send_signal([site.pid("webserver"), *descendants(site.pid("webserver"))], signal.SIGSTOP)
+        assert "has restarted webserver" in await_mail()
+
+
 @pytest.fixture
 def small_broker_disk(site, outside, tmp_path):
     """The folder of the broker's data, on a file system of its own."""

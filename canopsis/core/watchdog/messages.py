@@ -10,12 +10,14 @@ from canopsis.core.alarms.change import display_name
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.entities.entity import id_of
 from canopsis.core.lifecycle.alert import snapshot_alert
+from canopsis.core.notifications.context import MessageContext, PastProblem
 from canopsis.core.notifications.happenings import RESOLVED, TEST
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.outgoing import notification_id
+from canopsis.core.notifications.wording import format_duration
 from canopsis.core.status import OFF, ONGOING
 from canopsis.core.watchdog.findings import API_KEY, SITE
-from canopsis.core.watchdog.outages import Outage
+from canopsis.core.watchdog.outages import DOWNTIME, Outage
 
 RULE = "(watchdog)"
 """The rule id in the watchdog's messages. No real rule can have this id."""
@@ -32,6 +34,8 @@ _RESOLVED_SUBJECTS = {
 
 def outage_message(outage: Outage, *, host: str, destination: str, now: float) -> Message:
     """Return the message about the beginning of an outage or, once it has ended, about its end."""
+    if outage.key == DOWNTIME:
+        return _downtime_message(outage, host=host, destination=destination, now=now)
     details = [f"- {line}" for line in outage.details[:MAX_DETAILS]]
     failed_host = outage.key.partition(":")[2]
     if outage.has_ended:
@@ -57,6 +61,17 @@ def outage_message(outage: Outage, *, host: str, destination: str, now: float) -
     alarm.updated = outage.recovered_at or outage.began_at
     message = _message(alarm, happened, subject=subject, destination=destination, now=now)
     return replace(message, ticket=outage.tickets.get(destination))
+
+
+def _downtime_message(outage: Outage, *, host: str, destination: str, now: float) -> Message:
+    advice = "Unless another host did its work, nobody was paged meanwhile. Check your tools for problems of that time."
+    alarm = _alarm(host, outage.key, state=_OK, began_at=outage.began_at, lines=[*outage.details, advice])
+    alarm.updated = outage.recovered_at or now
+    past = PastProblem(_CRITICAL, alarm.updated - outage.began_at)
+    subject = f"Canopsis was down on {host} for {format_duration(past.seconds)}"
+    message = _message(alarm, RESOLVED, subject=subject, destination=destination, now=now)
+    # A pager ignores the end of an incident that it does not know. It opens and closes one for a past problem.
+    return replace(message, happened=(OPENED, RESOLVED), context=MessageContext(occasion="problem", past=past))
 
 
 def sample_message(*, host: str, destination: str, now: float) -> Message:

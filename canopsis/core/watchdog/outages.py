@@ -9,6 +9,9 @@ import msgspec
 from canopsis.core.notifications.message import FiledTicket
 from canopsis.core.watchdog.findings import SITE, is_hidden
 
+DOWNTIME = "downtime"
+"""The key of an outage that the watchdog notices only afterwards, because it was down too."""
+
 REPORT_AFTER = 120.0
 """Seconds that failures must add up to before they are reported. An update or a failover takes less."""
 

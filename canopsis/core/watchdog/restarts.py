@@ -7,9 +7,10 @@ from collections.abc import Collection
 import msgspec
 
 BROKER = "rabbitmq-server"
+WEB_SERVER = "webserver"
 
 RESTART_AFTER = 60.0
-"""Seconds that an engine must be unresponsive, or that the broker gets to recover once its disk has room again."""
+"""Seconds that a program must be unresponsive, or that the broker gets to recover once its disk has room again."""
 
 MAX_RESTARTS, RESTARTS_WITHIN = 3, 3600.0
 """Rate limit: a program is restarted at most MAX_RESTARTS times in RESTARTS_WITHIN seconds."""
@@ -22,7 +23,7 @@ class RestartPolicy(msgspec.Struct, kw_only=True):
     """Decides which programs the watchdog restarts, from how long they have failed and their recent restarts.
 
     Attributes:
-        unresponsive_since: When each engine was first seen frozen or stuck, if it still is.
+        unresponsive_since: When each program was first seen frozen or stuck, if it still is.
         disk_full_at: When a disk was last seen full, unless the broker has been restarted since.
     """
 
@@ -38,7 +39,7 @@ class RestartPolicy(msgspec.Struct, kw_only=True):
             self.disk_full_at = None
 
     def suspects(self, now: float) -> list[str]:
-        """Return the programs to restart: stuck engines, and the broker after a full disk. Call only in an outage."""
+        """Return the programs to restart: stuck ones, and the broker after a full disk. Call only in an outage."""
         names = sorted(name for name, since in self.unresponsive_since.items() if now - since >= RESTART_AFTER)
         # RabbitMQ often stays broken after a write has failed. Without that evidence it is left alone: it may be
         # recovering its queues, or waiting for the rest of its cluster.

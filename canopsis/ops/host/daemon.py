@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import IO
 
 from canopsis.errors import SiteError
-from canopsis.ops.host import orphans, processes, programs
+from canopsis.ops.host import orphans, processes, programs, watchdog_heartbeat
 from canopsis.ops.host.processes import Process
 from canopsis.ops.host.supervisor import Supervisor
 from canopsis.ops.prefix import VARIABLE, Prefix, account, user_name
@@ -27,7 +27,7 @@ AUTOSTART = "CANOPSIS_AUTOSTART"
 
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 _KEEPER = "canopsis.cli.keeper"
-_RUNS_WATCHDOG = "CANOPSIS_KEEPER_RUNS_WATCHDOG"
+_RUNS_WATCHDOG = "CANOPSIS_KEEPER_MONITORS_WATCHDOG"
 """Set in the keeper's environment. The keeper of an earlier release lacks it, and is replaced."""
 
 WATCHDOG_COMMAND = ("watchdog", "run")
@@ -56,7 +56,7 @@ def ensure(prefix: Prefix, say: ProgressCallback, *, everything: bool) -> bool:
     with _lock(prefix, say):
         fresh = _start(prefix, say, everything=everything)
         if not _has_current_keeper(prefix):
-            processes.end([keeper.pid for keeper in keepers(prefix)], signal.SIGTERM, _START_TIMEOUT)
+            _end_keeper_and_watchdog(prefix)
             _spawn_keeper(prefix)
         return fresh
 
@@ -79,7 +79,8 @@ def shutdown(prefix: Prefix, say: ProgressCallback) -> bool:
     """Stop supervisord, its programs and any orphaned processes. Return whether anything was running."""
     with _lock(prefix, say):
         # Stop the keeper first, so that it does not restart supervisord.
-        processes.end([each.pid for each in (*keepers(prefix), *watchdogs(prefix))], signal.SIGTERM, _START_TIMEOUT)
+        _end_keeper_and_watchdog(prefix)
+        watchdog_heartbeat.clear(prefix)
         was_running = running(prefix) is not None
         settle(prefix, say)
         if answers(prefix):
@@ -90,6 +91,12 @@ def shutdown(prefix: Prefix, say: ProgressCallback) -> bool:
             raise SiteError(f"supervisord (pid {stuck.pid}) does not exit; see {_log(prefix)}")
         left = orphans.end(prefix, programs.read_all(prefix), say)
         return was_running or bool(left)
+
+
+def _end_keeper_and_watchdog(prefix: Prefix) -> None:
+    pids = [process.pid for process in (*keepers(prefix), *watchdogs(prefix))]
+    if frozen := processes.end(pids, signal.SIGTERM, _START_TIMEOUT):
+        processes.end(frozen, signal.SIGKILL, _START_TIMEOUT)
 
 
 def settle(prefix: Prefix, say: ProgressCallback) -> None:

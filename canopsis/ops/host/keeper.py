@@ -8,11 +8,12 @@ import subprocess
 import threading
 import time
 from contextlib import suppress
+from math import inf
 from pathlib import Path
 from xmlrpc.client import Fault
 
 from canopsis.errors import SiteError
-from canopsis.ops.host import daemon, processes
+from canopsis.ops.host import daemon, processes, watchdog_heartbeat
 from canopsis.ops.host.daemon import ProgressCallback
 from canopsis.ops.host.supervisor import Supervisor
 from canopsis.ops.prefix import Prefix
@@ -22,6 +23,9 @@ MEASUREMENT_INTERVAL = 600.0
 
 PAUSE = 10.0
 """Seconds to wait before a restart if the last one failed, or if supervisord ran for less than this time."""
+
+MAX_WATCHDOG_SILENCE = 180.0
+"""Seconds without a heartbeat after which the watchdog is killed. Restarting a frozen server takes it less."""
 
 MAX_LOG_BYTES = 1 << 20
 
@@ -78,20 +82,29 @@ def run_watchdog(prefix: Prefix, say: ProgressCallback, stop: threading.Event, p
     last_error = ""
     while not stop.is_set():
         try:
-            done = subprocess.run(
-                _child_command(prefix, *daemon.WATCHDOG_COMMAND),
-                stderr=subprocess.PIPE,
-                text=True,
-                errors="replace",
-                check=False,
-            )
-            why = _error_of(done)
+            why = _run_watchdog_once(prefix)
         except OSError as error:
             why = str(error)
         if why and why != last_error:
             say(f"the watchdog failed, and is restarted: {why}")
         last_error = why
         stop.wait(pause)
+
+
+def _run_watchdog_once(prefix: Prefix) -> str:
+    """Run the watchdog until it exits or its heartbeat stops. Return the error, if any."""
+    command = _child_command(prefix, *daemon.WATCHDOG_COMMAND)
+    # The deadline begins with the first heartbeat: after a downgrade, the watchdog records none.
+    last_heartbeat, deadline = watchdog_heartbeat.read_time(prefix), inf
+    with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, errors="replace") as child:
+        while time.monotonic() < deadline:
+            with suppress(subprocess.TimeoutExpired):
+                _, errors = child.communicate(timeout=_POLL_SECONDS)
+                return _error_of(subprocess.CompletedProcess(command, child.returncode, stderr=errors))
+            if (heartbeat := watchdog_heartbeat.read_time(prefix)) != last_heartbeat:
+                last_heartbeat, deadline = heartbeat, time.monotonic() + MAX_WATCHDOG_SILENCE
+        child.kill()
+    return "it has stopped checking the site"
 
 
 def _child_command(prefix: Prefix, *arguments: str) -> list[str]:

@@ -15,13 +15,13 @@ from msgspec import structs
 
 from canopsis.core.watchdog.findings import API_KEY, SITE, Findings, host_key, is_hidden
 from canopsis.core.watchdog.messages import outage_message
-from canopsis.core.watchdog.outages import Outage, update_outages
-from canopsis.core.watchdog.restarts import MAX_RESTARTS
+from canopsis.core.watchdog.outages import DOWNTIME, REPORT_AFTER, Outage, update_outages
+from canopsis.core.watchdog.restarts import MAX_RESTARTS, WEB_SERVER
 from canopsis.errors import ConfigError, DeliveryError, SiteError
 from canopsis.notifiers.http_call import call_heartbeat
 from canopsis.ops import free_disk
 from canopsis.ops.config_files import settings
-from canopsis.ops.host import services
+from canopsis.ops.host import services, watchdog_heartbeat
 from canopsis.ops.prefix import Prefix
 from canopsis.ops.watchdog import files
 from canopsis.ops.watchdog.database import OptionalDatabase
@@ -74,6 +74,9 @@ class Watchdog:
     def check(self, *, monotonic: Callable[[], float], clock: Callable[[], float]) -> None:
         """Check Canopsis once, send any outage messages that are due, and restart unresponsive programs."""
         checked_at, began_at = monotonic(), clock()
+        if self._checked_at is None:
+            self._note_downtime(began_at)
+        watchdog_heartbeat.record(self._prefix)
         findings = self._check_site(checked_at)
         self._refresh_settings()
         full_disks = [problem.text() for problem in free_disk.problems(self._prefix)]
@@ -99,9 +102,27 @@ class Watchdog:
         # The message goes first, because a restart can take a minute.
         for program in restarts:
             _LOG.warning("restarting %s", program)
+            watchdog_heartbeat.record(self._prefix)
             self._attempt(f"restarting {program}", partial(services.recycle, self._prefix, program))
         if findings.events_pass and SITE not in findings.failures:
             self._call_heartbeat(checked_at)
+
+    def _note_downtime(self, now: float) -> None:
+        """Queue a report if Canopsis was down on this host without having been stopped, as after a power cut."""
+        began_at = watchdog_heartbeat.find_downtime_start(self._prefix)
+        if began_at is None or now - began_at < REPORT_AFTER or files.active_pause(self._prefix, now):
+            return
+        self._refresh_settings()
+        is_reported_by_another_host = self._database.claim(host_key(self._host)) is False
+        self._database.release(host_key(self._host))
+        is_reported_here = any(outage.key == SITE for outage in self._memory.outages)
+        if is_reported_by_another_host or is_reported_here:
+            return
+        details = [f"Canopsis stopped on {self._host} without a shutdown, as in a power cut, and has started again."]
+        self._memory.outages.append(
+            Outage(key=DOWNTIME, began_at=began_at, details=details, recovered_at=now, has_ended=True, is_reported=True)
+        )
+        self._save()
 
     def _refresh_settings(self) -> None:
         changed = self._database.read_changed_settings()
@@ -121,9 +142,13 @@ class Watchdog:
     def _plan_restarts(self, now: float) -> list[str]:
         """Return the unresponsive programs to restart now, and record the restarts in the current outage."""
         policy, own_keys = self._memory.restarts, (SITE, host_key(self._host))
-        outage = next((each for each in self._memory.outages if each.is_due and each.key in own_keys), None)
-        suspects = policy.suspects(now)
-        if outage is None or not suspects:
+        due = [outage for outage in self._memory.outages if outage.is_due]
+        # The outage of one of several web servers is known by its address, which may differ from the host's name.
+        outage = min(due, key=lambda outage: outage.key not in own_keys, default=None)
+        if outage is None:
+            return []
+        suspects = [name for name in policy.suspects(now) if outage.key in own_keys or name == WEB_SERVER]
+        if not suspects:
             return []
 
         running = set()

@@ -10,8 +10,10 @@ from canopsis.client.apiclient import PREFIX, Api
 from canopsis.client.settings import ClientSettings
 from canopsis.core.watchdog.findings import API_KEY, SITE, Findings, Inspector, Status
 from canopsis.core.watchdog.lost_servers import UnreachableServer
+from canopsis.core.watchdog.restarts import WEB_SERVER
 from canopsis.errors import CanopsisError, KeyRejectedError, SiteError
 from canopsis.ops.config_files.files import client
+from canopsis.ops.host import probes, programs
 from canopsis.ops.prefix import Prefix
 from canopsis.runtime.monitoring.own_metrics import CONNECTOR, CONNECTOR_NAME
 
@@ -34,6 +36,21 @@ class SiteCheck:
 
     def run(self, now: float) -> Findings:
         """Check Canopsis through its API, and return the failures found. ``now`` is a monotonic time."""
+        findings = self._check_api(now)
+        if findings.failures and self._is_web_server_frozen():
+            findings.unresponsive.add(WEB_SERVER)
+        return findings
+
+    def _is_web_server_frozen(self) -> bool:
+        """Return whether this host's web server lets a health check time out. That check needs no other server."""
+        try:
+            program = programs.read_all(self._prefix).get(WEB_SERVER)
+        except CanopsisError:
+            return False
+        probe = probes.probe_of(self._prefix, program) if program else None
+        return probe is not None and "no answer in" in probe()
+
+    def _check_api(self, now: float) -> Findings:
         findings = Findings()
         if not self._prefix.etc("client.conf").exists():
             return findings
@@ -48,7 +65,7 @@ class SiteCheck:
                 Api(settings).data("GET", f"{PREFIX}/readyz")
                 return findings
             web_servers = [
-                UnreachableServer("webserver", urlsplit(url).hostname or url, error)
+                UnreachableServer(WEB_SERVER, urlsplit(url).hostname or url, error)
                 for url, error in (errors | api.silent()).items()
             ]
             findings = self._inspector.inspect(status, now, web_servers)

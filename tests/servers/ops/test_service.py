@@ -342,7 +342,7 @@ class TestCommand:
 def test_services_do_not_inherit_the_callers_environment(host, monkeypatch):
     """The same environment as at boot, for the keeper too."""
     ours = {"PATH", "HOME", "USER", "LOGNAME", "LANG", "PYTHONPATH", "CANOPSIS_PREFIX", "CANOPSIS_AUTOSTART"}
-    ours |= {"PYTHONNODEBUGRANGES", "CANOPSIS_KEEPER_RUNS_WATCHDOG"}
+    ours |= {"PYTHONNODEBUGRANGES", "CANOPSIS_KEEPER_MONITORS_WATCHDOG"}
     for name in ("RABBITMQ_NODENAME", "ERL_FLAGS", "PYTHONHASHSEED", "LD_LIBRARY_PATH", "TMPDIR", "https_proxy", "TZ"):
         monkeypatch.setenv(name, "1")
     monkeypatch.setenv("PATH", f"/nowhere:{os.environ['PATH']}")

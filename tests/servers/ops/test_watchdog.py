@@ -2,26 +2,31 @@
 
 import os
 import signal
+import socket
 import stat
 import subprocess
 import sys
 import threading
 import time
 from contextlib import ExitStack, closing
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from aiosmtpd.controller import Controller
 
+from canopsis.api.backend.database import MongoDatabase
+from canopsis.cli import status
 from canopsis.cli import watchdog as command
 from canopsis.core.watchdog.findings import API_KEY, SITE, Findings
 from canopsis.errors import StoreError
-from canopsis.ops.host import daemon, keeper, services
+from canopsis.ops.host import daemon, keeper, probes, services
 from canopsis.ops.prefix import Prefix
-from canopsis.ops.watchdog import files
+from canopsis.ops.watchdog import files, site_check
 from canopsis.ops.watchdog.program import Watchdog
 from canopsis.store import rules
 from canopsis.store.access import users
+from canopsis.store.coordination import leases
 from tests.support.inbox import Inbox
 from tests.support.receiver import Receiver
 from tests.support.servers import HOST, add_database_user, eventually, free_port
@@ -321,3 +326,70 @@ def test_the_keeper_of_an_earlier_release_is_replaced_without_a_restart_of_the_s
         daemon.ensure(host.prefix, host.say, everything=True)
     [new] = host.keepers()
     assert (new != old, host.supervisord()) == (True, supervisord)
+
+
+def age_heartbeat(folder, moment):
+    os.utime(folder / "var/lib/watchdog/heartbeat", (moment, moment))
+
+
+@pytest.mark.parametrize("ending", ["power cut", "deliberate stop", "only the watchdog", "seen by another host"])
+def test_downtime_is_reported_afterwards_only_if_nobody_knows_of_it(site, host, ending):
+    site.start(host.prefix.path)
+    site.run(10)
+    age_heartbeat(host.prefix.path, site.now - 590)
+    if ending == "deliberate stop":
+        daemon.shutdown(host.prefix, host.say)
+    if ending == "seen by another host":
+        leases.take(site.db, "watchdog:host:h1", "h2", 600)
+    supervisord_started = site.now - 3600 if ending == "only the watchdog" else site.now
+    host.prefix.pid_file.parent.mkdir(parents=True, exist_ok=True)
+    host.prefix.pid_file.touch()
+    os.utime(host.prefix.pid_file, (supervisord_started, supervisord_started))
+    site.start(host.prefix.path)
+    site.run(30, DOWN)
+    site.run(60)
+    assert site.subjects() == (["Canopsis was down on h1 for 10m"] if ending == "power cut" else [])
+
+
+def test_a_frozen_watchdog_shows_in_both_status_commands(site, tmp_path, monkeypatch, capsys):
+    monkeypatch.setenv("CANOPSIS_PREFIX", str(tmp_path))
+    for name in ("watchdogs", "keepers", "answers"):
+        monkeypatch.setattr(daemon, name, lambda _prefix: True)
+    site.start(tmp_path)
+    site.run(10)
+    assert command.main(["status"]) == 0
+    age_heartbeat(tmp_path, time.time() - 90)
+    assert (command.main(["status"]), "has not checked the site" in capsys.readouterr().out) == (1, True)
+    assert [problem.severity for problem in status._keeper_problems(Prefix(tmp_path))] == ["degraded"]
+
+
+def test_the_keeper_restarts_a_frozen_watchdog(host, monkeypatch):
+    monkeypatch.setattr(keeper, "MAX_WATCHDOG_SILENCE", 0.1)
+    monkeypatch.setattr(keeper, "_POLL_SECONDS", 0.05)
+    folder, stop = host.prefix.path / "var/lib/watchdog", threading.Event()
+    host.write("bin/canopsis", f"#!/bin/sh\nmkdir -p {folder}\ntouch {folder}/heartbeat\nkill -STOP $$\n").chmod(0o755)
+
+    def say(text):
+        host.say(text)
+        stop.set()
+
+    keeper.run_watchdog(host.prefix, say, stop)
+    assert host.said == ["the watchdog failed, and is restarted: it has stopped checking the site"]
+
+
+def test_a_web_server_is_unresponsive_if_it_hangs_but_not_if_it_is_stopped(host, monkeypatch):
+    monkeypatch.setattr(site_check, "TIMEOUT", 0.2)
+    monkeypatch.setattr(probes, "_TIMEOUT", 0.2)
+    check = site_check.SiteCheck(host.prefix, "h1")
+    with socket.create_server((HOST, 0)) as hanging:
+        address = f"{HOST}:{hanging.getsockname()[1]}"
+        host.write("etc/client.conf", f"[api]\nurl=http://{address}\nauthkey=a-key-0123456789\n").chmod(0o600)
+        host.write("etc/supervisord.d/webserver.conf", f"[program:webserver]\ncommand=gunicorn --bind {address}\n")
+        assert check.run(0.0).unresponsive == {"webserver"}
+    assert check.run(10.0).unresponsive == set()
+
+
+def test_an_unreachable_database_is_described_without_the_drivers_details(mongodb):
+    port = free_port()
+    with closing(MongoDatabase(replace(mongodb.settings(), hosts=((HOST, port),), selection_timeout=1))) as database:
+        assert database.server().error.endswith(f"does not answer: {HOST}:{port}: [Errno 111] Connection refused")
