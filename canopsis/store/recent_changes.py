@@ -62,9 +62,15 @@ def is_empty(db: Store) -> bool:
         return db[COLLECTION].find_one({}, ["_id"]) is None
 
 
-def of_alarm(db: Store, alarm: Mapping[str, Any], scope: Scope | None = None) -> list[RecentChange]:
+def of_alarm(
+    db: Store, alarm: Mapping[str, Any], scope: Scope | None = None, *, among: Collection[str] | None = None
+) -> list[RecentChange]:
     """Return the changes that may explain an alarm, the newest first. Raises StoreError."""
     entity_ids = [each for each in related_entities(alarm) if scope is None or scope.holds(each)]
+    if among is not None:
+        entity_ids = [entity_id for entity_id in entity_ids if entity_id in among]
+    if not entity_ids:
+        return []
     periods = [build_filter(entity_id=entity_ids, t=window(*each)) for each in related_periods(alarm)]
     found = _find(db, {"$or": periods}, MAX_PER_ALARM)
     # One deployment may name both a host and its business service. Show it once.

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import Annotated, Any
+from typing import Annotated, Any, cast
 
 import msgspec
 from flask import Response
 from msgspec import Meta
 
 from canopsis.api.alarms.actions import event_of
+from canopsis.api.auth import Identity
 from canopsis.api.events import intake as event_intake
 from canopsis.api.http.body import body_of, text
 from canopsis.api.http.call import Call
@@ -20,7 +21,7 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import alarm_id, display_name
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.event_types.page import PAGE_SOURCE
+from canopsis.core.event_types.page import CHANGE_SCOPE, PAGE_SOURCE
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications import rule
 from canopsis.core.notifications.address_masking import mask_addresses
@@ -28,6 +29,7 @@ from canopsis.core.notifications.directory import owners_of
 from canopsis.core.notifications.manual_pages import find_next_step
 from canopsis.core.notifications.why.findings import Finding, verdict_at
 from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES
+from canopsis.core.recent_changes import related_entities
 from canopsis.core.status import STATES
 from canopsis.errors import InputError, RequestError
 from canopsis.store.notifications import notices
@@ -129,7 +131,7 @@ def open_alarm_and_page(call: Call, host: str, *, addresses: Sequence[str], mess
     common = _common_fields(call, host, service) | {"output": message}
     check = {"event_type": "check", "event_id": check_id, "state": STATES.index("critical")}
     page = {"event_type": "page", "event_id": accepted.event_id, "recipients": " ".join(addresses)}
-    event_intake.publish([common | check, common | page], call.backend)
+    event_intake.publish([common | check, common | page | _limit_changes(call, [id_of(host)])], call.backend)
     return accepted, service
 
 
@@ -174,9 +176,18 @@ def page_about(
 ) -> AcceptedPage:
     """Queue a page about an open alarm. Raises RequestError."""
     accepted = _predict(call, alarm.id, addresses=addresses, owners=owners_of(snapshot_alert(alarm)))
-    fields = {"message": message, "recipients": " ".join(addresses or directory(call).fallback)}
+    fields: dict[str, Any] = {"message": message, "recipients": " ".join(addresses or directory(call).fallback)}
+    if action == "page":
+        fields |= _limit_changes(call, related_entities(snapshot_alert(alarm)))
     event_intake.publish([event_of(EVENT_TYPES[action], alarm, fields, call, accepted.event_id)], call.backend)
     return accepted
+
+
+def _limit_changes(call: Call, entity_ids: Sequence[str]) -> dict[str, list[str]]:
+    """Return the event field that hides the changes which callers may not read, because they can page themselves."""
+    roles, right = call.site.roles, "recent_changes:read"
+    scope = roles.reach(cast(Identity, call.identity), right) if right in roles.lowest else call.scope
+    return {} if scope is None else {CHANGE_SCOPE: [entity_id for entity_id in entity_ids if scope.holds(entity_id)]}
 
 
 def _predict(call: Call, paged_alarm_id: str, *, addresses: Sequence[str], owners: Collection[str]) -> AcceptedPage:

@@ -13,6 +13,9 @@ from canopsis.errors import InputError, InvalidEvent
 PAGE_SOURCE = ("canopsis", "page")
 """The connector and connector name of an alarm that was opened only to page somebody."""
 
+CHANGE_SCOPE = "change_scope"
+"""The extra field that lists the entities whose recent changes the author may read. It is absent for all entities."""
+
 
 class PageSomebody(Action, tag="page"):
     """Pages ``recipients`` about the entity's open alarm. They are addresses, separated by spaces."""

@@ -54,6 +54,7 @@ class PageRequest(msgspec.Struct, frozen=True, kw_only=True):
     Attributes:
         kind: The type of the event: ``page``, ``escalate`` or ``assign``.
         to: Addresses, or the name of the assignee.
+        change_scope: The entities whose recent changes the page may show, or None for all.
     """
 
     kind: str
@@ -61,6 +62,7 @@ class PageRequest(msgspec.Struct, frozen=True, kw_only=True):
     author: str
     note: str
     at: float
+    change_scope: tuple[str, ...] | None = None
 
 
 class MessageContext(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

@@ -16,7 +16,7 @@ from canopsis.core.alarms.change import WITH_CAUSE
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.event_types.assign import Assign
 from canopsis.core.event_types.check import Check
-from canopsis.core.event_types.page import Escalate, PageSomebody
+from canopsis.core.event_types.page import CHANGE_SCOPE, Escalate, PageSomebody
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Action, Event, event_type
 from canopsis.core.notifications.alert_matching import match_alert
@@ -175,7 +175,15 @@ def find_request(event: Event, alert: Alert) -> PageRequest | None:
         return None
     step = alert["steps"][0]
     to = (event.assignee,) if isinstance(event, Assign) else tuple(event.recipients.split())
-    return PageRequest(kind=event_type(event), to=to, author=step["author"], note=event.output, at=step["t"])
+    scope = event.extra.get(CHANGE_SCOPE)
+    return PageRequest(
+        kind=event_type(event),
+        to=to,
+        author=step["author"],
+        note=event.output,
+        at=step["t"],
+        change_scope=tuple(map(str, scope)) if isinstance(scope, list) else None,
+    )
 
 
 def _senders_of_change(

@@ -51,4 +51,5 @@ class ChangeLookup:
                 self._paused_until = now + PAUSE_WHEN_EMPTY
                 return []
             self._site_has_changes = True
-            return ctx.ask(recent_changes.of_alarm, message.alert)
+            request = message.context.request
+            return ctx.ask(recent_changes.of_alarm, message.alert, among=request.change_scope if request else None)

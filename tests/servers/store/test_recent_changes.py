@@ -149,3 +149,15 @@ def test_a_site_without_changes_makes_one_query_for_a_burst_of_pages(sending, wa
         sending.put(host)
     assert len(sending.after()) == 3
     assert [each.get("find") for each in commands.sent].count(recent_changes.COLLECTION) == 1
+
+
+@pytest.mark.parametrize(("role", "shown"), [("operator", ["web1", "switch"]), ("scoped", ["web1"]), ("pager", [])])
+def test_a_page_by_hand_shows_only_the_changes_that_its_author_may_read(site, sending, role, shown):
+    site.web.add_role("pager", ["alarms:*"], [])
+    report(site, "firmware", -10, hosts=["switch"])
+    report(site, "deployment", -5, hosts=["web1"])
+    site.web.data("POST", f"/alarms/{site.alarm('web1/http')['_id']}/page", {"to": "room"}, role=role)
+    site.wait(1)
+    sending.now = site.now
+    assert len(sending.after(MINUTE)) == 1
+    assert [change.name for change in sending.last.changes] == shown
