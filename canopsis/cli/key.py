@@ -9,7 +9,7 @@ from typing import Any
 
 from canopsis.api.auth.providers.authkey import MAX_KEY_LIFETIME, new_key
 from canopsis.cli.accounts import Accounts, report_change, run_account_command
-from canopsis.cli.common import command, parser, print_line, show_json, table
+from canopsis.cli.common import command, parser, print_line, print_progress, show_json, table
 from canopsis.core.schedules.durations import read_duration
 from canopsis.store.access import accounts
 from canopsis.store.access.accounts import KeyQuery
@@ -90,6 +90,12 @@ def make_key(site: Accounts, args: argparse.Namespace) -> None:
     until = now + read_duration(args.lasts, "--for", shortest=60, longest=MAX_KEY_LIFETIME) if args.lasts else None
     key, secret = new_key(args.name, args.role, until, now, args.state_scale)
     site.change(user.name, lambda old: old and old.with_key(key))
+    replaced = next((stored for stored in user.authkeys if stored.id == key.id), key)
+    for field, option in (("role", "--role"), ("until", "--for"), ("state_scale", "--state-scale")):
+        if getattr(replaced, field) and not getattr(key, field):
+            print_progress(
+                f"warning: only the replaced key had {option}. To keep it, make the key again with {option}."
+            )
     if args.json:
         show_json({"user": user.name, "name": key.id, "authkey": secret, "role": key.role, "until": key.until})
     else:

@@ -150,8 +150,13 @@ def with_key(user: User, name: str, key: str) -> User:
         allowed = f"{MIN_KEY} to {MAX_KEY} ASCII letters, digits and punctuation marks"
         problem = f"the key ({len(key)} characters) is not valid"
         raise InputError("authkey", f"{len(key)} characters", allowed, problem=problem)
-    already_set = any(each.id == name and each.sha256 == digest(key) for each in user.authkeys)
-    return user if already_set else user.with_key(AuthKey(name, digest(key), created=time.time()))
+    old = next((stored for stored in user.authkeys if stored.id == name), AuthKey(name, sha256=""))
+    if old.sha256 == digest(key):
+        return user
+    # A new secret keeps the key's role and state scale, and is valid for as long as the old one was.
+    now = time.time()
+    until = None if old.until is None else now + old.until - (old.created or now)
+    return user.with_key(msgspec.structs.replace(old, sha256=digest(key), created=now, until=until))
 
 
 def _enable(site: Accounts, args: argparse.Namespace) -> None:

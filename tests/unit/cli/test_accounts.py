@@ -230,3 +230,19 @@ class TestKey:
         assert keys.main(["make", *argv]) == 2
         assert refusal in capsys.readouterr().err
         assert database == {"bob": User(name="bob")}
+
+
+LIMITED_KEY = AuthKey("wall", "old", role="reader", created=1000, until=4600, state_scale="canopsis4")
+
+
+def test_a_new_secret_keeps_the_role_the_scale_and_the_lifetime_of_its_key():
+    [key] = user.with_key(User(name="bob", authkeys=[LIMITED_KEY]), "wall", "a-new-secret-0123456789").authkeys
+    assert (key.sha256, key.role, key.state_scale) == (digest("a-new-secret-0123456789"), "reader", "canopsis4")
+    assert key.until - key.created == pytest.approx(3600)
+
+
+def test_replacing_a_key_warns_about_the_limits_that_it_loses(database, capsys):
+    database["bob"] = User(name="bob", authkeys=[LIMITED_KEY])
+    assert keys.main(["make", "bob", "--name", "wall", "--for", "1d"]) == 0
+    warnings = capsys.readouterr().err
+    assert [option in warnings for option in ("--role", "--for", "--state-scale")] == [True, False, True]
