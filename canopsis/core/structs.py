@@ -26,6 +26,7 @@ _INTEGER = re.compile(r"[+-]?[0-9]{1,18}")
 _DECIMAL = re.compile(r"[+-]?[0-9]{1,18}\.[0-9]{1,18}")
 _ZERO_FRACTION = re.compile(r"(?<=[0-9])\.0+$")
 _BOOLEANS = {"true": True, "yes": True, "on": True, "false": False, "no": False, "off": False}
+_TOO_MANY_ITEMS = re.compile(r"Expected `(?:array|object)` of length <= (\d+)")
 _EXPECTED = re.compile(r"Expected `([^`]+)`(.*?)(?:, got .*)?", re.DOTALL)
 _TYPE_NAMES = {
     "str": "a string",
@@ -126,7 +127,9 @@ def to_input_error(error: msgspec.ValidationError, document: object, struct: typ
         return InputError(field, value, f"the fields {names}", problem="there is no such field", advice=advice)
     field, extra = path.lstrip("."), _extra(struct, path)
     value = _value_at(document, STEPS.findall(path))
-    if extra.get("allowed"):
+    if isinstance(value, list | dict) and (too_long := _TOO_MANY_ITEMS.fullmatch(what)):
+        found = InputError.over_limit(field, f"{len(value)} items", f"at most {too_long[1]}")
+    elif extra.get("allowed"):
         found = InputError(field, value, str(extra["allowed"]))
     elif literals := choices(struct, path):
         found = InputError.unknown(field, value, ", ".join(literals))
