@@ -23,7 +23,7 @@ from canopsis.api.status_pages.updates import NewIncidentUpdate
 from canopsis.core.business_services import business_service
 from canopsis.core.notifications import mail_server
 from canopsis.core.rules.rule import parse
-from canopsis.core.status_pages.status_page import KIND, PREFIX, IncidentUpdate, StatusPage, path_of
+from canopsis.core.status_pages.status_page import KIND, PREFIX, IncidentUpdate, StatusPage, check_logo_content, path_of
 from canopsis.errors import RequestError
 from canopsis.store import rules, status_pages
 from canopsis.store.mongo.client import Store
@@ -42,7 +42,9 @@ class StatusPageLink(msgspec.Struct):
     path: str
 
 
-def _allow(call: Call, sent: StatusPage | None, _found: Document | None) -> None:
+def _allow(call: Call, sent: StatusPage | None, stored: Document | None) -> None:
+    if sent is not None and sent.logo and sent.logo != (stored or {}).get("logo"):
+        check_logo_content(sent.logo)
     for index, each in enumerate(sent.services if sent is not None else ()):
         named = business_service.KIND.name, each.business_service
         demand_stored(call, named, f"services[{index}].business_service", each.business_service)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import re
+from base64 import b64decode
 from collections.abc import Collection
 from typing import Annotated, Literal
 from urllib.parse import urlencode
@@ -31,6 +32,9 @@ DOMAIN = re.compile(r"[A-Za-z0-9-]{1,63}(\.[A-Za-z0-9-]{1,63})+")
 
 _MAX_LOGO_LENGTH = 70_000
 _LOGO = re.compile(r"data:image/(png|jpeg|webp|svg\+xml);base64,[A-Za-z0-9+/]+={0,2}")
+_SVG = re.compile(rb"<(\w+:)?svg[\s>]")
+_BITMAP = re.compile(rb"\x89PNG\r\n\x1a\n|\xff\xd8\xff|RIFF....WEBP|GIF8[79]a|....ftypavif|\0\0\x01\0", re.DOTALL)
+"""The first bytes of an image. Browsers go by these, so a JPEG or an icon in a file named logo.png works too."""
 _COLOR = re.compile(r"#[0-9A-Fa-f]{6}")
 _ORIGIN = re.compile(r"https?://(\*\.)?[A-Za-z0-9.-]{1,253}(:[0-9]{1,5})?")
 _EQUAL_CONTRAST_LUMINANCE = 0.179
@@ -145,6 +149,18 @@ class StatusPage(ConfigObject, kw_only=True):
             raise InputError("public_url", self.public_url, allowed)
         if not ID.fullmatch(self.mail_server):
             raise InputError("mail_server", self.mail_server, "the id of a mail server")
+
+
+def check_logo_content(logo: str) -> None:
+    """Raise InputError unless a data: URL holds an image. ``check`` does not call this, so stored pages stay usable."""
+    media_type, _, encoded = logo.partition(";base64,")
+    try:
+        content = b64decode(encoded + "==")
+    except ValueError:
+        content = b""
+    is_image = _SVG.search(content.replace(b"\0", b"")) if "svg" in media_type else _BITMAP.match(content)
+    if not is_image:
+        raise InputError("logo", logo, "a PNG, JPEG, WebP or SVG file", problem="the content is not such an image")
 
 
 def path_of(page_id: str, link_key: str = "") -> str:
