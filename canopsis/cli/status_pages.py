@@ -62,21 +62,22 @@ def main(argv: Sequence[str] | None = None) -> int:
     publish.add_argument(
         "--phase",
         choices=get_args(Phase),
-        default="investigating",
-        help="the phase of the incident (default: %(default)s)",
+        help="the phase of the incident (default: unchanged, or investigating for a new one)",
     )
     add_service_option(publish)
     updates.add_argument("--json", action="store_true", help="print JSON")
     withdraw.add_argument("update", metavar="UPDATE", help="the id of an update")
     subscribers.add_argument("--json", action="store_true", help="print JSON")
     subscribe.add_argument("addresses", nargs="+", metavar="ADDRESS")
-    subscribe.add_argument(
-        "--service", action="append", default=[], metavar="ID", help="only this business service; can be repeated"
+    followed = subscribe.add_mutually_exclusive_group()
+    followed.add_argument(
+        "--service", action="append", metavar="ID", help="only this business service; can be repeated"
     )
+    followed.add_argument("--all-services", action="store_true", help="every business service, as for a new subscriber")
     import_subscribers.add_argument("file", metavar="FILE", help="CSV with a column email; - reads standard input")
     import_subscribers.add_argument("--dry-run", action="store_true", help="only show what would happen")
     for verb in (subscribe, import_subscribers):
-        verb.add_argument("--language", choices=LANGUAGES, default="en", help="the language of their mails")
+        verb.add_argument("--language", choices=LANGUAGES, help="the language of their mails (new subscribers: en)")
     unsubscribe.add_argument("address", metavar="ADDRESS")
     return rules.run_verb(parse.parse_args(argv))
 
@@ -111,9 +112,8 @@ def _link(api: Api, args: argparse.Namespace) -> int:
 
 
 def _publish(api: Api, args: argparse.Namespace) -> int:
-    body = {name: getattr(args, name) for name in ("incident", "title", "phase", "message")}
-    if args.services:
-        body["services"] = args.services
+    body = {name: getattr(args, name) for name in ("incident", "title", "message")}
+    body |= {name: value for name in ("phase", "services") if (value := getattr(args, name))}
     [found] = api.data("POST", f"{_path(args)}/updates", msgspec.json.encode(body))
     print_line(f"published; to continue it, use --incident {found['incident']}")
     return DONE
@@ -155,15 +155,16 @@ def _subscribers(api: Api, args: argparse.Namespace) -> int:
 
 
 def _subscribe(api: Api, args: argparse.Namespace) -> int:
+    choices = {"services": [] if args.all_services else args.service, "language": args.language}
     for address in [parse_address(each) for each in args.addresses]:
-        body = {"address": address, "services": args.service, "language": args.language}
+        body = {"address": address} | {name: value for name, value in choices.items() if value is not None}
         api.data("POST", f"{_path(args)}/subscribers", msgspec.json.encode(body))
         print_line(f"subscribed {address}")
     return DONE
 
 
 def _import_subscribers(api: Api, args: argparse.Namespace) -> int:
-    body = {"content": read_text(args.file), "language": args.language, "dry_run": args.dry_run}
+    body = {"content": read_text(args.file), "language": args.language or "en", "dry_run": args.dry_run}
     results = api.data("POST", f"{_path(args)}/subscriber-imports", msgspec.json.encode(body))
     refused = [result for result in results if result["outcome"] == "refused"]
     rows = [

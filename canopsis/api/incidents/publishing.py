@@ -26,7 +26,7 @@ class MajorIncidentUpdate(NewIncidentUpdate, kw_only=True, forbid_unknown_fields
 
     page: Annotated[str, text("The id of the status page.", 64)]
     incident: Annotated[str, text("An incident on that page to take over; empty: continue or begin its own.", 64)] = ""
-    phase: Phase | None = None  # type: ignore[assignment]
+    phase: Phase | None = None
 
 
 def publish(call: Call) -> Response:

@@ -9,7 +9,7 @@ import msgspec
 from flask import Response
 from msgspec import Meta
 
-from canopsis.api.http.body import text
+from canopsis.api.http.body import object_in, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
 from canopsis.api.http.responses import many, one, page_of, partial_success
@@ -26,7 +26,7 @@ SubscriberState = Literal["subscribed", "unconfirmed", "suspended"]
 
 
 class NewSubscriber(msgspec.Struct, kw_only=True, forbid_unknown_fields=True):
-    """A mail address to subscribe."""
+    """A mail address to subscribe. An existing subscriber keeps the fields that are omitted."""
 
     address: Annotated[str, text("A mail address. It gets updates without having to confirm.", 320)]
     services: Annotated[
@@ -80,7 +80,12 @@ def add_subscriber(call: Call, page: StatusPage) -> Response:
     _demand_subscriptions(page)
     if not call.ask(subscribers.has_room_for, page.id, address):
         raise InputError.over_limit("address", "one more subscriber", f"at most {MAX_SUBSCRIBERS} on one page")
-    choices = SignUp(at=call.now, services=services, language=sent.language, audience="")
+    language: str = sent.language
+    if existing := call.ask(subscribers.get_confirmed, page.id, address):
+        named = object_in(call.content)
+        services = services if "services" in named else existing.services
+        language = language if "language" in named else existing.language
+    choices = SignUp(at=call.now, services=services, language=language, audience="")
     added = call.ask(subscribers.activate, page.id, address, choices=choices, added_by=call.user)
     call.changes["after"] = {"address": address, "services": services}
     return one(_show(added, page, link_key=""), 201)

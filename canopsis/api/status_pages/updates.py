@@ -18,11 +18,13 @@ class NewIncidentUpdate(msgspec.Struct, kw_only=True, forbid_unknown_fields=True
 
     incident: Annotated[str, text("The incident that it continues; empty: a new one.", 64)] = ""
     title: Annotated[str, text("Required for a new incident.", 200)] = ""
-    phase: Phase = "investigating"
+    phase: Annotated[
+        Phase | None, msgspec.Meta(description="If omitted: that of the previous update, or investigating.")
+    ] = None
     message: Annotated[str, text("Plain text. Everybody who can read the page sees it.")]
     services: Annotated[
         Annotated[list[AffectedService], msgspec.Meta(max_length=MAX_SERVICES)] | None,
-        msgspec.Meta(description="The affected services. If omitted: those of the previous update."),
+        msgspec.Meta(description="The services whose state changes. The others keep theirs. An empty list clears all."),
     ] = None
 
 
@@ -34,13 +36,15 @@ def publish_update(call: Call, page_id: str, sent: NewIncidentUpdate) -> Inciden
     _check_services(sent.services or [], page.service_ids)
 
     title, message, services = sent.title.strip(), sent.message.strip(), sent.services
+    phase: Phase = sent.phase or "investigating"
     if sent.incident:
         earlier = [each for each in call.ask(status_pages.updates, page_id) if each.incident == sent.incident]
         if not earlier:
             allowed = "the id of an incident on this page, or none for a new one"
             raise InputError.not_found("incident", sent.incident, allowed)
         title = title or earlier[0].title
-        services = earlier[0].services if services is None else services
+        phase = sent.phase or earlier[0].phase
+        services = _merge_services(earlier[0], services)
     for field, value in (("title", title), ("message", message)):
         if not value:
             raise InputError.missing(field, value, "a text for the readers of the page")
@@ -51,7 +55,7 @@ def publish_update(call: Call, page_id: str, sent: NewIncidentUpdate) -> Inciden
         page=page_id,
         incident=sent.incident or update_id,
         title=title,
-        phase=sent.phase,
+        phase=phase,
         message=message,
         author=call.user,
         created=call.now,
@@ -59,6 +63,15 @@ def publish_update(call: Call, page_id: str, sent: NewIncidentUpdate) -> Inciden
     )
     call.ask(status_pages.add_update, update)
     return update
+
+
+def _merge_services(previous: IncidentUpdate, named: list[AffectedService] | None) -> list[AffectedService]:
+    if named is None:
+        return previous.services
+    # Resolving ended the earlier states, so an incident that reopens for one service does not bring them back.
+    if not named or previous.phase == "resolved":
+        return named
+    return list({service.business_service: service for service in (*previous.services, *named)}.values())
 
 
 def _check_services(services: list[AffectedService], on_page: list[str]) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
+from itertools import takewhile
 from math import inf
 
 from canopsis.core.availability import Totals, as_percent
@@ -30,6 +31,12 @@ class PublicIncident:
     @property
     def started(self) -> float:
         return self.updates[-1].created
+
+    @property
+    def duration(self) -> float:
+        """The seconds until it was resolved. A later update, such as a review, does not add to them."""
+        closing = takewhile(lambda update: update.phase == "resolved", self.updates)
+        return min((update.created for update in closing), default=self.latest.created) - self.started
 
     @property
     def service_ids(self) -> set[str]:

@@ -68,6 +68,12 @@ def get_by_token(db: Store, page_id: str, token: str) -> Subscriber | None:
         return _decode(db[COLLECTION].find_one({"token": token, "page": page_id}))
 
 
+def get_confirmed(db: Store, page_id: str, address: str) -> Subscriber | None:
+    wanted = {"_id": subscriber_id(page_id, address), "confirmed": {"$exists": True}}
+    with store_errors("reading a subscriber"):
+        return _decode(db[COLLECTION].find_one(wanted))
+
+
 def has_room_for(db: Store, page_id: str, address: str) -> bool:
     """Return whether the page is below its limit. Unconfirmed addresses do not count, so bots cannot fill it."""
     others = {"page": page_id, "address": {"$ne": address}, "confirmed": {"$exists": True}}

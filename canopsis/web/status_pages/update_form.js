@@ -20,7 +20,7 @@ const MessageInput = ({ input }) => html`<textarea rows="4" ...${input}></textar
 
 /** @param {Item} page */
 export function updateSchema(page) {
-  const { title, phase, message, services } = operation("POST", "/api/v1/status-pages/{rule_id}/updates")?.body?.properties ?? {};
+  const { title, message, services } = operation("POST", "/api/v1/status-pages/{rule_id}/updates")?.body?.properties ?? {};
   const { state } = resolved(resolved(services).items).properties;
   const items = {
     required: ["business_service"],
@@ -30,12 +30,15 @@ export function updateSchema(page) {
     required: ["title", "message"],
     properties: {
       title: { ...title, description: "" },
-      phase: { ...phase, enum: ["investigating", "identified", "monitoring", "resolved"] },
+      phase: { default: "investigating", enum: ["investigating", "identified", "monitoring", "resolved"] },
       message: { ...message, "x-control": MessageInput },
       services: { type: "array", default: [], items, "x-item": { title: "Service {number}", label: "Add an affected service" } },
     },
   };
 }
+
+/** @param {Item[]} services @param {Item} wanted */
+const hasService = (services, wanted) => services.some((service) => service.business_service === wanted.business_service);
 
 /**
  * Opens the dialog that publishes an update on a page.
@@ -43,6 +46,13 @@ export function updateSchema(page) {
  * @param {string} [heading]
  */
 export function askForUpdate(page, value, send, heading = value.title || t("New incident")) {
-  // A form omits an empty list, which the API would read as "the same services as before".
-  ask(heading, updateSchema(page), (given) => send({ services: [], ...given }), { value, button: t("Publish") });
+  const publish = (/** @type {Item} */ { services = [], ...update }) => {
+    // The API keeps the state of a service that an update does not name, so a removed row is sent as operational.
+    const isContinued = Boolean(value.title);
+    const removed = (isContinued ? value.services : [])
+      .filter((/** @type {Item} */ service) => hasService(page.services, service) && !hasService(services, service))
+      .map((/** @type {Item} */ service) => ({ ...service, state: "operational" }));
+    return send({ phase: "investigating", ...update, services: [...services, ...removed] });
+  };
+  ask(heading, updateSchema(page), publish, { value, button: t("Publish") });
 }

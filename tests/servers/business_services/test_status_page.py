@@ -187,7 +187,7 @@ def test_an_old_copy_is_not_green_while_the_database_is_unavailable(shop, monkey
 
 
 def test_the_page_has_its_logo_colour_and_groups(shop):
-    logo = "data:image/png;base64,AAAA"
+    logo = "data:image/png;base64,iVBORw0KGgo="
     publish(shop, access="public", logo=logo, color="#ffdd00", services=[PAGE["services"][0] | {"group": "Sales"}])
     page = read(shop).text
     assert f'<img src="{logo}"' in page
@@ -265,3 +265,47 @@ def test_the_first_readers_of_a_crowd_all_get_the_page(shop, monkeypatch):
         eventually(lambda: len(arrived) == crowd)
         everybody_is_waiting.set()
     assert {each.result().status_code for each in responses} == {200}
+
+
+def test_an_update_keeps_the_phase_and_the_states_that_it_does_not_name(shop):
+    def post(states, **fields):
+        shop.wait(60)
+        if states is not None:
+            fields["services"] = [{"business_service": name, "state": state} for name, state in states.items()]
+        [update] = shop.call("POST", "/status-pages/acme/updates", {"message": "News"} | fields).json["data"]
+        return update["phase"], {service["business_service"]: service["state"] for service in update["services"]}
+
+    publish(shop, access="public", services=[{"business_service": name, "name": name} for name in ("shop", "web")])
+    post({"shop": "outage", "web": "outage"}, title="Both fail", phase="identified")
+    incident = shop.get("/status-pages/acme/updates")[0]["incident"]
+    assert post({"web": "operational"}, incident=incident) == ("identified", {"shop": "outage", "web": "operational"})
+    post(None, incident=incident, phase="resolved")
+    assert post(None, incident=incident)[0] == "resolved"
+    assert re.search(r"after 2\s?m", read(shop).text)
+    assert post({"web": "degraded"}, incident=incident, phase="monitoring") == ("monitoring", {"web": "degraded"})
+    assert post({}, incident=incident) == ("monitoring", {})
+
+
+def test_adding_a_subscriber_again_keeps_the_choices_that_are_not_named(shop):
+    def add(**fields):
+        [added] = shop.call("POST", "/status-pages/acme/subscribers", {"address": "a@example.org"} | fields).json[
+            "data"
+        ]
+        return added["services"], added["language"]
+
+    publish(shop, subscriptions=True, services=[{"business_service": name, "name": name} for name in ("shop", "web")])
+    add(services=["shop"])
+    assert add(language="fr") == (["shop"], "fr")
+    assert add(services=[]) == ([], "fr")
+
+
+@pytest.mark.parametrize("logo", ["data:image/png;base64,aGVsbG8=", "data:image/svg+xml;base64,aGVsb"])
+def test_a_logo_that_is_no_image_is_rejected_unless_it_is_already_stored(shop, logo):
+    assert shop.call("PUT", "/status-pages/acme", PAGE | {"logo": logo}).json["field"] == "logo"
+    shop.save("status-page", "acme", **PAGE, logo=logo)
+    assert shop.call("PATCH", "/status-pages/acme", {"access": "public"}).status == 200
+
+
+def test_a_list_that_is_too_long_is_described_by_its_length(shop):
+    response = shop.call("PUT", "/status-pages/acme", PAGE | {"services": PAGE["services"] * 101})
+    assert response.json["detail"].endswith("services: 101 items is over the limit. Use at most 100.")
