@@ -121,6 +121,8 @@ def _print_incidents(incidents: Sequence[Mapping[str, Any]]) -> None:
     columns = ("severity", "phase", "lead", "communicator", "title")
     rows = [(each["_id"], _format_time(each["began"]), *(each[name] for name in columns)) for each in incidents]
     print_line(table(("ID", "BEGAN", *map(str.upper, columns)), rows))
+    for incident in incidents:
+        _warn_about_pages(incident)
 
 
 def _list(api: Api, args: argparse.Namespace) -> None:
@@ -188,7 +190,12 @@ def _publish(api: Api, args: argparse.Namespace) -> None:
 def _resolve(api: Api, args: argparse.Namespace) -> None:
     [incident] = api.data("PATCH", _find_path(api, args.incident), msgspec.json.encode({"phase": "resolved"}))
     print_line(f"Resolved: {incident['title']}.")
-    for page in dict.fromkeys(each["page"] for each in incident["publications"]):
+    _warn_about_pages(incident)
+
+
+def _warn_about_pages(incident: Mapping[str, Any]) -> None:
+    for page in incident.get("ongoing_on", ()):
+        print_line(f"Warning: the status page {page} still shows this incident as ongoing.")
         print_line(f"To resolve it on the status page too: canopsis incidents publish {incident['_id']} {page} MESSAGE")
 
 

@@ -14,7 +14,7 @@ from canopsis.api.http.responses import many, one
 from canopsis.api.http.visibility import may_see_addresses
 from canopsis.api.reports.timeline import IncidentQuery
 from canopsis.core.entities.entity import business_service_entity
-from canopsis.core.incidents.incident import MajorIncident, StoredIncident
+from canopsis.core.incidents.incident import IncidentPublication, MajorIncident, StoredIncident
 from canopsis.core.incidents.review import write_review
 from canopsis.core.incidents.texts import ENGLISH
 from canopsis.core.incidents.timeline import DELIVERY_KINDS, RUN_KINDS, IncidentEntry, format_label
@@ -22,6 +22,7 @@ from canopsis.core.notifications.address_masking import mask_addresses
 from canopsis.core.parameters import choice
 from canopsis.core.schedules.zones import zone_of
 from canopsis.core.text import Language
+from canopsis.store import status_pages
 from canopsis.store.display_names import find_person_names
 from canopsis.store.incidents import collection, downtime, entries
 from canopsis.store.mongo.operations import Document
@@ -79,7 +80,15 @@ def visible_part(call: Call, stored: Document) -> MajorIncident:
     incident.alarms = [each for each in incident.alarms if has_right(call, "alarms:read", each.entity_id)]
     incident.business_services = [each for each in incident.business_services if may_see_service(call, each)]
     incident.downtimes = [each for each in incident.downtimes if may_see_service(call, each.business_service)]
+    if not incident.open:
+        incident.ongoing_on = sorted({entry.page for entry in incident.publications if _is_ongoing(call, entry)})
     return incident
+
+
+def _is_ongoing(call: Call, publication: IncidentPublication) -> bool:
+    updates = call.ask(status_pages.updates, publication.page)
+    latest = next((update for update in updates if update.incident == publication.incident), None)
+    return latest is not None and latest.phase != "resolved"
 
 
 def show_incident(call: Call) -> Response:

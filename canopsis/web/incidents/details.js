@@ -73,6 +73,7 @@ function Actions({ incident, changed, deleted }) {
     (page) => html`<button class=${isOnePage ? "main" : ""} onClick=${() => askToPublish(incident, page, changed).catch(complain)}>
       ${isOnePage ? t("Publish an update") : page.title}</button>`,
   );
+  const ongoingOn = incident.ongoing_on?.map((/** @type {string} */ id) => pages.find((page) => page.id === id)?.title ?? id).join(", ");
   const mayPublish = pages.length > 0 && mayAct() && may(operation("POST", `${INCIDENT}/updates`));
   const saveReview = async () => {
     const [{ markdown }] = (await get(`${pathOf(incident)}/review`, { timezone: ownZone(), language: language() })).data;
@@ -94,7 +95,8 @@ function Actions({ incident, changed, deleted }) {
     ${mayAct() && html`<button onClick=${() => askToEdit(incident, changed).catch(complain)}>${t("Edit")}</button>`}
     <button onClick=${() => saveReview().catch(complain)}>${t("Save the review")}</button>
     ${may(operation("DELETE", INCIDENT)) && html`<button class="quiet" onClick=${askToDelete}>${t("Delete")}</button>`}
-  </div>`;
+  </div>
+  ${ongoingOn && html`<p class="error" role="status">${t("{pages} will still show it as ongoing, until you publish a last update.", { pages: ongoingOn })}</p>`}`;
 }
 
 /** @param {Props} props */

@@ -231,3 +231,11 @@ def test_invalid_input_is_rejected_with_the_name_of_its_field(site):
         "to": ("POST", f"{path}/roles", {"role": "lead", "to": "ann@example.org"}),
     }
     assert [site.call(*each).json["field"] for each in requests.values()] == list(requests)
+
+
+def test_a_resolved_incident_names_the_pages_that_still_show_it_as_ongoing(site):
+    path = site.declare("sw1")
+    site.data("POST", f"{path}/updates", UPDATE)
+    assert site.data("PATCH", path, {"phase": "resolved"})[0]["ongoing_on"] == ["acme"]
+    site.data("POST", f"{path}/updates", {"page": "acme", "message": "Fixed."})
+    assert site.data("GET", path)[0]["ongoing_on"] == []
