@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from canopsis.core.decoding.normalise import normalise
-from canopsis.core.events.event import Event
+from canopsis.core.events.event import SOURCE_ALARM_AUTHOR, Event
 from canopsis.store import metrics
 from canopsis.store.history import event_log, segments
 from canopsis.store.mongo.client import Store
@@ -15,12 +15,13 @@ from canopsis.store.mongo.write import apply
 
 
 def logged(db: Store, **fields: object) -> list[Document]:
-    """Return the logged events that match the given fields, oldest first."""
+    """Return the logged events that match the given fields, oldest first, without the alarms about sources."""
     found = [
         event_log.show_event(event, group)
         for segment in db[event_log.COLLECTION].find().sort("_id", 1)
         for group in segments.raw_groups(segment)
         for event in segments.events(group)
+        if event.author != SOURCE_ALARM_AUTHOR
     ]
     return [each for each in found if all(each.get(name) == value for name, value in fields.items())]
 

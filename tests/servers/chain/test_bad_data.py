@@ -40,6 +40,9 @@ def make(_options: object, partitions: int) -> FaultyEngine:
 
 CLUMSY: Registry = {**registry(), "perfdata": replace(registry()["perfdata"], make=make)}
 
+SOURCE_ALARM = "test lost failures"
+REPORTED = {"connector": "test", "resource": {"$ne": SOURCE_ALARM}}
+
 
 def start(site):
     for process in site.chain.settings.processes():
@@ -60,7 +63,7 @@ def test_poison_event_is_isolated(site, feed):
     assert letter["engine"] == "perfdata"
     assert "ZeroDivisionError" in letter["reason"]
     assert json.loads(letter["body"])["component"] == "poison"
-    assert site.db["alarms"].count_documents({}) == 99, "the two poisoned events are of one entity"
+    assert site.db["alarms"].count_documents(REPORTED) == 99, "the two poisoned events are of one entity"
 
     def balanced() -> bool:
         tally = site.counters()["perfdata"]
@@ -87,10 +90,11 @@ def test_an_event_whose_write_conflicts_is_set_aside_and_holds_up_no_other(site,
     events[137] = check("conflict", 2)
     feed.events(events, size=500)
     start(site)
-    eventually(lambda: site.db["alarms"].count_documents({"connector": "test"}) == 499, 20)
+    eventually(lambda: site.db["alarms"].count_documents(REPORTED) == 499, 20)
     eventually(lambda: site.db["dead_letters"].count_documents({}))
     assert [json.loads(dead["body"])["component"] for dead in site.db["dead_letters"].find()] == ["conflict"]
     assert site.count(connector="test") == 499
+    eventually(lambda: site.db["alarms"].find_one({"resource": SOURCE_ALARM, "output": {"$regex": '"conflict'}}), 40)
 
 
 def test_the_chain_runs_with_a_custom_partition_count(site, feed):
