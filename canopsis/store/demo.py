@@ -191,7 +191,7 @@ def purge(db: Store, record: DemoRecord, alarm_ids: list[str]) -> int:
             (notices.COLLECTION, of_alarms),
             (runs.COLLECTION, of_alarms),
             (safety_check.COLLECTION, {"entity_id": own}),
-            (source_health.COLLECTION, {"source_id": own}),
+            (source_health.COLLECTION, {"$or": [{"source_id": own}, {"sample.entity_id": own}]}),
             (recent_changes.COLLECTION, {"entity_id": own}),
             (ack_links.COLLECTION, of_alarms),
             (notifications.COLLECTION, of_alarms),

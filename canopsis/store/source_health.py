@@ -15,6 +15,7 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.entities.entity import connector_id
 from canopsis.core.entities.scope import Scope
 from canopsis.core.entities.silence import loss_entity_of_source
+from canopsis.core.events.event import Event
 from canopsis.core.health import LostFailure
 from canopsis.core.parameters import words
 from canopsis.core.source_health.observations import Observation, Outcome, SourceName, SourceSample
@@ -112,6 +113,7 @@ class ObservationBuffer:
 
 def save(db: Store, counts: PendingCounts) -> None:
     """Add to the stored counts, and replace the samples."""
+    counts = _without_deleted_entities(db, counts)
     if not counts:
         return
     with store_errors("counting the events of sources"):
@@ -131,6 +133,17 @@ def save(db: Store, counts: PendingCounts) -> None:
             change = {"$set": fields, "$inc": {"count": pending.count}, "$setOnInsert": identity}
             writes.append(UpdateOne({"_id": f"{outcome} {source_id}"}, change, upsert=source_id not in surplus))
         db[COLLECTION].bulk_write(writes, ordered=False)
+
+
+def _without_deleted_entities(db: Store, counts: PendingCounts) -> PendingCounts:
+    """Leave out the counts whose entity was deleted while they waited, or removing the demo would leave samples."""
+    entity_ids = {
+        key: example.entity_id
+        for key, pending in counts.items()
+        if pending.failure is None and isinstance(example := pending.latest[0].example, Event)
+    }
+    existing = entities.by_ids(db, [*entity_ids.values()], ["_id"]) if entity_ids else {}
+    return {key: pending for key, pending in counts.items() if key not in entity_ids or entity_ids[key] in existing}
 
 
 def _find_surplus(db: Store, source_ids: Sequence[str]) -> set[str]:

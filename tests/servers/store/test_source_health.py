@@ -153,3 +153,9 @@ def test_made_up_names_are_limited_and_do_not_crowd_out_a_known_source(site, mon
     monkeypatch.setattr(source_health, "MAX_UNREGISTERED", 2)
     site.post(*(site.event("db", state=9, connector_name=name) for name in ("a", "b", "c", "poller1")))
     assert (list(site.sources()), site.states()) == (["icinga/poller1", "icinga/a", "icinga/b"], {ALARM: 2})
+
+
+def test_no_sample_is_stored_of_an_entity_that_was_deleted_meanwhile(site):
+    site.db.entities.delete_one({"_id": "resource:web/disk"})
+    site.wait(5)
+    assert site.sources()["icinga/poller1"]["outcomes"] == []
