@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from msgspec import structs
+
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.event_types.ack import Ack
+from canopsis.core.event_types.alerts import find_target
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications.message_status import worst_state
 from canopsis.core.notifications.rule import Rules
@@ -26,6 +29,8 @@ def find_ack_timeout(
     if not limiting or event.until_ok or event.extra.get(FROM_SOURCE):
         return None
 
+    if event.alert_fingerprint and (target := find_target(event, alarm.alerts)):
+        alarm = structs.replace(alarm, alerts=[target])
     muted = [alarm, *(each for each in followers.get(alarm.id, ()) if each.state)]
     alerts = [alert for each in muted for alert in _alerts_to_match(each)]
     return min((timeout for rule, timeout in limiting if any(map(rule.matches, alerts))), default=None)
@@ -34,7 +39,8 @@ def find_ack_timeout(
 def _alerts_to_match(alarm: Alarm) -> Iterator[dict[str, Any]]:
     # A rule for critical alarms also pages for a milder cause of them, and goes on when they turn unknown.
     alert = snapshot_alert(alarm)
-    states = {alarm.state, worst_state(alert)}
-    if STATES.index("unknown") in states:
-        states.add(STATES.index("critical"))
-    return ({**subject, "state": state} for subject in subjects_of(alert) for state in {*states, subject["state"]})
+    for subject in subjects_of(alert):
+        states = {subject["state"], worst_state(subject)}
+        if STATES.index("unknown") in states:
+            states.add(STATES.index("critical"))
+        yield from ({**subject, "state": state} for state in states)

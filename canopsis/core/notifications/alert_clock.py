@@ -157,7 +157,7 @@ class AlertClocks:
         if not matches_rule and not goes_on:
             if match.is_resolved:
                 # If the source reports it again, it is new.
-                tracked.break_at, tracked.observed_at, tracked.was_due = at - RECOVERY_TIME, at, False
+                tracked.break_at, tracked.observed_at = at - RECOVERY_TIME, at
             elif tracked.is_firing:
                 tracked.break_at = tracked.observed_at = at
             return
@@ -188,10 +188,10 @@ class AlertClocks:
             tracked.worst_state, tracked.urgency, tracked.paged = 0, 0, ()
         else:
             tracked.since += max(0.0, paused_for)
-        pages = (recipient.page for recipient in self._notice.recipients if recipient.page)
+        pages = (recipient.page for notice in self._situation.notices for recipient in notice.recipients)
         if is_new_problem or not tracked.was_due:
             self._note_news(tracked, at)
-        elif any(page.at >= at - paused_for for page in pages):
+        elif any(page and page.at >= at - paused_for for page in pages):
             # A page that was sent during its break has not named it as firing.
             tracked.news_at = self._situation.now
         tracked.break_at, tracked.observed_at, tracked.changed_at = None, at, at

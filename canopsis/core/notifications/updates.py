@@ -10,7 +10,7 @@ from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.context import NO_CONTEXT, MessageContext
 from canopsis.core.notifications.directory import Destination, owners_of
 from canopsis.core.notifications.happenings import RESOLVED, STATE_WORDS
-from canopsis.core.notifications.notice import PRIVATE_RECEIVER, Notice, Page
+from canopsis.core.notifications.notice import PRIVATE_RECEIVER, Notice, Page, Phase
 from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, ActiveRule, Mode
 from canopsis.core.notifications.situation import Situation
 from canopsis.core.notifications.verdicts import Verdict
@@ -163,8 +163,10 @@ class Updater:
         if WEIGHTS[state] < WEIGHTS[notice.last_state or 0] or self._rule is None:
             return True
         unmuted = (tracked for tracked in notice.alerts if tracked.is_firing and tracked.mute is None)
-        first_since = min((tracked.since for tracked in unmuted if tracked.state == state), default=0.0)
-        return first_since + self._rule.act.after <= self._situation.now
+        due_times = [tracked.since + self._rule.act.after for tracked in unmuted if tracked.state == state]
+        is_held = notice.phase is Phase.HELD and not notice.under
+        waits_for_grouping = is_held and self._situation.grouped_until is not None
+        return not due_times or (min(due_times) <= self._situation.now and not waits_for_grouping)
 
     def _must_learn_of_takeover(self, destination: Destination, change: AlarmChange) -> bool:
         """Whether a destination must be notified of an acknowledgement or a snooze even if the rule omits those."""
