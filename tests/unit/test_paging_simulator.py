@@ -94,6 +94,10 @@ REGRESSIONS = {
     "a rule that names nobody relies on another rule's report of an ended alert": 10000924,
     "an alert keeps its step beside an acknowledged one that the rule does not match": 10001043,
     "a snoozed alert that returns does not get its one page twice": 10001248,
+    "a page by hand during the break of an alert does not cover its return": 10002026,
+    "an alert that a person resolves before its summary is reported as past": 10002338,
+    "no update announces a worse alert while its page waits for grouping": 10002933,
+    "the timeout of another alert's rule does not end the acknowledgement of one alert": 10140190,
 }
 
 

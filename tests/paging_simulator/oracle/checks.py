@@ -84,10 +84,12 @@ class Check:
     def next_worsening(self, moment: float) -> float:
         """Return when the source next reports a state or priority worse than the one that a person saw at `moment`."""
         seen = SEVERITY[self.state_at(moment)]
+        worse_at = {at for at, state in self.changes if SEVERITY[state] > seen}
         if not seen or not self.reports:
-            return next_after((at for at, state in self.changes if SEVERITY[state] > seen), moment)
+            return next_after(worse_at, moment)
         last = next(report for report in reversed(self.reports) if report.at <= moment)
-        return next_after((report.at for report in self.reports if is_worse_than(report, last)), moment)
+        worse = (report for report in self.reports if report.at in worse_at or is_worse_than(report, last))
+        return next_after((report.at for report in worse), moment)
 
     def next_new_problem(self, moment: float) -> float:
         """Return when the check next comes back after OK, or gets a new alert."""

@@ -113,6 +113,10 @@ class Facts:
     def _end_of(self, action: Action, check: Check) -> float:
         """Return when an acknowledgement, a snooze or a cancellation stops muting a check."""
         observations = self.observations
+        if action.action == "snooze" and check.key and action.entity == check.entity:
+            # New evidence does not end a snooze, so it also covers a later start of the same key.
+            same_key = (alert for alert in self.alerts[check.entity] if alert.key == check.key)
+            check = next((alert for alert in same_key if alert.state_at(action.at)), check)
         ends = [inf if action.until_ok else check.next_worsening(action.at)]
         ends.append(action.at + action.duration if action.action == "snooze" else check.next_new_problem(action.at))
         if action.action == "ack":

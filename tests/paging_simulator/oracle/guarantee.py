@@ -11,7 +11,7 @@ from tests.paging_simulator.observations import Message
 from tests.paging_simulator.oracle.facts import Facts
 from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, next_after, union
 from tests.paging_simulator.oracle.problems import RECOVERY, Problem
-from tests.paging_simulator.oracle.staff import Roster, people_in
+from tests.paging_simulator.oracle.staff import Roster, merge_rosters, people_in
 from tests.paging_simulator.oracle.violation import Violation
 from tests.paging_simulator.scenario import DAY, MINUTE, SEVERITY, Repair
 
@@ -42,11 +42,11 @@ def repair_periods(facts: Facts, problem: Problem) -> Periods:
     return Periods(spans)
 
 
-def summary_periods(facts: Facts, problem: Problem, addresses: tuple[str, ...]) -> Periods:
+def summary_periods(facts: Facts, problem: Problem, other_recipients: Roster) -> Periods:
     """Return when an alert waits for the next summary, because its recipients have just had one about other alerts."""
     alert, alarm = problem.check, facts.checks[problem.check.entity]
     sent_at = []
-    for name in facts.staff.roster((*addresses, *facts.site.fallback), alert.team):
+    for name in facts.staff.roster((*problem.addresses, *facts.site.fallback), alert.team) | other_recipients:
         for previous, message in pairwise(message for message in alarm.messages if message.destination == name):
             is_worse = "stateinc" in message.happened or SEVERITY[message.state] > SEVERITY[previous.state]
             has_new_alert = any(message.alerts) and next_after(alarm.new_alerts, previous.created) <= message.created
@@ -109,8 +109,11 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
         return
     messages = messages_about(facts, problem)
     about = {"entity": check.entity, "rule": problem.rule.id, "detail": check.key}
-    others = (each for each in problems if each.check is check and each is not problem)
-    other_addresses = tuple(address for each in others for address in each.addresses)
+    of_alert = (other for other in problems if (other.check.entity, other.check.key) == (check.entity, check.key))
+    others = (other for other in of_alert if other.check is check or other.rule != problem.rule)
+    other_recipients = merge_rosters(
+        facts.staff.roster(other.addresses, other.check.team) for other in others if other is not problem
+    )
 
     silent = late = without_fallback = NEVER
     mutes = check.muted & between(problem.start, problem.end)
@@ -125,7 +128,7 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
         failing &= problem.hours
         paged, people_due_at = find_paged(facts, problem, step_times, coverage)
         # As long as a rule has named no people, the recipients of any other rule will do.
-        by_other_rules = coverage.reached(facts.staff.roster(other_addresses, check.team)) & between(0, people_due_at)
+        by_other_rules = coverage.reached(other_recipients) & between(0, people_due_at)
         unreached = failing - paged - by_other_rules
         silent |= unreached - check.marked
         late |= late_steps | overdue_reminders(problem, failing & paged, messages)
@@ -133,7 +136,7 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
 
     retrying = Periods((each.created, min(each.delivered, each.failed)) for each, _ in messages)
     has_reason = union([retrying, facts.grouping_lag, repair_periods(facts, problem), *check.causes.values()])
-    has_reason |= summary_periods(facts, problem, (*problem.addresses, *other_addresses))
+    has_reason |= summary_periods(facts, problem, other_recipients)
     for kind, waits in (("silence", silent), ("page_late", late - silent)):
         if unexplained := (waits - has_reason).longer_than(ON_TIME):
             yield Violation(kind, unexplained.starts[0], **about)

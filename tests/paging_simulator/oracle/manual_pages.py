@@ -14,7 +14,7 @@ from tests.paging_simulator.oracle.violation import Violation
 def followed_up(facts: Facts, request: Request) -> Periods:
     """Return when a page by hand awaits a response: until the next mute by a person, or the end of the alarm."""
     actions = (each for each in facts.observations.actions if each.entity == request.entity)
-    mutes = (each.at for each in actions if each.action != "ackremove")
+    mutes = (each.at for each in actions if each.action in ("ack", "snooze", "cancel"))
     return between(request.at, next_after([*mutes, facts.observations.alarms[request.alarm_id].closed], request.at))
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from tests.paging_simulator.observations import Message
 from tests.paging_simulator.oracle.facts import Facts
 from tests.paging_simulator.oracle.guarantee import ON_TIME
-from tests.paging_simulator.oracle.periods import NEVER, Periods, between, union
+from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, union
 from tests.paging_simulator.oracle.problems import Problem
 from tests.paging_simulator.oracle.staff import people_in
 from tests.paging_simulator.oracle.violation import Violation
@@ -52,7 +52,11 @@ def find_escalation_start(page: Message, group: list[Problem], of_rule: list[Pro
 def is_step_due(facts: Facts, page: Message, problem: Problem, began_at: float) -> bool:
     """Whether a step that names the page's destination was due. It follows at once if the one before reaches nobody."""
     due_at, team = began_at, problem.check.team
-    requests = [each for each in facts.observations.requests if each.escalates and began_at <= each.at <= page.created]
+    # A request takes effect once the sender runs.
+    asked = (request for request in facts.observations.requests if request.escalates)
+    requests = [
+        request for request in asked if began_at <= (ALWAYS - facts.downtime).first_from(request.at) <= page.created
+    ]
     for previous, step in zip(problem.steps, problem.rule.escalate, strict=False):
         roster = facts.staff.roster(people_in(previous, team) or previous, team)
         had_gap = between(began_at, page.created + 1) - union(roster.values())

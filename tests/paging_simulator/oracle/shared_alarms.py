@@ -26,7 +26,9 @@ def is_owed_after_ack(facts: Facts, problem: Problem, page: Message) -> bool:
     if not any(mute.entity == alert.entity and mute.at <= page.created for mute in shared_mutes(facts)):
         return False
     earlier = (message for message in alert.messages if problem.start <= message.delivered < page.created)
-    return not any(message.is_page and message.destination == page.destination for message in earlier)
+    pages = (message for message in earlier if message.is_page and message.destination == page.destination)
+    # A chat room can get the page beside a person, and again as the fallback.
+    return not any(message.is_fallback == page.is_fallback for message in pages)
 
 
 def check_shared_acks(facts: Facts, problems: list[Problem]) -> Iterator[Violation]:

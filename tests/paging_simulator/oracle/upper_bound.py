@@ -78,19 +78,17 @@ def find_needless_pages(
     joins += [each.start for each in group if each.check.entity != subject.entity]
     steps_taken, reminded_at, summarized_at = 0, 0.0, 0.0
     for previous, page in pairwise(each for each in pages if each.delivered < inf):
+        is_reminder = "reminder" in page.happened and not page.is_summary
         if news.overlaps(previous.created, page.created) or is_worse(page, previous):
             steps_taken, summarized_at = 0, 0.0
-        elif page.is_summary:
-            is_too_soon = page.created - summarized_at < SUMMARY_INTERVAL - ON_TIME
-            if is_too_soon or not has_new_alert(group, page, previous):
-                yield "flood", page
-            summarized_at = page.created
         elif "escalation" in page.happened and steps_taken < len([*rule.escalate, "the fallback"]):
             steps_taken += 1
         elif any(previous.created + COVERS_JOINERS_FOR < at <= page.created for at in joins):
             continue  # The summary of the late followers.
-        elif "reminder" in page.happened and page.created - reminded_at >= (rule.repeat or inf) - ON_TIME:
+        elif is_reminder and page.created - reminded_at >= (rule.repeat or inf) - ON_TIME:
             reminded_at = page.created
+        elif has_new_alert(group, page, previous) and page.created - summarized_at >= SUMMARY_INTERVAL - ON_TIME:
+            summarized_at = page.created
         else:
             yield "flood", page
 
@@ -102,7 +100,9 @@ def is_worse(page: Message, previous: Message) -> bool:
 
 def has_new_alert(group: list[Problem], page: Message, previous: Message) -> bool:
     """Whether an alert began, or fell due, between two pages. The report of a second replica is neither."""
-    starts = (at for problem in group for at in (*problem.failing.starts, *problem.lasted.starts))
+    has_keys = any(problem.check.key for problem in group) or any(page.alerts) or any(previous.alerts)
+    own = (problem for problem in group if problem.check.entity == page.entity and has_keys)
+    starts = (at for problem in own for at in (*problem.failing.starts, *problem.lasted.starts))
     return any(previous.created <= at <= page.created + ROUNDING for at in starts)
 
 
@@ -130,6 +130,7 @@ def find_news(facts: Facts, subject: Check, group: list[Problem], destination: s
     moments += [*subject.muted.ends, *facts.downtime.ends, *union(subject.listed_under.values()).ends]
     for problem in group:
         check = problem.check
+        moments += facts.checks[check.entity].muted.ends
         first_mute = (check.muted | subject.muted).first_from(0)
         moments += [*check.muted.ends, *(at for at in check.failure_starts() if at >= first_mute)]
         moments += [report.at for before, report in pairwise(check.reports) if is_more_urgent(report, before)]
