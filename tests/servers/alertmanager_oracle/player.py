@@ -1,9 +1,11 @@
 """Plays episodes in real time to two Alertmanagers and a site, whose routes and rules are equal."""
 
 import json
+import threading
 import time
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from http.client import HTTPConnection
@@ -84,6 +86,7 @@ class Player:
     began: float = field(default_factory=time.time)
     acknowledged_alarms: int = 0
     longest_lag: float = 0.0
+    _stopped: threading.Event = field(default_factory=threading.Event)
 
     def play(self, episodes, seconds):
         for silence in SILENCES:
@@ -92,7 +95,8 @@ class Player:
         for episode in episodes:
             for second, report in _reports_of(episode, seconds):
                 timelines[episode.sender][second].append(report)
-        with ThreadPoolExecutor(len(timelines)) as pool:
+        with ThreadPoolExecutor(len(timelines)) as pool, ExitStack() as stack:
+            stack.callback(self._stopped.set)
             senders = [pool.submit(self._play_sender, *timeline, seconds) for timeline in timelines.items()]
             for second in sorted({int(episode.acknowledged_at) for episode in episodes if episode.acknowledged_at}):
                 self._wait_until(second)
@@ -109,7 +113,7 @@ class Player:
     def _wait_until(self, second):
         remaining = self.began + second - time.time()
         self.longest_lag = max(self.longest_lag, -remaining)
-        time.sleep(max(0, remaining))  # noqa: TID251 - the servers run in real time
+        assert not self._stopped.wait(max(0, remaining)), "the run was interrupted"
 
     def _time(self, second):
         return datetime.fromtimestamp(self.began + second, UTC).isoformat()
