@@ -110,6 +110,16 @@ class TestPeople:
         received = pages(self.DEAD_PAGER, self.FAILS, rules=(ON_CALL, Rule("chat", (CHAT,))))
         assert (0, FALLBACK, "CRITICAL db raid (fallback)") in received
 
+    def test_a_chat_room_does_not_stand_in_for_a_pager_of_its_step(self):
+        outage, rule = replace(self.DEAD_PAGER, destination="pager"), replace(THEN_BOSS, to=("pager", CHAT))
+        assert (0, BOSS, "CRITICAL db raid (escalated)") in pages(outage, self.FAILS, rules=(rule,))
+
+    @pytest.mark.parametrize("receiver", ["pager", "web-chat"])
+    def test_a_chat_room_does_not_stand_in_for_the_receiver_of_another_rule(self, receiver):
+        rules = (Rule("page", (receiver,)), Rule("chat", (CHAT,)))
+        received = pages(replace(self.DEAD_PAGER, destination=receiver), self.FAILS, rules=rules)
+        assert (0, FALLBACK, "CRITICAL db raid (fallback)") in received
+
     def test_the_step_after_a_disabled_user_follows_at_once(self):
         received = pages(DisableUser(-1, "alice"), self.FAILS, Report(HOUR, "db/raid", OK), rules=(THEN_BOSS,))
         assert received == [(0, BOSS, "CRITICAL db raid (escalated)")]

@@ -52,7 +52,7 @@ class Audience:
 
     Attributes:
         destinations: The receivers and mailboxes, by name.
-        personal: The names of those that were found through a contact, a rota, a team or a mail address.
+        personal: The names of the pagers, and of those found through a contact, a rota, a team or a mail address.
         names_people: Whether one of the addresses is of such a kind, even if it resolves to nobody now.
         people: The display names of the contacts that they belong to.
         missing: The reason for each address that resolves to nobody.
@@ -105,6 +105,7 @@ class Directory:
         phone_receivers: The receivers that send to the phone number of a contact.
         voice_receivers: The receivers that call, and so deliver nothing but pages.
         uses_ladders: Whether a contact with channels resolves to one destination, instead of to its ``to``.
+        pagers: The receivers that count like people, because they reach a mailbox or a phone.
     """
 
     receivers: Collection[str]
@@ -118,6 +119,7 @@ class Directory:
     phone_receivers: Collection[str] = ()
     voice_receivers: Collection[str] = ()
     uses_ladders: bool = False
+    pagers: Collection[str] = ()
     _shifts: dict[str, Shift] = field(default_factory=dict, init=False, repr=False, compare=False)
     _audiences: dict[tuple[tuple[str, ...], ...], tuple[float, Audience]] = field(
         default_factory=dict, init=False, repr=False, compare=False
@@ -148,6 +150,7 @@ class Directory:
             inactive=inactive,
             phone_receivers={name for name, each in receivers.items() if each.needs_phone},
             voice_receivers={name for name, each in receivers.items() if each.notifier == "twilio_voice"},
+            pagers={name for name, target in receivers.items() if target.notifier in receiver.PAGER_NOTIFIERS},
         )
 
     @cached_property
@@ -177,7 +180,7 @@ class Directory:
             self._audiences.clear()
 
         audience = self._resolve(addresses, owners, now)
-        people = [text for text in addresses if _names_people(text, owners)]
+        people = [text for text in addresses if text in self.pagers or _names_people(text, owners)]
         if people:
             of_people = audience if len(people) == len(addresses) else self._resolve(people, owners, now)
             audience.personal, audience.names_people = set(of_people.destinations), True

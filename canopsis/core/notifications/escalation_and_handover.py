@@ -83,7 +83,7 @@ class Escalator:
     Attributes:
         reach: Whether any responsible destination has received a page, or is about to.
         obstacles: Why responsible people have not been reached.
-        names_people: Whether one of the steps so far names people, and not only receivers.
+        names_people: Whether one of the steps so far names people or pagers.
     """
 
     def __init__(

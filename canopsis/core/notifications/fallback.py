@@ -1,7 +1,7 @@
 """Handles an escalation that reaches nobody: pages the fallback recipients, or marks the alarm "nobody notified".
 
-An escalation that names people must reach one of them. One that names only receivers, such as a chat room, needs no
-fallback while another rule of the alarm has reached somebody.
+An escalation that names people or pagers must reach one of them. Any other, such as one for a chat room, needs no
+fallback while another rule of the alarm has reached a person or a pager.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from canopsis.core.alarms.alarm import UnnotifiedMark
 from canopsis.core.notifications.escalation_and_handover import DELIVERY_TIMEOUT, Escalator, Reach
 from canopsis.core.notifications.notice import Muting
-from canopsis.core.notifications.rule import Mode
+from canopsis.core.notifications.receiver import PAGER_NOTIFIERS
 from canopsis.core.notifications.situation import Situation
 
 MIN_DELIVERY_WAIT = 15.0
@@ -72,13 +72,12 @@ def _uncovered_alarms(
     if escalator.reach in by:
         return set()
     unreported = {(problem.alarm_id, problem.alert_id) for problem in escalator.unreported_problems()}
-    if escalator.names_people:
+    if escalator.names_people or escalator.rule.rule.notifier in PAGER_NOTIFIERS:
         return {alarm_id for alarm_id, _ in unreported}
 
     for other in escalators:
-        # A rule with a notifier often feeds a program. It cannot stand in for a rule that pages people.
-        # Nor can a page by hand, which may have gone to anybody.
-        can_stand_in = other.rule.mode is Mode.PAGING or escalator.rule.mode is Mode.EVERY_CHANGE
+        # A chat room or a feed stands in only for a feed. A page by hand, which may have gone to anybody, never does.
+        can_stand_in = other.names_people or escalator.rule.rule.is_feed
         if other.reach in by and can_stand_in and other.run.request is None:
             # A rule that does not report a worse state has not reached anybody with it.
             needs_present_state = escalator.rule.reports_worse or escalator.notice.began_at > other.notice.began_at

@@ -16,6 +16,9 @@ DEFAULT_PER_MINUTE = 10
 _TEAMS_PER_MINUTE = 4
 """A Teams workflow posts 25 cards in five minutes, and accepts more without an error. Shift notices need some too."""
 
+PAGER_NOTIFIERS = frozenset({"mail", "sms", "twilio_voice", "ntfy", "pushover", "pagerduty", "jsm"})
+"""The notifiers that reach a person's mailbox or phone, or page through another service."""
+
 NO_PHONE_NUMBER = "This receiver has no number. Use it in a contact that has a phone, and test it under My paging."
 
 

@@ -5,12 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
-from canopsis.core.notifications.receiver import Receiver
+from canopsis.core.notifications.receiver import PAGER_NOTIFIERS, Receiver
 from canopsis.core.notifications.rule import NotificationRule
 from canopsis.core.on_call.addresses import address_of
-
-PAGER_NOTIFIERS = frozenset({"mail", "sms", "twilio_voice", "ntfy", "pushover", "pagerduty", "jsm"})
-"""The notifiers that reach a person's mailbox or phone, or page through another service."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ from tests.paging_simulator.observations import Message
 from tests.paging_simulator.oracle.facts import Facts
 from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, next_after, union
 from tests.paging_simulator.oracle.problems import RECOVERY, Problem
-from tests.paging_simulator.oracle.staff import Roster, merge_rosters, people_in
+from tests.paging_simulator.oracle.staff import Roster, merge_rosters
 from tests.paging_simulator.oracle.violation import Violation
 from tests.paging_simulator.scenario import DAY, MINUTE, SEVERITY, Repair
 
@@ -110,9 +110,12 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
     messages = messages_about(facts, problem)
     about = {"entity": check.entity, "rule": problem.rule.id, "detail": check.key}
     of_alert = (other for other in problems if (other.check.entity, other.check.key) == (check.entity, check.key))
-    others = (other for other in of_alert if other.check is check or other.rule != problem.rule)
-    other_recipients = merge_rosters(
-        facts.staff.roster(other.addresses, other.check.team) for other in others if other is not problem
+    related = (other for other in of_alert if other.check is check or other.rule != problem.rule)
+    others = [other for other in related if other is not problem]
+    other_recipients = merge_rosters(facts.staff.roster(other.addresses, other.check.team) for other in others)
+    other_people = merge_rosters(
+        facts.staff.roster(facts.staff.people_in(other.addresses, other.check.team), other.check.team)
+        for other in others
     )
 
     silent = late = without_fallback = NEVER
@@ -127,8 +130,8 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
 
         failing &= problem.hours
         paged, people_due_at = find_paged(facts, problem, step_times, coverage)
-        # As long as a rule has named no people, the recipients of any other rule will do.
-        by_other_rules = coverage.reached(other_recipients) & between(0, people_due_at)
+        # As long as a rule has named no people, it is enough that another rule has paged some.
+        by_other_rules = coverage.reached(other_people) & between(0, people_due_at)
         unreached = failing - paged - by_other_rules
         silent |= unreached - check.marked
         late |= late_steps | overdue_reminders(problem, failing & paged, messages)
@@ -168,11 +171,11 @@ def follow_steps(facts: Facts, problem: Problem, failing: Periods, coverage: Cov
 def find_paged(facts: Facts, problem: Problem, step_times: list[float], coverage: Coverage) -> tuple[Periods, float]:
     """Return when somebody responsible, or the fallback, had accepted a message, and when a step first named people."""
     staff, team, fallback = facts.staff, problem.check.team, facts.site.fallback
-    paged = coverage.reached(staff.roster(people_in(fallback, team) or fallback))
+    paged = coverage.reached(staff.roster(staff.people_in(fallback, team) or fallback))
     # A chat room does not stand in for a person. It counts only until a step that names people is due.
     people_due_at = inf
     for addresses, due_at in reversed([*zip(problem.steps, step_times, strict=True)]):
-        if people := people_in(addresses, team):
+        if people := staff.people_in(addresses, team):
             people_due_at = due_at
             paged |= coverage.reached(staff.roster(people, team))
         else:

@@ -9,7 +9,6 @@ from tests.paging_simulator.oracle.facts import Facts
 from tests.paging_simulator.oracle.guarantee import ON_TIME
 from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between, union
 from tests.paging_simulator.oracle.problems import Problem
-from tests.paging_simulator.oracle.staff import people_in
 from tests.paging_simulator.oracle.violation import Violation
 from tests.paging_simulator.scenario import SaveRule
 
@@ -58,7 +57,7 @@ def is_step_due(facts: Facts, page: Message, problem: Problem, began_at: float) 
         request for request in asked if began_at <= (ALWAYS - facts.downtime).first_from(request.at) <= page.created
     ]
     for previous, step in zip(problem.steps, problem.rule.escalate, strict=False):
-        roster = facts.staff.roster(people_in(previous, team) or previous, team)
+        roster = facts.staff.roster(facts.staff.people_in(previous, team) or previous, team)
         had_gap = between(began_at, page.created + 1) - union(roster.values())
         sent = (each for each in facts.observations.messages if each.destination in roster)
         undelivered = Periods((each.created + 1, each.delivered) for each in sent)

@@ -46,17 +46,17 @@ def shifts(rota: Rota, overrides: tuple[Override, ...], place: int) -> dict[str,
     return {person: Periods(own) for person, own in spans.items()}
 
 
-def people_in(addresses: tuple[str, ...], team: str) -> tuple[str, ...]:
-    """Return the addresses that name people: contacts, rotas, mail addresses, and the alarm's team if it has one."""
-    return tuple(each for each in addresses if (team if each == "alarm:team" else ":" in each or "@" in each))
-
-
 class Staff:
     def __init__(self, day: Day) -> None:
         self._site = day.site
         self._overrides = day.operations_of(Override)
         self._disabled_at = {each.contact: each.at for each in reversed(day.operations_of(DisableUser))}
         self._rosters: dict[tuple, Roster] = {}
+
+    def people_in(self, addresses: tuple[str, ...], team: str) -> tuple[str, ...]:
+        """Return the pagers, contacts, rotas and mail addresses, and the alarm's team if it has one."""
+        people = (address for address in addresses if ":" in address or "@" in address or address in self._site.pagers)
+        return tuple(address for address in people if team or address != "alarm:team")
 
     def roster(self, addresses: tuple[str, ...], team: str = "") -> Roster:
         """Resolve addresses, for an alarm that belongs to `team`."""

@@ -92,8 +92,12 @@ class Pipeline:
             fallback=site.fallback,
             tracking=site.pagers,
             inactive=set(simulation.disabled),
+            **self._classify_receivers(),
         )
         self._is_edited = True
+
+    def _classify_receivers(self) -> dict:
+        return {"pagers": self._simulation.day.site.pagers}
 
     def _start_safety_check(self):
         # Imported here, because the adapter of an earlier release builds on this module.

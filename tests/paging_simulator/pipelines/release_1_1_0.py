@@ -9,6 +9,9 @@ from tests.paging_simulator.pipelines import current
 class Pipeline(current.Pipeline):
     """Its rules see only whole alarms. The safety check and `why` take other arguments, and are left out."""
 
+    def _classify_receivers(self):
+        return {}
+
     def _start_safety_check(self):
         return None
 

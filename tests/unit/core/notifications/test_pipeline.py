@@ -556,7 +556,7 @@ def test_a_failed_destination_is_tried_again_while_nobody_is_reached():
 
 
 def test_a_rule_that_reaches_nobody_needs_no_fallback_while_another_reaches_somebody():
-    desk = Desk(rule(after=0, to=["alarm:team"]), rule("all", after=0), fallback=["boss"])
+    desk = Desk(rule(after=0, to=["alarm:team"]), rule("all", after=0), pagers={"pager"}, fallback=["boss"])
     assert (desk.open(), desk.marks) == (["a opened > pager"], {})
 
 
@@ -867,14 +867,19 @@ def test_person_on_call_gets_the_resolution_after_the_rule_switches_to_a_rota():
 
 
 def test_acknowledging_a_root_cause_does_not_mark_an_already_paged_alarm_as_unnotified():
-    desk = Desk(rule(after=0), rule("teams", after=0, to=["alarm:team"]), fallback=["boss"])
+    desk = Desk(rule(after=0), rule("teams", after=0, to=["alarm:team"]), pagers={"pager"}, fallback=["boss"])
     desk.open("sw", team="web")
     assert desk.open(**following()) + desk.ack("sw") == []
     assert desk.marks == {}
 
 
 def test_an_alarm_paged_before_it_was_grouped_is_not_marked_unnotified_by_another_rule():
-    desk = Desk(rule(after=0), rule("slow", after="5m", to=["gone"], pattern={"component": "a"}), fallback=["boss"])
+    desk = Desk(
+        rule(after=0),
+        rule("slow", after="5m", to=["gone"], pattern={"component": "a"}),
+        pagers={"pager"},
+        fallback=["boss"],
+    )
     assert desk.open() + desk.wait(2 * MINUTE) == ["a opened > pager"]
     assert desk.open("sw", state=1) + desk.happen("join", **following(since=desk.now)) == []
     assert desk.wait(3 * MINUTE) + desk.wait(5 * MINUTE) == []
@@ -970,7 +975,9 @@ def test_a_chat_room_in_both_the_rule_and_the_fallback_gets_one_message_that_nob
 
 
 def test_a_rule_that_names_nobody_does_not_remind_a_fallback_that_was_never_paged():
-    desk = Desk(rule(after=0), rule("owner", after=0, to=["alarm:owner"], repeat="5m"), fallback=["boss"])
+    desk = Desk(
+        rule(after=0), rule("owner", after=0, to=["alarm:owner"], repeat="5m"), pagers={"pager"}, fallback=["boss"]
+    )
     assert desk.open() + desk.wait(5 * MINUTE) == ["a opened > pager"]
 
 
