@@ -50,6 +50,8 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
         opened_on: The id of the alarm's entity, if this change opened the alarm.
         request: Whom an operator asked to notify with this change.
         alerts: The alerts that began, changed or ended.
+        checked_at: For a check, its time by the clock of its source. Otherwise 0.
+        pending_until: If only a delay rule mutes the alarm, when that ends. Otherwise 0.
     """
 
     alarm_id: str
@@ -67,6 +69,8 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     opened_on: str = ""
     request: PageRequest | None = None
     alerts: tuple[AlertMatch, ...] = ()
+    checked_at: float = 0.0
+    pending_until: float = 0.0
 
     def matches(self, rule_id: str) -> bool:
         """Whether the alarm matched a rule's pattern after this change."""

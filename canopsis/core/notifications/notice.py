@@ -156,6 +156,22 @@ class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):
         return not self.is_firing and self.was_due and not self.is_reported
 
 
+class DelayedFailure(msgspec.Struct, frozen=True, omit_defaults=True):
+    """The failure of an alert whose checks were delayed. Its times are those of the source.
+
+    Attributes:
+        since, break_at: As in ``Notice``.
+        lag: The seconds by which its start was delayed.
+        muted_until: The end of a delay rule's wait, or 0.
+    """
+
+    alert_id: str
+    since: float
+    lag: float
+    break_at: float | None = None
+    muted_until: float = 0.0
+
+
 class Page(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """A message that asks one destination to look at a problem.
 
@@ -347,6 +363,8 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         unmuted_at: When the alarm's last mute ended. None while it is muted.
         waited: The seconds for which the problem has already waited for deliveries, before the current wait.
         repair: The automatic repair that delays, or delayed, the first page.
+        delayed: The failures whose checks were delayed. See ``delayed_checks``.
+        delayed_seconds: How long the longest of them lasted, once it has ended.
         was_due: Whether the problem has been due for a page, and nobody has muted it since.
         is_reported: Whether a message about the problem or its cause has reached anybody.
         past: The problem that is being reported as past, until that report has reached somebody.
@@ -395,6 +413,8 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     unmuted_at: float | None = 0.0
     waited: float = 0.0
     repair: RepairHold | None = None
+    delayed: tuple[DelayedFailure, ...] = ()
+    delayed_seconds: float = 0.0
 
     was_due: bool = False
     is_reported: bool = False

@@ -49,7 +49,8 @@ def _delivered_pages(notices: Sequence[Notice]) -> Iterator[Page]:
 
 
 def past_problem_of(notice: Notice) -> PastProblem:
-    return PastProblem(notice.worst_state, max(0.0, (notice.break_at or 0.0) - (notice.since or 0.0)))
+    seconds = (notice.break_at or 0.0) - (notice.since or 0.0)
+    return PastProblem(notice.worst_state, max(notice.delayed_seconds, seconds))
 
 
 def begin_report(notice: Notice, situation: Situation) -> None:

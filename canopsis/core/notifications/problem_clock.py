@@ -142,6 +142,7 @@ def _observe(notice: Notice, rule: ActiveRule, *, failing_state: int, is_muted: 
 def _begin_problem(notice: Notice, at: float) -> None:
     notice.began_at = notice.since = notice.observed_at = at
     notice.break_at = notice.progress = None
+    notice.delayed_seconds = 0.0
     notice.worst_state, notice.waited, notice.known_to = 0, 0.0, ()
     # If the sender was down for all of the previous problem, the next message stands for both.
     notice.was_due, notice.is_reported = notice.was_due and not notice.is_reported, False

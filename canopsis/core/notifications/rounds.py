@@ -104,6 +104,7 @@ def run_round(
     joining: Collection[str] = (),
     find_repairs: RepairFinder | None = None,
     ungroups_orphans: bool = False,
+    has_backlog: Callable[[], bool] = lambda: False,
 ) -> RoundResult:
     """Run the notification pipeline once, for the changed alarms and those ``woken`` by a timer or a delivery result.
 
@@ -112,7 +113,15 @@ def run_round(
     Without ``find_repairs``, as in a forecast, the known repairs hold their pages for as long as they may.
     With ``ungroups_orphans``, an alarm whose cause is not in ``records`` pages for itself. A forecast may omit causes.
     """
-    one_round = _Round(records, rules=rules, directory=directory, now=now, grouped_until=grouped_until, joining=joining)
+    one_round = _Round(
+        records,
+        rules=rules,
+        directory=directory,
+        now=now,
+        grouped_until=grouped_until,
+        joining=joining,
+        has_backlog=has_backlog,
+    )
     return one_round.run(changes, woken, find_repairs, ungroups_orphans=ungroups_orphans)
 
 
@@ -136,6 +145,7 @@ class _Round:
         now: float,
         grouped_until: float | None,
         joining: Collection[str],
+        has_backlog: Callable[[], bool],
     ) -> None:
         self._records = records
         self._rules = rules
@@ -143,6 +153,7 @@ class _Round:
         self._now = now
         self._grouped_until = grouped_until
         self._joining = joining
+        self._has_backlog = has_backlog
         self._result = RoundResult()
         self._repairs: Mapping[str, RepairHold] | None = None
         self._changes: dict[str, list[AlarmChange]] = {}
@@ -386,6 +397,7 @@ class _Round:
             now=self._now,
             grouped_until=self._grouped_until,
             is_joining=alarm.id in self._joining,
+            has_backlog=self._has_backlog,
             messages=messages,
             withdrawn=self._result.withdrawn,
         )

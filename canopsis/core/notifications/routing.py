@@ -19,6 +19,7 @@ from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.page import CHANGE_SCOPE, Escalate, PageSomebody
 from canopsis.core.event_types.resolve import Resolve
 from canopsis.core.events.event import Action, Event, event_type
+from canopsis.core.events.slow_clocks import source_time
 from canopsis.core.notifications.alert_matching import match_alert
 from canopsis.core.notifications.changes import AlarmChange, AlertMatch
 from canopsis.core.notifications.context import FROM_MESSAGE, PageRequest
@@ -125,8 +126,15 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         opened_on=alert["entity_id"] if alert["kind"] == OPENED else "",
         request=find_request(event, alert),
         alerts=matches,
+        checked_at=source_time(event) if type(event) is Check else 0.0,
+        pending_until=_end_of_delay(alert),
     )
     return Routing(change, send_now, triggered, held, snapshots)
+
+
+def _end_of_delay(alert: Alert) -> float:
+    until: float = alert.get("pending_until") or 0.0
+    return 0.0 if until and is_muted({**alert, "pending_until": None}) else until
 
 
 def _match_any_alert(alert: Alert, rules: Rules) -> list[ActiveRule]:

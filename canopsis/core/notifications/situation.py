@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -39,6 +39,7 @@ class Situation:
         directory: The receivers, contacts and rotas.
         grouped_until: The time of the oldest change that grouping has not processed yet, if any.
         is_joining: Whether the alarm's cause is known, and the event that stores it waits in a worker's backlog.
+        has_backlog: Returns whether a running worker reports a backlog of events.
         messages: The messages queued so far while processing this alarm.
         withdrawn: The ids of the queued messages that are out of date, and should not be sent any more.
         taken_over: The ids of the acknowledged alarms grouped under this one that need no further page. Their
@@ -59,6 +60,7 @@ class Situation:
     now: float
     grouped_until: float | None
     is_joining: bool = False
+    has_backlog: Callable[[], bool] = lambda: False
     messages: list[OutgoingMessage] = field(default_factory=list)
     withdrawn: set[str] = field(default_factory=set)
     taken_over: set[str] = field(default_factory=set)

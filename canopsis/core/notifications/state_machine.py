@@ -31,6 +31,7 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.notifications import holds, past_problems
 from canopsis.core.notifications.alert_problems import AlertProblems
 from canopsis.core.notifications.context import Occasion
+from canopsis.core.notifications.delayed_checks import measure_delayed_failures
 from canopsis.core.notifications.directory import owners_of
 from canopsis.core.notifications.escalation_and_handover import Escalator
 from canopsis.core.notifications.notice import (
@@ -57,6 +58,11 @@ MAX_JOINING_WAIT = 120.0
 """The same, for an alarm whose cause is known already, while a running worker has yet to store it."""
 
 GROUPING_POLL_INTERVAL = 0.5
+
+BACKLOG_LAG = 60.0
+"""A failure that was delayed by this many seconds waits for a worker's backlog, for at most this long."""
+
+BACKLOG_POLL_INTERVAL = 4.0
 
 FLAPPING_DELAY = 5.0
 """A flapping alarm has shown that it is a problem. It waits only this many seconds, for its cause to be found."""
@@ -101,6 +107,8 @@ def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation)
         # A new problem may begin in the changes, so deliveries are first credited to the one before it.
         past_problems.note_if_reported(notice, situation)
         update_clock(notice, rule, situation)
+        if rule.act.mode is Mode.PAGING:
+            measure_delayed_failures(notice, rule, situation)
         past_problems.note_if_reported(notice, situation)
     if of_causes := [*situation.cause_notices, *situation.last_cause_notices]:
         notified = _notified_destinations([*situation.notices, *of_causes])
@@ -421,7 +429,20 @@ class _Transition:
             or holds.check_paged_by_hand(self._alarm, self._now)
             or self._schedule_hold()
             or self._repair_hold()
+            or self._backlog_hold()
         )
+
+    def _backlog_hold(self) -> Verdict | None:
+        """Delay the first page about an old failure while its recovery may still be in a worker's backlog."""
+        notice = self._notice
+        lags = [failure.lag for failure in notice.delayed if failure.break_at is None]
+        if min(lags, default=0.0) < BACKLOG_LAG or notice.runs or notice.recipients:
+            return None
+        until = holds.limit_wait_to_hours(self._rule, (self._due_at or 0.0) + BACKLOG_LAG, self._now)
+        if self._now >= until or not self._situation.has_backlog():
+            return None
+        notice.wake_by(self._now + BACKLOG_POLL_INTERVAL)
+        return Verdict("young", until=until)
 
     def _repair_hold(self) -> Verdict | None:
         repair, due_at = self._notice.repair, self._due_at

@@ -8,6 +8,7 @@ the notice without them. The inputs are deleted last. The next round completes w
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cache
 from typing import Any
 
 from msgspec import structs
@@ -121,8 +122,9 @@ class Dispatcher:
         # Read this before the alarms, so that their grouping is at least this recent.
         grouped_until = ctx.ask(change_feed.grouped_until)
         is_far_behind = grouped_until is not None and now - grouped_until >= change_feed.LIST_JOINING_AFTER
+        has_backlog = cache(lambda: ctx.ask(leases.is_behind))
         # The longer wait needs a live worker that reports a backlog, so a dead worker cannot prolong it.
-        joining = ctx.ask(change_feed.find_joining) if is_far_behind and ctx.ask(leases.is_behind) else ()
+        joining = ctx.ask(change_feed.find_joining) if is_far_behind and has_backlog() else ()
 
         def decide(alarm_ids: Collection[str]) -> tuple[set[str], Effects]:
             chosen = set(alarm_ids)
@@ -138,6 +140,7 @@ class Dispatcher:
                 joining=joining,
                 find_repairs=runbooks.find_holds,
                 ungroups_orphans=True,
+                has_backlog=has_backlog,
             )
             self._followers.invalidate(result.notices.values())
             self._failed.attempt("runbooks in messages", runbooks.add_to_messages, result, now)
