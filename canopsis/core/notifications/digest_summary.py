@@ -48,6 +48,7 @@ class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
         is_cause: Whether other alarms are grouped under this one.
         is_urgent: Whether somebody still has to act on the alarm.
         is_handover: Whether the message was sent because its recipient came on call.
+        is_past: Whether it reports a problem that ended before anybody was notified.
         alert_count: How many alerts the message reports. 0 for plain checks.
         alert_texts: The texts of the first few.
         contact: The contact that the message is for, if any.
@@ -63,6 +64,7 @@ class DigestAlarm(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True)
     is_cause: bool = False
     is_urgent: bool = False
     is_handover: bool = False
+    is_past: bool = False
     alert_count: int = 0
     alert_texts: tuple[str, ...] = ()
     contact: str = ""
@@ -98,6 +100,7 @@ def summarize_alarm(alert: Mapping[str, Any], happened: Sequence[str], context: 
         is_cause=bool(alert.get("followers")),
         is_urgent=is_unhandled or needs_attention(alert, happened, context),
         is_handover=context.occasion == "handover",
+        is_past=context.past is not None,
         alert_count=count_alerts(firing) + len(context.ended_alerts),
         alert_texts=tuple(one_line(text, MAX_ALERT_TEXT) for text in texts),
         contact=context.contact,
@@ -134,6 +137,9 @@ def digest_subject(folded: Sequence[DigestItem]) -> str:
         if active:
             total = sum(len(line.alarms) for line in active)
             return f"You are now on call: {counted(total, 'open alarm')} ({_count_statuses(active)})"
+
+    if len(lines) > 1 and all(line.alarms[0].is_past for line in lines):
+        return f"{len(lines)} problems ended before anybody was notified"
 
     first, *others = lines
     headline = one_line(first.text, MAX_HEADLINE)
@@ -236,7 +242,8 @@ def _merge(
     result: list[_Line] = []
     groups: dict[Hashable, list[_Line]] = defaultdict(list)
     for line in lines:
-        key = len(line.alarms) == 1 and key_of(line.alarms[0])
+        # A past problem keeps its line, which is all that its recipient learns of it.
+        key = len(line.alarms) == 1 and not line.alarms[0].is_past and key_of(line.alarms[0])
         if key:
             groups[line.status, line.is_urgent, key].append(line)
         else:

@@ -56,8 +56,8 @@ class Digests:
         """Combine the receiver's pending messages into one digest, and return whether one was created.
 
         All of them are combined if they exceed ``allowance``, the number that the rate limit still permits. After an
-        on-call handover, the messages about the alarms that are handed over get a digest of their own. Messages about
-        the alarms in ``without`` stay in the queue.
+        on-call handover, the messages about the alarms that are handed over get a digest of their own. So do the
+        reports of past problems. Messages about the alarms in ``without`` stay in the queue.
         """
         # A count reads up to ``allowance`` index keys, so this keeps its cost per message constant.
         self._calls_until_count -= 1
@@ -71,11 +71,15 @@ class Digests:
             return False
 
         messages = [self._render(each) for each in self._ctx.ask(digests.find_candidates, self._lane, held_back)]
-        handed_over = [each.alert["alarm_id"] for each in messages if each.context.occasion == "handover"]
+        summarized = [
+            message.alert["alarm_id"]
+            for message in messages
+            if message.context.occasion == "handover" or message.context.past is not None
+        ]
         # If the rate limit allows only one message, a separate summary would delay new problems by a minute.
-        if len(handed_over) > 1 and allowance > 1:
+        if len(summarized) > 1 and allowance > 1:
             # The other messages about these alarms go with them, or the digest would overtake the earlier ones.
-            alarm_ids = set(handed_over)
+            alarm_ids = set(summarized)
             messages = [each for each in messages if each.alert["alarm_id"] in alarm_ids]
         elif not is_crowded:
             return False

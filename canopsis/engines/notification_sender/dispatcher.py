@@ -224,7 +224,8 @@ def _outbox_entries(result: RoundResult, now: float, ctx: Context) -> Iterator[t
             notice.rule, alert, message.happened, queued_at, message.destination, watched=message.is_page
         )
         entry = write.document | {"_id": message.id}
-        if message.context.occasion == "handover":
+        if message.context.occasion == "handover" or message.context.past is not None:
+            # Several messages with this flag share a digest, even below the rate limit.
             entry["handover"] = True
         yield notice.id, entry
 

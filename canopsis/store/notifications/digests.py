@@ -50,7 +50,7 @@ def is_crowded(db: Store, lane: Lane, room: int) -> bool:
 
 
 def has_several_handovers(db: Store, lane: Lane) -> bool:
-    """Return whether more than one on-call handover message is pending for a receiver. Raises StoreError."""
+    """Return whether more than one handover or past problem is pending for a receiver. Raises StoreError."""
     with store_errors("counting notifications"):
         return db[COLLECTION].count_documents(lane.waiting | {"handover": True}, limit=2) > 1
 

@@ -84,7 +84,7 @@ class Sending:
         facts = {"resource": None, "kind": word, "steps": [] if word == "opened" else [{"type": word}]}
         facts |= {"state": 0 if word == "resolve" else 2} | more
         write = notifications.build_insert(rule, alert | facts, [word], self.now - 1 + number * 1e-4, to)
-        if more.get("context") == HANDOVER:
+        if more.get("context") == HANDOVER or "past" in more.get("context", ()):
             write.document["handover"] = True
         notifications.add(self.db, write)
         return str(write.document["_id"])
@@ -599,6 +599,14 @@ def test_a_shift_handover_sends_open_alarms_as_one_summary_even_below_the_rate_l
         out.put(host, state=state, context=HANDOVER)
     out.put("new")
     assert out.after() == ["You are now on call: 3 open alarms (2 critical, 1 warning)", *opened("new")]
+
+
+def test_past_problems_share_one_summary_with_their_durations(out):
+    out.receiver()
+    for host in "abcde":
+        out.put(host, state=0, context={"occasion": "problem", "past": {"state": 2, "seconds": 1200}})
+    assert out.after() == ["5 problems ended before anybody was notified"]
+    assert "Was CRITICAL for 20m: e" in out.last.text
 
 
 def test_a_handover_with_one_alarm_is_sent_as_a_normal_message(out):
