@@ -11,7 +11,7 @@ from collections.abc import Collection
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alert
-from canopsis.core.alarms.alerts import Subject, firing_alerts
+from canopsis.core.alarms.alerts import Subject, firing_alerts, subjects_by_team
 from canopsis.core.notifications.alert_matching import match_alert
 from canopsis.core.notifications.changes import AlarmChange, AlertMatch
 from canopsis.core.notifications.notice import RECOVERY_TIME, Notice, TrackedAlert
@@ -28,6 +28,15 @@ _UNKNOWN = STATES.index("unknown")
 def is_no_better(state: int, matched_state: int) -> bool:
     """Whether a problem goes on in a state that its rule does not match, because that is worse or unknown."""
     return matched_state not in (0, state) and (state == _UNKNOWN or WEIGHTS[state] > WEIGHTS[matched_state])
+
+
+def differs_only_in_text(notice: Notice, rule: ActiveRule, subject: Subject, *, earlier_output: str) -> bool:
+    """Whether a subject would match with the text that matched before. Another text does not end a problem."""
+    if not rule.act.text_fields or not subject["state"]:
+        return False
+    state = notice.matched_state if is_no_better(subject["state"], notice.matched_state) else subject["state"]
+    # If the sender was down, it has not seen the text that matched.
+    return rule.matches({**subject, **(notice.matched_texts or {"output": earlier_output}), "state": state})
 
 
 class AlertClocks:
@@ -153,8 +162,7 @@ class AlertClocks:
 
     def _observe(self, tracked: TrackedAlert, match: AlertMatch, *, matches_rule: bool, at: float) -> None:
         tracked.was_due = tracked.was_due or self._was_due_before(tracked, at)
-        goes_on = is_no_better(match.state, tracked.matched_state) and at < tracked.ends_at
-        if not matches_rule and not goes_on:
+        if not matches_rule and not self._goes_on(tracked, match, at):
             if match.is_resolved:
                 # If the source reports it again, it is new.
                 tracked.break_at, tracked.observed_at = at - RECOVERY_TIME, at
@@ -179,6 +187,21 @@ class AlertClocks:
         tracked.worst_state = max(tracked.worst_state, match.state, key=WEIGHTS.__getitem__)
         if matches_rule:
             tracked.matched_state, tracked.text = match.state, match.text
+
+    def _goes_on(self, tracked: TrackedAlert, match: AlertMatch, at: float) -> bool:
+        """Whether an alert that no longer matches is still the same problem."""
+        if not match.state or at >= tracked.ends_at:
+            return False
+        if is_no_better(match.state, tracked.matched_state):
+            return True
+        alerts = firing_alerts(self._situation.alarm) if self._rule.act.text_fields else ()
+        alert = next((alert for alert in alerts if alert.id == tracked.id), None)
+        subjects = () if alert is None else subjects_by_team(self._situation.alert, alert)
+        return any(
+            differs_only_in_text(self._notice, self._rule, subject, earlier_output=tracked.text)
+            for team, subject in subjects
+            if team == tracked.team
+        )
 
     def _resume(self, tracked: TrackedAlert, match: AlertMatch, at: float, *, paused_for: float) -> None:
         is_new_problem = at >= tracked.ends_at

@@ -359,6 +359,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         group_muted_at: When its cause was muted, if the alarm has improved since without becoming OK.
         group_muted_severity: Its severity before that improvement. A return to it does not count as getting worse.
         matched_state: The state in which the alarm last matched the rule.
+        matched_texts: The output with which it last matched, by field, if the rule reads that.
         worst_state: The worst state of the problem.
         unmuted_at: When the alarm's last mute ended. None while it is muted.
         waited: The seconds for which the problem has already waited for deliveries, before the current wait.
@@ -410,6 +411,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     group_muted_severity: int = 0
     matched_state: int = 0
     worst_state: int = 0
+    matched_texts: dict[str, str] | None = None
     unmuted_at: float | None = 0.0
     waited: float = 0.0
     repair: RepairHold | None = None

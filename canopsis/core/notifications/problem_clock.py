@@ -12,7 +12,7 @@ from canopsis.core.alarms.alert_updates import NEW_ALERT
 from canopsis.core.alarms.alerts import subjects_of
 from canopsis.core.event_types.regroup import JOIN, LEAVE
 from canopsis.core.notifications import holds
-from canopsis.core.notifications.alert_clock import AlertClocks, is_no_better
+from canopsis.core.notifications.alert_clock import AlertClocks, differs_only_in_text, is_no_better
 from canopsis.core.notifications.changes import AlarmChange
 from canopsis.core.notifications.happenings import PROBLEM_WORDS
 from canopsis.core.notifications.notice import PRIVATE_RECEIVER, RECOVERY_TIME, Notice, Page
@@ -44,7 +44,7 @@ def update_clock(notice: Notice, rule: ActiveRule, situation: Situation) -> None
                 notice.group_muted_at = muted_at
                 notice.group_muted_severity = max(notice.group_muted_severity, severity)
             severity = WEIGHTS[change.state]
-        _apply_change(notice, rule, change)
+        _apply_change(notice, rule, change, situation)
 
     alarm, alert, now = situation.alarm, situation.alert, situation.now
     state, are_alerts_muted = (alarm.state, False) if clocks is None else clocks.apply_present()
@@ -59,12 +59,23 @@ def update_clock(notice: Notice, rule: ActiveRule, situation: Situation) -> None
         notice.armed = True
     if matches and notice.armed:
         notice.matched_state = state
-    elif not (_continues(notice, state, now) and rule.matches({**alert, "state": notice.matched_state})):
+        for subject in filter(rule.matches, subjects_of(alert)) if rule.act.text_fields else ():
+            notice.matched_texts = {name: subject[name] for name in rule.act.text_fields}
+    elif not _outlasts_match(notice, rule, situation, state=state):
         state = 0
     _observe(notice, rule, failing_state=state, is_muted=are_alerts_muted or holds.is_muted(alert), at=now)
 
 
-def _apply_change(notice: Notice, rule: ActiveRule, change: AlarmChange) -> None:
+def _outlasts_match(notice: Notice, rule: ActiveRule, situation: Situation, *, state: int) -> bool:
+    """Whether the problem of an alarm that no longer matches goes on, in another state or with another text."""
+    alert, now = situation.alert, situation.now
+    if _continues(notice, state, now) and rule.matches({**alert, "state": notice.matched_state}):
+        return True
+    first_output = situation.alarm.initial_output
+    return now < ends_at(notice) and differs_only_in_text(notice, rule, alert, earlier_output=first_output)
+
+
+def _apply_change(notice: Notice, rule: ActiveRule, change: AlarmChange, situation: Situation) -> None:
     if JOIN in change.words or LEAVE in change.words:
         notice.regrouped = max(notice.regrouped, change.at)
     if NEW_ALERT in change.words and not change.alerts:  # As a worker of an earlier release reports it.
@@ -82,6 +93,9 @@ def _apply_change(notice: Notice, rule: ActiveRule, change: AlarmChange) -> None
         if matches:
             notice.matched_state = change.state
         is_problem = matches or _continues(notice, change.state, change.at)
+        if not is_problem and rule.act.text_fields and change.at < ends_at(notice):
+            subject = {**situation.alert, "state": change.state}
+            is_problem = differs_only_in_text(notice, rule, subject, earlier_output=situation.alarm.initial_output)
         # Records of earlier releases, and those about rules with a notifier, do not list every match.
         lists_every_match = change.matching is not None and rule.act.mode is Mode.PAGING
         if is_problem or lists_every_match or not change.state:

@@ -13,6 +13,7 @@ import msgspec
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES
 from canopsis.core.alarms.muting import FLAPS, OPENED
 from canopsis.core.lifecycle.alert import PUBLISHED_PATHS
+from canopsis.core.matching import pattern as patterns
 from canopsis.core.notifications.context import CONTEXT_KEY
 from canopsis.core.notifications.directory import alarm_roles
 from canopsis.core.notifications.happenings import HAPPENINGS, PROBLEM_WORDS, RESOLVED, TEST, happened
@@ -186,6 +187,11 @@ class CompiledRule:
         """A delivery target built from the rule's own ``notifier`` and ``settings``. None if it has no notifier."""
         rule = self.rule
         return Receiver(id=rule.id, notifier=rule.notifier, settings=rule.settings) if rule.notifier else None
+
+    @cached_property
+    def text_fields(self) -> frozenset[str]:
+        """The texts of a check that the rule's pattern reads."""
+        return frozenset({"output", "long_output"}).intersection(patterns.fields_in(self.rule.selector()))
 
     @property
     def reports_worse(self) -> bool:
