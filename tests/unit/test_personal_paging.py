@@ -119,6 +119,15 @@ class TestByHand:
         twice = (PageByHand(2 * MINUTE, "db"), PageByHand(4 * MINUTE, "db"))
         assert paged(*before, *twice, rules=(THEN_BOSS,)) == [(0, ALICE), (2, BOSS), (4, FALLBACK)]
 
+    @pytest.mark.parametrize(
+        ("response", "later"),
+        [((), [(7, DAVE)]), ((Act(4 * MINUTE, "db", "ack"),), []), ((PageByHand(4 * MINUTE, "db"),), [(4, DAVE)])],
+    )
+    def test_escalating_an_acknowledged_alarm_goes_on_until_somebody_responds(self, response, later):
+        rule = replace(THEN_BOSS, escalate=(*THEN_BOSS.escalate, Step(5 * MINUTE, ("rota:dba",))))
+        actions = (Act(MINUTE, "db", "ack"), PageByHand(2 * MINUTE, "db"), *response)
+        assert paged(*actions, rules=(rule,)) == [(0, ALICE), (2, BOSS), *later]
+
 
 @pytest.mark.parametrize(
     ("channel", "change", "violation"),

@@ -1,6 +1,6 @@
 """Carries out what operators ask for: page somebody, take the next escalation step now, or notify an assignee.
 
-A page by hand is an escalation of one step under the pseudo rule ``BY_HAND``. It thus gets handovers, retries, the
+A page by hand is an escalation of its own under the pseudo rule ``BY_HAND``. It thus gets handovers, retries, the
 fallback and the mark "nobody notified" like any other. No mute holds it back, and only a later one ends it.
 """
 
@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import takewhile
+from itertools import accumulate, dropwhile, pairwise, takewhile
 
 from msgspec import structs
 
@@ -19,7 +19,7 @@ from canopsis.core.notifications.directory import Directory, owners_of
 from canopsis.core.notifications.escalation_and_handover import Escalator
 from canopsis.core.notifications.message_status import worst_state
 from canopsis.core.notifications.notice import EscalationRun, Notice, Page, Phase, Problem, Recipient
-from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, ActiveRule, Mode
+from canopsis.core.notifications.rule import BY_HAND, DEFAULT_RULE, ActiveRule, Escalation, Mode
 from canopsis.core.notifications.situation import Situation
 from canopsis.core.notifications.updates import MAX_REMEMBERED_EVENTS
 from canopsis.core.status import WEIGHTS
@@ -32,8 +32,10 @@ class ManualEscalator(Escalator):
     """Pages the recipients of one request. No other page stands in for it, because it carries the operator's note."""
 
     def __init__(self, run: EscalationRun, request: PageRequest, notice: Notice, situation: Situation) -> None:
-        recipients = structs.replace(DEFAULT_RULE.rule, to=list(request.to))
-        rule = replace(DEFAULT_RULE, rule=recipients, on=frozenset({OPENED}))
+        steps = [Escalation(after=delay, to=list(to)) for to, delay in run.later_steps]
+        delays = tuple(delay for _, delay in run.later_steps)
+        recipients = structs.replace(DEFAULT_RULE.rule, to=list(request.to), escalate=steps)
+        rule = replace(DEFAULT_RULE, rule=recipients, on=frozenset({OPENED}), escalate=delays)
         problem = Problem(alarm_id=notice.alarm_id, severity=WEIGHTS[situation.alarm.state])
         super().__init__(run, [problem], notice=notice, rule=rule, situation=situation)
 
@@ -65,7 +67,9 @@ class ManualEscalator(Escalator):
         return (OPENED,), ""
 
 
-def advance_requests(of_rules: Sequence[Escalator], situation: Situation) -> list[Escalator]:
+def advance_requests(
+    of_rules: Sequence[Escalator], rules: Mapping[str, ActiveRule], situation: Situation
+) -> list[Escalator]:
     """Apply the new requests to page or escalate, and return an escalator for each page by hand that goes on."""
     notice = next((each for each in situation.notices if each.rule == BY_HAND), None)
     if notice is None:
@@ -76,10 +80,15 @@ def advance_requests(of_rules: Sequence[Escalator], situation: Situation) -> lis
     for _, request in _take_new_requests(notice, situation, kinds=("page", "escalate")):
         if request.kind == "escalate":
             _take_next_steps(request, of_rules, situation.now)
+            for earlier in notice.runs:
+                if earlier.request is not None and earlier.request.kind == "escalate":
+                    earlier.later_steps = earlier.later_steps[: earlier.step]  # The new request takes them over.
         if is_failing:
             now, owners = situation.now, owners_of(situation.alert)
             run = EscalationRun(owners=owners, request=request, started_at=now, step_at=now, reminded_at=now)
             run.escalates = not _is_muted_since(request, situation)
+            if request.kind == "escalate":
+                run.later_steps = _find_remaining_steps(request, rules, situation)
             notice.runs.append(run)
             notice.waited = 0.0
         else:
@@ -100,6 +109,20 @@ def _take_next_steps(request: PageRequest, escalators: Sequence[Escalator], now:
         later_steps = escalator.rule.steps[run.step + 1 :]
         if run.escalates and later_steps and set(later_steps[0].to).issubset(request.to):
             run.step, run.step_at = run.step + 1, now
+
+
+def _find_remaining_steps(
+    request: PageRequest, rules: Mapping[str, ActiveRule], situation: Situation
+) -> tuple[tuple[tuple[str, ...], float], ...]:
+    """Return the steps after the requested one, of the rules that do not take them because somebody has the alarm."""
+    by_time: dict[float, list[str]] = {}
+    for notice in situation.notices:
+        if notice.phase is not Phase.HANDLED or notice.rule not in rules:
+            continue
+        steps = [*dropwhile(lambda step: not set(step.to) <= set(request.to), rules[notice.rule].act.steps[1:])][1:]
+        for step, seconds in zip(steps, accumulate(step.delay for step in steps), strict=True):
+            by_time.setdefault(seconds, []).extend(step.to)
+    return tuple((tuple(by_time[seconds]), seconds - before) for before, seconds in pairwise([0.0, *sorted(by_time)]))
 
 
 def _is_muted_since(request: PageRequest, situation: Situation) -> bool:

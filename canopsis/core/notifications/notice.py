@@ -308,6 +308,7 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
         unnotified: Whether its alarms are marked "nobody notified".
         flapping: Whether the alarm has flapped, and has not settled in a problem state since.
         request: For a page by hand, what the operator asked for.
+        later_steps: For a page by hand, the addresses and the delay of each step that follows it.
     """
 
     owners: tuple[str, ...] | None
@@ -328,6 +329,7 @@ class EscalationRun(msgspec.Struct, kw_only=True, omit_defaults=True):
     unnotified: bool = False
     flapping: bool = False
     request: PageRequest | None = None
+    later_steps: tuple[tuple[tuple[str, ...], float], ...] = ()
 
     def serves(self, owners: tuple[str, ...]) -> bool:
         return self.owners in (owners, (*owners, SINGLE_PAGE))

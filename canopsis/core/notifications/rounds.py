@@ -415,7 +415,7 @@ class _Round:
             if self._repairs and notice.repair and notice.is_failing and self._now < notice.repair.until:
                 notice.wake_by(self._now + REPAIR_POLL_INTERVAL)
         # Pages by hand come first, so that a rule shares one of them instead of sending a second message.
-        escalators = [*manual_pages.advance_requests(escalators, situation), *escalators]
+        escalators = [*manual_pages.advance_requests(escalators, self._rules, situation), *escalators]
         for escalator in escalators:
             escalator.advance()
         page_fallback(escalators, situation)
