@@ -222,6 +222,13 @@ class TestBusinessServices:
 
 
 class TestClocks:
+    @pytest.mark.parametrize("entities", [["db"], ["sw", "db"]], ids=["alone", "with a cause"])
+    @pytest.mark.parametrize(("fails_at", "paged"), [(0, [(20, ALICE), (35, BOSS)]), (6 * MINUTE, [])])
+    def test_a_page_that_fell_due_within_the_hours_is_sent_when_the_sender_is_back(self, entities, fails_at, paged):
+        rule = replace(THEN_BOSS, team="dba", hours=(8 * HOUR, START + 5 * MINUTE))
+        failures = [Report(fails_at, entity, CRITICAL) for entity in entities]
+        assert [page[:2] for page in pages(Restart(-1, 20 * MINUTE), *failures, rules=(rule,))] == paged
+
     def test_the_wait_for_a_cause_ends_before_the_hours_of_the_rule_do(self):
         rule = replace(ON_CALL, after=2 * MINUTE, hours=(8 * HOUR, START + 3 * MINUTE))
         received = pages(Report(0, "db/sql", CRITICAL), Report(100, "db", CRITICAL), rules=(rule,))

@@ -84,6 +84,7 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         alert_id: Set if the problem is one alert of the alarm that is paged.
         news_at: Pages from before this time do not cover that alert.
         other_teams: For a follower, the problems of those of its alerts that have other recipients.
+        owed_until: As in ``Notice``.
     """
 
     alarm_id: str
@@ -100,6 +101,7 @@ class Problem(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     alert_id: str | None = None
     news_at: float = 0.0
     other_teams: tuple[Problem, ...] = ()
+    owed_until: float = 0.0
 
 
 class TrackedAlert(msgspec.Struct, kw_only=True, omit_defaults=True):
@@ -369,6 +371,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
         delayed: The failures whose checks were delayed. See ``delayed_checks``.
         delayed_seconds: How long the longest of them lasted, once it has ended.
         was_due: Whether the problem has been due for a page, and nobody has muted it since.
+        owed_until: Its first page fell due within the rule's hours, and may start outside them until this time.
         is_reported: Whether a message about the problem or its cause has reached anybody.
         past: The problem that is being reported as past, until that report has reached somebody.
         progress: How far the escalation had come under an earlier alarm or cause. The next one continues from there.
@@ -421,6 +424,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     delayed_seconds: float = 0.0
 
     was_due: bool = False
+    owed_until: float = 0.0
     is_reported: bool = False
     past: PastProblem | None = None
     progress: Progress | None = None

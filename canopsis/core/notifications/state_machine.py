@@ -102,6 +102,7 @@ class _Demand:
 def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation) -> None:
     """Bring a notice's clocks up to date, and record which of its problems have been reported."""
     observed_before = notice.observed_at
+    was_due_before, began_before = notice.was_due, notice.began_at
     if rule is not None and rule.act.mode is not Mode.FORWARDING:
         _take_progress_from_cause(notice, rule, situation)
         # A new problem may begin in the changes, so deliveries are first credited to the one before it.
@@ -109,6 +110,8 @@ def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation)
         update_clock(notice, rule, situation)
         if rule.act.mode is Mode.PAGING:
             measure_delayed_failures(notice, rule, situation)
+            has_come_due = not was_due_before or notice.began_at != began_before
+            _note_owed_page(notice, rule, has_come_due=has_come_due, now=situation.now)
         past_problems.note_if_reported(notice, situation)
     if of_causes := [*situation.cause_notices, *situation.last_cause_notices]:
         notified = _notified_destinations([*situation.notices, *of_causes])
@@ -119,6 +122,17 @@ def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation)
         notice.was_due, notice.progress = notice.was_due and _has_outlasted_cause(notice, situation), None
         for tracked in notice.alerts:
             tracked.was_due = tracked.was_due and notice.was_due
+
+
+def _note_owed_page(notice: Notice, rule: ActiveRule, *, has_come_due: bool, now: float) -> None:
+    """Let a first page that fell due within the rule's hours go out after them, if Canopsis itself was late."""
+    # The page may have been waiting for its cause when the sender stopped.
+    has_missed_timer = notice.wake_at is not None and notice.wake_at <= notice.owed_until < now
+    has_begun = any(run.started_at >= notice.began_at for run in notice.runs)
+    if not notice.was_due or has_begun:
+        notice.owed_until = 0.0
+    elif (has_come_due or has_missed_timer) and not notice.under and not rule.is_active(now + MAX_CAUSE_WAIT):
+        notice.owed_until = now + MAX_CAUSE_WAIT
 
 
 def advance_notice(
@@ -455,6 +469,10 @@ class _Transition:
         """Hold pages outside the rule's hours. An escalation that has begun first takes its remaining steps."""
         notice, steps = self._notice, self._rule.act.steps
         last_step = len(steps) - 1
+        if not notice.runs and self._now < max(
+            [notice.owed_until, *(problem.owed_until for problem in self._followers)]
+        ):
+            return None
         # The escalation may have begun under an earlier alarm or cause.
         for progress in (notice.progress, *self._earlier_progress(self._followers)):
             if progress is not None and progress.step < last_step:
@@ -481,6 +499,7 @@ class _Transition:
             muting=muting,
             muted_at=0.0 if muting is Muting.NONE else self._muted_since or self._now,
             progress=notice.progress,
+            owed_until=notice.owed_until,
             # An escalation that has begun keeps its clock during a wait.
             known_to=() if notice.progress else notice.known_to,
         )

@@ -147,8 +147,20 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
         yield Violation("waited_too_long", beyond_limit.starts[0], **about)
     if overdue := (without_fallback & check.marked).longer_than(MAX_WAIT):
         yield Violation("fallback_missed", overdue.starts[0], **about)
+    if (back_at := find_page_lost_to_hours(facts, problem, messages)) is not None:
+        yield Violation("silence", back_at, **about)
     if is_unreported(facts, problem, messages):
         yield Violation("past_unreported", problem.end, **about)
+
+
+def find_page_lost_to_hours(facts: Facts, problem: Problem, messages: list[tuple[Message, float]]) -> float | None:
+    """Return when the sender was back, if it then sent no page that had fallen due within the rule's hours."""
+    due = problem.lasted - problem.check.muted - repair_periods(facts, problem)
+    outage = facts.downtime.span_at((due & problem.hours).first_from(0))
+    if outage is None or messages or problem.check.marked:
+        return None
+    still_fails = not between(due.first_from(outage[0]), outage[1] + MAX_WAIT) - due
+    return outage[1] if still_fails and outage[1] not in problem.hours else None
 
 
 def follow_steps(facts: Facts, problem: Problem, failing: Periods, coverage: Coverage) -> tuple[list[float], Periods]:
