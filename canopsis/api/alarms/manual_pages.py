@@ -21,7 +21,7 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.change import alarm_id, display_name
 from canopsis.core.entities.entity import id_of
 from canopsis.core.event_types import EVENT_TYPES
-from canopsis.core.event_types.page import CHANGE_SCOPE, PAGE_SOURCE
+from canopsis.core.event_types.page import CHANGE_SCOPE, DEFAULT_HOST, PAGE_SOURCE
 from canopsis.core.lifecycle.alert import snapshot_alert
 from canopsis.core.notifications import rule
 from canopsis.core.notifications.address_masking import mask_addresses
@@ -33,9 +33,6 @@ from canopsis.core.recent_changes import related_entities
 from canopsis.core.status import STATES
 from canopsis.errors import InputError, RequestError
 from canopsis.store.notifications import notices
-
-DEFAULT_HOST = "pages"
-"""The host of an alarm that is opened to page somebody, unless the caller names one."""
 
 Addresses = Annotated[
     Annotated[list[str], Meta(min_length=1, max_length=MAX_ADDRESSES)] | str, Meta(description=ADDRESSES_DESCRIPTION)

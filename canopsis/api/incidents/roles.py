@@ -7,7 +7,7 @@ from typing import Annotated
 import msgspec
 from flask import Response
 
-from canopsis.api.alarms.manual_pages import DEFAULT_HOST, AcceptedPage, open_alarm_and_page, page_about
+from canopsis.api.alarms.manual_pages import AcceptedPage, open_alarm_and_page, page_about
 from canopsis.api.http.body import text
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import one
@@ -15,6 +15,7 @@ from canopsis.api.incidents.editing import record
 from canopsis.api.incidents.reading import find_incident, has_right
 from canopsis.api.notifications.references import directory
 from canopsis.core.entities.entity import id_of
+from canopsis.core.event_types.page import DEFAULT_HOST
 from canopsis.core.incidents.incident import IncidentRole, StoredIncident
 from canopsis.core.on_call.addresses import address_of
 from canopsis.core.on_call.contact import Contact

@@ -337,6 +337,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         ack_until_ok: The acknowledgement survives a worse state.
         ack_expires: When the acknowledgement ends by itself.
         paged_at: When an operator last paged somebody about it or escalated it, or 0.
+        paged_by: Who paged, until somebody else acknowledges. Their own acknowledgement renews ``paged_at``.
         state_lock: Set when an operator chose the state. An OK check, a worse state or a new alert ends that.
         alerts: The firing alerts, unless only plain checks fail. The worst one sets the state.
         maintenance_since: When it last entered maintenance, or 0.
@@ -385,6 +386,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     ack_until_ok: bool = False
     ack_expires: float | None = None
     paged_at: float = 0.0
+    paged_by: str = ""
     state_lock: Mark | None = None
     last_comment: Mark | None = None
     ticket: Ticket | None = None

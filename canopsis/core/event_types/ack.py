@@ -38,6 +38,10 @@ def _ack(event: Ack, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change
     mark = Mark(speaker(event), event.output, draft.t)
     draft.mark("ack", mark)
     draft.set(ack_until_ok=event.until_ok, ack_expires=draft.t + event.duration if event.duration else None)
+    if mark.author == alarm.paged_by:
+        draft.set(paged_at=draft.t)  # The person who was paged must still be able to acknowledge.
+    else:
+        draft.set(paged_by="")
     draft.step("ack", mark.author, alarm.state)
     return draft.change()
 

@@ -16,6 +16,9 @@ PAGE_SOURCE = ("canopsis", "page")
 CHANGE_SCOPE = "change_scope"
 """The extra field that lists the entities whose recent changes the author may read. It is absent for all entities."""
 
+DEFAULT_HOST = "pages"
+"""The host of an alarm that is opened to page somebody, unless the caller names one."""
+
 
 class PageSomebody(Action, tag="page"):
     """Pages ``recipients`` about the entity's open alarm. They are addresses, separated by spaces."""
@@ -31,7 +34,7 @@ class Escalate(Action, tag="escalate"):
 
 def _record_page(event: PageSomebody | Escalate, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change:
     draft = Draft(event, alarm, now)
-    draft.set(paged_at=draft.t)
+    draft.set(paged_at=draft.t, paged_by=speaker(event) if isinstance(event, PageSomebody) else "")
     message = ": ".join(filter(None, (event.recipients, event.output)))
     draft.step(event_type(event), speaker(event), alarm.state, message)
     return draft.change()

@@ -24,6 +24,7 @@ _OMITTED |= {
     "with_cause",
     "unnotified",
     "maintenance_since",
+    "paged_by",
 }
 _OMITTED |= {"mark_states", "ack_until_ok", "paged_at", "alert_labels", "failed_at", "last_ok", "snoozed_alerts"}
 _PUBLISHED_FIELDS = tuple(name for name in Alarm.__struct_fields__ if name not in _OMITTED)

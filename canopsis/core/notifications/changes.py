@@ -52,6 +52,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
         alerts: The alerts that began, changed or ended.
         checked_at: For a check, its time by the clock of its source. Otherwise 0.
         pending_until: If only a delay rule mutes the alarm, when that ends. Otherwise 0.
+        author: Who acted, if the change is an action.
     """
 
     alarm_id: str
@@ -71,6 +72,7 @@ class AlarmChange(msgspec.Struct, frozen=True, array_like=True):
     alerts: tuple[AlertMatch, ...] = ()
     checked_at: float = 0.0
     pending_until: float = 0.0
+    author: str = ""
 
     def matches(self, rule_id: str) -> bool:
         """Whether the alarm matched a rule's pattern after this change."""

@@ -24,6 +24,9 @@ from canopsis.core.notifications.situation import Situation
 from canopsis.core.notifications.updates import MAX_REMEMBERED_EVENTS
 from canopsis.core.status import WEIGHTS
 
+SECOND_AFTER = 300.0
+"""Seconds after which a page by hand to a team also goes to its second on call."""
+
 MAX_RUNS = 20
 """The number of pages by hand that are followed up for one alarm. A further one replaces the oldest."""
 
@@ -89,6 +92,8 @@ def advance_requests(
             run.escalates = not _is_muted_since(request, situation)
             if request.kind == "escalate":
                 run.later_steps = _find_remaining_steps(request, rules, situation)
+            elif seconds_on_call := _find_seconds_on_call(request, situation):
+                run.later_steps = ((seconds_on_call, SECOND_AFTER),)
             notice.runs.append(run)
             notice.waited = 0.0
         else:
@@ -125,11 +130,31 @@ def _find_remaining_steps(
     return tuple((tuple(by_time[seconds]), seconds - before) for before, seconds in pairwise([0.0, *sorted(by_time)]))
 
 
+def _find_seconds_on_call(request: PageRequest, situation: Situation) -> tuple[str, ...]:
+    """Return the address of the second on call of each team that is paged, if it has one."""
+    teams = (to for to in request.to if to.startswith(("team:", "alarm:team")) and "/" not in to)
+    directory, owners = situation.directory, owners_of(situation.alert)
+    return tuple(f"{team}/2" for team in teams if directory.audience([f"{team}/2"], owners, situation.now).destinations)
+
+
+def _is_for_others(request: PageRequest, situation: Situation) -> bool:
+    """Whether an operator has paged somebody else, so that their own acknowledgement is no response."""
+    directory = situation.directory
+    audience = directory.audience(request.to, owners_of(situation.alert), situation.now)
+    people = (directory.contacts.get(destination.contact) for destination in audience.destinations.values())
+    return request.kind == "page" and all((person.user or person.id) != request.author for person in people if person)
+
+
 def _is_muted_since(request: PageRequest, situation: Situation) -> bool:
     # The changes also have the mutes that began and ended while the sender was down.
     later = takewhile(lambda change: change.request != request, reversed(situation.changes))
-    muted_at = [change.at for change in later if not holds.OPERATOR_MARKS.keys().isdisjoint(change.words)]
-    return max([holds.last_mute_time(situation.alarm) or 0.0, *muted_at]) > request.at
+    mutes = {(word, change.author) for change in later if change.at > request.at for word in change.words}
+    for kind in holds.OPERATOR_MARKS:
+        if (mark := getattr(situation.alarm, kind)) is not None and mark.t > request.at:
+            mutes.add((kind, mark.author))
+    if _is_for_others(request, situation):
+        mutes.discard(("ack", request.author))
+    return any(kind in holds.OPERATOR_MARKS for kind, _ in mutes)
 
 
 def _goes_on(run: EscalationRun, situation: Situation) -> bool:

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from canopsis.core.alarms.alarm import SYSTEM, TEST_TAG
 from canopsis.core.alarms.alert_updates import NEW_ALERT
 from canopsis.core.alarms.alerts import Subject, read_alerts, subjects_of
-from canopsis.core.alarms.change import WITH_CAUSE
+from canopsis.core.alarms.change import WITH_CAUSE, speaker
 from canopsis.core.alarms.muting import OPENED
 from canopsis.core.event_types.assign import Assign
 from canopsis.core.event_types.check import Check
@@ -128,6 +128,7 @@ def route_change(event: Event, alert: Alert, rules: Rules, *, notified_by: Colle
         alerts=matches,
         checked_at=source_time(event) if type(event) is Check else 0.0,
         pending_until=_end_of_delay(alert),
+        author=speaker(event) if isinstance(event, Action) else "",
     )
     return Routing(change, send_now, triggered, held, snapshots)
 

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime, tzinfo
 from typing import Any
 
+from canopsis.core.event_types.page import DEFAULT_HOST, PAGE_SOURCE
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.text import escape_controls
 
@@ -30,6 +31,8 @@ def title_of(alert: Mapping[str, Any]) -> str:
     """Return ``host``, ``host service`` or the name of a business service, as messages show it."""
     if service := alert.get("business_service"):
         return f"{service['name']} error budget" if service.get("is_budget") else str(service["name"])
+    if (alert.get("connector"), alert.get("connector_name")) == PAGE_SOURCE:
+        return "Request for help" + ("" if alert["component"] == DEFAULT_HOST else f" with {alert['component']}")
     return " ".join(filter(None, (alert["component"], alert.get("resource"))))
 
 

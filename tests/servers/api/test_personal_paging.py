@@ -174,7 +174,11 @@ def test_whoever_is_paged_about_an_acknowledged_alarm_can_acknowledge_it_again(s
     api.data("POST", f"{path}/page", {"to": "contact:bob", "message": "Please look"})
     assert site.run(1) == [f"{BOB} db opened"]
     assert 'some-operator paged you: "Please look"' in last_text(site)
-    assert [api.call("POST", f"{path}/ack").status for _ in range(2)] == [202, 409]
+    # The sender's own acknowledgement is no response to the page.
+    assert [api.call("POST", f"{path}/ack").status for _ in range(2)] == [202, 202]
+    site.run(1)
+    site.act("ack", "db")
+    assert api.call("POST", f"{path}/ack").status == 409
 
 
 def test_the_command_escalates_now(site, run):
