@@ -144,9 +144,26 @@ class _LadderSender:
         awaits_delivery = not ladder.is_delivered and (notice.past is not None if is_past else bool(runs))
         if not awaits_response and not awaits_delivery:
             return
+        if not is_past:
+            ladder = self._ladders[ladder.page_id] = self._apply_corrections(recipient, ladder)
         if _next_time(ladder) <= self._now:
             ladder = self._send_next(notice, recipient, ladder)
         notice.wake_by(_next_time(ladder))
+
+    def _apply_corrections(self, recipient: Recipient, ladder: Ladder) -> Ladder:
+        """Plan the rest of a ladder again if it has an address that the person has since replaced."""
+        person = self._person_of(recipient)
+        defaults, sent = self._default_channels(person), {rung.channel for rung in ladder.sent}
+        known = {*defaults, *(self._directory.destination_name(channel.to, person) for channel in person.channels)}
+        if known.issuperset([*sent, *(rung.channel for rung in ladder.waiting), *ladder.reserve]):
+            return ladder
+        state = max(worst_state(self._situation.alert), ladder.follower_state, key=WEIGHTS.__getitem__)
+        delays = self._matching_channels(person, state, without=()) or dict.fromkeys(defaults, 0.0)
+        return structs.replace(
+            ladder,
+            waiting=tuple(Rung(name, ladder.started_at + delay) for name, delay in delays.items() if name not in sent),
+            reserve=tuple(name for name in defaults if name not in delays and name not in sent),
+        )
 
     def _send_next(self, notice: Notice, recipient: Recipient, ladder: Ladder) -> Ladder:
         """Page the next channels, and any others that are due. After the last channel, page the reserve."""
