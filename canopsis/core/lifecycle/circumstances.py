@@ -77,6 +77,7 @@ def apply_context(change: Change, before: Alarm | None, event: Event, around: Al
     draft = Draft.going_on(event, change, now)
     if alarm.open:
         _copy_entity_facts(draft, around.known)
+        _end_ack_of_former_team(draft)
         subject = draft.current()
         _apply_timing_rules(draft, subject, 0 if before is None else before.state, around)
         _update_unstable_status(draft, 0 if before is None else before.status)
@@ -120,7 +121,7 @@ def _apply_rules_to_alerts(draft: Draft, before: Alarm | None, rules: TimingRule
     alarm = structs.asdict(draft.current())
     earlier_ids = set() if before is None else {alert.id for alert in firing_alerts(before)}
     alerts = []
-    for alert in firing_alerts(draft.alarm):
+    for alert in firing_alerts(draft.current()):
         pending = alert.pending_until
         if alert.id not in earlier_ids and rules.delays.rules:
             delays = (delays_of(rules.delays, subject, draft.now) for _, subject in subjects_by_team(alarm, alert))
@@ -150,6 +151,14 @@ def _copy_entity_facts(draft: Draft, known: KnownEntity) -> None:
     draft.set(**fields_of(known) | {"tags": tags, "entity_tags": added, "needs": [*known.needs]})
     if known.business_impact or alarm.impact:
         draft.set(business_services=[*known.business_services] or None, impact=known.business_impact)
+
+
+def _end_ack_of_former_team(draft: Draft) -> None:
+    """End an acknowledgement when the entity passes to another team, which would otherwise never be paged."""
+    alarm, team = draft.alarm, draft.now_has("team")
+    has_moved = bool(alarm.team and team) and team != alarm.team
+    if has_moved and alarm.ack is not None and not alarm.ack_until_ok and type(draft.event) is not Ack:
+        draft.unmark("ack", SYSTEM, f"The alarm has passed from the team {alarm.team} to {team}.")
 
 
 def _apply_timing_rules(draft: Draft, alarm: Alarm, state_before: int, around: AlarmContext) -> None:

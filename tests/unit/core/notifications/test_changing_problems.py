@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from canopsis.core.facts import KnownEntity
 from canopsis.core.on_call.channels import Channel
 from canopsis.core.on_call.contact import Contact
 from tests.unit.core.notifications.test_alert_paging import Site
@@ -33,3 +34,15 @@ def test_an_address_that_is_corrected_in_the_middle_of_a_ladder_is_paged(delay):
     desk.open()
     desk.directory = replace(desk.directory, contacts=contacts("bob@example.org"))
     assert desk.round(woken=["a"]) + desk.wait(2 * MINUTE) == ["a opened > bob@example.org"]
+
+
+@EITHER_CHECK
+def test_the_new_team_is_paged_although_the_former_one_acknowledged(key):
+    site = Site(rule(to=["alarm:team"]), team="ann")
+    site.fire(key)
+    site.pages()
+    site.act("ack", output="Not ours")
+    site.pages()
+    site.around = site.around._replace(known=KnownEntity(team="web"))
+    site.act("comment", output="I corrected the team")
+    assert site.pages() == [("web@example.org", key)]
