@@ -301,6 +301,13 @@ class TestNewEvidence:
         received = pages(Report(0, "sw", CRITICAL), Report(1, "db", CRITICAL), Act(MINUTE, "sw", "ack"), rules=(rule,))
         assert [each.minute for each in received[:2]] == [0, 21]
 
+    @pytest.mark.parametrize("states", [(), (CRITICAL,)])
+    @pytest.mark.parametrize("key", ["", "disk"])
+    def test_an_acknowledged_check_that_swings_between_two_states_sends_nothing(self, key, states):
+        swings = [Report(10 * number, "db/sql", (CRITICAL, WARNING)[number % 2], key) for number in range(11)]
+        received = play(*swings, Act(9, "db/sql", "ack"), rules=(Rule("page", ("contact:alice",), states),))
+        assert received == [(0, ALICE, "CRITICAL db sql")]
+
     def test_same_alert_key_keeps_the_acknowledgement(self):
         again, recovers = replace(self.FAILS, at=10 * MINUTE), replace(self.FAILS, at=HOUR, state=OK)
         assert pages(self.FAILS, Act(MINUTE, "db/sql", "ack"), again, recovers) == [(0, ALICE, "CRITICAL db sql")]

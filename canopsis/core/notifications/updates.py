@@ -138,6 +138,8 @@ class Updater:
         has_new_state = matches and alarm.state == change.state and alarm.state != notice.last_state
         if notice.alerts and not self._is_state_of_own_alert():
             has_new_state = False
+        if alarm.ack is not None and 0 < WEIGHTS[alarm.state] <= WEIGHTS[notice.last_state or 0]:
+            has_new_state = False  # Somebody is working on it, and a check can swing between two states for hours.
         words = [word for word in change.words if word in self._on and word != RESOLVED]
         if notice.is_recurring or notice.rule == BY_HAND:
             words = [word for word in words if word != OPENED]
