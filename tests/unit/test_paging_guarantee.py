@@ -19,6 +19,7 @@ from tests.paging_simulator.scenario import (
     WARNING,
     Act,
     Day,
+    DeleteRule,
     DisableUser,
     Host,
     Outage,
@@ -26,6 +27,7 @@ from tests.paging_simulator.scenario import (
     Restart,
     Rota,
     Rule,
+    SaveRule,
     Site,
     Step,
     Window,
@@ -222,6 +224,13 @@ class TestBusinessServices:
 
 
 class TestClocks:
+    @pytest.mark.parametrize("entities", [["db"], ["sw", "db"]], ids=["alone", "with a cause"])
+    @pytest.mark.parametrize("overlap", [0, 30])
+    def test_a_renamed_rule_continues_its_escalation(self, entities, overlap):
+        renaming = (SaveRule(12 * MINUTE, replace(THEN_BOSS, id="new")), DeleteRule(12 * MINUTE + overlap, "page"))
+        received = pages(*(Report(0, entity, CRITICAL) for entity in entities), *renaming, rules=(THEN_BOSS,))
+        assert [page[:2] for page in received] == [(0, ALICE), (15, BOSS), (120, BOB)]
+
     @pytest.mark.parametrize("entities", [["db"], ["sw", "db"]], ids=["alone", "with a cause"])
     @pytest.mark.parametrize(("fails_at", "paged"), [(0, [(20, ALICE), (35, BOSS)]), (6 * MINUTE, [])])
     def test_a_page_that_fell_due_within_the_hours_is_sent_when_the_sender_is_back(self, entities, fails_at, paged):

@@ -354,6 +354,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
 
     Attributes:
         wake_at: When the next timer is due.
+        signature: That of its rule, if the rule pages.
         armed: Whether the alarm has had a change that the rule pages for. Until then, the rule does not page.
         began_at: When the problem began, which may have been under an earlier alarm.
         since: The same, moved forward by the length of each short recovery.
@@ -404,6 +405,7 @@ class Notice(msgspec.Struct, kw_only=True, omit_defaults=True):
     alarm_id: str
     phase: Phase
     wake_at: float | None = None
+    signature: str = ""
 
     armed: bool = False
     began_at: float = 0.0

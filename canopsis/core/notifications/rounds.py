@@ -23,6 +23,7 @@ from canopsis.core.notifications.notice import (
     Problem,
     alarm_id_of,
     new_notice,
+    notice_id,
 )
 from canopsis.core.notifications.outgoing import OutgoingMessage
 from canopsis.core.notifications.problem_clock import ends_at, track_queued_message
@@ -247,8 +248,20 @@ class _Round:
     def _ensure_notice(self, rule_id: str, alarm_id: str) -> Notice:
         notices = self._notices[alarm_id]
         if rule_id not in notices:
-            notices[rule_id] = new_notice(rule_id, alarm_id)
+            notices[rule_id] = self._copy_from_former_id(rule_id, alarm_id) or new_notice(rule_id, alarm_id)
         return notices[rule_id]
+
+    def _copy_from_former_id(self, rule_id: str, alarm_id: str) -> Notice | None:
+        """Continue the escalation of an equal rule, so that renaming a rule pages nobody again."""
+        rule = self._rules.get(rule_id)
+        for other in self._notices[alarm_id].values():
+            is_escalating = other.id in self._stored and bool(other.under or other.phase is Phase.NOTIFYING)
+            if rule is not None and is_escalating and other.signature == rule.act.signature:
+                under = other.under and notice_id(rule_id, alarm_id_of(other.under))
+                return structs.replace(
+                    other.copy(), id=notice_id(rule_id, alarm_id), rule=rule_id, under=under, sending=[]
+                )
+        return None
 
     def _load_groups(self, alarm_ids: Collection[str]) -> None:
         """Load these alarms, and the root-cause alarms that they are or were grouped under."""

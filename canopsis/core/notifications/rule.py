@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from functools import cached_property
+from hashlib import blake2b
 from typing import Annotated, Any, NamedTuple
 
 import msgspec
@@ -187,6 +188,12 @@ class CompiledRule:
         """A delivery target built from the rule's own ``notifier`` and ``settings``. None if it has no notifier."""
         rule = self.rule
         return Receiver(id=rule.id, notifier=rule.notifier, settings=rule.settings) if rule.notifier else None
+
+    @cached_property
+    def signature(self) -> str:
+        """A digest of what the rule pages for, whom and when. It stays the same if the rule gets another id."""
+        content = (self.rule.selector(), sorted(self.on), self.steps, self.after, self.repeat)
+        return blake2b(msgspec.json.encode(content, enc_hook=repr, order="sorted"), digest_size=8).hexdigest()
 
     @cached_property
     def text_fields(self) -> frozenset[str]:

@@ -109,6 +109,7 @@ def observe_alarm(notice: Notice, rule: ActiveRule | None, situation: Situation)
         past_problems.note_if_reported(notice, situation)
         update_clock(notice, rule, situation)
         if rule.act.mode is Mode.PAGING:
+            notice.signature = rule.act.signature
             measure_delayed_failures(notice, rule, situation)
             has_come_due = not was_due_before or notice.began_at != began_before
             _note_owed_page(notice, rule, has_come_due=has_come_due, now=situation.now)
