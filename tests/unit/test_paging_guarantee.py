@@ -31,6 +31,7 @@ from tests.paging_simulator.scenario import (
     Site,
     Step,
     Window,
+    WorkerRestart,
 )
 
 START = 10 * HOUR
@@ -216,14 +217,22 @@ class TestBusinessServices:
         planned = (Window(-2, 2 * HOUR, "sw"), Report(-1, "sw", CRITICAL), Report(HOUR, "sw", OK))
         assert len(pages(*planned, *self.FAILURE, *self.RECOVERY, **self.site())) == 1
 
-    def test_a_member_that_returns_is_paged_after_its_delay_although_its_followers_kept_escalating(self):
+    def test_a_member_that_returns_at_once_is_neither_delayed_nor_paged_again(self):
         loop = [*crash_loop("db/sql", down=10 * MINUTE, up=30, times=2)]
         site = self.site(Rule("teams", ("alarm:team",), states=(CRITICAL,)))
         received = play(*loop, *(replace(each, entity="shop") for each in loop), delays={"sql": 2 * MINUTE}, **site)
-        assert [each.minute for each in received if each.destination == "dave-phone"][:2] == [2, 12]
+        assert [each.minute for each in received if each.destination == "dave-phone"] == [2, 21]  # Its resolution.
 
 
 class TestClocks:
+    @pytest.mark.parametrize("keys", [["", "", ""], "aaa", "abc"], ids=["plain check", "one key", "new keys"])
+    @pytest.mark.parametrize(("up", "minutes"), [(10, [2]), (90, [3]), (6 * MINUTE, [])])
+    def test_a_delay_rule_adds_up_the_failures_of_a_crash_loop(self, keys, up, minutes):
+        loop = crash_loop("db/sql", down=115, up=up, times=3)
+        reports = [replace(report, key=keys[number // 2]) for number, report in enumerate(loop)]
+        received = pages(*reports, WorkerRestart(114 + up), delays={"sql": 2 * MINUTE})
+        assert [page.minute for page in received[:1]] == minutes
+
     @pytest.mark.parametrize("entities", [["db"], ["sw", "db"]], ids=["alone", "with a cause"])
     @pytest.mark.parametrize("overlap", [0, 30])
     def test_a_renamed_rule_continues_its_escalation(self, entities, overlap):

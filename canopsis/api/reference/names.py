@@ -89,6 +89,7 @@ SCHEMA_NAMES = {
     "EventTrail": "Why.events",
     "ExportedKind": "GET /api/v1/config",
     "FailingService": "Host.failing",
+    "FailureClock": "Alarm.failure_clocks",
     "FilesToConvert": "POST /api/v1/business-services/convert body",
     "Fill": "FilterRule.actions[template]",
     "FilterRule": "POST /api/v1/event-filters body",

@@ -196,6 +196,20 @@ class FlapHistory(msgspec.Struct, frozen=True):
     began: float | None
 
 
+class FailureClock(msgspec.Struct, frozen=True):
+    """How long an alert has failed, for a delay rule.
+
+    Attributes:
+        alert_id: Null for the alarm as a whole.
+        since: When it began to fail, moved forward by the length of each short recovery.
+        break_at: When it recovered, or null while it fails.
+    """
+
+    alert_id: str | None
+    since: float
+    break_at: float | None = None
+
+
 class MuteState(msgspec.Struct, frozen=True):
     """What the last notification reported about an alarm that is now muted.
 
@@ -350,6 +364,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
         cause, followers: The alarm's place in a group. At most one is set, and a resolved alarm keeps it.
         with_cause: The marks, such as ``ack``, that it received only through an action on its whole group.
         pending_until: The problem notifies nobody before this time.
+        failure_clocks: The failures that count towards that delay.
         resolve_delay: The seconds from recovery to resolution, if a delay rule sets them.
         steps: The newest history entries.
         older: The id of the segment with the previous history entries, or empty.
@@ -415,6 +430,7 @@ class Alarm(msgspec.Struct, kw_only=True, gc=False):
     silence: Silence | None = None
     unstable: UnstableMark | None = None
     pending_until: float | None = None
+    failure_clocks: list[FailureClock] | None = None
     muted: MuteState | None = None
     resolve_delay: float | None = None
     swings: FlapHistory | None = None

@@ -25,6 +25,7 @@ _OMITTED |= {
     "unnotified",
     "maintenance_since",
     "paged_by",
+    "failure_clocks",
 }
 _OMITTED |= {"mark_states", "ack_until_ok", "paged_at", "alert_labels", "failed_at", "last_ok", "snoozed_alerts"}
 _PUBLISHED_FIELDS = tuple(name for name in Alarm.__struct_fields__ if name not in _OMITTED)

@@ -5,7 +5,7 @@ Everything is recomputed from current data, so a ``wake`` event updates any alar
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from math import inf
 from typing import NamedTuple
@@ -13,10 +13,11 @@ from typing import NamedTuple
 from msgspec import structs
 
 from canopsis.core.alarms import flapping
-from canopsis.core.alarms.alarm import SYSTEM, Alarm, FlapHistory, Maintenance, status_of
+from canopsis.core.alarms.alarm import SYSTEM, Alarm, FailureClock, FlapHistory, Maintenance, status_of
 from canopsis.core.alarms.alerts import combined_tags, firing_alerts, source_tags, subjects_by_team
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change, Draft, truncate_message
 from canopsis.core.alarms.delay_rule import DelayRule, Delays, delays_of
+from canopsis.core.alarms.failure_clocks import pause_clocks, start_clock
 from canopsis.core.alarms.flapping import FlapThresholds
 from canopsis.core.alarms.flapping_rule import FlappingRule
 from canopsis.core.alarms.muting import ENTER, LEAVE, UNEXCUSED, mute
@@ -51,6 +52,7 @@ class AlarmContext(NamedTuple):
         swings: The recent state changes of the entity's previous alarm, because flap detection spans alarms.
         last_ok: The time of the entity's newest OK check, if it is known.
         unrecovered: The entity's previous alarm, if it was closed while its check still failed.
+        failure_clocks: Those of the entity's previous alarm, because a delay adds up failures across alarms.
     """
 
     rules: TimingRules = TimingRules()
@@ -58,6 +60,7 @@ class AlarmContext(NamedTuple):
     swings: FlapHistory | None = None
     last_ok: float = 0.0
     unrecovered: Alarm | None = None
+    failure_clocks: Sequence[FailureClock] = ()
 
 
 EMPTY_CONTEXT = AlarmContext()
@@ -78,6 +81,7 @@ def apply_context(change: Change, before: Alarm | None, event: Event, around: Al
     if alarm.open:
         _copy_entity_facts(draft, around.known)
         _end_ack_of_former_team(draft)
+        _pause_failure_clocks(draft, around)
         subject = draft.current()
         _apply_timing_rules(draft, subject, 0 if before is None else before.state, around)
         _update_unstable_status(draft, 0 if before is None else before.status)
@@ -116,6 +120,20 @@ def _limit_ack(draft: Draft, timeout: float | None) -> None:
     draft.set(alerts=alerts)
 
 
+def _pause_failure_clocks(draft: Draft, around: AlarmContext) -> None:
+    alarm = draft.alarm
+    if clocks := alarm.failure_clocks or [clock for clock in around.failure_clocks if clock.break_at]:
+        firing = {None, *(alert.id for alert in firing_alerts(alarm))} if alarm.state else set()
+        draft.set(failure_clocks=pause_clocks(clocks, firing=firing, at=draft.t) or None)
+
+
+def _start_failure_clock(draft: Draft, alert_id: str | None, at: float) -> float:
+    """Return the time from which the delay of a new failure counts, given those just before it."""
+    clocks = start_clock(draft.now_has("failure_clocks") or (), alert_id, at)
+    draft.set(failure_clocks=clocks)
+    return clocks[-1].since
+
+
 def _apply_rules_to_alerts(draft: Draft, before: Alarm | None, rules: TimingRules) -> None:
     """Give each alert its own window and delay. The alarm is held back only while all its alerts are."""
     alarm = structs.asdict(draft.current())
@@ -125,8 +143,12 @@ def _apply_rules_to_alerts(draft: Draft, before: Alarm | None, rules: TimingRule
         pending = alert.pending_until
         if alert.id not in earlier_ids and rules.delays.rules:
             delays = (delays_of(rules.delays, subject, draft.now) for _, subject in subjects_by_team(alarm, alert))
-            began = draft.t if earlier_ids else draft.alarm.failed_at
-            pending = began + min((delay.problem for delay in delays if delay.problem is not None), default=0.0)
+            if seconds := min((delay.problem for delay in delays if delay.problem is not None), default=0.0):
+                began = _start_failure_clock(draft, alert.id, draft.t if earlier_ids else draft.alarm.failed_at)
+                if not earlier_ids:
+                    # Some sources give each failure of a crash loop a new key.
+                    began = min(began, _start_failure_clock(draft, None, draft.alarm.failed_at))
+                pending = began + seconds
         if pending is not None and pending <= draft.t:
             pending = None
         window = find_alert_window(rules.windows, alarm, alert, draft.now)
@@ -169,8 +191,9 @@ def _apply_timing_rules(draft: Draft, alarm: Alarm, state_before: int, around: A
     if alarm.state != state_before:
         delays = delays_of(around.rules.delays, alarm, draft.now)
         draft.set(resolve_delay=delays.resolve)
-        if delays.problem and not state_before and t < alarm.failed_at + delays.problem:
-            pending = alarm.failed_at + delays.problem
+        if delays.problem and not state_before and not alarm.alerts:
+            until = _start_failure_clock(draft, None, alarm.failed_at) + delays.problem
+            pending = until if t < until else None
     if alarm.state != state_before and not isinstance(draft.event, Action):
         rule, swings = next(around.rules.flapping.matching(alarm, draft.now), None), None
         if rule is not None:

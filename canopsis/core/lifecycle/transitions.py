@@ -107,6 +107,7 @@ UNPUBLISHED_FIELDS = WAKE_AT | {
     "events_count",
     "muted",
     "swings",
+    "failure_clocks",
     "resolve_delay",
     "followers",
     "needs",

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 
 import msgspec
 
+from canopsis.core.alarms import failure_clocks
 from canopsis.core.notifications.context import MessageContext, Occasion, PageRequest, PastProblem
 from canopsis.core.notifications.outgoing import notification_id
 from canopsis.core.notifications.verdicts import Verdict
@@ -22,8 +23,7 @@ FIRST_LOG_ENTRIES = 10
 COVERS_JOINERS_FOR = 600.0
 """A page about a cause also covers the alarms that join its group within this many seconds."""
 
-RECOVERY_TIME = 300.0
-"""Seconds that a problem must be gone for its return to count as a new problem."""
+RECOVERY_TIME = failure_clocks.RECOVERY_TIME
 
 SINGLE_PAGE = "single-page:"
 """Added to the owners of an escalation that only has to deliver one page, about ended or acknowledged alerts."""

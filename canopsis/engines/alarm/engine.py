@@ -12,7 +12,7 @@ import msgspec
 from msgspec import UNSET, UnsetType, structs
 
 from canopsis.core.alarms import delay_rule, flapping_rule
-from canopsis.core.alarms.alarm import Alarm, FlapHistory
+from canopsis.core.alarms.alarm import Alarm, FailureClock, FlapHistory
 from canopsis.core.alarms.change import Change, LifecycleRules
 from canopsis.core.business_services.checkpoints import find_checkpoints
 from canopsis.core.business_services.member_changes import member_changes
@@ -88,6 +88,7 @@ class _CachedEntity:
         since: This process has seen all its events since this Unix time.
         unwritten: The number of check results received since the alarm was last written to the database.
         swings: The flapping history of its last resolved alarm, or UNSET until it is loaded.
+        failure_clocks: Those of its last resolved alarm, or UNSET until they are loaded.
         last_ok: The timestamp of the newest OK check that this process knows, or 0.
         has_logged_checks: Whether the search for its last OK found any check result. None before that search.
         unrecovered: Its last alarm, if that was closed while its check still failed and no other has opened since.
@@ -99,6 +100,7 @@ class _CachedEntity:
     since: float
     unwritten: int = 0
     swings: FlapHistory | UnsetType | None = UNSET
+    failure_clocks: list[FailureClock] | UnsetType | None = UNSET
     last_ok: float = 0.0
     has_logged_checks: bool | None = None
     unrecovered: Alarm | None = None
@@ -239,7 +241,18 @@ class AlarmEngine(Engine):
             found = ctx.ask(alarms.last_swings, unknown)
             for entity in unknown:
                 known[entity].swings = found.get(entity)
+        if any(rule.act.problem for rule in rules.delays.rules):
+            self._load_failure_clocks(may_change, ctx)
         return rules
+
+    def _load_failure_clocks(self, entity_ids: Collection[str], ctx: Context) -> None:
+        memory = self._memory
+        unknown = sorted(
+            name for name in entity_ids if memory[name].alarm is None and memory[name].failure_clocks is UNSET
+        )
+        clocks = ctx.ask(alarms.last_failure_clocks, unknown) if unknown else {}
+        for entity in unknown:
+            memory[entity].failure_clocks = clocks.get(entity)
 
     def _load_ack_timeout(self, events: Sequence[Event], ctx: Context) -> Callable[[Ack, Alarm], float | None] | None:
         """Return the function that limits the acknowledgements among these events, or None if no rule has a limit."""
@@ -294,7 +307,9 @@ class AlarmEngine(Engine):
         if not last_ok and known.unrecovered is None:
             ok_before = OK_SEARCH_PERIOD if known.has_logged_checks is False else ASSUMED_OK_BEFORE
             last_ok = min(self._since, own.timestamp - ok_before)
-        around = AlarmContext(work.rules, entity, known.swings or None, last_ok, known.unrecovered)
+        around = AlarmContext(
+            work.rules, entity, known.swings or None, last_ok, known.unrecovered, known.failure_clocks or ()
+        )
         if type(own) is Check:
             own = self._record_check(own, known, effects, now)
             if own.late:
@@ -309,6 +324,7 @@ class AlarmEngine(Engine):
         if change is not None:
             known.alarm, known.unwritten = _record_change(change, alarm, own, work), 0
             known.swings = change.alarm.swings if known.alarm is None else None
+            known.failure_clocks = change.alarm.failure_clocks if known.alarm is None else None
             known.unrecovered = change.alarm if known.alarm is None and change.alarm.state else None
         return _with_outcome(own, alarm, change)
 

@@ -11,7 +11,7 @@ import msgspec
 from pymongo import ASCENDING, DESCENDING
 
 from canopsis.core import subject
-from canopsis.core.alarms.alarm import Alarm, FlapHistory
+from canopsis.core.alarms.alarm import Alarm, FailureClock, FlapHistory
 from canopsis.core.alarms.alerts import OWN_FIELDS, SUBJECT_FIELDS
 from canopsis.store.alarms.collection import (
     BATCH_SIZE,
@@ -86,14 +86,23 @@ _BY_WAKE_AT = [("wake_at", ASCENDING)]
 
 def last_swings(db: Store, entity_ids: Sequence[str]) -> dict[str, FlapHistory]:
     """Return the flapping history of each entity's newest alarm, if it has one. Raises StoreError."""
+    return msgspec.convert(_read_from_newest(db, entity_ids, "swings"), dict[str, FlapHistory])
+
+
+def last_failure_clocks(db: Store, entity_ids: Sequence[str]) -> dict[str, list[FailureClock]]:
+    """Return the failures that each entity's newest alarm counted for a delay rule. Raises StoreError."""
+    return msgspec.convert(_read_from_newest(db, entity_ids, "failure_clocks"), dict[str, list[FailureClock]])
+
+
+def _read_from_newest(db: Store, entity_ids: Sequence[str], field: str) -> Document:
     stages: list[Document] = [
         {"$match": {"entity_id": {"$in": list(entity_ids)}}},
         {"$sort": {"entity_id": DESCENDING, "created": DESCENDING}},
-        {"$group": {"_id": "$entity_id", "swings": {"$first": "$swings"}}},
+        {"$group": {"_id": "$entity_id", field: {"$first": f"${field}"}}},
     ]
     with store_errors("reading alarms"):
         found = list(db[COLLECTION].aggregate(stages))
-    return {each["_id"]: msgspec.convert(each["swings"], FlapHistory) for each in found if each.get("swings")}
+    return {row["_id"]: row[field] for row in found if row.get(field)}
 
 
 def find_for_windows(

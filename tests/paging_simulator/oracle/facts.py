@@ -16,6 +16,7 @@ from tests.paging_simulator.scenario import (
     CRITICAL,
     DAY,
     HOUR,
+    MINUTE,
     UNKNOWN,
     Day,
     DeleteRule,
@@ -29,6 +30,15 @@ from tests.paging_simulator.scenario import (
 
 CANCELLATION = HOUR
 """A cancelled alarm is closed after this. If other alerts keep it open, the cancellation still ends."""
+
+
+def failed_before(failing: Periods) -> dict[float, float]:
+    """Return, for the start of each failure, the seconds of failure since the last recovery of five minutes."""
+    seconds = dict.fromkeys(failing.starts, 0.0)
+    for (earlier_start, earlier_end), (start, _) in pairwise(failing):
+        if start - earlier_end < 5 * MINUTE:
+            seconds[start] = seconds[earlier_start] + earlier_end - earlier_start
+    return seconds
 
 
 class Facts:
@@ -90,10 +100,17 @@ class Facts:
                 if row.flapping:
                     check.flapping |= between(start, end)
 
-    def _find_mutes(self, check: Check) -> None:
+    def _delayed(self, check: Check) -> Periods:
+        """Return when a delay rule held a check back: "A delay adds failures up, as `after` does"."""
         delay = self.site.delays.get(check.entity.partition("/")[2], 0)
-        failures = check.failing
-        alone = [self.windows_on(check), Periods((at, at + delay) for at in failures.starts) & failures]
+        if not delay:
+            return NEVER
+        own, of_entity = failed_before(check.failing), failed_before(self.checks[check.entity].failing)
+        waits = ((at, at + delay - max(seconds, of_entity.get(at, 0.0))) for at, seconds in own.items())
+        return Periods(waits) & check.failing
+
+    def _find_mutes(self, check: Check) -> None:
+        alone = [self.windows_on(check), self._delayed(check)]
         with_group = [self.windows_on(self.checks[name]) & periods for name, periods in check.causes.items()]
         check.muted_for_all = union([*alone, *with_group])
 

@@ -34,6 +34,7 @@ ANSWERS: dict[Callable[..., Any], str] = {
     alarms.by_ids: "alarms_of_ids",
     alarms.find_due: "due_alarms",
     alarms.find_for_windows: "coverable_alarms",
+    alarms.last_failure_clocks: "last_failure_clocks",
     alarms.last_swings: "last_swings",
     alarms.with_timers: "mistimed_alarms",
     alarm_steps.steps_of_events: "older_steps",
@@ -160,6 +161,10 @@ class FakeContext:
 
     def coverable_alarms(self, _patterns, _windows, _fields) -> list[Document]:
         return [msgspec.to_builtins(each) for each in self.alarms.values()]
+
+    def last_failure_clocks(self, entity_ids: Sequence[str]) -> dict[str, Any]:
+        self._read("last_failure_clocks", *entity_ids)
+        return {alarm.entity_id: alarm.failure_clocks for alarm in self.resolved if alarm.entity_id in entity_ids}
 
     def last_swings(self, entity_ids: Sequence[str]) -> dict[str, Any]:
         self._read("last_swings", *entity_ids)

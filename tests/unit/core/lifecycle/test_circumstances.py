@@ -184,10 +184,13 @@ def test_overlapping_windows_are_ranked_by_type_then_by_length():
     assert marks == [("pbhenter", "c: why"), ("pbhleave", "c: why"), ("pbhenter", "a"), ("pbhleave", "a")]
 
 
-def test_the_problem_delay_restarts_each_time_the_alarm_fails_again():
+def test_the_problem_delay_restarts_after_five_minutes_of_recovery():
     life = Life(delays=[{"resolve_delay": "1h", "priority": 1, "id": "a"}, {"problem_delay": 60, "resolve_delay": 0}])
-    assert life.checks(1, 2, 0, 2).wait(59).announced == []
-    assert life.wait(1).checks(0, 2, 0).wait(3599).announced == ["opened stateinc statusinc", "statedec statusdec"]
+    assert life.checks(1, 2, 0).wait(300).checks(2).wait(59).announced == []
+    assert life.wait(1).checks(0).wait(300).checks(2, 0).wait(3599).announced == [
+        "opened stateinc statusinc",
+        "statedec statusdec",
+    ]
     assert life.wait(1).announced[2:] == ["resolve"]
 
 
