@@ -11,7 +11,18 @@ from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota as StoredRota
 from canopsis.core.rules import rule_set
 from canopsis.core.rules.rule import parse
-from tests.paging_simulator.scenario import DAY, STATE_NAMES, Channel, Override, Rota, Rule, Site, Window, clock
+from tests.paging_simulator.scenario import (
+    DAY,
+    STATE_NAMES,
+    Absence,
+    Channel,
+    Override,
+    Rota,
+    Rule,
+    Site,
+    Window,
+    clock,
+)
 
 MIDNIGHT = datetime(2026, 3, 4, tzinfo=UTC).timestamp()
 """The start of every simulated day, in seconds since the epoch."""
@@ -75,6 +86,8 @@ def rule_document(rule: Rule) -> dict:
     document["to"] = list(rule.to)
     document["after"] = f"{rule.after}s"
     document["escalate"] = [{"after": f"{step.after}s", "to": list(step.to)} for step in rule.escalate]
+    if rule.broken_template:
+        document["subject"] = "{{ infos.site }}"
     if rule.terse:
         document["on"] = ["opened", "resolve"]
     if rule.ack_timeout:
@@ -115,6 +128,23 @@ def stored_rota(rota: Rota, overrides: tuple[Override, ...]) -> StoredRota:
         for override in overrides
     ]
     return parse(StoredRota, document)
+
+
+def apply_absences(rotas: dict, absences: list[Absence], active_contacts: set[str]) -> dict:
+    from canopsis.core.on_call import absences as stored  # noqa: PLC0415 - release 1.1.0 stores none
+
+    documents = [
+        {
+            "id": absence.contact,
+            "contact": absence.contact,
+            "replacement": absence.replacement,
+            "start": timestamp(absence.at),
+            "stop": timestamp(absence.until),
+        }
+        for absence in absences
+    ]
+    attendance = stored.Attendance.of([parse(stored.Absence, document) for document in documents], active_contacts)
+    return {name: attendance.apply(rota) for name, rota in rotas.items()}
 
 
 def stored_contacts(site: Site) -> dict[str, Contact]:

@@ -95,10 +95,13 @@ class Simulation:
         return self.observations
 
     def rotas(self) -> dict:
-        return {
+        rotas = {
             rota.id: documents.stored_rota(rota, tuple(each for each in self.overrides if each.rota == rota.id))
             for rota in self.day.site.rotas
         }
+        if absences := self.day.operations_of(scenario.Absence):
+            return documents.apply_absences(rotas, absences, self.day.site.contacts.keys() - self.disabled)
+        return rotas
 
     def _perform(self, operation: scenario.Operation) -> None:
         match operation:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
+from tests.paging_simulator.absences import add_absences_and_broken_templates
 from tests.paging_simulator.alerts import add_alerts
 from tests.paging_simulator.business_services import add_portal
 from tests.paging_simulator.personal_paging import add_personal_paging
@@ -68,7 +69,8 @@ OFFICE_HOURS = (8 * HOUR, 18 * HOUR)
 def generate_day(seed: int) -> Day:
     random = Random(seed)
     builder = DayBuilder(random, generate_site(random))
-    return add_portal(add_repairs(add_personal_paging(add_alerts(builder.build(seed), builder))))
+    day = add_portal(add_repairs(add_personal_paging(add_alerts(builder.build(seed), builder))))
+    return add_absences_and_broken_templates(day)
 
 
 def generate_site(random: Random) -> Site:

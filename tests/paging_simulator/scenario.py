@@ -65,6 +65,7 @@ class Rule:
         hours: The part of the day in which it is in force.
         direct: It has a notifier of its own instead of `to`. Its destination is then the rule's id.
         terse: Its `on` has only `opened` and `resolve`, and no changes of state.
+        broken_template: Its subject names a field that no alarm has.
     """
 
     id: str
@@ -79,6 +80,7 @@ class Rule:
     terse: bool = False
     ack_timeout: int | None = None
     label: str = ""
+    broken_template: bool = False
 
 
 @dataclass(frozen=True)
@@ -230,6 +232,15 @@ class Override(Operation):
     until: float
     rota: str
     contact: str
+
+
+@dataclass(frozen=True)
+class Absence(Operation):
+    """A contact is away. Without a replacement, the others in their rotas move up."""
+
+    until: float
+    contact: str
+    replacement: str = ""
 
 
 @dataclass(frozen=True)

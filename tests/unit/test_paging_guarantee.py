@@ -7,9 +7,10 @@ from typing import NamedTuple
 
 import pytest
 
+from tests.paging_simulator import absences
 from tests.paging_simulator.generator import PEOPLE, RECEIVERS, TEAMS
 from tests.paging_simulator.oracle import check_day
-from tests.paging_simulator.runner import simulate
+from tests.paging_simulator.runner import run_days, simulate
 from tests.paging_simulator.scenario import (
     CRITICAL,
     HOUR,
@@ -362,3 +363,9 @@ def test_an_alarm_keeps_its_escalation_time_when_it_joins_another_group():
         rules=(THEN_BOSS,),
     )
     assert [each.minute for each in received if each.destination == BOSS] == [15]
+
+
+def test_days_with_absences_and_failing_templates_keep_the_guarantee():
+    summary = run_days(range(absences.FIRST_SEED, absences.FIRST_SEED + 10))
+    assert summary.violations == {}
+    assert summary.operations["Absence"]

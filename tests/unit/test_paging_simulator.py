@@ -119,7 +119,7 @@ def test_simulated_days_without_personal_paging_have_no_violations(seed, monkeyp
 
 
 def test_generated_days_contain_every_incident_and_operation(summary):
-    only_with_higher_seeds = {"PageByHand", "Repair", "SourceAck", "WorkerRestart"}
+    only_with_higher_seeds = {"Absence", "PageByHand", "Repair", "SourceAck", "WorkerRestart"}
     operations = {kind.__name__ for kind in scenario.Operation.__subclasses__()} - {"Act", *only_with_higher_seeds}
     assert set(summary.operations) == INCIDENTS | ACTIONS | operations
 

@@ -7,7 +7,7 @@ from functools import lru_cache
 from itertools import pairwise
 
 from tests.paging_simulator.oracle.periods import ALWAYS, NEVER, Periods, between
-from tests.paging_simulator.scenario import DAY, Day, DisableUser, Override, Rota
+from tests.paging_simulator.scenario import DAY, Absence, Day, DisableUser, Override, Rota
 
 Roster = dict[str, Periods]
 """Destinations, each with the periods in which it is meant."""
@@ -34,14 +34,33 @@ def on_call(rota: Rota, overrides: tuple[Override, ...], moment: float) -> list[
     return list(dict.fromkeys([stand_ins[-1], *line[1:], *line[:1]]))
 
 
+def without_absent(line: list[str], leaves: tuple[Absence | DisableUser, ...], moment: float) -> list[str]:
+    """Put stand-ins in the place of those who are away. A disabled user neither stands in nor moves up."""
+    begun = [leave for leave in leaves if leave.at <= moment]
+    away = {leave.contact: leave.replacement for leave in begun if isinstance(leave, Absence) and moment < leave.until}
+    disabled = {leave.contact for leave in begun if isinstance(leave, DisableUser)}
+    present: list[str] = []
+    for place, scheduled in enumerate(line):
+        person = scheduled
+        for _ in away:
+            person = away.get(person, person)
+        has_moved = (person, len(present)) != (scheduled, place)
+        if person and person not in (*away, *present) and not (has_moved and person in disabled):
+            present.append(person)
+    return present
+
+
 @lru_cache(maxsize=1000)
-def shifts(rota: Rota, overrides: tuple[Override, ...], place: int) -> dict[str, Periods]:
+def shifts(
+    rota: Rota, overrides: tuple[Override, ...], place: int, *, leaves: tuple[Absence | DisableUser, ...]
+) -> dict[str, Periods]:
     """Return when each person has a place in the line, counted from 1."""
     edges = {*range(0, DAY + 1, rota.turn), *(rota.hours or ())}
     edges.update(edge for override in overrides for edge in (override.at, override.until))
+    edges.update(edge for leave in leaves for edge in (leave.at, min(DAY, getattr(leave, "until", DAY))))
     spans: dict[str, list] = {}
     for start, end in pairwise(sorted(edges)):
-        for person in on_call(rota, overrides, start)[place - 1 : place]:
+        for person in without_absent(on_call(rota, overrides, start), leaves, start)[place - 1 : place]:
             spans.setdefault(person, []).append((start, end))
     return {person: Periods(own) for person, own in spans.items()}
 
@@ -51,6 +70,7 @@ class Staff:
         self._site = day.site
         self._overrides = day.operations_of(Override)
         self._disabled_at = {each.contact: each.at for each in reversed(day.operations_of(DisableUser))}
+        self._leaves = (*day.operations_of(Absence), *day.operations_of(DisableUser))
         self._rosters: dict[tuple, Roster] = {}
 
     def people_in(self, addresses: tuple[str, ...], team: str) -> tuple[str, ...]:
@@ -75,7 +95,7 @@ class Staff:
             rota_id, _, place = name.partition("/")
             rota = next(rota for rota in self._site.rotas if rota.id == rota_id)
             overrides = tuple(override for override in self._overrides if override.rota == rota_id)
-            on_call_periods = shifts(rota, overrides, int(place or 1))
+            on_call_periods = shifts(rota, overrides, int(place or 1), leaves=self._leaves)
             return merge_rosters(self._of_person(person, periods) for person, periods in on_call_periods.items())
         return {address: ALWAYS}
 
