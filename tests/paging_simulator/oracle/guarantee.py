@@ -27,6 +27,9 @@ SUMMARY_INTERVAL = 5 * MINUTE
 ON_TIME = 30.0
 """What "on time" means: within this many seconds."""
 
+DELIVERY_TIMEOUT = 3 * MINUTE
+"""The next step follows if no delivery "has succeeded after 3 minutes"."""
+
 RUNNER_TIMEOUT = 30.0
 """The wait for a repair ends when the runner "has been silent for 30 seconds"."""
 
@@ -145,7 +148,12 @@ def check_guarantee(facts: Facts, problem: Problem, problems: list[Problem]) -> 
             yield Violation(kind, unexplained.starts[0], **about)
     if beyond_limit := (silent | late).after_total(MAX_WAIT):
         yield Violation("waited_too_long", beyond_limit.starts[0], **about)
-    if overdue := (without_fallback & check.marked).longer_than(MAX_WAIT):
+    # "The next step follows, then the fallback": it waits only while a step's page has time left to arrive.
+    in_flight = retrying & Periods((message.created, message.created + DELIVERY_TIMEOUT) for message, _ in messages)
+    marked = without_fallback & check.marked
+    has_other_reason = union([in_flight, facts.grouping_lag, *check.causes.values()])
+    has_other_reason |= summary_periods(facts, problem, other_recipients)
+    if overdue := (marked - has_other_reason).longer_than(ON_TIME) | marked.longer_than(MAX_WAIT):
         yield Violation("fallback_missed", overdue.starts[0], **about)
     if (back_at := find_page_lost_to_hours(facts, problem, messages)) is not None:
         yield Violation("silence", back_at, **about)
@@ -209,11 +217,11 @@ def is_unreported(facts: Facts, problem: Problem, messages: list[tuple[Message, 
     due = problem.lasted - check.muted - repair_periods(facts, problem)
     due_at = (due & problem.hours).longer_than(0.01).first_from(0)
     deadline = (ALWAYS - facts.downtime.shifted(-ON_TIME)).first_from(problem.end) + MAX_WAIT
-    if due_at == inf or deadline >= problem.in_force[1] or check.muted.overlaps(due_at, deadline):
+    if due_at == inf or deadline >= problem.in_force[1] or check.muted.overlaps(due_at, problem.end):
         return False
     addresses = (*problem.addresses, *facts.site.fallback)
     on_call = union(facts.staff.roster(addresses, check.team).values())
-    if between(due_at, deadline) - on_call:
+    if between(problem.failing.ends[-1], deadline) - on_call:
         return False  # There was nobody to report it to.
     of_alarm = facts.checks[check.entity].messages
     if any(check.key in message.ended_alerts and message.created >= due_at for message in of_alarm):
