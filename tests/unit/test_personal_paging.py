@@ -173,6 +173,7 @@ REGRESSIONS = {
     "a page by hand does not stand in for a rule that reached nobody": 505516,
     "an acknowledgement that expired while the sender was down ends a page by hand": 508820,
     "a page about a warning does not stand in for a rule for critical alarms": 509739,
+    "an old acknowledgement that covers all alerts again does not end a page by hand": 100001130,
 }
 
 
