@@ -20,6 +20,9 @@ NEW_ALERT, ALERT_END = "newalert", "alertend"
 REPLICA_TOLERANCE = 90.0
 """Seconds by which two replicas of a source may disagree about the start of one alert."""
 
+MAX_CLOCK_LAG = 3600.0
+"""Seconds by which a source's clock may be slow. An alert that arrives still older has fired for a long time."""
+
 
 class AlertUpdate(NamedTuple):
     """The result of a source's report.
@@ -57,7 +60,7 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
             known, report = alert_overflow.add_member(alerts, report)
         return AlertUpdate(_replace(alerts, known, report), is_new=True)
 
-    if is_new or (has_start and _has_started_again(known, report, last_seen=known.last_seen or alarm.last_event)):
+    if is_new or (has_start and _has_started_again(known, report, last_seen=_last_seen_at_source(known, alarm))):
         renewed = structs.replace(
             report,
             occurrence=known.occurrence + 1,
@@ -106,6 +109,12 @@ def _is_same_alert(alert: Alert, report: Alert) -> bool:
 def _ends_with_source(alert: Alert, ok: Alert) -> bool:
     has_same_source = (alert.connector, alert.connector_name) == (ok.connector, ok.connector_name)
     return not ok.fingerprint and has_same_source and alert.last_seen <= ok.last_seen
+
+
+def _last_seen_at_source(known: Alert, alarm: Alarm) -> float:
+    """Return the earliest time that the source's clock can have shown at the alert's newest event."""
+    age_on_arrival = max(0.0, known.since - known.started)
+    return (known.last_seen or alarm.last_event) - min(age_on_arrival, MAX_CLOCK_LAG)
 
 
 def _has_started_again(known: Alert, report: Alert, *, last_seen: float) -> bool:

@@ -219,6 +219,16 @@ def test_a_later_start_ends_an_acknowledgement_but_a_replica_does_not():
     assert site.pages() == [("pager", "a")]
 
 
+def test_a_source_with_a_slow_clock_starts_again_after_a_lost_recovery():
+    site, lag = Site(rule()), 5 * MINUTE
+    site.fire("a", alert_starts=site.desk.now - lag)
+    site.pages(MINUTE)
+    site.act("ack")
+    assert site.pages(2 * MINUTE) == []
+    site.fire("a", alert_starts=site.desk.now - lag)
+    assert site.pages() == [("pager", "a")]
+
+
 @pytest.mark.parametrize(
     ("action", "news"), [("ack", {"alert_priority": "P1"}), ("ack", {"alert_new": True}), ("cancel", {})]
 )
