@@ -9,7 +9,7 @@ from msgspec import structs
 
 from canopsis.core.alarms import alert_overflow
 from canopsis.core.alarms.alarm import MUTING_MARKS, Alarm, Alert, AlertMark, Mark, MutingMark, SnoozeMark
-from canopsis.core.alarms.alerts import combined_tags, firing_alerts, rank_priority, worst
+from canopsis.core.alarms.alerts import combined_tags, firing_alerts, is_repeat_of, rank_priority, worst
 from canopsis.core.alarms.change import Draft, speaker, truncate_message
 from canopsis.core.alarms.labels import combined_labels, find_by_labels
 from canopsis.core.status import WEIGHTS
@@ -31,11 +31,13 @@ class AlertUpdate(NamedTuple):
         alerts: The alerts that fire afterwards.
         is_new: Whether the report is a new alert.
         is_worse: Whether it raises the state or the priority of a known alert.
+        is_repeat: Whether it changes only when its alert was last seen and when it expires.
     """
 
     alerts: list[Alert]
     is_new: bool = False
     is_worse: bool = False
+    is_repeat: bool = False
 
 
 def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new: bool) -> AlertUpdate:
@@ -50,7 +52,7 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
     if entry := alert_overflow.find_entry(alerts, report):
         is_new = is_new or (has_start and _has_started_again(entry, report, last_seen=entry.last_seen))
         if report.state == entry.state and not is_new and not _is_worse(report, entry):
-            return AlertUpdate(_replace(alerts, entry, alert_overflow.extend_expiry(entry, report)))
+            return AlertUpdate(_replace(alerts, entry, alert_overflow.extend_expiry(entry, report)), is_repeat=True)
         alerts = _replace(alerts, entry, alert_overflow.remove_member(entry, report))
 
     if not report.state:
@@ -89,7 +91,9 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
     seen = known
     if alarm.state_lock is not None and known.seen_state:
         seen = structs.replace(known, state=known.seen_state, priority=known.seen_priority)
-    return AlertUpdate(_replace(alerts, known, repeated), is_worse=_is_worse(report, seen))
+    is_worse = _is_worse(report, seen)
+    is_repeat = bool(known.last_seen) and len(copies) <= 1 and not is_worse and is_repeat_of(known, repeated)
+    return AlertUpdate(_replace(alerts, known, repeated), is_worse=is_worse, is_repeat=is_repeat)
 
 
 def reported_alerts(alarm: Alarm) -> list[Alert]:

@@ -170,6 +170,10 @@ def subjects_of_alert(alarm: Mapping[str, Any], alert: Alert) -> list[dict[str, 
     return [subject, subject | common]
 
 
+def is_repeat_of(old: Alert, new: Alert) -> bool:
+    return old is new or structs.replace(old, ends=new.ends, last_seen=new.last_seen) == new
+
+
 def changed_alerts(before: Alarm | None, after: Alarm, *, include_all: bool) -> tuple[Alert, ...]:
     """Return the alerts that began or changed, and with state 0 those that ended. A mere repeat is no change."""
     was_listed = before is not None and bool(before.alerts) and bool(before.alerts[0].connector)
@@ -177,7 +181,6 @@ def changed_alerts(before: Alarm | None, after: Alarm, *, include_all: bool) -> 
     changed = []
     for alert in firing_alerts(after):
         old = earlier.pop(alert.id, None)
-        is_repeat = old is alert or (old and structs.replace(old, ends=alert.ends, last_seen=alert.last_seen) == alert)
-        if include_all or not was_listed or not is_repeat:
+        if include_all or not was_listed or old is None or not is_repeat_of(old, alert):
             changed.append(alert)
     return (*changed, *(structs.replace(alert, state=0) for alert in earlier.values()))

@@ -58,7 +58,7 @@ class Change:
         repeat: The event was already applied. The history steps that it added then are published again.
 
     ``alerts`` has the alerts that rules must look at again, and with state 0 those that ended. It is None if the
-    change concerns neither alerts nor tags.
+    change concerns neither alerts nor tags. ``repeats_alert`` is set if it only records that an alert still fires.
     """
 
     kind: ChangeType
@@ -66,6 +66,7 @@ class Change:
     steps: tuple[Step, ...]
     fields: frozenset[str]
     alerts: tuple[Alert, ...] | None = None
+    repeats_alert: bool = False
 
 
 def alarm_id(entity_id: str, event_id: str) -> str:

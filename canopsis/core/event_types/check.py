@@ -129,6 +129,10 @@ def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Ch
         return _seen(last_event, alarm)
     update = _apply_to_alerts(event, alarm, at) if alarm.alerts or _reports_alert(event) else None
     shown = event if update is None else _with_text_of_worst(event, alarm, update.alerts)
+    if update is not None and update.is_repeat and _shows_the_same(shown, alarm, now):
+        seen = structs.replace(_seen(last_event, alarm).alarm, alerts=update.alerts)
+        return Change("changed", seen, (), _SEEN | {"alerts"}, repeats_alert=True)
+
     draft = Draft(shown, alarm, now)
     draft.set(
         output=shown.output,
@@ -154,6 +158,11 @@ def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Ch
     else:
         draft.settle(event.state)
     return draft.change()
+
+
+def _shows_the_same(shown: Check, alarm: Alarm, now: float) -> bool:
+    has_same_text = (shown.output, shown.long_output) == (alarm.output, alarm.long_output)
+    return has_same_text and bool(alarm.alerts) and alarm.silence is None and not has_future_timestamps(alarm, now)
 
 
 def _with_text_of_worst(event: Check, alarm: Alarm, alerts: list[Alert]) -> Check:

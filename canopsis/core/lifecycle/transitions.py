@@ -71,6 +71,9 @@ def apply(
         change = None if opens is None else opens(event, now)
     if change is None or change.kind == "seen":
         return change
+    if change.repeats_alert:
+        # Alertmanager resends whole groups. Matching each alert against the rules again would take quadratic time.
+        return _with_next_wake(change, rules)
     if change.alarm.state and (alarm is None or not alarm.state):
         change = with_failure_start(change, alarm, around)
     change = _with_next_wake(apply_context(change, alarm, event, around, now), rules, exactly=event.author == SYSTEM)
