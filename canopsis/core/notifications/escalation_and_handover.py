@@ -189,10 +189,14 @@ class Escalator:
         for message in self._messages:
             message.context = self._complete_context(message)
 
-    def unreported_problems(self) -> list[Problem]:
-        """Return the alarms that no delivered page covers, for example because they got worse after it was sent."""
+    def unreported_problems(self, *, since: float = 0.0) -> list[Problem]:
+        """Return the alarms that no delivered page covers, for example because they got worse after it was sent.
+
+        Pages from before ``since`` do not count.
+        """
         recipients = (self.notice.find_recipient(name) for name in self._counting)
         delivered = [each.delivered for each in recipients if each and each.is_current and each.delivered]
+        delivered = [page for page in delivered if page.at >= since]
         return [problem for problem in self.problems if not any(self._covers(page, problem) for page in delivered)]
 
     def _covers(self, page: Page, problem: Problem) -> bool:

@@ -82,7 +82,7 @@ def _uncovered_alarms(
             # A rule that does not report a worse state has not reached anybody with it.
             needs_present_state = escalator.rule.reports_worse or escalator.notice.began_at > other.notice.began_at
             is_outdated = other.reach is Reach.REACHED and needs_present_state and not other.rule.reports_worse
-            outdated = other.unreported_problems() if is_outdated else ()
+            outdated = other.unreported_problems(since=escalator.notice.began_at) if is_outdated else ()
             for problem in (problem for problem in other.problems if problem not in outdated):
                 unreported -= {(problem.alarm_id, problem.alert_id), (problem.alarm_id, None)}
     alarm_ids = {alarm_id for alarm_id, _ in unreported} - situation.taken_over

@@ -28,6 +28,7 @@ from math import inf
 from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.event_types.regroup import LEAVE
 from canopsis.core.notifications import holds, past_problems
 from canopsis.core.notifications.alert_problems import AlertProblems
 from canopsis.core.notifications.context import Occasion
@@ -200,9 +201,10 @@ def _take_progress_from_cause(notice: Notice, rule: ActiveRule, situation: Situa
             if run.unreached_since is not None:
                 notice.waited = max(notice.waited, situation.now - run.unreached_since)
     # A mute of the group has ended its escalation.
+    left_at = max((change.at for change in situation.changes if LEAVE in change.words), default=inf)
     for cause in situation.former_causes:
-        muted_at = inf if cause.maintenance is not None else holds.last_mute_time(cause)
-        if notice.problem is not None and muted_at is not None and notice.problem.changed_at <= muted_at:
+        muted_at = left_at if cause.maintenance is not None else holds.last_mute_time(cause)
+        if notice.problem is not None and muted_at is not None and notice.problem.changed_at <= muted_at <= left_at:
             notice.progress = None
 
 
