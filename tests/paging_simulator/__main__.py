@@ -51,6 +51,8 @@ def rerun_with_release(release: str) -> int:
         sys.exit(f"This clone lacks the commit {commit}. Run: git fetch --unshallow")
     with tempfile.TemporaryDirectory() as folder:
         subprocess.run(["tar", "-x", "-C", folder], input=archive.stdout, check=True)
+        with Path(folder, "canopsis", "errors.py").open("a") as errors:
+            errors.write("WriteConflict = Fenced\n")  # The memory store raises this error under its later name.
         environment = os.environ | {"PYTHONPATH": os.pathsep.join([folder, str(ROOT)])}
         command = [sys.executable, "-m", "tests.paging_simulator", *sys.argv[1:]]
         return subprocess.run(command, cwd=folder, env=environment, check=False).returncode

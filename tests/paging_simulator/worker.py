@@ -19,7 +19,7 @@ from canopsis.engines.alarm.engine import AlarmEngine, AlarmOptions
 from canopsis.engines.alarm.window_sweep import WindowSweep
 from canopsis.engines.cleaner_events import CleanerEvents
 from canopsis.engines.eventstore import EventStore
-from canopsis.errors import Fenced
+from canopsis.errors import WriteConflict
 from canopsis.runtime.contract import Batch, InternalMessage
 from canopsis.runtime.failed_items import FailedItems
 from canopsis.store import alarms, rules
@@ -86,7 +86,7 @@ class Worker:
         logged = EventStore().process(Batch(effects.forward, envelope=effects.envelope), store)
         try:
             store.apply(effects.write | logged.write)
-        except Fenced:
+        except WriteConflict:
             # The event becomes a dead letter. The oracle will miss the page.
             self._engine.forget(None)
             return WorkerResult(event, None, None)

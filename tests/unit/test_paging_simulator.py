@@ -98,6 +98,8 @@ REGRESSIONS = {
     "an alert that a person resolves before its summary is reported as past": 10002338,
     "no update announces a worse alert while its page waits for grouping": 10002933,
     "the timeout of another alert's rule does not end the acknowledgement of one alert": 10140190,
+    "a rule does not rely on another rule's page about an earlier critical spell": 10130809,
+    "a follower keeps its step when its cause is muted after it has left": 10131746,
 }
 
 

@@ -94,7 +94,8 @@ def find_needless_pages(
 
 
 def is_worse(page: Message, previous: Message) -> bool:
-    states = [(state, previous.alerts[key]) for key, state in page.alerts.items() if key and key in previous.alerts]
+    in_both = page.alerts.keys() & previous.alerts.keys() if any(page.alerts) or any(previous.alerts) else ()
+    states = [(page.alerts[key], previous.alerts[key]) for key in in_both]
     return any(SEVERITY[now] > SEVERITY[before] for now, before in [(page.state, previous.state), *states])
 
 
