@@ -28,6 +28,7 @@ from canopsis.core.notifications.notice import (
 from canopsis.core.notifications.rule_targets import UNCLASSIFIED, RuleTargets
 from canopsis.core.notifications.state_names import StateName
 from canopsis.core.notifications.verdicts import Verdict
+from canopsis.core.status import WEIGHTS
 
 STATE_REASONS = {
     "delivered": "a message was delivered",
@@ -114,6 +115,9 @@ def derive_problem_state(
 
     reader = ProblemReader(cause, notices, contact_names=contact_names or {}, targets=targets)
     states = [(single, reader.derive_state(single)) for single in split_by_alert(alarm)]
+    # Many sites page nobody for warnings. Such an alert must not hide that the critical one beside it was paged.
+    highest = max(WEIGHTS[single.state] for single, _ in states)
+    states = [pair for pair in states if pair[1].reason != "no_paging_rule" or WEIGHTS[pair[0].state] == highest]
     single, worst = max(states, key=lambda pair: _PRECEDENCE.index(pair[1].state))
     if worst.state == "paged":
         return _with_all_reached(worst, [state for _, state in states])

@@ -11,6 +11,7 @@ from canopsis.core.lifecycle.alert import alert_body
 from canopsis.core.lifecycle.circumstances import AlarmContext, TimingRules
 from canopsis.core.lifecycle.timers import due_events
 from canopsis.core.maintenance import maintenance_window
+from canopsis.core.notifications.problem_state import derive_problem_state
 from canopsis.core.notifications.routing import is_relevant, route_change
 from canopsis.core.rules.rule_set import build_rule_set
 from tests.support.core_samples import RULES
@@ -375,3 +376,10 @@ def test_an_alert_reaches_its_team_when_the_alarm_is_full(rules):
     for number in range(270):
         site.fire(f"k{number}", team="web" if number == 260 else "ann")
     assert site.pages() == [(ANN, "k269"), (WEB, "k260")]
+
+
+def test_a_warning_that_no_rule_pages_for_does_not_hide_the_page_of_a_critical_alert():
+    site = paged_site()
+    site.fire("b", 1)
+    assert site.pages() == []
+    assert derive_problem_state(site.alarm, None, list(site.desk.notices.values())).state == "paged"
