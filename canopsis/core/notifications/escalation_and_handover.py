@@ -483,7 +483,9 @@ class Escalator:
             for change in reversed(self._situation.changes):
                 if words := tuple(word for word in change.words if word in STATE_WORDS and word in self.rule.on):
                     return words, change.event_id
-            return (_GOT_WORSE,), ""
+            # While the alarm was acknowledged, an update may have announced this state.
+            if context.occasion != "resumed" or WEIGHTS[self.notice.last_state or 0] < self._severity:
+                return (_GOT_WORSE,), ""
         return (REPEATED,), ""
 
     def _complete_context(self, message: OutgoingMessage) -> MessageContext:

@@ -383,3 +383,15 @@ def test_a_warning_that_no_rule_pages_for_does_not_hide_the_page_of_a_critical_a
     site.fire("b", 1)
     assert site.pages() == []
     assert derive_problem_state(site.alarm, None, list(site.desk.notices.values())).state == "paged"
+
+
+def test_the_page_after_an_acknowledgement_does_not_announce_the_same_state_again():
+    site = paged_site(rule(pattern=ANY_STATE), state=1, alert_priority="P3")
+    site.act("ack", until_ok=True)
+    site.fire("a", alert_priority="P3")
+    site.pages()
+    site.act("ack")
+    site.pages()
+    site.fire("a", alert_priority="P1")
+    assert site.pages(5) == [("pager", "a")]
+    assert [message.happened for message in site.desk.messages] == [("reminder",)]
