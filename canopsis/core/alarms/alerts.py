@@ -104,12 +104,15 @@ def _with_mark_of_alarm(alert: Alert, kind: MutingMark, alarm: Alarm) -> Alert:
     if own is not None and own.t >= mark.t:
         return alert
     is_shared = len(alarm.alerts) > 1
+    seen = alert.state if is_shared else alarm.mark_states.get(kind, alert.state)
+    if alarm.state_lock is not None:
+        seen = max(seen, alert.state, key=WEIGHTS.__getitem__)  # A state set by hand can be milder than the alert's.
     copy = AlertMark(
         kind=kind,
         author=mark.author,
         message=mark.message,
         t=mark.t,
-        state=alert.state if is_shared else alarm.mark_states.get(kind, alert.state),
+        state=seen,
         priority=alert.priority,
         until=alarm.ack_expires if kind == "ack" else getattr(mark, "until", None),
         keep_if_worse=kind == "ack" and alarm.ack_until_ok,

@@ -395,3 +395,12 @@ def test_the_page_after_an_acknowledgement_does_not_announce_the_same_state_agai
     site.fire("a", alert_priority="P1")
     assert site.pages(5) == [("pager", "a")]
     assert [message.happened for message in site.desk.messages] == [("reminder",)]
+
+
+def test_a_snooze_outlasts_the_return_to_a_state_that_a_person_had_overruled():
+    site = paged_site(rule(pattern=ANY_STATE))
+    site.act("changestate", state=1)
+    site.act("snooze", duration=HOUR)
+    site.fire("a", 1)
+    site.fire("a", 2)
+    assert site.pages(MINUTE) == []
