@@ -100,6 +100,7 @@ REGRESSIONS = {
     "the timeout of another alert's rule does not end the acknowledgement of one alert": 10140190,
     "a rule does not rely on another rule's page about an earlier critical spell": 10130809,
     "a follower keeps its step when its cause is muted after it has left": 10131746,
+    "a chat in the fallback gets no page for each alert that joins": 100202461,
 }
 
 

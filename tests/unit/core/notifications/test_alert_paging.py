@@ -404,3 +404,14 @@ def test_a_snooze_outlasts_the_return_to_a_state_that_a_person_had_overruled():
     site.fire("a", 1)
     site.fire("a", 2)
     assert site.pages(MINUTE) == []
+
+
+def test_the_fallback_gets_a_summary_of_the_alerts_that_join():
+    site, pages = Site(rule(), fallback=[ANN, "room"]), []
+    site.desk.fail(ANN)
+    site.desk.fail("pager")
+    for number in range(20):
+        site.fire(f"k{number}")
+        pages += site.pages()
+    pages += site.pages(5 * MINUTE)
+    assert [text for destination, text in pages if destination == "room"] == ["k0", "k1", "k19"]
