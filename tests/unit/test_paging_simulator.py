@@ -101,6 +101,9 @@ REGRESSIONS = {
     "a rule does not rely on another rule's page about an earlier critical spell": 10130809,
     "a follower keeps its step when its cause is muted after it has left": 10131746,
     "a chat in the fallback gets no page for each alert that joins": 100202461,
+    "a window on other alerts does not restart the escalation of one in a break": 100201690,
+    "an alert that returns after a window is paged": 100201347,
+    "the failures of a plain check add up when an alert begins in its break": 100202030,
 }
 
 

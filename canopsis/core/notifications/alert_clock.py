@@ -63,6 +63,9 @@ class AlertClocks:
         alarm, notice, now = self._situation.alarm, self._notice, self._situation.now
         alerts = firing_alerts(alarm) if alarm.open else []
         self._observe_all([self._match(alert) for alert in alerts], at=now, is_complete=True)
+        for tracked in notice.alerts if alarm.maintenance is not None else ():
+            if tracked.is_reported and (tracked.break_at or now) < alarm.maintenance_since:
+                tracked.was_due = False  # A window has begun during its break, so its return needs a page.
         kept = [tracked for tracked in notice.alerts if now < tracked.ends_at or tracked.needs_report]
         notice.alerts = _limit_ended_alerts(kept)
         return self._summarise()
@@ -97,6 +100,8 @@ class AlertClocks:
         """Apply some matches. With ``is_complete``, all other alerts have ended."""
         notice = self._notice
         takes_over_clock = notice.is_failing and not notice.alerts
+        if not notice.alerts and any(self._responsible_teams(match) for match in matches):
+            self._adopt_paused_check(at)
         for match in matches:
             by_team, teams = self._by_id.setdefault(match.id, {}), self._responsible_teams(match)
             for team in dict.fromkeys((*teams, *by_team)):
@@ -143,6 +148,15 @@ class AlertClocks:
             urgency=match.urgency,
             is_reported=notice.is_reported and not team,
         )
+
+    def _adopt_paused_check(self, at: float) -> None:
+        """Keep the clock of a plain check that has just recovered, so that its failures add up if it returns."""
+        notice = self._notice
+        if notice.break_at is not None and at < notice.break_at + RECOVERY_TIME:
+            tracked = self._adopt(AlertMatch("", notice.worst_state), "")
+            tracked.break_at, tracked.was_due = notice.break_at, notice.was_due and notice.is_reported
+            self._by_id[""] = {"": tracked}
+            notice.alerts.append(tracked)
 
     def _inherited_seconds(self, match: AlertMatch, team: str, at: float) -> float:
         """Return how much of the rule's delay a new alert has already waited.

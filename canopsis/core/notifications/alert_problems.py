@@ -39,10 +39,12 @@ class AlertProblems:
     @property
     def awaits_return(self) -> bool:
         """Whether muted alerts fire while one that nobody muted is in a short break. Its escalation only pauses."""
-        muted_at, now = holds.last_mute_time(self._situation.alarm) or 0.0, self._situation.now
+        alarm, now = self._situation.alarm, self._situation.now
+        muted_at = holds.last_mute_time(alarm) or 0.0
         unmuted = (tracked for tracked in self._notice.alerts if tracked.mute is None and now < tracked.ends_at)
         # The muted alerts may be ones that this rule does not match.
-        are_others_muted = self.mute is not None or bool(muted_at and self._situation.alarm.state and not self._firing)
+        is_alarm_muted = bool(alarm.state and (muted_at or alarm.maintenance))
+        are_others_muted = self.mute is not None or (is_alarm_muted and not self._firing)
         return are_others_muted and any(muted_at < (tracked.break_at or 0.0) for tracked in unmuted)
 
     def set_timers(self) -> None:
