@@ -408,8 +408,7 @@ def test_a_snooze_outlasts_the_return_to_a_state_that_a_person_had_overruled():
 
 def test_the_fallback_gets_a_summary_of_the_alerts_that_join():
     site, pages = Site(rule(), fallback=[ANN, "room"]), []
-    site.desk.fail(ANN)
-    site.desk.fail("pager")
+    site.desk.fail(ANN, "pager")
     for number in range(20):
         site.fire(f"k{number}")
         pages += site.pages()
