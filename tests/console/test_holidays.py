@@ -33,5 +33,6 @@ def test_holidays_are_added_to_those_of_a_rota_and_an_sla(admin, site, canopsis,
     dialog.get_by_role("button", name="Save").click()
     expect(dialog).to_have_count(0)
     assert site.api.data("GET", "/api/v1/rotas/office")[0]["holidays"] == ["12-25", "2137-05-01", "2137-07-14"]
+    page.close()  # It may still be reloading the rota.
     for path in ("rotas/office", "business-services/desk"):
         site.api.data("DELETE", f"/api/v1/{path}")
