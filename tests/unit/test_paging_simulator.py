@@ -104,6 +104,7 @@ REGRESSIONS = {
     "a window on other alerts does not restart the escalation of one in a break": 100201690,
     "an alert that returns after a window is paged": 100201347,
     "the failures of a plain check add up when an alert begins in its break": 100202030,
+    "a page by hand does not stand for the report of an alert that has ended": 100204365,
 }
 
 

@@ -7,6 +7,7 @@ tracked alerts does. An alarm with only plain checks has no tracked alerts.
 from __future__ import annotations
 
 from collections.abc import Collection
+from math import inf
 
 from msgspec import structs
 
@@ -15,7 +16,7 @@ from canopsis.core.alarms.alerts import Subject, firing_alerts, subjects_by_team
 from canopsis.core.notifications.alert_matching import match_alert
 from canopsis.core.notifications.changes import AlarmChange, AlertMatch
 from canopsis.core.notifications.notice import RECOVERY_TIME, Notice, TrackedAlert
-from canopsis.core.notifications.rule import ActiveRule
+from canopsis.core.notifications.rule import BY_HAND, ActiveRule
 from canopsis.core.notifications.situation import Situation
 from canopsis.core.status import STATES, WEIGHTS
 
@@ -86,10 +87,23 @@ class AlertClocks:
         pages = {recipient.name: recipient.delivered for recipient in notice.recipients if recipient.delivered}
         of_any_rule = (recipient.delivered for other in situation.notices for recipient in other.recipients)
         last_page_at = max((page.at for page in of_any_rule if page), default=0.0)
+        # A rule can share a page by hand, which names only the alerts that fire.
+        by_hand = {
+            recipient.page.notification_id
+            for other in situation.notices
+            for recipient in other.recipients
+            if other.rule == BY_HAND and recipient.page and not recipient.page.shared
+        }
         for tracked in notice.alerts if last_page_at else ():
+            ended_at = tracked.break_at or inf
+            named_by = {
+                name
+                for name, page in pages.items()
+                if page.at >= tracked.news_at and (page.at < ended_at or page.notification_id not in by_hand)
+            }
             owners = situation.filter_owners(situation.owners_of_alert(tracked), self._rule.act)
             for run in (run for run in notice.runs if run.serves(owners)):
-                named = [name for name in run.audience if name in pages and pages[name].at >= tracked.news_at]
+                named = [name for name in run.audience if name in named_by]
                 if tracked.is_firing or not tracked.is_reported:
                     tracked.paged = tuple(dict.fromkeys((*tracked.paged, *named)))
                 relies_on_other_rules = not run.audience and not run.unnotified and last_page_at >= tracked.news_at
