@@ -416,7 +416,8 @@ class Escalator:
     def _name_alerts(self, context: MessageContext, recipient: Recipient) -> MessageContext:
         page = recipient.page
         has_joined = page is not None and self._has_alert_joined(page)
-        if context.occasion == "new_alerts" or (context.occasion in ("worse", "fallback") and has_joined):
+        is_known_to_fallback = context.occasion == "fallback" and recipient.delivered is not None
+        if context.occasion == "new_alerts" or (has_joined and (context.occasion == "worse" or is_known_to_fallback)):
             recipient.alerts_named_at = self._now
         alert_ids = {problem.alert_id for problem in self.problems}
         paged_at = 0.0 if recipient.delivered is None else recipient.delivered.at
