@@ -484,8 +484,9 @@ class Escalator:
             for change in reversed(self._situation.changes):
                 if words := tuple(word for word in change.words if word in STATE_WORDS and word in self.rule.on):
                     return words, change.event_id
-            # While the alarm was acknowledged, an update may have announced this state.
-            if context.occasion != "resumed" or WEIGHTS[self.notice.last_state or 0] < self._severity:
+            # While the alarm was acknowledged or grouped, an update may have announced this state.
+            was_held = context.occasion in ("resumed", "left_group")
+            if not was_held or WEIGHTS[self.notice.last_state or 0] < self._severity:
                 return (_GOT_WORSE,), ""
         return (REPEATED,), ""
 
