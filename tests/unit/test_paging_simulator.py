@@ -105,6 +105,7 @@ REGRESSIONS = {
     "an alert that returns after a window is paged": 100201347,
     "the failures of a plain check add up when an alert begins in its break": 100202030,
     "a page by hand does not stand for the report of an alert that has ended": 100204365,
+    "another team gets its one page after an acknowledgement within a window": 10200250,
     "an alarm that leaves its group does not announce its state again": 10201052,
     "no alert waits for a summary to a fallback that has received nothing": 10200632,
 }

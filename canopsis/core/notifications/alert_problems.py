@@ -68,11 +68,13 @@ class AlertProblems:
         if not handled:
             return []
         situation = self._situation
-        marked = (alert for alert in firing_alerts(situation.alarm) if alert.marks)
+        marked = [alert for alert in firing_alerts(situation.alarm) if alert.marks]
+        marked_at = {alert.id: min(mark.t for mark in alert.marks) for alert in marked}
         shared_ids = {alert.id for alert in marked if all(mark.is_shared for mark in alert.marks)}
         unannounced = []
         for owners, alerts in self.group_by_owners(handled).items():
-            muted_at = min(tracked.muted_at for tracked in alerts)
+            # A window may have muted an alert before the acknowledgement did.
+            muted_at = min(max(tracked.muted_at, marked_at.get(tracked.id, 0.0)) for tracked in alerts)
             own_ids = {tracked.id for tracked in self._notice.alerts if self.owners_of(tracked) == owners}
             had_other_alerts = any(
                 other.id not in own_ids and other.joined_at <= muted_at <= (other.break_at or muted_at)
