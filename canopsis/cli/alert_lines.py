@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from canopsis.core.alarms.alarm import Alert
-from canopsis.core.notifications.holds import OPERATOR_MARKS
+from canopsis.core.alarms.alarm import OPERATOR_MARKS, Alert
 from canopsis.core.notifications.message_alerts import shown_labels
 from canopsis.core.notifications.wording import format_time
 from canopsis.core.status import STATES

@@ -78,6 +78,9 @@ MutingMark = Literal["ack", "snooze", "cancel"]
 
 MUTING_MARKS: tuple[MutingMark, ...] = get_args(MutingMark)
 
+OPERATOR_MARKS = {"cancel": "cancelled", "ack": "acknowledged", "snooze": "snoozed"}
+"""The word for each muting mark, the strongest first."""
+
 
 class AlertMark(Mark, frozen=True, kw_only=True, omit_defaults=True):
     """The acknowledgement, snooze or cancellation of one alert.

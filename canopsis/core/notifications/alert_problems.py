@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable
 
 from msgspec import structs
 
+from canopsis.core.alarms.alarm import OPERATOR_MARKS
 from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.notifications import holds
 from canopsis.core.notifications.context import MessageContext
@@ -24,7 +25,7 @@ class AlertProblems:
         self._firing = [tracked for tracked in notice.alerts if tracked.is_firing]
         # A mark that came with the cause is weighed by the cause's notice.
         alarm = situation.alarm
-        of_group = {holds.OPERATOR_MARKS[name] for name in alarm.with_cause} if alarm.cause is not None else ()
+        of_group = {OPERATOR_MARKS[name] for name in alarm.with_cause} if alarm.cause is not None else ()
         self._unmuted = [tracked for tracked in self._firing if not tracked.mute or tracked.mute.reason in of_group]
 
     @property

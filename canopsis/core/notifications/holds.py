@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from canopsis.core.alarms.alarm import Alarm
+from canopsis.core.alarms.alarm import OPERATOR_MARKS, Alarm
 from canopsis.core.event_types.page import PAGE_SOURCE
 from canopsis.core.notifications.rule import ActiveRule
 from canopsis.core.notifications.verdicts import Verdict
@@ -18,7 +18,6 @@ MANUAL_PAGE_LEAD = 420.0
 END_OF_HOURS_MARGIN = 15.0
 """Seconds before the end of a rule's hours at which a page stops waiting for a cause or a repair."""
 
-OPERATOR_MARKS = {"cancel": "cancelled", "ack": "acknowledged", "snooze": "snoozed"}
 
 MUTES = frozenset({"maintenance", "pending", *OPERATOR_MARKS.values()})
 """The reason codes for deliberate muting: an operator's action, a maintenance window or a delay rule."""

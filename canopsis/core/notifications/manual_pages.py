@@ -12,8 +12,8 @@ from itertools import accumulate, dropwhile, pairwise, takewhile
 
 from msgspec import structs
 
+from canopsis.core.alarms.alarm import OPERATOR_MARKS
 from canopsis.core.alarms.muting import OPENED
-from canopsis.core.notifications import holds
 from canopsis.core.notifications.context import NO_CONTEXT, MessageContext, Occasion, PageRequest
 from canopsis.core.notifications.directory import Directory, owners_of
 from canopsis.core.notifications.escalation_and_handover import Escalator
@@ -151,12 +151,12 @@ def _is_muted_since(request: PageRequest, situation: Situation) -> bool:
     # A check can bring back an old mark, when the last alert without it ends. That is no response.
     actions = (change for change in later if change.author and change.at > request.at)
     mutes = {(word, change.author) for change in actions for word in change.words}
-    for kind in holds.OPERATOR_MARKS:
+    for kind in OPERATOR_MARKS:
         if (mark := getattr(situation.alarm, kind)) is not None and mark.t > request.at:
             mutes.add((kind, mark.author))
     if _is_for_others(request, situation):
         mutes.discard(("ack", request.author))
-    return any(kind in holds.OPERATOR_MARKS for kind, _ in mutes)
+    return any(kind in OPERATOR_MARKS for kind, _ in mutes)
 
 
 def _goes_on(run: EscalationRun, situation: Situation) -> bool:

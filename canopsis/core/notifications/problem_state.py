@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import msgspec
 from msgspec import structs
 
-from canopsis.core.alarms.alarm import Alarm, Alert, UnnotifiedMark
+from canopsis.core.alarms.alarm import OPERATOR_MARKS, Alarm, Alert, UnnotifiedMark
 from canopsis.core.alarms.single_alert import split_by_alert
 from canopsis.core.notifications.directory import owners_of
 from canopsis.core.notifications.notice import (
@@ -48,7 +48,6 @@ ALARM_FIELDS = (
 )
 """The optional fields of an alarm that ``derive_problem_state`` reads."""
 
-_OPERATOR_MARKS = {"cancel": "cancelled", "ack": "acknowledged", "snooze": "snoozed"}
 _WAITS = frozenset({"young", "recovering", "pending", "off_hours", "by_hand", "repair"})
 _PRECEDENCE: tuple[StateName, ...] = ("muted", "paged", "waiting", "not_notified")
 
@@ -175,7 +174,7 @@ def _find_window(alarm: Alarm) -> ProblemState | None:
 
 def _find_operator_mark(alarm: Alarm, *, since: float = 0.0) -> tuple[str, ProblemState] | None:
     """Return the field name and the effect of a cancellation, acknowledgement or snooze made at ``since`` or later."""
-    for field, reason in _OPERATOR_MARKS.items():
+    for field, reason in OPERATOR_MARKS.items():
         mark = getattr(alarm, field)
         if mark is not None and mark.t >= since:
             verdict = Verdict(
