@@ -134,12 +134,13 @@ class Player:
         }
 
     def _post(self, sender, reports):
-        # Alertmanager stands for one that shares the slow clock, so to it the alerts have not ended.
-        payload = [self._payload(report, sender.seconds_slow, 0) for report in reports]
+        # Alertmanager stands for one that shares the slow clock, so to it the firing alerts have not ended.
+        # A recovery has the slow time. Otherwise it overlaps the next start, and Alertmanager merges the two.
+        slow = sender.seconds_slow
+        payload = [self._payload(report, slow, slow if report.is_recovery else 0) for report in reports]
         for port in self.alertmanager_ports:
             call_successfully(port, "POST", "/api/v2/alerts", payload)
         if sender.is_direct:
-            slow = sender.seconds_slow
             payload = [self._payload(report, slow, slow) for report in reports if not report.is_lost]
             prefix = f"/api/v1/sources/alertmanager/{sender.name}{'/mapping-2' if sender.mapping == 2 else ''}"
             # Like Prometheus, ignore a rejection.
@@ -159,6 +160,7 @@ class Report:
     labels: dict[str, str]
     start: int
     end: int
+    is_recovery: bool = False
     is_lost: bool = False
 
 
@@ -174,4 +176,4 @@ def _reports_of(episode, seconds):
                 other.start for other in episode.alerts if other.start > alert.end and other.labels == alert.labels
             ]
             for second in range(end, int(min(returns, default=seconds) + delay), REPEAT):
-                yield second, Report(alert.token, labels, start=start, end=end, is_lost=alert.loses_recovery)
+                yield second, Report(alert.token, labels, start, end, is_recovery=True, is_lost=alert.loses_recovery)
