@@ -189,7 +189,7 @@ def _find_critical_alerts(alarm: Alarm) -> Iterator[tuple[Alert | None, float]]:
     critical = [alert for alert in firing_alerts(alarm) if alert.state == CRITICAL] if alarm.alerts else []
     yield from ((alert, alert.state_since) for alert in critical if needs_page(alert))
     if not critical:
-        # The state comes from plain checks, an operator or a lack of events.
+        # No listed alert is critical, so use the time of the alarm's own last change of state.
         step = last_state_step(alarm)
         yield None, (alarm.failed_at or alarm.created) if step is None else step.t
 

@@ -36,7 +36,7 @@ def _find_similar(host: str, addresses: Mapping[str, str]) -> list[str]:
 
 
 def _differs_only_by_domain(host: str, name: str, address: str) -> bool:
-    # A web1 whose address is web1.prod.example.org is not web1.test.example.org.
+    # Do not match web1.test.example.org to an inventory entry web1 whose address is web1.prod.example.org.
     has_other_domain = _short_name(address) == name != address
     return host == _short_name(name) or (_short_name(host) == name and not has_other_domain)
 

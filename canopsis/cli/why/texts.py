@@ -72,7 +72,7 @@ class ExplanationFormatter:
 
     def _alert(self, listed: AlertState) -> list[str]:
         state = listed.problem_state
-        # The alert's own lines name its mute.
+        # The alert's details already say who muted it.
         is_muted_itself = state.state == "muted" and not state.through
         headline = f"MUTED{self._until(state.until)}" if is_muted_itself else self._problem_state(state)
         return [*format_alert(listed.alert, listed.paged), f"  {headline}"]

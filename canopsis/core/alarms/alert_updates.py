@@ -86,7 +86,7 @@ def apply_report(alarm: Alarm | None, report: Alert, *, has_start: bool, is_new:
         pending_until=known.pending_until,
     )
     if report.fingerprint and not has_start and report.ends is None:
-        # Nothing shows that this trigger is still the false alarm that was cancelled.
+        # Without a start or an expiry, a repeat may be a new failure, so it ends the cancellation.
         repeated = repeated.without_mark("cancel")
     seen = known
     if alarm.state_lock is not None and known.seen_state:
@@ -148,7 +148,7 @@ def _replace(alerts: Sequence[Alert], old: Alert | None, new: Alert) -> list[Ale
 
 
 def store_alerts(draft: Draft, alerts: list[Alert], *, reason: str = "") -> None:
-    """Give an alarm these alerts, and the state, tags and marks that follow from them.
+    """Replace an alarm's alerts, and recompute its state, tags, acknowledgement, snooze and cancellation.
 
     The alarm has a mark only while all its alerts do. ``reason`` is the history's text for a mark that it loses.
     """

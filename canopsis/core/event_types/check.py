@@ -123,7 +123,7 @@ def open_alarm(event: Check, now: float) -> Change | None:
 
 def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Change | None:
     at = min(event.timestamp, now)
-    # Each alert has its own order, so a check can be older than that of another alert.
+    # Checks are ordered per alert, so this one may be older than the alarm's last event.
     last_event = alarm.last_event if at < alarm.last_event <= now else at
     if is_same(event, alarm) and not has_future_timestamps(alarm, now):
         return _seen(last_event, alarm)

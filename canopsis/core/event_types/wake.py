@@ -41,7 +41,7 @@ def _alert_timers(alarm: Alarm, rules: LifecycleRules) -> Iterator[float]:
         yield alert.pending_until or inf
         if alert.maintenance is not None:
             yield alert.maintenance.until or inf
-        # A mark that the alarm has too ends by the alarm's timer.
+        # A mute of the whole alarm already has a timer, so only those of single alerts need one.
         yield from (_end_of(mark, rules) for mark in alert.marks if getattr(alarm, mark.kind) is None)
 
 

@@ -192,7 +192,7 @@ class AlertClocks:
         tracked.was_due = tracked.was_due or self._was_due_before(tracked, at)
         if not matches_rule and not self._goes_on(tracked, match, at):
             if match.is_resolved:
-                # If the source reports it again, it is new.
+                # A person resolved the alert. Backdate its recovery, so that the next report starts a new problem.
                 tracked.break_at, tracked.observed_at = at - RECOVERY_TIME, at
             elif tracked.is_firing:
                 tracked.break_at = tracked.observed_at = at
@@ -243,7 +243,7 @@ class AlertClocks:
         if is_new_problem or not tracked.was_due:
             self._note_news(tracked, at)
         elif any(page and page.at >= at - paused_for for page in pages):
-            # A page that was sent during its break has not named it as firing.
+            # A page that went out while this alert was briefly OK did not list it, so announce it again.
             tracked.news_at = self._situation.now
         tracked.break_at, tracked.observed_at, tracked.changed_at = None, at, at
 

@@ -34,7 +34,7 @@ def measure_delayed_failures(notice: Notice, rule: ActiveRule, situation: Situat
         for alert_id, fails, muted_until in _read_alerts(change, notice):
             failure = failures.get(alert_id)
             if muted_until == inf or not (fails or change.checked_at or (failure and failure.break_at)):
-                # It was muted, or ended without a check, so that its true end is not known.
+                # Stop measuring a failure that was muted, or that ended without a check to give the time.
                 failures.pop(alert_id, None)
             elif fails and change.checked_at:
                 failure = _continue_failure(failure, alert_id, at=at, lag=change.at - at)

@@ -148,7 +148,7 @@ def _is_for_others(request: PageRequest, situation: Situation) -> bool:
 def _is_muted_since(request: PageRequest, situation: Situation) -> bool:
     # The changes also have the mutes that began and ended while the sender was down.
     later = takewhile(lambda change: change.request != request, reversed(situation.changes))
-    # A check can bring back an old mark, when the last alert without it ends. That is no response.
+    # Count only people's actions: an old acknowledgement also reappears when the last unacknowledged alert ends.
     actions = (change for change in later if change.author and change.at > request.at)
     mutes = {(word, change.author) for change in actions for word in change.words}
     for kind in OPERATOR_MARKS:

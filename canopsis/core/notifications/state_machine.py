@@ -300,7 +300,7 @@ class _Transition:
         self._resume_returned_problem()
         _end_runs(notice, [run for run in notice.runs if self._has_expired(run)])
 
-        # The escalations for a single page go on whatever holds the others.
+        # Escalations that owe only one page continue even while the alarm's other escalations are held.
         single_runs = [run for run in notice.runs if SINGLE_PAGE in (run.owners or ())]
         notice.runs = [run for run in notice.runs if SINGLE_PAGE not in (run.owners or ())]
         if self._is_paged_through_cause():

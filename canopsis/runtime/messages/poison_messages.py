@@ -53,7 +53,7 @@ def groups(deliveries: Sequence[Delivery]) -> Iterator[list[Delivery]]:
 
 
 def halves(deliveries: Sequence[Delivery]) -> list[Sequence[Delivery]]:
-    """Split messages in two, or else the events of the only message. Return nothing for a single event."""
+    """Halve a batch of messages. A single message is halved by its events, and a single event gives an empty list."""
     if middle := len(deliveries) // 2:
         return [deliveries[:middle], deliveries[middle:]]
     events = _events_in(deliveries[0])

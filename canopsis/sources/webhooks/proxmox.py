@@ -46,7 +46,7 @@ def _map(payload: object, request: WebhookRequest) -> Iterator[Raw]:
     elif job:
         event |= {"state": OK, "alert_fingerprint": key}
     else:
-        # A success that names no job may be that of another job, so it ends nothing.
+        # Without a job id we cannot tell which failure this success would clear, so only log it.
         event |= {"event_type": "log", "level": severity}
     yield event
 

@@ -135,7 +135,7 @@ def test_a_launch_follows_no_redirect(site):
         assert (site.run_job().state, webhook.launches) == ("failed", [])
 
 
-def test_a_rundeck_job_that_runs_locally_gets_no_filter_and_only_texts(site):
+def test_a_local_rundeck_job_gets_no_node_filter_and_its_options_as_strings(site):
     with serving(Rundeck(status="succeeded")) as rundeck:
         rundeck.definition = "- sequence: {commands: [{exec: uptime}]}"
         site.add_remote_job(rundeck)

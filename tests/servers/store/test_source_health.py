@@ -88,7 +88,7 @@ def test_harmless_rejections_and_drops_open_no_alarm(site):
     assert [source["state"] for source in site.sources().values()] == ["warning", "warning"]
 
 
-def test_failures_of_a_slow_clock_page_the_team_that_would_have_got_them(site):
+def test_the_hosts_team_is_paged_when_failures_are_ignored_because_of_a_slow_clock(site):
     site.add_fallback()
     site.change("component:web", team="shop")
     site.save("notification-rule", "shop", pattern={"team": "shop", "state": 2}, to=["boss"])
@@ -100,7 +100,7 @@ def test_failures_of_a_slow_clock_page_the_team_that_would_have_got_them(site):
     assert site.db.notifications.distinct("rule") == ["shop"]
 
 
-def test_a_repeated_id_counts_only_while_no_alarm_shows_the_failure(site):
+def test_duplicate_failures_raise_a_source_alarm_only_if_their_entity_has_no_alarm(site):
     failure = site.event("web/disk", state=2, event_id="fixed", timestamp=site.now)
     for _ in range(4):
         site.post(failure)
