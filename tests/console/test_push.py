@@ -138,7 +138,7 @@ def test_a_long_emoji_output_fits_with_a_working_link(site, services, name):
     call(site, "PATCH", f"notification-rules/{name}", {"to": [f"push:{name}"], "body": "{{ output }}" * 9})
     site.send(check(name, 2, output='🔥"' * 1000))
     eventually(lambda: service.bodies)
-    assert int(service.headers[0]["Content-Length"]) > 2800
+    assert 2800 < int(service.headers[0]["Content-Length"]) <= 4096
     link = service.bodies[0]["notification"]["navigate"]
     response = site.web.call("POST", link.removeprefix(site.url.removesuffix("/console")), None)
     assert (response.status, b"some-operator" in response.data) == (200, True)
