@@ -12,6 +12,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
@@ -39,7 +40,6 @@ HOST = "127.0.0.1"
 PROCESS = os.environ.get("PYTEST_XDIST_WORKER", "gw0")
 """The name of this pytest-xdist worker."""
 
-_GIVEN: set[int] = set()
 _MIGRATED_SCHEMAS: set[object] = set()
 _HASH_OF_NO_DOCUMENTS = "d41d8cd98f00b204e9800998ecf8427e"
 
@@ -93,18 +93,30 @@ def locate(package: str, *patterns: str) -> Path:
     )
 
 
-def free_port() -> int:
-    """Return a free loopback port that has not been used in this run.
+def _reserve_ports() -> Iterator[int]:
+    """Yield ports below the ephemeral range, from blocks that no other test process on this host holds."""
+    block_size = 100
+    for first in range(10_000, 24_000, block_size):
+        with socket.socket(socket.AF_UNIX) as reservation:
+            try:
+                reservation.bind(f"\0canopsis-test-ports-{first}")
+            except OSError:
+                continue
+            reservation.detach()  # the kernel releases the name when this process exits
+        yield from range(first, first + block_size)
 
-    Each test process has its own range, below the ephemeral ports.
-    """
-    process = int(PROCESS.removeprefix("gw"))
-    for port in range(10_000 + 1000 * process, 11_000 + 1000 * process):
-        if port not in _GIVEN:
-            _GIVEN.add(port)
+
+_PORTS = _reserve_ports()
+_PORTS_LOCK = threading.Lock()
+
+
+def free_port() -> int:
+    """Return a free loopback port that neither this process nor another test process has used."""
+    with _PORTS_LOCK:
+        for port in _PORTS:
             with suppress(OSError), socket.create_server((HOST, port)):
                 return port
-    raise AssertionError("this process of the run has no port left")
+    raise AssertionError("the test processes on this host have used all their ports")
 
 
 def start_engine(prefix: Path, name: str) -> subprocess.Popen[bytes]:
