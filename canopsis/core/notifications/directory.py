@@ -53,6 +53,7 @@ class Audience:
     Attributes:
         destinations: The receivers and mailboxes, by name.
         personal: The names of the pagers, and of those found through a contact, a rota, a team or a mail address.
+        logs: The names of the destinations that only write to the log.
         names_people: Whether one of the addresses is of such a kind, even if it resolves to nobody now.
         people: The display names of the contacts that they belong to.
         missing: The reason for each address that resolves to nobody.
@@ -61,6 +62,7 @@ class Audience:
 
     destinations: dict[str, Destination] = field(default_factory=dict)
     personal: set[str] = field(default_factory=set)
+    logs: set[str] = field(default_factory=set)
     names_people: bool = False
     people: list[str] = field(default_factory=list)
     missing: list[Verdict] = field(default_factory=list)
@@ -68,8 +70,9 @@ class Audience:
 
     @property
     def counting(self) -> Collection[str]:
-        """The destinations whose deliveries count. A chat room does not stand in for a person."""
-        return self.personal if self.names_people else self.destinations.keys()
+        """The destinations that count. A chat room cannot replace a person, and the log counts only alone."""
+        names = self.personal if self.names_people else self.destinations.keys()
+        return (names - self.logs or names) if self.logs else names
 
 
 def is_ladder(name: str) -> bool:
@@ -106,6 +109,7 @@ class Directory:
         voice_receivers: The receivers that call, and so deliver nothing but pages.
         uses_ladders: Whether a contact with channels resolves to one destination, instead of to its ``to``.
         pagers: The receivers that count like people, because they reach a mailbox or a phone.
+        logs: The receivers that only write to the log.
     """
 
     receivers: Collection[str]
@@ -120,6 +124,7 @@ class Directory:
     voice_receivers: Collection[str] = ()
     uses_ladders: bool = False
     pagers: Collection[str] = ()
+    logs: Collection[str] = ()
     _shifts: dict[str, Shift] = field(default_factory=dict, init=False, repr=False, compare=False)
     _audiences: dict[tuple[tuple[str, ...], ...], tuple[float, Audience]] = field(
         default_factory=dict, init=False, repr=False, compare=False
@@ -150,7 +155,8 @@ class Directory:
             inactive=inactive,
             phone_receivers={name for name, each in receivers.items() if each.needs_phone},
             voice_receivers={name for name, each in receivers.items() if each.notifier == "twilio_voice"},
-            pagers={name for name, target in receivers.items() if target.notifier in receiver.PAGER_NOTIFIERS},
+            pagers={name for name, target in receivers.items() if target.is_pager},
+            logs={name for name, target in receivers.items() if target.notifier == "log"},
         )
 
     @cached_property
@@ -180,6 +186,7 @@ class Directory:
             self._audiences.clear()
 
         audience = self._resolve(addresses, owners, now)
+        audience.logs = audience.destinations.keys() & self.logs
         people = [text for text in addresses if text in self.pagers or _names_people(text, owners)]
         if people:
             of_people = audience if len(people) == len(addresses) else self._resolve(people, owners, now)

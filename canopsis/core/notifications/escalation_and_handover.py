@@ -226,8 +226,9 @@ class Escalator:
 
         # The receivers of a step count only until a later step names people.
         for audience in reversed(audiences):
+            if audience.names_people or not self.names_people:
+                self._counting.update(audience.counting)
             self.names_people = self.names_people or audience.names_people
-            self._counting.update(audience.personal if self.names_people else audience.destinations)
         return audiences
 
     def _notify_step(self, step: int) -> Audience:

@@ -32,6 +32,11 @@ class Receiver(ConfigObject, kw_only=True):
     per_minute: Annotated[
         int, Meta(description="At most this many messages in any minute; none is dropped.", ge=1, le=100_000)
     ] = DEFAULT_PER_MINUTE
+    pager: Annotated[bool, Meta(description="It wakes somebody, so a chat room cannot stand in for it.")] = False
+
+    @property
+    def is_pager(self) -> bool:
+        return self.pager or self.notifier in PAGER_NOTIFIERS
 
     @property
     def rate_limit(self) -> int:

@@ -31,7 +31,7 @@ UNCLASSIFIED = RuleTargets()
 
 
 def classify_rules(rules: Collection[NotificationRule], receivers: Iterable[Receiver]) -> RuleTargets:
-    pagers = {receiver.id for receiver in receivers if receiver.notifier in PAGER_NOTIFIERS}
+    pagers = {receiver.id for receiver in receivers if receiver.is_pager}
     return RuleTargets(
         feeds={rule.id for rule in rules if rule.is_feed},
         direct={rule.id for rule in rules if rule.notifier and not rule.is_feed},

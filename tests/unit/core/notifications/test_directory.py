@@ -39,3 +39,12 @@ def test_alarms_with_many_different_owners_do_not_grow_the_cache_without_limit()
     for number in range(MAX_CACHED_AUDIENCES):
         directory.audience(["room"], [f"owner:{number}"], 0)
     assert directory.audience(["room"], (), 0) is not first
+
+
+@pytest.mark.parametrize(
+    ("to", "counting"), [(["apprise", "slack"], {"apprise"}), (["slack", "log"], {"slack"}), (["log"], {"log"})]
+)
+def test_a_chat_does_not_count_beside_a_declared_pager_nor_the_log_beside_a_chat(to, counting):
+    receivers = {name: Receiver(id=name, notifier=name, pager=name == "apprise") for name in to}
+    directory = Directory.of({"receiver": receivers, "contact": {}, "rota": {}, "notification-settings": {}})
+    assert set(directory.audience(to, (), 0).counting) == counting
