@@ -152,6 +152,7 @@ def store_alerts(draft: Draft, alerts: list[Alert], *, reason: str = "") -> None
 
     The alarm has a mark only while all its alerts do. ``reason`` is the history's text for a mark that it loses.
     """
+    alerts = _carry_snoozes(draft, alerts)
     alarm, shown = draft.alarm, worst(alerts)
     lacking = [kind for kind in MUTING_MARKS if getattr(alarm, kind) and not _covers_all(alarm, kind, alerts)]
     if draft.now_has("silence") is None:
@@ -186,6 +187,33 @@ def record_ended_alerts(draft: Draft, alerts: Sequence[Alert]) -> None:
         for alert in firing_alerts(draft.alarm):
             if alert.id not in left:
                 draft.step(ALERT_END, speaker(draft.event), alert.state, alert.output)
+
+
+def _carry_snoozes(draft: Draft, alerts: list[Alert]) -> list[Alert]:
+    """Store the snoozes of the alerts that have recovered, and give them back to the alerts that have returned."""
+    alarm = draft.alarm
+    if not alarm.recovered_snoozes and not alarm.has_mark("snooze"):
+        return alerts
+    snoozes = dict(alarm.recovered_snoozes or ())
+    if "snooze" not in alarm.with_cause:
+        if alarm.snooze is not None and not alarm.state and alarm.snoozed_alerts == [""]:
+            # A plain check leaves its snooze on the alarm when it recovers.
+            seen = alarm.mark_states.get("snooze", 0)
+            snoozes[""] = AlertMark(kind="snooze", state=seen, **structs.asdict(alarm.snooze))
+        firing = {alert.id for alert in alerts}
+        recovered = (alert for alert in firing_alerts(alarm) if alert.id not in firing)
+        snoozes |= {alert.id: mark for alert in recovered if (mark := alert.find_mark("snooze"))}
+    snoozes = {alert_id: mark for alert_id, mark in snoozes.items() if draft.t < (mark.until or 0.0)}
+
+    updated = []
+    for alert in alerts:
+        snooze = snoozes.pop(alert.id, None)
+        if snooze is not None and (snooze.keep_if_worse or not _is_worse(alert, snooze)):
+            updated.append(alert.with_mark(snooze))
+        else:
+            updated.append(alert)
+    draft.set(recovered_snoozes=list(snoozes.items()) or None)
+    return updated
 
 
 def _covers_all(alarm: Alarm, kind: MutingMark, alerts: Sequence[Alert]) -> bool:

@@ -127,7 +127,8 @@ def _check(event: Check, alarm: Alarm, _rules: LifecycleRules, now: float) -> Ch
     last_event = alarm.last_event if at < alarm.last_event <= now else at
     if is_same(event, alarm) and not has_future_timestamps(alarm, now):
         return _seen(last_event, alarm)
-    update = _apply_to_alerts(event, alarm, at) if alarm.alerts or _reports_alert(event) else None
+    has_alerts = alarm.alerts or alarm.recovered_snoozes or _reports_alert(event)
+    update = _apply_to_alerts(event, alarm, at) if has_alerts else None
     shown = event if update is None else _with_text_of_worst(event, alarm, update.alerts)
     if update is not None and update.is_repeat and _shows_the_same(shown, alarm, now):
         seen = structs.replace(_seen(last_event, alarm).alarm, alerts=update.alerts)
