@@ -486,7 +486,25 @@ class _Transition:
             fallback_may_follow = run.unreached_since is not None and not run.unnotified
             if run.escalates and (run.step < last_step or fallback_may_follow):
                 return None
-        return holds.check_schedule(self._rule, self._now)
+        off_hours = holds.check_schedule(self._rule, self._now)
+        return None if off_hours is None or self._has_news_from_hours() else off_hours
+
+    def _has_news_from_hours(self) -> bool:
+        """Whether an alert or a worse state fell due within the rule's hours, and no page has followed."""
+        notice, rule = self._notice, self._rule
+        paged_at = max((recipient.page.at for recipient in notice.recipients if recipient.page), default=inf)
+        if not notice.runs or paged_at == inf:
+            return False
+        if self._alerts is None:
+            is_worse = all(
+                recipient.page.severity < notice.severity for recipient in notice.recipients if recipient.page
+            )
+            return is_worse and rule.act.reports_worse and rule.is_active(notice.worsened_at)
+        return any(
+            not tracked.is_reported and rule.is_active(max(tracked.changed_at, tracked.since + self._after))
+            for tracked in self._alerts.find_due()
+            if paged_at < tracked.news_at
+        )
 
     def _own_problem(self, muting: Muting = Muting.NONE) -> Problem:
         notice = self._notice

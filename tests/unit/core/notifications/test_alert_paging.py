@@ -414,3 +414,40 @@ def test_the_fallback_gets_a_summary_of_the_alerts_that_join():
         pages += site.pages()
     pages += site.pages(5 * MINUTE)
     assert [text for destination, text in pages if destination == "room"] == ["k0", "k1", "k19"]
+
+
+FIRST_TEN_MINUTES = {"start": "2030-01-07T09:00", "stop": "2030-01-07T09:10", "rrule": "FREQ=DAILY", "timezone": "UTC"}
+
+
+@pytest.mark.parametrize("keys", [("a", "b"), ("a", "a"), ("", "")], ids=["new alert", "worse alert", "worse check"])
+@pytest.mark.parametrize(("minute", "count"), [(8, 1), (12, 0)])
+def test_news_from_within_the_hours_is_paged_although_the_sender_was_down_as_they_ended(keys, minute, count):
+    site = Site(rule(pattern=ANY_STATE, **FIRST_TEN_MINUTES))
+    site.fire(keys[0], 1)
+    assert len(site.pages(minute * MINUTE)) == 1
+    site.fire(keys[1], 2)
+    site.desk.now += 20 * MINUTE
+    assert site.pages(HOUR) == [("pager", keys[1])] * count
+
+
+def test_a_summary_of_alerts_is_not_lost_to_the_end_of_the_hours():
+    site = paged_site(rule(**FIRST_TEN_MINUTES))
+    site.pages(4 * MINUTE)
+    site.fire("b")
+    assert site.pages(MINUTE) == [("pager", "b")]
+    site.fire("c")
+    assert site.pages(HOUR) == [("pager", "c")]
+
+
+@pytest.mark.parametrize("key", ["a", ""])
+def test_a_snooze_covers_the_return_of_its_alert_although_another_has_fired_meanwhile(key):
+    site = Site(rule())
+    site.fire(key)
+    site.pages()
+    site.act("snooze", duration=30 * MINUTE)
+    site.fire(key, 0)
+    site.fire("b")
+    assert site.pages(6 * MINUTE) == [("pager", "b")]
+    site.fire(key)
+    assert site.pages(20 * MINUTE) == []
+    assert len(site.pages(5 * MINUTE)) == 1
