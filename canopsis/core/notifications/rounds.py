@@ -455,7 +455,7 @@ class _Round:
         if notice.repair is None and not self._repairs:
             return
         rule = self._rules.get(notice.rule)
-        has_been_due = notice.was_due or notice.is_reported or notice.runs or notice.recipients
+        has_been_due = notice.was_due or notice.is_reported or notice.runs or notice.recipients or repaired.unnotified
         if rule is None or rule.act.mode is not Mode.PAGING or has_been_due or notice.is_recurring:
             notice.repair = None
         elif self._repairs is not None:
