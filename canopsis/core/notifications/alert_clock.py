@@ -204,8 +204,14 @@ class AlertClocks:
             tracked.joined_at = at
             self._note_news(tracked, at)
         is_worse = WEIGHTS[match.state] > WEIGHTS[tracked.worst_state] or 0 < tracked.urgency < match.urgency
-        if (is_worse and self._rule.act.reports_worse) or (tracked.mute is not None and match.mute is None):
+        if is_worse and self._rule.act.reports_worse:
             self._note_news(tracked, at)
+        elif tracked.mute is not None and match.mute is None:
+            changed_at = tracked.changed_at
+            self._note_news(tracked, at)
+            if tracked.mute.reason in ("snoozed", "maintenance") and match.state == tracked.state and not is_worse:
+                # The alert itself has not changed, so an acknowledgement of its group still covers it.
+                tracked.changed_at = changed_at
         if match.mute is not None and tracked.mute is None:
             tracked.muted_at = tracked.observed_at = at
             tracked.was_due = tracked.is_owed_page = False
