@@ -13,7 +13,7 @@ from msgspec import structs
 
 from canopsis.core.alarms.alarm import Alert
 from canopsis.core.alarms.alerts import Subject, firing_alerts, subjects_by_team
-from canopsis.core.notifications.alert_matching import match_alert
+from canopsis.core.notifications.alert_matching import MAX_TEXT, match_alert
 from canopsis.core.notifications.changes import AlarmChange, AlertMatch
 from canopsis.core.notifications.notice import RECOVERY_TIME, Notice, TrackedAlert
 from canopsis.core.notifications.rule import BY_HAND, ActiveRule
@@ -54,10 +54,18 @@ class AlertClocks:
         """Record a change. Return it with the state and the mute of those alerts that the rule matches."""
         if change.state is None or not (change.alerts or self._notice.alerts):
             return change
-        self._observe_all(change.alerts, at=change.at, is_complete=not change.state)
+        self._observe_all(change.alerts or self._find_plain_check(change), at=change.at, is_complete=not change.state)
         state, is_muted = self._summarise()
         matching = (self._notice.rule,) if state else ()
         return structs.replace(change, state=state, matching=matching, is_muted=change.is_muted or is_muted)
+
+    def _find_plain_check(self, change: AlarmChange) -> list[AlertMatch]:
+        """Return a match for a plain check that fails after the alerts have ended. Its changes list no alerts."""
+        have_ended = all((tracked.break_at or inf) <= change.at for tracked in self._notice.alerts)
+        if not change.state or not have_ended or change.is_muted or not change.matches(self._notice.rule):
+            return []
+        text = self._situation.alarm.output[:MAX_TEXT]
+        return [AlertMatch("", change.state, rules=(self._notice.rule,), since=change.at, text=text)]
 
     def apply_present(self) -> tuple[int, bool]:
         """Record the alarm as it is now. Return the worst state of its matching alerts, and whether all are muted."""
@@ -196,6 +204,8 @@ class AlertClocks:
                 tracked.break_at, tracked.observed_at = at - RECOVERY_TIME, at
             elif tracked.is_firing:
                 tracked.break_at = tracked.observed_at = at
+            if match.mute is not None and match.mute.reason == "maintenance" and tracked.mute is None:
+                tracked.mute, tracked.muted_at = match.mute, at
             return
 
         if tracked.break_at is not None:
