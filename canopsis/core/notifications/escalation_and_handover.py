@@ -165,7 +165,11 @@ class Escalator:
         for name, destination in audience.destinations.items():
             # A chat room that got the page beside a person must still learn that the person did not.
             was_bystander = name in self._responsible and name not in self._counting and is_first_use
-            if was_bystander or self._occasion_for(destination, step=0) is not None:
+            occasion = "fallback" if was_bystander else self._occasion_for(destination, step=0)
+            page = self._counting_page(name)
+            if occasion == "new_alerts" and page is not None and page.result is not DeliveryResult.FAILED:
+                self._page(destination, audience, occasion="new_alerts")
+            elif occasion is not None:
                 self._page(destination, audience, occasion="fallback")
         self.run.used_fallback = self.run.used_fallback or bool(audience.destinations)
         self._note_audience(addresses, audience)
@@ -285,11 +289,14 @@ class Escalator:
         return False
 
     def _reuse_page(self, name: str, step: int) -> Page | None:
-        """Adopt and return an earlier page about the cause, if it covers the followers that are newly due under it."""
+        """Adopt and return an earlier page, if it covers the followers or alerts that are newly due."""
         recipient = self.notice.find_recipient(name)
         page = None if recipient is None else recipient.page
         if recipient is None or page is None or page.is_past or page.result is DeliveryResult.FAILED:
             return None
+        if page.step == step == 0 and self._joins_next_summary(recipient, page):
+            recipient.is_current = True
+            return page
         if page.step != step or any(problem.alarm_id == self.notice.alarm_id for problem in self.problems):
             return None
         due_at = max(problem.due_at for problem in self.problems)
@@ -308,6 +315,15 @@ class Escalator:
             return None
         recipient.is_current = True
         return page
+
+    def _joins_next_summary(self, recipient: Recipient, page: Page) -> bool:
+        """Whether only new alerts have ended an acknowledgement, soon after a summary of other new alerts."""
+        if self._now >= recipient.alerts_named_at + ALERT_SUMMARY_INTERVAL or self._severity > page.severity:
+            return False
+        firing = [tracked for tracked in self.notice.alerts if tracked.is_firing]
+        new_ids = {tracked.id for tracked in firing if page.at < tracked.joined_at}
+        was_acknowledged = any(tracked.mute and tracked.mute.reason == "acknowledged" for tracked in firing)
+        return was_acknowledged and all(problem.alert_id in new_ids for problem in self.problems)
 
     def _joins_after_own_page(self, problem: Problem, cause_page: Page) -> bool:
         """Whether an alarm was paged by itself after ``cause_page``, and joins in time for that page to cover it."""
@@ -416,8 +432,12 @@ class Escalator:
 
     def _name_alerts(self, context: MessageContext, recipient: Recipient) -> MessageContext:
         page = recipient.page
-        has_joined = page is not None and self._has_alert_joined(page)
-        is_known_to_fallback = context.occasion == "fallback" and recipient.delivered is not None
+        has_keys = any(alert.fingerprint for alert in self._situation.alarm.alerts)
+        has_joined = has_keys and page is not None and self._has_alert_joined(page)
+        if has_joined and context.resumed_after == "acknowledged" and len(self._situation.alarm.alerts) > 1:
+            # The alert that ended the acknowledgement is the first to join, so further ones share a summary.
+            context = structs.replace(context, occasion="new_alerts")
+        is_known_to_fallback = context.occasion == "fallback" and recipient.is_current and recipient.delivered
         if context.occasion == "new_alerts" or (has_joined and (context.occasion == "worse" or is_known_to_fallback)):
             recipient.alerts_named_at = self._now
         alert_ids = {problem.alert_id for problem in self.problems}

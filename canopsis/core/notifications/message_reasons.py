@@ -157,6 +157,7 @@ def _explain_occasion(alert: Mapping[str, Any], happened: Sequence[str], context
             sentence = f"{title_of(alert)} was acknowledged, but that does not cover {alarms}."
         case "new_alerts":
             sentence = f"Since the last message, {counted(context.new_alerts or 1, 'alert')} fired or got worse."
+            sentence = f"{sentence} {_RESUMPTIONS.get(context.resumed_after, '')}".rstrip()
         case "left_group":
             cause = context.former_cause or "another alarm"
             sentence = f"This alarm is still active. It was grouped under {cause}, which no longer explains it."
