@@ -120,8 +120,8 @@ class Facts:
             if action.action not in ("ack", "snooze", "cancel") or not is_covered or action.key not in ("", check.key):
                 continue
             muted = between(action.at, self._end_of(action, check))
-            if action.action == "snooze" and (action.with_cause or not is_own):
-                # The snooze of a group does not go with a check that leaves it while failing.
+            if action.action != "cancel" and (action.with_cause or not is_own):
+                # The acknowledgement or snooze of a group does not go with a check that leaves it while failing.
                 left_at = (at for at in union(check.listed_under.values()).ends if check.state_at(at))
                 muted &= between(0, next_after(left_at, action.at))
             (alone if is_own and not action.with_cause else with_group).append(muted)
