@@ -14,7 +14,18 @@ from zoneinfo import ZoneInfo
 
 import msgspec
 
-from canopsis.cli.common import DONE, NOT_DONE, command, parser, print_line, read_text, show_json, table, write_export
+from canopsis.cli.common import (
+    DONE,
+    NOT_DONE,
+    command,
+    parser,
+    print_line,
+    print_progress,
+    read_text,
+    show_json,
+    table,
+    write_export,
+)
 from canopsis.cli.display_names import DisplayNames
 from canopsis.cli.maintenance import times
 from canopsis.cli.site_api import site_api
@@ -180,13 +191,21 @@ def _shifts(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
 def _override(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     start, stop = (datetime.fromtimestamp(each or 0, zone).isoformat() for each in _period(args, zone))
     body = {"contact": args.contact, "start": start, "stop": stop, "place": args.place}
-    return _show_overrides(api, args, _request(api, "POST", _path(args, "overrides"), body)["data"], zone=zone)
+    added = _request(api, "POST", _path(args, "overrides"), body)["data"]
+    _print_warnings(added)
+    return _show_overrides(api, args, added, zone=zone)
+
+
+def _print_warnings(items: Sequence[Found]) -> None:
+    for warning in dict.fromkeys(warning for item in items for warning in item.get("warnings", ())):
+        print_progress(f"warning: {warning}")
 
 
 def _add_absence(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
     start, stop = (datetime.fromtimestamp(each or 0, zone).isoformat() for each in _period(args, zone))
     body = {name: getattr(args, name) for name in ("contact", "replacement", "dry_run")}
     found = _request(api, "POST", f"{PREFIX}/absences", body | {"start": start, "stop": stop})["data"]
+    _print_warnings(found)
     nobody = f"{_NOBODY}: there is no second on call"
     rows = [
         (each["rota"], each["place"], times.format_period(each["start"], each["stop"], zone), each["name"] or nobody)
@@ -254,7 +273,7 @@ def _overrides(api: Api, args: argparse.Namespace, zone: ZoneInfo) -> int:
 def _show_overrides(api: Api, args: argparse.Namespace, found: Sequence[Found], *, zone: ZoneInfo) -> int:
     def row(each: Found) -> tuple[object, ...]:
         start, stop = (datetime.fromisoformat(each[name]).timestamp() for name in ("start", "stop"))
-        by = each.get("by", "") + " (imported)" * each.get("imported", False)
+        by = each.get("by", "") + " (imported)" * each.get("imported", False) + " (absence)" * ("absence" in each)
         return each["id"], each["contact"], each.get("place", 1), times.format_period(start, stop, zone), by
 
     header = ("ID", "CONTACT", "PLACE", "WHEN", "BY")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from datetime import UTC, datetime
 from hashlib import blake2b
 from typing import Annotated
@@ -29,15 +30,18 @@ from canopsis.api.on_call.team_scope import (
 )
 from canopsis.core.notifications.wording import format_time
 from canopsis.core.on_call import contact
-from canopsis.core.on_call.absences import Absence
+from canopsis.core.on_call.absences import Absence, CoveredShift, override_key
 from canopsis.core.on_call.covers import Cover, list_covers
-from canopsis.core.on_call.overrides import RETENTION
+from canopsis.core.on_call.overrides import RETENTION, id_of
 from canopsis.core.on_call.rota import Override
-from canopsis.core.rules.rule import Time, document_of
+from canopsis.core.rules.rule import Time, document_of, parse
+from canopsis.core.schedules.schedule import Period
 from canopsis.core.schedules.zones import zone_of
 from canopsis.errors import InputError, RequestError
 from canopsis.store.absences import ABSENCES
+from canopsis.store.rules import without_metadata
 
+_MAX_ATTEMPTS = 5
 _MAX_DAYS = 731
 _MAX_PER_CONTACT = 200
 
@@ -82,10 +86,20 @@ def add_absence(call: Call) -> Response:
             continue
         if new.replacement:
             demand_contact(call, rota.id, new.replacement, "replacement")
-        covers += list_covers(rota, new, attendance)
-        if gap := next((cover for cover in covers if cover.place == 1 and not cover.contact), None):
+        of_rota = list_covers(rota, new, attendance)
+        gap = next((cover for cover in of_rota if cover.place == 1 and not cover.contact), None)
+        if gap and not new.replacement:
             problem = f"the rota {rota.id} has nobody else from {format_time(gap.start, zone_of(rota.timezone))}"
             raise InputError("replacement", "", "a contact", problem=problem, advice="Choose who stands in")
+        if gap:
+            new = structs.replace(new, is_replacement_last_resort=True)
+            of_rota = list_covers(rota, new, attendance)
+        period = Period(new.start.timestamp(), new.stop.timestamp())
+        warnings = tuple(
+            f"{_describe(call, absence)} too, and then stands in only if nobody else is left."
+            for absence in _find_overlapping(call, new.replacement, rota.id, period)
+        )
+        covers += [structs.replace(cover, warnings=warnings) for cover in of_rota]
 
     names = names_of(call, (cover.contact for cover in covers))
     for cover in covers:
@@ -93,7 +107,8 @@ def add_absence(call: Call) -> Response:
     if not call.body.dry_run:
         if expired := [old.id for old in attendance.absences if old.stop.timestamp() < call.now - RETENTION]:
             call.ask(ABSENCES.delete_all, expired)
-        call.ask(ABSENCES.put, new, call.user, None)
+        shifts = tuple(cover.as_shift(call.user) for cover in covers if cover.contact)
+        call.ask(ABSENCES.put, structs.replace(new, shifts=shifts), call.user, None)
         call.changes.update(before=None, after=document_of(new) | {"covers": msgspec.to_builtins(covers)})
     return many(covers)
 
@@ -126,8 +141,7 @@ def remove_absence(call: Call) -> Response:
     if absence is None:
         detail = f"There is no absence {absence_id}, or it has ended. List the absences again."
         raise RequestError(404, detail, {"field": "absence_id", "value": absence_id})
-    own_rotas = find_own_rota_ids(call)
-    if own_rotas is not None and (absence.rotas is None or not own_rotas.issuperset(absence.rotas)):
+    if not _may_remove(call, absence):
         raise RequestError(403, "This absence also applies to the rotas of other teams. Ask an admin to remove it.")
 
     now, ended = datetime.fromtimestamp(int(call.now), UTC), None
@@ -155,12 +169,68 @@ def demand_no_stand_in(call: Call, contact_id: str) -> None:
             raise RequestError(409, f"{contact_id} stands in for {absence.contact}. {advice}")
 
 
-def demand_present(call: Call, rota_id: str, override: Override) -> None:
-    """Raise InputError if the contact of an override is away during it."""
-    for absence in _find_visible(call):
-        overlaps = absence.start < override.stop and override.start < absence.stop
-        if overlaps and absence.contact == override.contact and absence.applies_to(rota_id):
-            raise _away_error("contact", absence)
+def overrule(call: Call, rota_id: str, override: Override) -> tuple[str, ...]:
+    """Let a new override apply although its contact is away, and return a warning for each such absence."""
+    key = override_key(rota_id, override)
+    overlapping = _find_overlapping(
+        call, override.contact, rota_id, Period(override.start.timestamp(), override.stop.timestamp())
+    )
+    for absence in overlapping:
+        _update(call, absence.id, lambda old: structs.replace(old, overruled_by=tuple({*old.overruled_by, key})))
+    return tuple(f"{_describe(call, absence)}, but is on call during this override." for absence in overlapping)
+
+
+def list_overrides(call: Call, rota_id: str) -> list[tuple[str, Override]]:
+    """Return the running and coming shifts that absences gave away in a rota, each with the id of its absence."""
+    return [
+        (absence.id, shift.override)
+        for absence in _find_visible(call)
+        for shift in absence.shifts
+        if shift.rota == rota_id and _is_pending(shift, call.now)
+    ]
+
+
+def remove_override(call: Call, rota_id: str, override_id: str) -> bool:
+    """Give a shift back to the absent contact, and end the absence with its last one. Return whether there was one."""
+    now = datetime.fromtimestamp(int(call.now), UTC)
+
+    def give_back(absence: Absence) -> Absence:
+        shifts = tuple(
+            structs.replace(shift, removed_at=now)
+            if (shift.rota, id_of(shift.override)) == (rota_id, override_id)
+            else shift
+            for shift in absence.shifts
+        )
+        has_ended = _may_remove(call, absence) and not any(_is_pending(shift, call.now) for shift in shifts)
+        return structs.replace(absence, shifts=shifts, stop=now if has_ended else absence.stop)
+
+    absence_ids = [
+        absence_id for absence_id, override in list_overrides(call, rota_id) if id_of(override) == override_id
+    ]
+    for absence_id in absence_ids:
+        _update(call, absence_id, give_back)
+    return bool(absence_ids)
+
+
+def _is_pending(shift: CoveredShift, now: float) -> bool:
+    return shift.removed_at is None and shift.override.stop.timestamp() > now
+
+
+def _may_remove(call: Call, absence: Absence) -> bool:
+    own_rotas = find_own_rota_ids(call)
+    return own_rotas is None or (absence.rotas is not None and own_rotas.issuperset(absence.rotas))
+
+
+def _update(call: Call, absence_id: str, change: Callable[[Absence], Absence]) -> None:
+    for _ in range(_MAX_ATTEMPTS):
+        before = call.ask(ABSENCES.get, absence_id)
+        if before is None:
+            return
+        changed = change(parse(Absence, without_metadata(before)))
+        if after := call.ask(ABSENCES.put, changed, call.user, before["rev"]):
+            call.changes.update(before=before, after=after)
+            return
+    raise RequestError(409, "Other requests changed the absence at the same time. Try again.")
 
 
 def _check_replacement(call: Call, new: Absence) -> None:
@@ -168,16 +238,20 @@ def _check_replacement(call: Call, new: Absence) -> None:
     demand_stored(call, (contact.KIND.name, new.replacement), "replacement", new.replacement)
     if new.replacement == new.contact or new.replacement not in read_attendance(call).active_contacts:
         raise InputError("replacement", new.replacement, "another contact, whose user is enabled")
-    for absence in _find_visible(call):
-        lasts_throughout = absence.start <= new.start and new.stop <= absence.stop
-        if lasts_throughout and absence.contact == new.replacement:
-            raise _away_error("replacement", absence)
 
 
-def _away_error(field: str, absence: Absence) -> InputError:
+def _find_overlapping(call: Call, contact_id: str, rota_id: str, period: Period) -> list[Absence]:
+    own = (absence for absence in _find_visible(call) if absence.contact == contact_id and absence.applies_to(rota_id))
+    return [
+        absence
+        for absence in own
+        if absence.start.timestamp() < period.stop and period.start < absence.stop.timestamp()
+    ]
+
+
+def _describe(call: Call, absence: Absence) -> str:
     start, stop = (format_time(moment.timestamp(), None) for moment in (absence.start, absence.stop))
-    problem, advice = f"{{value}} is away from {start} to {stop}", "Choose somebody else, or remove the absence"
-    return InputError(field, absence.contact, "a contact who is not away", problem=problem, advice=advice)
+    return f"{names_of(call, [absence.contact]).get(absence.contact, absence.contact)} is away from {start} to {stop}"
 
 
 def _find_visible(call: Call) -> list[Absence]:

@@ -97,6 +97,8 @@ class ShownOverride(Override, kw_only=True, frozen=True):
     """An on-call override, with the id that is needed to remove it."""
 
     id: str
+    absence: Annotated[str, Meta(description="The id of the absence that gave this shift away, if any.")] = ""
+    warnings: Annotated[tuple[str, ...], Meta(description="Set on a new override if its contact is away.")] = ()
 
 
 @resource.get("/on-call", "Show who is on call in every rota.", query=DutyQuery, answer=Duty, bounded=True)
@@ -184,8 +186,10 @@ def list_shifts(call: Call) -> Response:
     f"{_PATH}/overrides", "List the overrides of a rota that have not ended.", answer=ShownOverride, **_OF_ROTA
 )
 def list_overrides(call: Call) -> Response:
-    found = overrides.not_ended(rota_of(ROTAS.thing.find(call)).overrides, call.now)
-    return many([_show_override(each) for each in sorted(found, key=lambda each: each.start)])
+    rota = rota_of(ROTAS.thing.find(call))
+    shown = [_show_override(override) for override in overrides.not_ended(rota.overrides, call.now)]
+    shown += [_show_override(override, absence=absence) for absence, override in absences.list_overrides(call, rota.id)]
+    return many(sorted(shown, key=lambda override: override.start))
 
 
 @resource.post(
@@ -212,9 +216,9 @@ def add_override(call: Call) -> Response:
     new.check()
     if stop.timestamp() <= call.now:
         raise InputError("stop", stop.isoformat(), "a time in the future", problem="{value} is in the past")
-    absences.demand_present(call, rota_id, new)
+    warnings = absences.overrule(call, rota_id, new)
     change_overrides(call, rota_id, lambda before: overrides.append_override(before, new))
-    return one(_show_override(new), status=201)
+    return one(_show_override(new, warnings=warnings), status=201)
 
 
 @resource.delete(
@@ -228,10 +232,13 @@ def add_override(call: Call) -> Response:
 )
 def remove_override(call: Call) -> Response:
     rota_id, name = call.path[ROTAS.thing.segment], call.path["override_id"]
+    is_of_absence = absences.remove_override(call, ROTAS.thing.find(call)["id"], name)
 
     def without(before: list[Override]) -> list[Override]:
         if to_remove := overrides.find_overrides(before, name, call.now):
             return overrides.remove_overrides(before, to_remove, call.now)
+        if is_of_absence:
+            return before
         detail = f"the rota {rota_id} has no override {name}, or it has ended; list its overrides again"
         raise RequestError(404, detail, {"field": "override_id", "value": name})
 
@@ -281,5 +288,7 @@ def _time(call: Call, given: float | None, field: str) -> float:
     return call.now if given is None else given
 
 
-def _show_override(override: Override) -> ShownOverride:
-    return ShownOverride(id=overrides.id_of(override), **msgspec.structs.asdict(override))
+def _show_override(override: Override, *, absence: str = "", warnings: tuple[str, ...] = ()) -> ShownOverride:
+    return ShownOverride(
+        id=overrides.id_of(override), absence=absence, warnings=warnings, **msgspec.structs.asdict(override)
+    )

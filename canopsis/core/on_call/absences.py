@@ -2,14 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from math import inf
 
-from msgspec import structs
+from msgspec import Struct, structs
 
-from canopsis.core.on_call.rota import Rota
+from canopsis.core.on_call.rota import Override, Rota
 from canopsis.core.rules.rule import ConfigKind, ConfigObject, Time
+
+
+class CoveredShift(Struct, frozen=True):
+    """A shift that an absence gave to somebody else. The API lists it among the overrides of its rota.
+
+    Attributes:
+        removed_at: When a user removed that override, which gives the shift back to the absent contact.
+    """
+
+    rota: str
+    override: Override
+    removed_at: Time | None = None
 
 
 class Absence(ConfigObject, kw_only=True):
@@ -20,6 +32,9 @@ class Absence(ConfigObject, kw_only=True):
         rotas: The rotas that it applies to, or None for all. A user with a scope cannot change other teams' rotas.
         by: The user who added it.
         added: When it was added. Where two absences of a contact name a replacement, the newer one decides.
+        shifts: Who took each shift when it was added, in order for each rota.
+        overruled_by: The ``override_key`` of each override that a user has since given to the absent contact.
+        is_replacement_last_resort: The replacement was chosen although they are away too and nobody else is left.
     """
 
     contact: str
@@ -29,12 +44,30 @@ class Absence(ConfigObject, kw_only=True):
     rotas: list[str] | None = None
     by: str = ""
     added: float = 0.0
+    shifts: tuple[CoveredShift, ...] = ()
+    overruled_by: tuple[str, ...] = ()
+    is_replacement_last_resort: bool = False
 
     def applies_to(self, rota_id: str) -> bool:
         return self.rotas is None or rota_id in self.rotas
 
     def includes(self, moment: float) -> bool:
         return self.start.timestamp() <= moment < self.stop.timestamp()
+
+    def split_for(self, rota_id: str) -> Iterator[Absence]:
+        """Yield the parts of the absence that lie around the shifts that its contact has taken back in a rota."""
+        start = self.start
+        for shift in self.shifts:
+            if shift.rota == rota_id and shift.removed_at is not None:
+                back_at = max(shift.override.start, shift.removed_at)
+                yield structs.replace(self, start=start, stop=min(back_at, self.stop))
+                start = shift.override.stop
+        yield structs.replace(self, start=start)
+
+
+def override_key(rota_id: str, override: Override) -> str:
+    """Identify one of a contact's overrides. Unlike its id, the key stays the same if the override is ended early."""
+    return f"{rota_id}/{override.place}/{override.start.timestamp():.0f}"
 
 
 KIND: ConfigKind[Absence] = ConfigKind("absence", Absence)
@@ -51,12 +84,20 @@ class RotaWithAbsences(Rota, kw_only=True):
         stand_ins = (absence.replacement for absence in self.absences if absence.stop.timestamp() > since)
         return dict.fromkeys(filter(None, stand_ins), "replacement") | super().contacts(since)
 
+    def overrules_absence(self, override: Override, now: float) -> bool:
+        """Return whether the contact of an override is away, and was given the override all the same."""
+        own = [absence for absence in self.absences if absence.contact == override.contact and absence.includes(now)]
+        return bool(own) and all(override_key(self.id, override) in absence.overruled_by for absence in own)
+
     def without_absent(self, order: Sequence[str], now: float) -> list[str]:
         """Return an on-call order in which each absent contact is replaced by their stand-in, or else left out."""
         stand_ins: dict[str, str] = {}
+        last_resort: list[str] = []
         for absence in self.absences:
             if absence.includes(now):
                 stand_ins[absence.contact] = absence.replacement or stand_ins.get(absence.contact, "")
+                if absence.is_replacement_last_resort and absence.contact in order:
+                    last_resort = [absence.replacement]
 
         present: list[str] = []
         for place, scheduled in enumerate(order):
@@ -69,7 +110,7 @@ class RotaWithAbsences(Rota, kw_only=True):
             is_eligible = keeps_own_place or contact in self.active_contacts
             if is_eligible and contact not in stand_ins and contact not in present:
                 present.append(contact)
-        return present
+        return present or last_resort
 
 
 @dataclass(frozen=True)
@@ -91,5 +132,5 @@ class Attendance:
         people = set(rota.contacts())
         while stand_ins := {absence.replacement for absence in applicable if absence.contact in people} - people:
             people |= stand_ins
-        own = [absence for absence in applicable if absence.contact in people]
+        own = [part for absence in applicable if absence.contact in people for part in absence.split_for(rota.id)]
         return RotaWithAbsences(**structs.asdict(rota), absences=own, active_contacts=self.active_contacts)

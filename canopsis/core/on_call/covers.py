@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import UTC, datetime
 from typing import Annotated
 
 import msgspec
 from msgspec import Meta
 
 from canopsis.core.on_call import shifts
-from canopsis.core.on_call.absences import Absence, Attendance
-from canopsis.core.on_call.rota import OnCallPosition, Rota
+from canopsis.core.on_call.absences import Absence, Attendance, CoveredShift
+from canopsis.core.on_call.rota import OnCallPosition, Override, Rota
 
 
 class Cover(msgspec.Struct):
@@ -22,6 +23,11 @@ class Cover(msgspec.Struct):
     stop: float
     contact: Annotated[str, Meta(description="Empty if the rota has nobody else for this place.")]
     name: str = ""
+    warnings: Annotated[tuple[str, ...], Meta(description="Set if the chosen stand-in is away too.")] = ()
+
+    def as_shift(self, by: str) -> CoveredShift:
+        start, stop = (datetime.fromtimestamp(int(moment), UTC) for moment in (self.start, self.stop))
+        return CoveredShift(self.rota, Override(contact=self.contact, start=start, stop=stop, place=self.place, by=by))
 
 
 def list_covers(rota: Rota, new: Absence, attendance: Attendance) -> list[Cover]:

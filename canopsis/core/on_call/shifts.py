@@ -55,24 +55,32 @@ def _pieces(rota: Rota, now: float, until: float) -> Iterator[Shift]:
         while now < stop:
             spend(_STEPS_PER_PIECE + 2 * len(rota.hours) + len(overrides))
             turn = _regular_shift(rota, now)
-            contacts = _apply_overrides(turn.contacts, overrides)
-            end = min(turn.stop, stop)
-            piece = Shift(now, end, contacts, turn.reason if contacts == turn.contacts else "override")
+            turn = msgspec.structs.replace(turn, stop=min(turn.stop, stop))
             if isinstance(rota, RotaWithAbsences):
-                piece = _apply_absences(rota, piece)
+                piece = _apply_absences(rota, turn, overrides)
+            else:
+                piece = _override_shift(turn, overrides)
             yield piece
             now = piece.stop
 
 
-def _apply_absences(rota: RotaWithAbsences, shift: Shift) -> Shift:
-    """Return a shift without those who are away at its start. It ends when the next absence begins or ends."""
+def _override_shift(shift: Shift, overrides: Sequence[Override]) -> Shift:
+    contacts = _apply_overrides(shift.contacts, overrides)
+    return shift if contacts == shift.contacts else Shift(shift.start, shift.stop, contacts, "override")
+
+
+def _apply_absences(rota: RotaWithAbsences, turn: Shift, overrides: Sequence[Override]) -> Shift:
+    """Return a turn with its overrides and without those who are away, until the next absence begins or ends."""
     spend(2 * len(rota.absences))
     edges = (moment.timestamp() for absence in rota.absences for moment in (absence.start, absence.stop))
-    stop = min((edge for edge in edges if shift.start < edge < shift.stop), default=shift.stop)
+    stop = min((edge for edge in edges if turn.start < edge < turn.stop), default=turn.stop)
+    newest = {override.place: override for override in overrides}.values()
+    overruling = [override for override in newest if rota.overrules_absence(override, turn.start)]
+    shift = _override_shift(turn, [override for override in newest if override not in overruling])
     contacts, reason = rota.without_absent(shift.contacts, shift.start), shift.reason
     if contacts[:1] != shift.contacts[:1]:
         reason = "override" if contacts else "gap"
-    return Shift(shift.start, stop, contacts, reason)
+    return _override_shift(Shift(shift.start, stop, contacts, reason), overruling)
 
 
 def _override_intervals(

@@ -68,7 +68,7 @@ export async function addOverride(rota, span, done) {
   const value = { contact: labels.has(me.value?.name ?? "") ? me.value?.name : undefined, ...times };
   const save = async (/** @type {Record<string, any>} */ given) => {
     const [added] = (await post(placeOf(OVERRIDES, rota), given)).data;
-    say({ text: t("{contact} stands in", added) });
+    say(added.warnings ? { text: t("{contact} is away, but stands in", added), details: added.warnings, bad: true } : { text: t("{contact} stands in", added) });
     done();
   };
   ask(`${t("Add an override")}: ${rota}`, { ...schema, properties: { ...schema.properties, contact } }, save, { value, button: t("Save") });

@@ -14,7 +14,7 @@ import { OVERRIDE, OVERRIDES, ROTA, addOverride, deleteRota, editRota, mayForAny
 
 /** @typedef {import("../maintenance/days.js").Day} Day */
 /** @typedef {{start: number, stop: number, names: string[], reason: string}} Shift */
-/** @typedef {{id: string, contact: string, start: string, stop: string, place?: number, by?: string, imported?: boolean}} Override */
+/** @typedef {{id: string, contact: string, start: string, stop: string, place?: number, by?: string, imported?: boolean, absence?: string}} Override */
 
 const WEEKS = 4;
 const MOST_SHIFTS = 10_000;
@@ -52,7 +52,7 @@ export function Rota({ id, turn, changed }) {
       <thead><tr>${weeks[0]?.map((each) => html`<th>${format({ weekday: "short" }).format(each.date)}</th>`)}</tr></thead>
       <tbody>${weeks.map((days) => html`<tr>${days.map((each) => html`<${OneDay} day=${each} shifts=${found.shifts} standIn=${standIn} />`)}</tr>`)}</tbody>
     </table>
-    <${Overrides} rota=${id} overrides=${found.overrides} changed=${changed} />
+    <${Overrides} rota=${id} overrides=${found.overrides.filter((override) => !override.absence)} changed=${changed} />
   </section>`;
 }
 

@@ -280,8 +280,39 @@ def test_somebody_who_is_away_is_not_chosen_to_stand_in(site):
         site.data("POST", "/absences", {"contact": person} | TONIGHT)
     absence = {"contact": "alice"} | TONIGHT
     assert "Choose who stands in" in refusal(site, "POST", "/absences", absence)
-    assert "is away from" in refusal(site, "POST", "/absences", absence | {"replacement": "bob"})
-    assert "is away from" in refusal(site, "POST", OVERRIDES, {"contact": "bob"} | TONIGHT)
+
+
+@pytest.mark.parametrize(("others", "stand_in"), [([], "bob"), (["some-operator"], "some-operator")])
+def test_a_chosen_stand_in_who_is_away_is_on_call_only_if_nobody_else_is_left(site, others, stand_in):
+    apply(site, [SITE[-1] | {"members": ["alice", "bob", *others]}])
+    site.data("POST", "/absences", {"contact": "bob"} | TONIGHT)
+    [cover] = site.data("POST", "/absences", {"contact": "alice", "replacement": "bob"} | TONIGHT)
+    assert cover["contact"] == first(site) == stand_in
+    assert "Bob is away from" in cover["warnings"][0]
+
+
+def test_an_override_puts_an_absent_person_on_call_with_a_warning(run, site):
+    run("away", "alice", "--for", "3d")
+    code, lines = run("override", "ops", "alice", "--from", "18:00", "--until", "09:00")
+    assert (code, lines[-1].startswith("warning: Alice is away from")) == (0, True)
+    assert (first(site), first(site, "2026-03-26T12:00:00Z")) == ("alice", "bob")
+    run("remove", "ops", lines[1].split()[0])
+    assert first(site) == "bob"
+
+    site.data("POST", OVERRIDES, {"contact": "alice", "place": 2} | TONIGHT)
+    assert site.data("GET", f"/rotas/ops/shifts?from={TONIGHT['start']}")[0]["contacts"] == ["bob", "alice"]
+
+
+def test_removing_the_overrides_of_an_absence_gives_the_shifts_back(site):
+    site.data("POST", "/absences", {"contact": "alice", "stop": "2026-04-12T00:00:00Z"})
+    running, coming = site.data("GET", OVERRIDES)
+    assert (coming["contact"], coming["start"], coming["by"]) == ("bob", "2026-04-06T07:00:00Z", "some-operator")
+    site.now += 3600
+    site.data("DELETE", f"{OVERRIDES}/{running['id']}")
+    assert [first(site, "2026-03-25T12:30:00Z"), first(site), first(site, coming["start"])] == ["bob", "alice", "bob"]
+    site.data("DELETE", f"{OVERRIDES}/{coming['id']}")
+    assert first(site, coming["start"]) == "alice"
+    assert site.data("GET", OVERRIDES) == site.data("GET", "/absences") == []
 
 
 def test_a_new_member_who_is_away_is_paged_only_after_coming_back(run, site):
@@ -358,8 +389,8 @@ def test_a_team_changes_only_its_own_rota_with_its_own_people(teams):
     [added] = teams.data("POST", "/rotas/foreign-rota/overrides", override)
     before = teams.data("GET", "/rotas/foreign-rota")
     teams.data("PATCH", "/rotas/ops", {"members": ["alice", "some-operator"]}, "lead")
-    teams.data("POST", OVERRIDES, override, "lead")
     assert {each["rota"] for each in teams.data("POST", "/absences", override, "lead")} == {"ops"}
+    teams.data("POST", OVERRIDES, override, "lead")
     denied = [
         ("PUT", "/rotas/foreign-rota", {}),
         ("PATCH", "/rotas/foreign-rota", {"every": "1d"}),
@@ -378,6 +409,15 @@ def test_a_team_changes_only_its_own_rota_with_its_own_people(teams):
     teams.call("PUT", "/rotas", {"data": [{"id": "foreign-rota"}]}, "lead")
     teams.call("POST", "/config/apply", {"items": [{"kind": "rota", "id": "foreign-rota"}]}, "lead")
     assert teams.data("GET", "/rotas/foreign-rota") == before
+
+
+def test_a_team_takes_back_only_the_shifts_of_its_own_rota(teams):
+    teams.data("POST", "/absences", {"contact": "alice"} | TONIGHT)
+    for rota, status in (("foreign-rota", 404), ("ops", 200)):
+        [override] = teams.data("GET", f"/rotas/{rota}/overrides")
+        assert teams.call("DELETE", f"/rotas/{rota}/overrides/{override['id']}", role="lead").status == status
+    duties = teams.data("GET", f"/on-call?at={TONIGHT['start']}")
+    assert [duty["rota"] for duty in duties if duty["first"]["id"] == "alice"] == ["ops"]
 
 
 def test_a_team_sees_and_removes_only_its_own_absences(teams):
