@@ -182,7 +182,7 @@ def _role(api: Api, args: argparse.Namespace) -> None:
 
 
 def _publish(api: Api, args: argparse.Namespace) -> None:
-    body = _encode_options(args, "page", "title", "phase", "message", "services")
+    body = _encode_options(args, "page", "title", "phase", "message", "services", keep_other_services=True)
     [update] = api.data("POST", f"{_find_path(api, args.incident)}/updates", body)
     print_line(f"Published on {args.page}: {update['title']} ({update['phase']}).")
 

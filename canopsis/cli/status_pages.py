@@ -114,6 +114,7 @@ def _link(api: Api, args: argparse.Namespace) -> int:
 def _publish(api: Api, args: argparse.Namespace) -> int:
     body = {name: getattr(args, name) for name in ("incident", "title", "message")}
     body |= {name: value for name in ("phase", "services") if (value := getattr(args, name))}
+    body["keep_other_services"] = True
     [found] = api.data("POST", f"{_path(args)}/updates", msgspec.json.encode(body))
     print_line(f"published; to continue it, use --incident {found['incident']}")
     return DONE

@@ -118,6 +118,10 @@ def test_commands_manage_subscribers_and_name_affected_services(canopsis):
     assert "ann@" not in run("subscribers")
     run("publish", "--title", "Search is slow", "--service", "wiki=degraded", "We know.")
     assert json.loads(run("updates", "--json"))[0]["services"] == [{"business_service": "wiki", "state": "degraded"}]
+    incident = json.loads(run("updates", "--json"))[0]["incident"]
+    run("publish", "--incident", incident, "--service", "shop=degraded", "The shop too.")
+    services = json.loads(run("updates", "--json"))[0]["services"]
+    assert [service["business_service"] for service in services] == ["wiki", "shop"]
 
 
 def test_subscribers_are_imported_by_command_and_after_a_preview(browser, site, canopsis, tmp_path):

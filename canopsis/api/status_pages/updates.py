@@ -24,8 +24,11 @@ class NewIncidentUpdate(msgspec.Struct, kw_only=True, forbid_unknown_fields=True
     message: Annotated[str, text("Plain text. Everybody who can read the page sees it.")]
     services: Annotated[
         Annotated[list[AffectedService], msgspec.Meta(max_length=MAX_SERVICES)] | None,
-        msgspec.Meta(description="The services whose state changes. The others keep theirs. An empty list clears all."),
+        msgspec.Meta(description="The affected services. If omitted: those of the previous update."),
     ] = None
+    keep_other_services: Annotated[
+        bool, msgspec.Meta(description="The services that `services` does not name keep their state.")
+    ] = False
 
 
 def publish_update(call: Call, page_id: str, sent: NewIncidentUpdate) -> IncidentUpdate:
@@ -44,7 +47,8 @@ def publish_update(call: Call, page_id: str, sent: NewIncidentUpdate) -> Inciden
             raise InputError.not_found("incident", sent.incident, allowed)
         title = title or earlier[0].title
         phase = sent.phase or earlier[0].phase
-        services = _merge_services(earlier[0], services)
+        if services is None or sent.keep_other_services:
+            services = _merge_services(earlier[0], services)
     for field, value in (("title", title), ("message", message)):
         if not value:
             raise InputError.missing(field, value, "a text for the readers of the page")
@@ -69,7 +73,7 @@ def _merge_services(previous: IncidentUpdate, named: list[AffectedService] | Non
     if named is None:
         return previous.services
     # Resolving ended the earlier states, so an incident that reopens for one service does not bring them back.
-    if not named or previous.phase == "resolved":
+    if previous.phase == "resolved":
         return named
     return list({service.business_service: service for service in (*previous.services, *named)}.values())
 

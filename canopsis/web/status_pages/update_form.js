@@ -37,22 +37,13 @@ export function updateSchema(page) {
   };
 }
 
-/** @param {Item[]} services @param {Item} wanted */
-const hasService = (services, wanted) => services.some((service) => service.business_service === wanted.business_service);
-
 /**
  * Opens the dialog that publishes an update on a page.
  * @param {Item} page @param {Item} value what the form starts with @param {(update: Item) => Promise<unknown>} send
  * @param {string} [heading]
  */
 export function askForUpdate(page, value, send, heading = value.title || t("New incident")) {
-  const publish = (/** @type {Item} */ { services = [], ...update }) => {
-    // The API keeps the state of a service that an update does not name, so a removed row is sent as operational.
-    const isContinued = Boolean(value.title);
-    const removed = (isContinued ? value.services : [])
-      .filter((/** @type {Item} */ service) => hasService(page.services, service) && !hasService(services, service))
-      .map((/** @type {Item} */ service) => ({ ...service, state: "operational" }));
-    return send({ phase: "investigating", ...update, services: [...services, ...removed] });
-  };
+  // A form omits an empty list, which the API would read as "the same services as before".
+  const publish = (/** @type {Item} */ update) => send({ phase: "investigating", services: [], ...update });
   ask(heading, updateSchema(page), publish, { value, button: t("Publish") });
 }

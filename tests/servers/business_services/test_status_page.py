@@ -278,11 +278,13 @@ def test_an_update_keeps_the_phase_and_the_states_that_it_does_not_name(shop):
     publish(shop, access="public", services=[{"business_service": name, "name": name} for name in ("shop", "web")])
     post({"shop": "outage", "web": "outage"}, title="Both fail", phase="identified")
     incident = shop.get("/status-pages/acme/updates")[0]["incident"]
-    assert post({"web": "operational"}, incident=incident) == ("identified", {"shop": "outage", "web": "operational"})
+    merge = {"incident": incident, "keep_other_services": True}
+    assert post({"web": "operational"}, **merge) == ("identified", {"shop": "outage", "web": "operational"})
     post(None, incident=incident, phase="resolved")
     assert post(None, incident=incident)[0] == "resolved"
     assert re.search(r"after 2\s?m", read(shop).text)
-    assert post({"web": "degraded"}, incident=incident, phase="monitoring") == ("monitoring", {"web": "degraded"})
+    assert post({"web": "degraded"}, **merge, phase="monitoring") == ("monitoring", {"web": "degraded"})
+    assert post({"shop": "degraded"}, incident=incident) == ("monitoring", {"shop": "degraded"})
     assert post({}, incident=incident) == ("monitoring", {})
 
 
