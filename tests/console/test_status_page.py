@@ -114,6 +114,10 @@ def test_commands_manage_subscribers_and_name_affected_services(canopsis):
 
     run("subscribe", "ann@example.org", "--service", "shop", "--language", "fr")
     assert re.search(r"ann@example.org +subscribed +shop", run("subscribers"))
+    for options, services in (([], ["shop"]), (["--all-services"], [])):
+        run("subscribe", "ann@example.org", *options)
+        [ann] = [row for row in json.loads(run("subscribers", "--json")) if row["address"] == "ann@example.org"]
+        assert (ann["services"], ann["language"]) == (services, "fr")
     run("unsubscribe", "ann@example.org")
     assert "ann@" not in run("subscribers")
     run("publish", "--title", "Search is slow", "--service", "wiki=degraded", "We know.")
