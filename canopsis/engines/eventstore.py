@@ -27,7 +27,7 @@ class EventStore(Engine):
         """
         effects = Effects(forward=list(batch.events))
         kept = [event for event in batch.events if type(event) in LOGGED_EVENTS]
-        inserts = event_log.inserts(_new_events(kept, batch.envelope.logged, ctx), batch.envelope.trail, ctx.now)
+        inserts = event_log.inserts(_new_events(kept, batch.envelope.logged_events, ctx), batch.envelope.trail, ctx.now)
         if inserts:
             effects.write[event_log.COLLECTION] = [*inserts]
         return effects
