@@ -163,6 +163,7 @@ class Process:
             "sources": self.counters.sources.documents(),
             "state": self._health.state,
             "waited": round(self._runner.waited(), 1),
+            "poll_age": round(time.monotonic() - self._runner.polled_at, 1),
             "backlog": round(self._runner.backlog.seconds, 1),
             "beats": {name: why for beats in self._beats for name, why in beats.failures().items()},
             "stuck_beats": [name for beats in self._beats for name in beats.stuck_engines()],

@@ -108,6 +108,8 @@ class Runner:
         self.partitions: frozenset[int] = frozenset()
         """The partitions that this instance currently consumes."""
         self.backlog = BacklogEstimate()
+        self.polled_at = time.monotonic()
+        """When the main loop last asked the broker for messages. An idle process does that too."""
         self._oldest = math.inf
 
     def run(self, lease: Lease) -> None:
@@ -387,6 +389,7 @@ class _Session:
                 self._lease.hurry()
             limit = max(1, runner.max_messages() - len(self._unacknowledged))
             wait = self._batcher.seconds_left() if self._unacknowledged else _IDLE_SECONDS
+            runner.polled_at = time.monotonic()
             deliveries = self._consumer.gather(limit, wait)
             self._restore()
             begun = time.monotonic()

@@ -129,7 +129,9 @@ class Inspector:
         is_frozen = not instance["alive"]
         stuck_beats = instance.get("stuck_beats", ())
         has_stuck_batch = min(instance.get("waited", 0.0), now - self._progress_at[instance["_id"]]) >= MAX_STALL
-        is_stuck = can_progress and (has_stuck_batch or bool(stuck_beats))
+        # The probe event reaches only one worker, and heartbeats come from a thread of their own.
+        has_stuck_loop = instance.get("poll_age", 0.0) >= MAX_STALL
+        is_stuck = can_progress and (has_stuck_batch or has_stuck_loop or bool(stuck_beats))
 
         if is_frozen:
             todo = f"if the host is gone for good: canopsis engine forget {host}"

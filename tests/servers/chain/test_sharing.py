@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import threading
 import time
 
 import pytest
@@ -18,6 +19,7 @@ from canopsis.runtime.partitions.assignment import Instance, Lease
 from canopsis.store import alarms
 from canopsis.store.coordination import leases
 from canopsis.store.mongo import write
+from canopsis.transport.consumer import Consumer
 from tests.servers.chain.feeding import check
 from tests.support.alarm_history import steps_of
 from tests.support.servers import eventually
@@ -203,3 +205,17 @@ def test_an_unpartitioned_process_has_one_active_instance_and_fails_over_to_the_
     feed.events([check(f"c{number % 50}", 0, event_id=f"m{number}") for number in range(1000)])
     site.await_count(2000, connector="test")
     assert other.is_running()
+
+
+def test_a_worker_reports_how_long_it_has_not_read_its_queues(site, monkeypatch):
+    def poll_age():
+        return max((worker.get("poll_age", 0) for worker in leases.instances(site.db, 30, "worker")), default=0)
+
+    released, gather = threading.Event(), Consumer.gather
+    monkeypatch.setattr(Consumer, "gather", lambda *arguments: released.wait() and gather(*arguments))
+    site.run_in_thread("worker")
+    try:
+        eventually(lambda: poll_age() > 3, 60)
+    finally:
+        released.set()
+    eventually(lambda: poll_age() < 3, 60)

@@ -94,6 +94,12 @@ def test_an_engine_is_stuck_if_its_batch_makes_no_progress_although_the_servers_
     assert inspect(*[status(engine(waited=600), unreachable="rabbitmq-server")] * 4).unresponsive == set()
 
 
+def test_a_worker_that_stops_reading_its_queues_is_stuck_although_another_works():
+    findings = inspect(*(status(engine(poll_age=40), engine("h2", events=count, poll_age=1)) for count in range(4)))
+    assert ([*findings.failures], findings.unresponsive) == (["host:h1"], {"engine-worker"})
+    assert inspect(status(engine(poll_age=40), unreachable="rabbitmq-server")).unresponsive == set()
+
+
 def test_a_stuck_sender_is_a_site_outage_unless_another_sender_is_running():
     assert SITE in inspect(status(engine(**STUCK_SENDER))).failures
     findings = inspect(status(engine(**STUCK_SENDER), engine("h2", **SENDER)))
