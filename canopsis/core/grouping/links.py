@@ -91,7 +91,9 @@ def failed_uplinks(node: AlarmNode, best: BestCause) -> list[AlarmNode]:
 
 def _candidates(node: AlarmNode, best: BestCause, *, host_is_reachable: bool) -> Iterator[tuple[AlarmNode, Link, str]]:
     host = best(host_key(node.component)) if node.wants else None
-    if host is not None:
+    would_be_muted = host is not None and host.in_maintenance and not node.in_maintenance
+    # A host that sends a trap is not down, so a window on only its ping must not mute the trap.
+    if host is not None and not (would_be_muted and node.is_from_device):
         yield host, "host", node.component
     if not host_is_reachable and (uplinks := failed_uplinks(node, best)):
         last = max(uplinks, key=lambda each: (each.began, each.id))

@@ -18,6 +18,9 @@ Rules = RuleSet[GroupingRule, CompiledGroupingRule]
 DOWN = (2, 3)
 """The states of a host alarm that mean that the host is down or unreachable."""
 
+DEVICE_CONNECTORS = ("snmp", "syslog", "mail")
+"""The connectors of the messages that a device sends about itself."""
+
 BASE_FIELDS = frozenset(
     {*NAMES, "state", "updated", "failed_at", "last_ok", "cancel", "maintenance", "tags", "parents", "needs", "placed"}
     | {"business_service"}
@@ -59,6 +62,7 @@ class AlarmNode(msgspec.Struct, frozen=True, gc=False):
         shares: The lookup keys by which it is grouped with similar alarms that begin at about the same time.
         failed_at: When its current or last failure began.
         last_ok: When its check last reported OK before that failure. 0 if unknown.
+        is_from_device: Its host has reported the problem itself, as in a trap.
         service: The business service whose state the alarm reports, if any.
         member_ids: The alarms of the hosts and services that this business service may follow.
     """
@@ -78,6 +82,7 @@ class AlarmNode(msgspec.Struct, frozen=True, gc=False):
     failed_at: float = 0.0
     last_ok: float = 0.0
     in_maintenance: bool = False
+    is_from_device: bool = False
     service: ServiceReport | None = None
     member_ids: tuple[str, ...] = ()
 
@@ -117,6 +122,7 @@ def node_of(alarm: Mapping[str, Any], rules: Rules) -> AlarmNode:
         failed_at=failed_at,
         last_ok=last_ok,
         in_maintenance=bool(alarm.get("maintenance")),
+        is_from_device=alarm.get("connector") in DEVICE_CONNECTORS,
         service=service,
     )
     if not is_active or TEST_TAG in alarm.get("tags", ()):

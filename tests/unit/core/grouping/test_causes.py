@@ -96,6 +96,18 @@ def test_alarms_behind_a_failed_switch_form_one_group_in_any_order(order):
     assert scenario.followers("web") is None
 
 
+@pytest.mark.parametrize("ping", ["ups", "ups/ping"])
+def test_a_trap_does_not_follow_a_ping_that_is_in_maintenance(ping):
+    scenario = Scenario({"id": "ping", "by": "host", "pattern": {"resource": "ping"}})
+    scenario.set_state(ping)
+    scenario.set_state("ups/http")
+    scenario.set_state("ups/fan", connector="snmp")
+    assert scenario.groups() == {ping: ["ups/fan", "ups/http"]}
+    scenario.set_state(ping, maintenance={"window": "blocked"})
+    scenario.set_state("ups/battery", connector="snmp")
+    assert scenario.groups() == {ping: ["ups/http"]}
+
+
 def test_a_new_alarm_updates_only_itself_and_its_root_cause():
     scenario = storm()
     scenario.set_state("other/disk")
