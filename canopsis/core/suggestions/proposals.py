@@ -16,7 +16,7 @@ from canopsis.core.rules.rule import parse
 from canopsis.core.rules.rule_set import RuleKind
 from canopsis.core.schedules.durations import text_of
 from canopsis.core.schedules.zones import zone_of
-from canopsis.core.suggestions.history import PastAlarm
+from canopsis.core.suggestions.history import PastAlarm, add_up_failures
 from canopsis.core.suggestions.recurrence import find_recurrence
 from canopsis.core.suggestions.replay import replay, replay_parent
 from canopsis.core.suggestions.sequences import AlarmSequence, Onset, find_sequences
@@ -90,9 +90,9 @@ def _rule_suggestion(
 
 def _delay(alarms: _Alarms) -> Suggestion | None:
     """Suggest the shortest notification delay within which most alarms of one check cleared by themselves."""
-    check = alarms[0]
+    check, failed_for = alarms[0], add_up_failures(alarms)
     for seconds in DELAYS:
-        healed = sum(each.heals_within(seconds) and not each.touched for each in alarms)
+        healed = sum(alarm.healed and failed_for[alarm] < seconds and not alarm.touched for alarm in alarms)
         if healed >= max(MIN_HEALED, MIN_SHARE_HEALED * len(alarms)):
             delay = text_of(seconds)
             return _rule_suggestion(

@@ -24,7 +24,7 @@ from canopsis.core.matching import pattern as patterns
 from canopsis.core.rules.rule import Rule, document_of
 from canopsis.core.rules.rule_set import RuleKind, RuleSet, build_rule_set
 from canopsis.core.schedules.zones import zone_of
-from canopsis.core.suggestions.history import PastAlarm
+from canopsis.core.suggestions.history import PastAlarm, add_up_failures
 
 KINDS: dict[str, RuleKind[Any, Any]] = {
     each.name: each for each in (delay_rule.KIND, grouping_rule.KIND, maintenance_window.KIND)
@@ -81,7 +81,7 @@ def replay(rule: Rule, alarms: Sequence[PastAlarm]) -> Replay:
         since = min((each.opened for each in noisy), default=None)
         window = rule if since is None else _begun_by(rule, since)
         return _summarise(_replay_windows(_rule_set(maintenance_window.KIND, window), noisy))
-    return _summarise(_replay_delays(_rule_set(delay_rule.KIND, rule), noisy))
+    return _summarise(_replay_delays(_rule_set(delay_rule.KIND, rule), alarms))
 
 
 def replay_parent(parent: str, hosts: Collection[str], alarms: Sequence[PastAlarm]) -> Replay:
@@ -96,9 +96,12 @@ def _rule_set(kind: RuleKind[Any, Any], rule: Rule) -> RuleSet[Any, Any]:
 
 
 def _replay_delays(rules: RuleSet[DelayRule, delay_rule.Delays], alarms: Sequence[PastAlarm]) -> Iterator[_Outcome]:
-    for alarm in alarms:
-        if delay := delay_rule.delays_of(rules, alarm.fields, alarm.opened).problem:
-            yield alarm, alarm.heals_within(delay)
+    delays = {
+        alarm: delay for alarm in alarms if (delay := delay_rule.delays_of(rules, alarm.fields, alarm.opened).problem)
+    }
+    for alarm, seconds in add_up_failures(delays).items():
+        if not alarm.was_quiet:
+            yield alarm, alarm.healed and seconds < delays[alarm]
 
 
 def _begun_by(window: MaintenanceWindow, since: float) -> MaintenanceWindow:

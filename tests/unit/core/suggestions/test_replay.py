@@ -24,6 +24,26 @@ def test_delay_replay_counts_silenced_delayed_and_handled_alarms():
     assert (found.silenced, found.pages_saved, found.silenced_but_handled, found.delayed) == (2, 4, 1, 2)
 
 
+def test_delay_replay_adds_up_failures_until_five_minutes_of_ok():
+    alarms = [
+        alarm(name, at(0) + run * (80 + pause), 80)
+        for name, pause in (("loop", 299), ("rare", 300))
+        for run in range(2)
+    ]
+    assert outcome("delay-rule", alarms, pattern={"state": 2}, problem_delay="2m") == (
+        ["loop", "rare", "rare"],
+        ["loop"],
+    )
+
+
+def test_delay_replay_does_not_count_the_breaks_within_an_alarm():
+    changes = [("stateinc", 2, 0), ("statedec", 0, 50), ("stateinc", 2, 100), ("statedec", 0, 150)]
+    steps = [{"type": kind, "value": state, "t": at(0) + second, "message": ""} for kind, state, second in changes]
+    alarms = [alarm("web", at(0), 150, steps=steps)]
+    assert outcome("delay-rule", alarms, pattern={"state": 2}, problem_delay=101) == (["web"], [])
+    assert outcome("delay-rule", alarms, pattern={"state": 2}, problem_delay=99) == ([], ["web"])
+
+
 def test_a_future_weekly_window_is_simulated_on_past_alarms_at_the_same_local_time():
     alarms = [alarm("in", at(6, 4.1), MINUTE), alarm("outlasts", at(6, 4.5)), alarm("monday", at(7, 4.1), MINUTE)]
     times = {"start": "2026-06-07T04:00", "stop": "2026-06-07T05:00", "timezone": "Europe/Paris"}
