@@ -119,13 +119,18 @@ def _find_node(settings: RundeckSettings, host: str) -> str:
         # A token that may not list the nodes can still run the job by the exact name.
         return host
     nodes = response.read(dict[str, dict[str, Any]], "Rundeck")
-    # A node's hostname may end with a port.
-    addresses = {name: str(node.get("hostname", "")).rsplit(":", 1)[0] for name, node in nodes.items()}
+    addresses = {name: _parse_address(str(node.get("hostname", ""))) for name, node in nodes.items()}
     name, problem = find_host(host, addresses)
     if problem:
         raise JobError(f"{problem} in Rundeck.")
     check_host_name(name)
     return name
+
+
+def _parse_address(hostname: str) -> str:
+    """Return a node's hostname without its user and port. An IPv6 address keeps its colons."""
+    address = hostname.rpartition("@")[2]
+    return address.partition(":")[0] if address.count(":") == 1 else address
 
 
 def _read_link(response: HttpResponse, *path: str) -> str:

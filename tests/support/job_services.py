@@ -21,6 +21,14 @@ class Webhook(JobService):
         return ScriptedResponse(200, "done")
 
 
+def list_inventory(query):
+    """Return AWX's inventory script. Variables and disabled hosts are included only on request."""
+    hosts = {"web": {"ansible_host": "192.0.2.7"}, "db": {}, "app.test": {}}
+    if query.get("all"):
+        hosts["app.disabled"] = {}
+    return {"all": {"hosts": list(hosts)}} | ({"_meta": {"hostvars": hosts}} if query.get("hostvars") else {})
+
+
 class Awx(JobService):
     """Like AWX, it launches a template even if it has to ignore the limit."""
 
@@ -47,7 +55,7 @@ class Awx(JobService):
             case "GET", "job_templates", "7", "survey_spec", "":
                 return ScriptedResponse(200, {"spec": self.survey})
             case "GET", "inventories", "3", "script", "":
-                return ScriptedResponse(200, {"_meta": {"hostvars": {"web": {"ansible_host": "192.0.2.7"}, "db": {}}}})
+                return ScriptedResponse(200, list_inventory(request.query))
             case "GET", "inventories", "3", ("hosts" | "groups") as kind, "":
                 names = ("web", "db") if kind == "hosts" else ("db",)
                 return ScriptedResponse(200, {"count": names.count(request.query["name"])})
@@ -70,6 +78,7 @@ class Rundeck(JobService):
     kind, success = "rundeck", "succeeded"
     definition = "- sequence: {commands: [{exec: uptime}]}\n  nodefilters: {filter: 'tags: shop'}\n"
     lists_nodes = True
+    hostname = "192.0.2.7:22"
     shows_job = True
     retries = False
 
@@ -91,7 +100,7 @@ class Rundeck(JobService):
                 return ScriptedResponse(200, {"id": len(self.launches), "permalink": f"{self.url}/execution"})
             case "GET", "project", "ops", "resources":
                 demand(self.lists_nodes, 403, "unauthorized")
-                return ScriptedResponse(200, {"web": {"hostname": "192.0.2.7:22"}, "web.1": {}})
+                return ScriptedResponse(200, {"web": {"hostname": self.hostname}, "web.1": {}})
             case "GET", "execution", "1" if self.retries:
                 return ScriptedResponse(200, {"status": "failed-with-retry", "retriedExecution": {"id": 2}})
             case "GET", "execution", _:

@@ -186,6 +186,21 @@ def test_a_remote_job_finds_its_host_by_address(site, kind, field, value):
     assert [launch[field] for launch in service.launches] == [value]
 
 
+def test_the_address_of_a_rundeck_node_may_have_a_user(site):
+    with serving(Rundeck(status="succeeded")) as rundeck:
+        rundeck.hostname = "deploy@192.0.2.7"
+        site.add_remote_job(rundeck)
+        site.run_job("192.0.2.7/disk")
+    assert [launch["filter"] for launch in rundeck.launches] == ["name: web"]
+
+
+def test_a_short_name_does_not_fall_to_another_host_while_one_is_disabled_in_awx(site):
+    with serving(Awx(status="successful")) as awx:
+        site.add_remote_job(awx)
+        step = site.run_job("app/disk")
+    assert (awx.launches, "app.disabled or app.test" in step.reason) == ([], True)
+
+
 def test_an_awx_survey_gets_its_types_and_defaults_without_a_prompt_for_variables(site):
     with serving(Awx(status="successful")) as awx:
         awx.asks_variables = False
