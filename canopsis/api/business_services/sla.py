@@ -36,11 +36,11 @@ from canopsis.core.business_services.history import (
 from canopsis.core.business_services.late_events import Proposal
 from canopsis.core.business_services.replay import replay, transitions_of
 from canopsis.core.entities.entity import business_service_entity
-from canopsis.core.maintenance.availability import intervals
+from canopsis.core.maintenance.availability import intervals, mark_gaps
 from canopsis.core.parameters import choice, integer, period, texts
 from canopsis.core.schedules.schedule import Period
 from canopsis.errors import InputError, RequestError, bounded
-from canopsis.store import entities
+from canopsis.store import entities, monitoring_gaps
 from canopsis.store.business_services import figures, history, proposals, states, sums
 
 MAX_OUTAGES = 1000
@@ -237,7 +237,7 @@ def _replay_alarms(call: Call, service: BusinessService, span: Period) -> list[T
     """
     graph = evaluate(call, definitions.with_descendants(call, [service])).graph
     deadline = monotonic() + REPLAY_SECONDS
-    timelines = {}
+    timelines, gaps = {}, call.ask(monitoring_gaps.find, span, call.now)
     for entity_id, entity in call.ask(entities.by_ids, list(graph.members)).items():
         known = history_of(call, entity, span, deadline - monotonic())
         timeline = apply_host_outages(call, entity_id, intervals(*known), deadline - monotonic())
@@ -246,6 +246,6 @@ def _replay_alarms(call: Call, service: BusinessService, span: Period) -> list[T
             problem = "the members have too much history to replay"
             advice = "Use recorded, or a shorter period"
             raise InputError("definition", "current", allowed, problem=problem, advice=advice)
-        timelines[entity_id] = transitions_of(timeline) if entity.get("connectors") else []
+        timelines[entity_id] = transitions_of(mark_gaps(timeline, gaps)) if entity.get("connectors") else []
         graph.set_status(entity_id, MISSING)
     return [transition for name, transition in replay(graph, timelines) if name == service.id]

@@ -13,11 +13,11 @@ from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import page_of
 from canopsis.api.maintenance.history import history_of, requested_range
 from canopsis.core.entities.scope import Scope, intersect_scopes
-from canopsis.core.maintenance.availability import intervals
+from canopsis.core.maintenance.availability import intervals, mark_gaps
 from canopsis.core.parameters import integer, moment, text
 from canopsis.core.schedules.schedule import Period
 from canopsis.errors import InputError, RequestError
-from canopsis.store import hosts
+from canopsis.store import hosts, monitoring_gaps
 from canopsis.store.hosts import Host, HostQuery
 from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Page
@@ -118,6 +118,7 @@ def _scope(call: Call) -> Scope | None:
 def _row(call: Call, entity: Document, alarm: Document, requested: Period) -> TimelineRow:
     state = alarm.get("state", 0 if entity.get("connectors") else None)
     found = [] if state is None else intervals(*history_of(call, entity, requested, _SECONDS_PER_CHECK))
+    found = mark_gaps(found, call.ask(monitoring_gaps.find, requested, call.now))
     return TimelineRow(
         entity_id=entity["_id"],
         service=entity["name"] if entity["type"] == "resource" else None,

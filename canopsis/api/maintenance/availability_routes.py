@@ -13,11 +13,11 @@ from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import one
 from canopsis.api.maintenance.history import history_of, known_since, requested_range
 from canopsis.api.maintenance.host_outages import apply_host_outages
-from canopsis.core.maintenance.availability import intervals, measure, totals
+from canopsis.core.maintenance.availability import intervals, mark_gaps, measure, totals
 from canopsis.core.parameters import moment, several, text
 from canopsis.core.status import STATES
 from canopsis.errors import InputError, RequestError
-from canopsis.store import entities
+from canopsis.store import entities, monitoring_gaps
 from canopsis.store.mongo.operations import Document
 
 resource = Resource("availability", service="availability")
@@ -78,7 +78,9 @@ def availability(call: Call) -> Response:
     entity, requested = _entity(call, query.entity_id), requested_range(query.since, query.until, call.now)
     history = history_of(call, entity, requested, TIME_LIMIT)
     span, timeline = history.span, apply_host_outages(call, entity["_id"], intervals(*history), TIME_LIMIT)
-    times, share = measure(timeline), totals(timeline, query.down or (1, 2, 3)).availability
+    down = query.down or (1, 2, 3)
+    timeline = mark_gaps(timeline, call.ask(monitoring_gaps.find, span, call.now), down)
+    times, share = measure(timeline), totals(timeline, down).availability
     apart = {"maintenance": times.maintenance, "no_data": times.no_data}
     return one(
         Availability(

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import pairwise
 from time import monotonic
 
@@ -11,7 +10,7 @@ from canopsis.api.http.call import Call
 from canopsis.core.business_services.evidence import CHECK_VALIDITY, HOST_DOWN, WORKING
 from canopsis.core.facts import host_of
 from canopsis.core.grouping import rule as grouping_rule
-from canopsis.core.maintenance.availability import Interval, intervals
+from canopsis.core.maintenance.availability import Interval, align, intervals
 from canopsis.core.schedules.schedule import Period
 from canopsis.core.status import WEIGHTS
 from canopsis.store.business_services import members
@@ -34,7 +33,7 @@ def apply_host_outages(call: Call, entity_id: str, timeline: list[Interval], sec
     for check_id in call.ask(members.checks_of_host, host_id, call.rules(grouping_rule.KIND)):
         alarms, complete_from = call.ask(histories.of_entity, check_id, *span, deadline - monotonic())
         combined = []
-        for own, host in _align(timeline, intervals(span, alarms, ())):
+        for own, host in align(timeline, intervals(span, alarms, ())):
             down = own._replace(
                 state=host.state, maintenance=own.maintenance or host.maintenance, excused=own.excused or host.excused
             )
@@ -49,17 +48,6 @@ def apply_host_outages(call: Call, entity_id: str, timeline: list[Interval], sec
                 combined.append(own)
         timeline = [interval for interval in combined if interval.start < interval.stop]
     return timeline
-
-
-def _align(service: Sequence[Interval], host: Sequence[Interval]) -> Iterator[tuple[Interval, Interval]]:
-    """Cut a service's intervals wherever the host's change, and yield each piece with the host's interval."""
-    starts = sorted({interval.start for interval in (*service, *host)})
-    for start, stop in pairwise([*starts, service[-1].stop]):
-        yield _interval_at(service, start)._replace(start=start, stop=stop), _interval_at(host, start)
-
-
-def _interval_at(timeline: Sequence[Interval], moment: float) -> Interval:
-    return timeline[bisect_right(timeline, moment, key=lambda interval: interval.start) - 1]
 
 
 def _split_by_checks(

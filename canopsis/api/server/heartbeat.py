@@ -7,17 +7,27 @@ from contextlib import suppress
 
 from pymongo.errors import OperationFailure
 
-from canopsis.api.backend.interfaces import Database
-from canopsis.errors import StoreError
+from canopsis.api.backend.interfaces import Backend
+from canopsis.api.backend.readiness import INPUT_QUEUE
+from canopsis.errors import StoreError, TransportError
+from canopsis.store import monitoring_gaps
 from canopsis.store.business_services import states
 
 INTERVAL = 5.0
 
 
-def send_heartbeats(database: Database) -> None:
+def send_heartbeats(backend: Backend) -> None:
     """Record a heartbeat at each interval, for as long as the process runs."""
     while True:
         # Requests report a failing database. This thread only has to survive it.
         with suppress(StoreError, OperationFailure):
-            database.ask(states.record_web_heartbeat)
+            record_heartbeat(backend)
         time.sleep(INTERVAL)  # noqa: TID251 - the pause between heartbeats
+
+
+def record_heartbeat(backend: Backend) -> None:
+    backend.database.ask(states.record_web_heartbeat)
+    # A site without business services sends no checkpoints, so only this shows when it was down.
+    with suppress(TransportError):
+        backend.broker.depth(INPUT_QUEUE)  # This fails unless the broker responds.
+        backend.database.ask(monitoring_gaps.record_intake)

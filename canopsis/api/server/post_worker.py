@@ -45,7 +45,7 @@ class PostWorker(Worker):
         self._fast_path = FastPath(site)
         self._queue = PostQueue(self._fast_path.admission, site.slots.most)
         if site.streams is None:
-            Thread(target=send_heartbeats, args=(site.backend.database,), name="heartbeat", daemon=True).start()
+            Thread(target=send_heartbeats, args=(site.backend,), name="heartbeat", daemon=True).start()
 
     def enqueue_req(self, conn: Connection) -> None:
         """Queue a small POST that has arrived completely; pass any other request to a thread."""

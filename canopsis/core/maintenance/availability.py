@@ -6,8 +6,10 @@ and its maintenance comes from the maintenance windows. While all its sources ar
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from math import inf
 from typing import NamedTuple
 
@@ -100,7 +102,7 @@ def intervals(
             state=current["state"],
             maintenance=bool(current["marked" if current["open"] else "windows"]),
             excused=bool(current["excused" if current["open"] else "excusing_windows"]),
-            no_data=bool(silences) and current["silent_sources"] == len(silences),
+            no_data=bool(silences) and current["silent_sources"] >= len(silences),
         )
         if found and found[-1][2:] == interval[2:]:
             found[-1] = found[-1]._replace(stop=until)
@@ -109,6 +111,28 @@ def intervals(
         current[variable] = current[variable] + value if variable in _COUNTERS else value
         before = until
     return found
+
+
+def align(timeline: Sequence[Interval], other: Sequence[Interval]) -> Iterator[tuple[Interval, Interval]]:
+    """Cut a timeline wherever another changes, and yield each piece with the other's interval."""
+    starts = sorted({interval.start for interval in (*timeline, *other)})
+    for start, stop in pairwise([*starts, timeline[-1].stop]):
+        yield _interval_at(timeline, start)._replace(start=start, stop=stop), _interval_at(other, start)
+
+
+def _interval_at(timeline: Sequence[Interval], moment: float) -> Interval:
+    return timeline[bisect_right(timeline, moment, key=lambda interval: interval.start) - 1]
+
+
+def mark_gaps(timeline: list[Interval], gaps: Sequence[Period], down: Collection[int] = (1, 2, 3)) -> list[Interval]:
+    """Return a timeline that has no data, instead of uptime, in the periods in which Canopsis was down."""
+    if not timeline or not gaps:
+        return timeline
+    coverage = intervals(Period(timeline[0].start, timeline[-1].stop), (), (), [gaps])
+    return [
+        own._replace(no_data=True) if site.no_data and own.state not in down else own
+        for own, site in align(timeline, coverage)
+    ]
 
 
 def measure(timeline: Iterable[Interval]) -> StateDurations:

@@ -21,7 +21,7 @@ from canopsis.engines.business_services.sla_upkeep import SlaUpkeep
 from canopsis.engines.business_services.tracker import MemberTracker
 from canopsis.runtime.contract import Context, Effects, Engine, to_the_chain
 from canopsis.runtime.failed_items import FailedItems
-from canopsis.store import change_feed, entities
+from canopsis.store import change_feed, entities, monitoring_gaps
 from canopsis.store.business_services import journal, proposals, states, sums
 from canopsis.store.business_services.states import Progress
 from canopsis.store.live_rules import LiveDeclared, LiveRules
@@ -100,16 +100,18 @@ class _Evaluation:
             proposed = self._reviser.run(self._recorder, ctx)
         # The checkpoints were read before the feed, so the feed had all changes that precede them.
         arrived = last.checkpoints if last is not None and tracker.alarms.is_up_to_date else None
+        gaps = []
         if (gap_start := chain.advance(arrived, now, ctx)) is not None and gap_start < second:
             self._journal.append(GAP, ON, gap_start)
             self._journal.append(GAP, OFF, second)
             self._recorder.record_gap(gap_start, second, ctx)
+            gaps.append(monitoring_gaps.upsert(gap_start, second))
         self._recorder.record_changes(changed, second, now)
 
         recorded, events = self._recorder.take()
         daily_sums, budget_events = self._upkeep.run(last.final_until, now, ctx) if last is not None else ([], [])
         writes = {journal.COLLECTION: journal.writes(*self._journal.take_batches(second))} | recorded
-        writes |= {sums.COLLECTION: daily_sums, proposals.COLLECTION: proposed}
+        writes |= {sums.COLLECTION: daily_sums, proposals.COLLECTION: proposed, monitoring_gaps.COLLECTION: gaps}
         writes.setdefault(entities.COLLECTION, []).extend(tracker.take_updates())
         effects = Effects(
             write={name: each for name, each in writes.items() if each},

@@ -100,6 +100,7 @@ def test_the_time_without_a_web_server_has_no_data(shop):
     shop.wait(5)
     shop.wait(5)
     assert (shop.seconds()["up"], shop.seconds()["no_data"]) == (up + 6, 44)
+    assert availability(shop)["no_data"] == 44
 
 
 def test_no_time_counts_as_up_while_the_worker_is_stopped(shop, monkeypatch):
@@ -108,11 +109,13 @@ def test_no_time_counts_as_up_while_the_worker_is_stopped(shop, monkeypatch):
     start_worker = stop_worker(shop, monkeypatch)
     shop.run_for(184)
     assert (shop.health()["no_data"], shop.seconds()["up"]) == ("not_evaluated", up + 1)
+    assert availability(shop)["no_data"] == 183
 
     send_late_outage(shop, stopped + 20, stopped + 80)
     start_worker()
     assert (shop.health()["state"], shop.seconds()["up"]) == (0, up + 1)
     assert outages(shop) == [(stopped + 20, stopped + 80)]
+    assert (availability(shop)["critical"], availability(shop)["no_data"]) == (60, shop.seconds()["no_data"])
 
 
 @pytest.mark.parametrize(("events", "backlog", "is_up"), [(1, 0, True), (0, 0, False), (1, 300, False)])
