@@ -62,6 +62,7 @@ class Rotation:
 
     Attributes:
         turn: The length of a turn in seconds.
+        months: The length of a turn in calendar months, which replaces ``turn`` unless it is 0.
         spans: The hours that it covers, each as seconds after Monday 00:00 and a length. Empty means all hours.
         level: During its hours, it replaces the rotations of lower levels.
     """
@@ -73,6 +74,7 @@ class Rotation:
     turn: int
     spans: list[tuple[int, int]]
     level: int = 0
+    months: int = 0
 
 
 @dataclass(kw_only=True)

@@ -19,7 +19,7 @@ from canopsis.formats.move_in.account import (
     SourceUser,
 )
 
-_TURN_SECONDS = {"hourly": 3600, "daily": DAY, "weekly": WEEK}
+_TURN_SECONDS = {"hourly": 3600, "daily": DAY, "weekly": WEEK, "monthly": 28 * DAY}
 _DAYS = ("MO", "TU", "WE", "TH", "FR", "SA", "SU")
 
 _DEFAULT_WAIT = 300
@@ -118,6 +118,7 @@ def _add_shift(schedule: SourceSchedule, shift: Document, *, default_zone: str, 
                 turn=turn,
                 spans=_read_spans(shift, start, turn),
                 level=shift.get("level") or 0,
+                months=(shift.get("interval") or 1) if shift["frequency"] == "monthly" else 0,
             )
             schedule.rotations.append(rotation)
 

@@ -19,6 +19,7 @@ from canopsis.core.on_call.shifts import between
 from canopsis.core.schedules.hours import WEEK
 from canopsis.errors import InputError
 from canopsis.formats.move_in.account import CHECKED_PERIOD, DAY, Rotation, SourceSchedule, SourceShift
+from canopsis.formats.move_in.patterns import infer_rotations
 
 _DAYS = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
 _PLACEHOLDER_ID = "imported"
@@ -68,12 +69,28 @@ def convert_schedule(
             )
             return rotas, [note]
 
-    copied = [_override(shift, contacts) for shift in shifts]
-    note = (
-        f"The schedule does not repeat here, because {reason}. Its shifts are copied as overrides, and "
-        f"NOBODY IS ON CALL AFTER {until:%Y-%m-%d}, except in later overrides. Add members before then."
-    )
-    return _copied_rotas(copied, schedule.timezone), [note]
+    copies = _copied_rotas([_override(shift, contacts) for shift in shifts], schedule.timezone)
+    rotas = [rota for copy in copies for rota in _continue_copy(copy, schedule, until)]
+    if any(rota.members for rota in rotas):
+        note = (
+            f"Its shifts until {until:%Y-%m-%d} are copied as overrides, because {reason}. "
+            "From their last week on, their weekly pattern repeats without an end. CHECK WHO IS ON CALL from then on."
+        )
+    else:
+        note = (
+            f"The schedule does not repeat here, because {reason}. Its shifts are copied as overrides, and "
+            f"NOBODY IS ON CALL AFTER {until:%Y-%m-%d}, except in later overrides. Add members before then."
+        )
+    return rotas, [note]
+
+
+def _continue_copy(copy: Rota, schedule: SourceSchedule, until: datetime) -> list[Rota]:
+    """Return rotas that have the copied shifts and then repeat their pattern, or the copy alone if there is none."""
+    with suppress(InputError):
+        inferred = replace(schedule, rotations=infer_rotations(copy, until), overrides=[])
+        if rotas := _repeating_rotas(inferred, {contact: contact for contact in copy.contacts()}, "all"):
+            return [msgspec.structs.replace(rotas[0], overrides=copy.overrides), *rotas[1:]]
+    return [copy]
 
 
 def _clip(shifts: Iterable[SourceShift], since: datetime, until: datetime) -> list[SourceShift]:
@@ -100,7 +117,7 @@ def _repeating_rotas(schedule: SourceSchedule, contacts: Mapping[str, str], coun
             members=members,
             start=rotation.start,
             timezone=rotation.timezone,
-            every=duration_text(rotation.turn),
+            every=f"{rotation.months}mo" if rotation.months else duration_text(rotation.turn),
             hours=_hours_of(spans),
             turns=turns if spans else None,
         )

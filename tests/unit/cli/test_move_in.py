@@ -233,6 +233,7 @@ def test_shift_based_schedule_is_copied_and_stays_in_its_policy(run):
     result = run("pagerduty", routes)
     assert result.steps("main")[0] == ("5s", ["rota:nights"])
     assert (result.first_on_call("2027-03-15T12:00"), result.first_on_call("2027-03-22T12:00")) == (["ann"], [])
+    assert result.first_on_call("2027-09-27T12:00") == ["ann"]
     assert "because it is shift-based" in result.notes
 
 
@@ -286,12 +287,36 @@ def test_an_irregular_schedule_is_copied_and_then_follows_its_rotations(run, lay
     assert {time: result.first_on_call(f"2027-{time}") for time in expected} == expected
 
 
-def test_a_schedule_that_no_rota_can_express_is_imported_as_fixed_shifts_with_a_warning(run):
-    result = run("pagerduty", pagerduty([layer(rotation_turn_length_seconds=1800)], weekly_shifts()))
+def test_a_schedule_that_no_rota_can_express_continues_the_pattern_of_its_shifts(run):
+    result = run("pagerduty", pagerduty([layer(rotation_turn_length_seconds=1800)], WITH_OVERRIDE))
     assert "a rota cannot express it" in result.notes
-    assert "NOBODY IS ON CALL AFTER 2027-06-01" in result.notes
-    expected = {"03-06T12:00": ["ann"], "03-29T09:00": ["bob"], "06-02T09:00": []}
+    assert "CHECK WHO IS ON CALL" in result.notes
+    assert result.items["team"]["network"].rota == "ops"
+    expected = {"03-09T12:00": ["cy"], "06-02T09:00": ["bob"], "11-01T08:59": ["bob"], "11-01T09:00": ["cy"]}
     assert {time: result.first_on_call(f"2027-{time}") for time in expected} == expected
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    "user_of",
+    [
+        pytest.param(lambda number, _night: USERS[number % 3], id="daily"),
+        pytest.param(lambda number, _night: USERS[number // 14 % 3], id="every two weeks"),
+        pytest.param(lambda number, night: "cy" if night else USERS[number // 7 % 2], id="days and nights"),
+        pytest.param(lambda number, night: "" if night or number % 7 > 4 else USERS[number // 7 % 3], id="office"),
+    ],
+)
+def test_a_list_of_shifts_is_continued_for_the_rest_of_the_year(run, user_of):
+    halves = [(user_of(number, night), number + night / 2) for number in range(365) for night in (0, 1)]
+    result = run("pagerduty", pagerduty([], [(user, day(at), day(at + 0.5)) for user, at in halves[:190] if user]))
+    for user, at in halves[4::3]:
+        assert set(result.first_on_call(day(at))) == {user} - {""}, day(at)
+
+
+def test_a_schedule_that_ends_is_not_continued(run):
+    result = run("pagerduty", pagerduty([layer(end=day(35))], weekly_shifts()[:5]))
+    assert "NOBODY IS ON CALL AFTER" in result.notes
+    assert (result.first_on_call("2027-03-29T09:00"), result.first_on_call("2027-06-02T09:00")) == (["bob"], [])
 
 
 def test_names_cannot_collide_or_break_out_of_a_comment(run):
@@ -442,6 +467,15 @@ def test_people_who_share_a_turn_are_all_notified(run):
     assert result.first_on_call("2027-04-01T12:00") == ["ann", "bob"]
     assert result.steps("main")[0] == ("5s", ["rota:ops", "rota:ops-2"])
     assert result.first_on_call("2028-04-01T12:00") == ["ann", "bob"]
+
+
+def test_a_monthly_grafana_rotation_repeats(run):
+    firsts = [MONDAY.replace(month=month).isoformat() for month in range(3, 8)]
+    routes = grafana([["cy"], ["ann"], ["bob"]], [(USERS[turn % 3], *firsts[turn : turn + 2]) for turn in range(4)])
+    routes["/api/v1/schedules/"][0]["results"][0]["shifts"] = ["R"]
+    routes["/api/v1/on_call_shifts/"][0]["results"][0] |= {"frequency": "monthly", "duration": 31 * 86_400}
+    result = run("grafana-oncall", routes)
+    assert (result.first_on_call("2027-11-01T08:59"), result.first_on_call("2027-11-01T09:00")) == (["bob"], ["cy"])
 
 
 def test_a_higher_grafana_layer_hides_a_lower_one(run):
