@@ -63,6 +63,14 @@ class KeyedAlerts:
         check = check | entity | self._source | {"alert_fingerprint": alert_id}
         self._change(alert_id, KeyedAlert(check, is_open=True), check)
 
+    def add_past(self, alert_id: str, check: Raw, *, start: float, stop: float) -> None:
+        """Report an alert that has already ended with its own times, unless it was seen firing. Call ``close`` next."""
+        known = self.get(alert_id)
+        # A stored time marks an earlier attempt at this, whose events may not have been published.
+        if known is None or known.check is None or "timestamp" in known.check:
+            check = check | self._source | {"alert_fingerprint": alert_id}
+            self._change(alert_id, KeyedAlert(check | {"timestamp": stop}, is_open=False), check | {"timestamp": start})
+
     def close(self, alert_id: str) -> None:
         """Close an alert with an OK event, even if it is already closed: the earlier event may have been lost."""
         found = self.get(alert_id)

@@ -74,12 +74,16 @@ def store_polled(call: Call, changes: Sequence[zabbix.PolledChange]) -> list[Raw
     for server in {each.server for each in changes}:
         alerts, own = KeyedAlerts(call, CONNECTOR, server), [each for each in changes if each.server == server]
         alerts.load(alerts.id_of(each.event.problem_id) for each in own)
+        ended_at = {change.event.problem_id: change.event.clock for change in own if not change.event.value}
         for change in own:
+            event = change.event
             if change.action:
                 fields = {"author": change.author, "output": change.comment, FROM_SOURCE: True}
                 alerts.act(alerts.id_of(change.event.problem_id), change.action, **fields)
+            elif event.value and 0 < event.clock <= (stop := ended_at.get(event.problem_id, 0)):
+                alerts.add_past(alerts.id_of(event.problem_id), zabbix.check_of(event), start=event.clock, stop=stop)
             else:
-                _apply(alerts, change.event)
+                _apply(alerts, event)
         events += alerts.store()[0]
     return events
 

@@ -36,10 +36,12 @@ class ZabbixState(msgspec.Struct):
     Attributes:
         problems: Maps each open problem's id to the id of its last acknowledge or unacknowledge action, or to 0.
         last_event: The highest id of a problem, open or not. It is None before the first poll.
+        severities: The last severity of each open problem.
     """
 
     problems: dict[str, int] = {}
     last_event: int | None = None
+    severities: dict[str, str] = {}
 
 
 def poll(api: ZabbixApi, before: ZabbixState) -> tuple[list[Message], ZabbixState]:
@@ -49,12 +51,17 @@ def poll(api: ZabbixApi, before: ZabbixState) -> tuple[list[Message], ZabbixStat
     """
     recent = _recent_problem_ids(api, before.last_event)
     problems = {each["eventid"]: each for each in api.call("problem.get", _OPEN_PROBLEMS)}
-    # A problem that began and ended between two polls needs a recovery too: a connector may have opened its alarm.
     recoveries = _recoveries(api, (before.problems.keys() | recent) - problems.keys())
-    opened = list(_problem_events(api, [each for key, each in problems.items() if key not in before.problems]))
+    missed = {} if before.last_event is None else _missed_problems(api, recoveries.keys() - before.problems.keys())
+    # The state of 1.1.0 has no severities.
+    last_severities = {key: problems[key]["severity"] for key in problems.keys() & before.problems} | before.severities
+    changed = [problem for key, problem in problems.items() if problem["severity"] != last_severities.get(key)]
+    opened = list(_problem_events(api, changed))
 
     known = {key: update for key, update in before.problems.items() if key not in recoveries}
-    known |= {each["eventid"]: 0 for each in opened}
+    known = {event["eventid"]: 0 for event in opened} | known
+    severities = {key: severity for key, severity in last_severities.items() if key in known}
+    severities |= {event["eventid"]: event["severity"] for event in opened}
     updates = {}
     for key, problem in problems.items():
         update = _last_acknowledgement_update(problem)
@@ -64,9 +71,10 @@ def poll(api: ZabbixApi, before: ZabbixState) -> tuple[list[Message], ZabbixStat
                 updates[key] = update
 
     # Recoveries come first, so that a later problem does not inherit the acknowledgement of an earlier one.
-    messages: list[Message] = [{"event": each} for each in (*recoveries.values(), *opened)]
+    ended = [event for key in sorted(recoveries, key=int) for event in (missed.get(key), recoveries[key]) if event]
+    messages: list[Message] = [{"event": event} for event in (*ended, *opened)]
     messages += _actions(api, updates)
-    return messages, ZabbixState(known, max(map(int, recent), default=before.last_event or 0))
+    return messages, ZabbixState(known, max(map(int, recent), default=before.last_event or 0), severities)
 
 
 def _recent_problem_ids(api: ZabbixApi, last_event: int | None) -> set[str]:
@@ -87,11 +95,22 @@ def _recoveries(api: ZabbixApi, problem_ids: Collection[str]) -> dict[str, Json]
     if not problem_ids:
         return {}
     found = api.call("event.get", {"output": ["eventid", "r_eventid"], "eventids": sorted(problem_ids)})
+    ids = {problem["eventid"]: problem["r_eventid"] for problem in found if int(problem["r_eventid"])}
+    events = (
+        api.call("event.get", {"output": ["eventid", "clock"], "eventids": sorted(set(ids.values()))}) if ids else ()
+    )
+    clocks = {event["eventid"]: event["clock"] for event in events}
     return {
-        each["eventid"]: {"eventid": each["r_eventid"], "value": 0, "p_eventid": each["eventid"]}
-        for each in found
-        if int(each["r_eventid"])
+        problem_id: {"eventid": recovery_id, "value": 0, "p_eventid": problem_id, "clock": clocks.get(recovery_id, 0)}
+        for problem_id, recovery_id in ids.items()
     }
+
+
+def _missed_problems(api: ZabbixApi, problem_ids: Collection[str]) -> dict[str, Json]:
+    """Return the events of problems that began and ended between two polls, by id."""
+    query = {"output": _OPEN_PROBLEMS["output"], "selectTags": ["tag", "value"], "eventids": sorted(problem_ids)}
+    problems = api.call("event.get", query) if problem_ids else ()
+    return {event["eventid"]: event for event in _problem_events(api, problems)}
 
 
 def _problem_events(api: ZabbixApi, problems: Collection[Json]) -> Iterator[Json]:

@@ -355,6 +355,20 @@ def test_polled_and_pushed_zabbix_problems_update_the_same_alarm(site):
     assert site.states() == {"db1/Log error": 0}
 
 
+def test_a_polled_zabbix_problem_that_has_already_ended_counts_once_with_its_own_times(site):
+    start, stop = int(site.now) - 1500, int(site.now) - 300
+    for _ in range(2):
+        polled(site, {"event": problem(1) | {"clock": start}}, {"event": recovery(1) | {"clock": stop}})
+    [alarm] = site.alarms("db1/Log error")
+    assert [step["t"] for step in alarm["steps"] if step["type"] in ("stateinc", "statedec")] == [start, stop]
+
+
+def test_a_higher_severity_makes_a_polled_zabbix_problem_critical(site):
+    for severity, state in ((2, 1), (5, 2)):
+        polled(site, {"event": problem(1) | {"severity": severity}})
+        assert site.states() == {"db1/Log error": state}
+
+
 @pytest.mark.parametrize("is_polled", [False, True])
 def test_an_imported_zabbix_service_selects_its_member_problems_by_their_tags(site, is_polled):
     tags = [{"tag": "service", "value": "shop"}, {"tag": "paging", "value": ""}]

@@ -223,8 +223,9 @@ def test_the_gateway_reads_zabbix_without_echoing_written_back_actions(site, mon
         for value in (0, 2, 0):
             zabbix.result(value)
         with gateway:
-            assert forward(5)["state"] == 0
-        assert [each["event"]["value"] for each in forwarded[3:]] == [0, 0]
+            assert forward(6)["state"] == 0
+        assert [each["event"]["value"] for each in forwarded[3:]] == [0, 1, 0]
+        assert 0 < int(forwarded[4]["event"]["clock"]) <= int(forwarded[5]["event"]["clock"])
 
 
 def test_alertmanager_silences_an_alert_until_it_recovers(site, tmp_path):

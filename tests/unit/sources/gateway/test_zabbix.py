@@ -28,7 +28,8 @@ class FakeZabbix:
         if method == "user.get":
             return [{"userid": "1", "username": "bob"}]
         if "eventids" in params:
-            return [each for each in self.problems if each["eventid"] in params["eventids"]]
+            events = [*self.problems, {"eventid": "90", "clock": "600"}]
+            return [event for event in events if event["eventid"] in params["eventids"]]
         return self.problems[int(params["eventid_from"]) - 1 :] if "eventid_from" in params else self.problems[-1:]
 
     def changes(self):
@@ -65,9 +66,18 @@ def test_each_change_is_sent_once(zabbix):
     assert (zabbix.changes(), zabbix.state.problems) == ([], {"2": 9})
 
 
-def test_problem_that_ended_between_two_polls_sends_only_its_recovery(zabbix):
+def test_problem_that_ended_between_two_polls_is_sent_with_its_times(zabbix):
     zabbix.add()["r_eventid"] = "90"
-    assert (zabbix.changes(), zabbix.changes()) == (["recovery 2"], [])
+    messages, zabbix.state = poll(zabbix, zabbix.state)
+    sent = [(describe(message), message["event"]["clock"]) for message in messages]
+    assert (sent, zabbix.changes()) == ([("problem 2 in Linux", "1"), ("recovery 2", "600")], [])
+
+
+def test_a_change_of_severity_sends_the_problem_again_without_its_old_acknowledgement(zabbix):
+    update(zabbix.problems[0], 2)
+    zabbix.changes()
+    zabbix.problems[0]["severity"] = "5"
+    assert (zabbix.changes(), zabbix.changes()) == (["problem 1 in Linux"], [])
 
 
 @pytest.mark.parametrize("hidden", [("problem.get",), ("problem.get", "event.get")])
