@@ -35,11 +35,13 @@ class MailboxState(msgspec.Struct):
     Attributes:
         uid_validity: IMAP's UIDVALIDITY, which changes when the server renumbers the mails. None before the first poll.
         refresh_tokens: The latest OAuth 2 refresh token, keyed by the hash of the configured token that it replaces.
+        last_arrival: When the newest known mail arrived, by the server's clock. None in a state of 1.1.0.
     """
 
     uid_validity: int | None = None
     last_uid: int = 0
     refresh_tokens: dict[str, str] = {}
+    last_arrival: float | None = None
 
 
 class _MailboxClient(imaplib.IMAP4_SSL):
@@ -67,6 +69,8 @@ def read(settings: ImapSettings, session: ReaderSession) -> None:
             for batch in chunks(uids, _MAILS_PER_BATCH):
                 messages = [message for uid in batch if (message := _fetch(client, uid, state, session))]
                 state.last_uid = batch[-1]
+                arrivals = _fetch_arrivals(client, f"{batch[0]}:{batch[-1]}")
+                state.last_arrival = max([state.last_arrival or 0.0, *arrivals.values()])
                 session.store("mail", messages, state)
             session.stop.wait(settings.interval)
 
@@ -111,12 +115,33 @@ def _new_uids(client: imaplib.IMAP4, settings: ImapSettings, state: MailboxState
     if status != "OK":
         raise ReaderError(f"the folder {settings.folder} cannot be opened; check folder")
     validity = int(client.response("UIDVALIDITY")[1][-1] or 0)
-    if validity != state.uid_validity:
-        if state.uid_validity is not None:
-            _LOG.warning("%s has renumbered %s; only mail from now on is read", settings.host, settings.folder)
-        state.uid_validity, state.last_uid = validity, max(_search(client, "*"), default=0)
+    if validity != state.uid_validity or state.last_arrival is None:
+        newest = max(_search(client, "*"), default=0)
+        if state.last_arrival is None:
+            state.last_uid = state.last_uid if validity == state.uid_validity else newest
+            state.last_arrival = (
+                max(_fetch_arrivals(client, str(newest)).values(), default=0.0) if newest else time.time()
+            )
+        else:
+            _LOG.warning("%s has renumbered %s; continuing by the time of arrival", settings.host, settings.folder)
+            arrivals = _fetch_arrivals(client, f"1:{newest}") if newest else {}
+            # Continue after the last old mail, because reading one again would reopen its alarm.
+            state.last_uid = max((uid for uid, arrived in arrivals.items() if arrived <= state.last_arrival), default=0)
+        state.uid_validity = validity
     # A range that ends in * always includes the last mail.
     return sorted(uid for uid in _search(client, f"{state.last_uid + 1}:*") if uid > state.last_uid)
+
+
+def _fetch_arrivals(client: imaplib.IMAP4, uids: str) -> dict[int, float]:
+    """Return the time at which each mail arrived, by UID."""
+    status, lines = client.uid("FETCH", uids, "(INTERNALDATE)")
+    if status != "OK":
+        raise ReaderError(f"the dates of the mails cannot be fetched: {lines}; check the mail server's log")
+    arrivals = {}
+    for line in filter(None, lines):
+        if (uid := re.search(rb"UID (\d+)", line)) and (arrived := imaplib.Internaldate2tuple(line)):
+            arrivals[int(uid[1])] = time.mktime(arrived)
+    return arrivals
 
 
 def _search(client: imaplib.IMAP4, uids: str) -> list[int]:

@@ -101,9 +101,9 @@ def gateway_of(mailbox, prefix, **keys):
     return Gateway(prefix, **{"imap:alerts": mailbox.keys | keys})
 
 
-def deliver(mailbox, subject, headers=""):
+def deliver(mailbox, subject, headers="", arrived=None):
     content = f"From: ups@example.org\r\nSubject: {subject}\r\n{headers}\r\nText\r\n"
-    assert mailbox.append(ENCODED_FOLDER, None, None, content.encode())[0] == "OK"
+    assert mailbox.append(ENCODED_FOLDER, None, arrived, content.encode())[0] == "OK"
 
 
 def mails(gateway):
@@ -138,18 +138,19 @@ def test_each_new_mail_is_read_once_and_stays_unseen(mailbox, tmp_path):
     assert b"MESSAGES 4 UNSEEN 4" in mailbox.status(ENCODED_FOLDER, "(MESSAGES UNSEEN)")[1][0]
 
 
-def test_a_renumbered_mailbox_resumes_after_its_latest_message(mailbox, tmp_path):
+def test_a_renumbered_mailbox_resumes_with_the_mail_that_arrived_meanwhile(mailbox, tmp_path):
     for subject in "abc":
-        deliver(mailbox, subject)
+        deliver(mailbox, subject, arrived=1_700_000_000)
     with gateway_of(mailbox, tmp_path, password=PASSWORD) as gateway:
         eventually(lambda: gateway.events("gateway"), 20)
     mailbox.delete(ENCODED_FOLDER)
     mailbox.create(ENCODED_FOLDER)
-    deliver(mailbox, "restored")
+    deliver(mailbox, "restored", arrived=1_700_000_000)
+    deliver(mailbox, "meanwhile")
     with gateway:
         eventually(lambda: len(gateway.events("gateway")) == 2, 20)
         deliver(mailbox, "new")
-        expect_subjects(gateway, "new")
+        expect_subjects(gateway, "meanwhile", "new")
     assert "has renumbered" in gateway.log()
 
 
