@@ -37,6 +37,10 @@ _FIRST_DAY_COLUMN = "(holiday|start)?date|datum|start|from|(datede)?début"
 _LAST_DAY_COLUMN = "end(date)?|to|(datede)?fin"
 _NAME_COLUMN = "(holiday|local)?name|holiday|title|subject|nom(jourf.ri.)?|libellé"
 _SPREADSHEET_DATES = ("%d %m %Y", "%m %d %Y", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%B %d %Y")
+_SERIAL_DATE = re.compile(r"([3-7][0-9]{4})(?:[.,]0+)?")
+"""A date from 1982 on, in a cell that is formatted as a number. It counts the days since ``_SERIAL_EPOCH``."""
+
+_SERIAL_EPOCH = date(1899, 12, 30)
 _FILE_HINT = "an iCalendar file, or CSV with a column named date"
 
 
@@ -117,6 +121,7 @@ def _read_table(content: str, year: int) -> Iterator[ImportedHoliday]:
 
 def _detect_date_formats(texts: list[str]) -> list[str]:
     """Return the formats that fit every date. One 25/12/2027 proves that the whole column has the day first."""
+    texts = [text for text in texts if not _SERIAL_DATE.fullmatch(text)]
     return [form for form in _SPREADSHEET_DATES if all(_parse_in_format(text, form) for text in set(texts))]
 
 
@@ -128,6 +133,8 @@ def _parse_in_format(text: str, form: str) -> date | None:
 
 
 def _parse_day(text: str, formats: list[str], field: str) -> date:
+    if serial := _SERIAL_DATE.fullmatch(text):
+        return _SERIAL_EPOCH + timedelta(days=int(serial[1]))
     readings = {day for form in formats if (day := _parse_in_format(text, form))}
     if len(readings) == 1:
         return readings.pop()

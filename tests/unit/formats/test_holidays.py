@@ -73,3 +73,8 @@ def test_an_unusable_file_is_rejected_with_the_cause(content, message):
 @pytest.mark.parametrize("dates", ["01.05.2027\n25.12.2027", "5/1/2027\n12/25/2027", "1 May 2027\n25 Dec 2027"])
 def test_the_year_may_come_last_if_the_column_has_only_one_reading(dates):
     assert days_off(f"date\n{dates}") == ["2027-05-01", "2027-12-25"]
+
+
+@pytest.mark.parametrize("dates", ["46508\n46746.00", "46508\n25/12/2027"])
+def test_a_date_may_be_a_serial_number_of_excel(dates):
+    assert days_off(f"date\n{dates}") == ["2027-05-01", "2027-12-25"]
