@@ -154,11 +154,25 @@ def remove_absence(call: Call) -> Response:
     return one(Deleted(absence.id))
 
 
+def find_stand_in_rotas(call: Call, contact_id: str) -> list[str]:
+    """Return the ids of the rotas in which an absence gave a contact a shift that has not ended."""
+    shifts = (shift for absence in _find_visible(call) for shift in absence.shifts if _is_pending(shift, call.now))
+    return sorted({shift.rota for shift in shifts if shift.override.contact == contact_id})
+
+
 def replace_stand_in(call: Call, old: str, new: str) -> None:
-    """Let the contact ``new`` stand in wherever ``old`` was chosen to. Raises StoreError."""
+    """Let the contact ``new`` stand in wherever ``old`` does. Raises StoreError."""
     for absence in _find_visible(call):
-        if absence.replacement == old:
-            call.ask(ABSENCES.put, structs.replace(absence, replacement=new), call.user, None)
+        shifts = tuple(
+            structs.replace(shift, override=structs.replace(shift.override, contact=new))
+            if shift.override.contact == old
+            else shift
+            for shift in absence.shifts
+        )
+        replacement = new if absence.replacement == old else absence.replacement
+        changed = structs.replace(absence, replacement=replacement, shifts=shifts)
+        if changed != absence:
+            call.ask(ABSENCES.put, changed, call.user, None)
 
 
 def demand_no_stand_in(call: Call, contact_id: str) -> None:

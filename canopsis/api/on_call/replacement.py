@@ -10,7 +10,7 @@ from msgspec import Meta
 from canopsis.api.config_as_code.sections import sections
 from canopsis.api.http.call import Call
 from canopsis.api.notifications.references import demand_stored, find_referrers
-from canopsis.api.on_call.absences import replace_stand_in
+from canopsis.api.on_call.absences import find_stand_in_rotas, replace_stand_in
 from canopsis.api.rules.crud import parse_storable_rule
 from canopsis.core.on_call.contact import KIND
 from canopsis.core.on_call.inactive import Dependent
@@ -27,7 +27,8 @@ class ContactReplacement(msgspec.Struct, forbid_unknown_fields=True):
 
 
 def list_references(call: Call, contact_id: str) -> list[Dependent]:
-    return [Dependent(*each) for each in find_referrers(call, KIND.name, contact_id)]
+    rotas = [("rota", rota_id) for rota_id in find_stand_in_rotas(call, contact_id)]
+    return [Dependent(*item) for item in dict.fromkeys([*find_referrers(call, KIND.name, contact_id), *rotas])]
 
 
 def replace_everywhere(call: Call, old: str, new: str) -> list[Dependent]:

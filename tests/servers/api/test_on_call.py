@@ -340,8 +340,9 @@ def test_a_stand_in_sees_the_shift_and_passes_it_to_their_successor(site):
     site.data("POST", "/absences", {"contact": "alice", "replacement": "some-operator"} | TONIGHT)
     assert [shift["start"] for shift in site.data("GET", "/me/shifts")] == [at(TONIGHT["start"])]
     assert "stands in for alice" in refusal(site, "DELETE", "/contacts/some-operator")
+    assert site.data("GET", "/contacts/some-operator/references", role="admin") == [{"kind": "rota", "id": "ops"}]
     site.data("PUT", "/contacts/some-operator/references", {"replacement": "bob"}, "admin")
-    assert first(site) == "bob"
+    assert first(site) == site.data("GET", OVERRIDES)[0]["contact"] == "bob"
 
 
 @pytest.fixture
