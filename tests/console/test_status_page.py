@@ -114,10 +114,18 @@ def test_commands_manage_subscribers_and_name_affected_services(canopsis):
 
     run("subscribe", "ann@example.org", "--service", "shop", "--language", "fr")
     assert re.search(r"ann@example.org +subscribed +shop", run("subscribers"))
+    for options, services in (([], ["shop"]), (["--all-services"], [])):
+        run("subscribe", "ann@example.org", *options)
+        [ann] = [row for row in json.loads(run("subscribers", "--json")) if row["address"] == "ann@example.org"]
+        assert (ann["services"], ann["language"]) == (services, "fr")
     run("unsubscribe", "ann@example.org")
     assert "ann@" not in run("subscribers")
     run("publish", "--title", "Search is slow", "--service", "wiki=degraded", "We know.")
     assert json.loads(run("updates", "--json"))[0]["services"] == [{"business_service": "wiki", "state": "degraded"}]
+    incident = json.loads(run("updates", "--json"))[0]["incident"]
+    run("publish", "--incident", incident, "--service", "shop=degraded", "The shop too.")
+    services = json.loads(run("updates", "--json"))[0]["services"]
+    assert [service["business_service"] for service in services] == ["wiki", "shop"]
 
 
 def test_subscribers_are_imported_by_command_and_after_a_preview(browser, site, canopsis, tmp_path):
