@@ -13,6 +13,8 @@ from canopsis.core.events.event import Action
 JOIN, LEAVE = "join", "leave"
 """The types of the history steps for joining and leaving a group."""
 
+SOURCE = {"connector": "canopsis", "connector_name": "grouping"}
+
 
 class Regroup(Action, tag="regroup"):
     """Internal event of the alarm engine that updates an alarm's group. ``extra`` holds a ``GroupMembership``."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from hashlib import blake2b
 from operator import attrgetter
 from typing import Any
 
@@ -11,7 +12,8 @@ from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alerts import firing_alerts
 from canopsis.core.alarms.change import TRANSITION_STEP_TYPES, Change
 from canopsis.core.alarms.fields import ALARM_PATHS
-from canopsis.core.events.event import Event, event_type, routing_key
+from canopsis.core.event_types.regroup import SOURCE
+from canopsis.core.events.event import Event, event_type, routing_key, truncate_routing_key
 from canopsis.core.lifecycle import kind_of
 
 _OMITTED = {"id", "rev", "last_event", "events_count", "initial_output", "steps", "older", "wake_at", "written_by"}
@@ -30,6 +32,8 @@ _OMITTED |= {
 _OMITTED |= {"mark_states", "ack_until_ok", "paged_at", "alert_labels", "failed_at", "last_ok", "snoozed_alerts"}
 _PUBLISHED_FIELDS = tuple(name for name in Alarm.__struct_fields__ if name not in _OMITTED)
 _FIELD_BY_STEP_TYPE = {kind: name for (name, _), kind in TRANSITION_STEP_TYPES.items()}
+
+_REGROUP_KEY = "{connector}.{connector_name}.regroup".format_map(SOURCE)
 
 _published_values = attrgetter(*_PUBLISHED_FIELDS)
 
@@ -61,6 +65,20 @@ def alert_body(change: Change, event: Event) -> dict[str, Any]:
     if change.kind == "repeat":
         body |= _values_set_by_steps(change)
     return body
+
+
+def regroup_alert(opened: dict[str, Any]) -> tuple[str, dict[str, Any]]:
+    """Return the routing key and body of the ``regroup`` message for an alarm that opened as a follower.
+
+    ``opened`` is the alarm's first message, which ends with the step ``join``.
+    """
+    # Subscribers deduplicate by this id, so it differs from that of the check, and is the same after a redelivery.
+    event_id = blake2b(f"regroup {opened['alarm_id']}".encode(), digest_size=16).hexdigest()
+    steps = [opened["steps"][-1] | {"e": event_id}]
+    body = opened | {"kind": "changed", "event_id": event_id, "event_type": "regroup", "steps": steps}
+    body.pop("changed_alerts", None)
+    key = f"{_REGROUP_KEY}.{body['source_type']}.{body['component']}"
+    return truncate_routing_key(key if body["resource"] is None else f"{key}.{body['resource']}"), body
 
 
 def _values_set_by_steps(change: Change) -> dict[str, Any]:

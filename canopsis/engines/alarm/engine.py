@@ -21,10 +21,11 @@ from canopsis.core.entities.entity import partition_of
 from canopsis.core.event_types.ack import Ack
 from canopsis.core.event_types.check import Check
 from canopsis.core.event_types.noevents import NoEvents
+from canopsis.core.event_types.regroup import JOIN
 from canopsis.core.event_types.wake import Wake
 from canopsis.core.events.event import Action, Event
 from canopsis.core.lifecycle import ACTING, UNPUBLISHED_FIELDS, apply, can_skip_lifecycle, outcome_of
-from canopsis.core.lifecycle.alert import alert_body, alert_routing_key
+from canopsis.core.lifecycle.alert import alert_body, alert_routing_key, regroup_alert
 from canopsis.core.lifecycle.circumstances import EMPTY_CONTEXT, AlarmContext, TimingRules
 from canopsis.core.maintenance import maintenance_window
 from canopsis.core.notifications import rule as notification_rule
@@ -395,6 +396,11 @@ def _publish_alert(change: Change, event: Event, effects: Effects) -> None:
             Suppression("maintenance", mark.window, mark.reason, mark.until),
         )
     effects.publish.append(Publication(ALERTS, alert_routing_key(change, event), _ENCODER.encode(body)))
+    opened_as_follower = body["kind"] == "opened" and change.steps[-1].type == JOIN
+    if opened_as_follower:
+        # No regroup event follows in a storm, but subscribers learn of groups from its message.
+        routing_key, regroup_body = regroup_alert(body)
+        effects.publish.append(Publication(ALERTS, routing_key, _ENCODER.encode(regroup_body)))
 
 
 MANIFEST = Manifest(

@@ -11,7 +11,7 @@ from math import inf
 
 import msgspec
 
-from canopsis.core.event_types.regroup import GroupMembership, Regroup
+from canopsis.core.event_types.regroup import SOURCE, GroupMembership, Regroup
 from canopsis.core.events.event import Event
 from canopsis.core.grouping import rule as grouping
 from canopsis.core.grouping.causes import UNGROUPED, CauseGraph
@@ -29,8 +29,6 @@ from canopsis.store import alarms, change_feed
 from canopsis.store.coordination import leases
 from canopsis.store.live_rules import LiveRules
 from canopsis.store.mongo.operations import Document, Writes
-
-_SOURCE: Document = {"connector": "canopsis", "connector_name": "grouping"}
 
 MAX_BACKLOG_WAIT = 20.0
 """Extra seconds before a ``regroup`` event is repeated during a backlog. A first page waits longer for grouping."""
@@ -173,7 +171,7 @@ class AlarmGrouper:
 
     def _event(self, name: str, now: float) -> Event:
         node = self._causes.nodes[name]
-        event = internal_event(Regroup, _SOURCE | {"component": node.component, "resource": node.resource}, now)
+        event = internal_event(Regroup, SOURCE | {"component": node.component, "resource": node.resource}, now)
         event.alarm_id, event.extra = name, msgspec.to_builtins(self._causes.standing.get(name, UNGROUPED))
         return event
 
