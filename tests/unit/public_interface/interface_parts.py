@@ -37,18 +37,19 @@ def describe_openapi() -> Interface:
     aliases = {name: _referenced(schema)[0] for name, schema in schemas.items() if "$ref" in schema}
 
     def schema_names(part: object) -> set[str]:
-        names = set(_referenced(part)) - {"Envelope"}
+        names = set(_referenced(part)) - {"Envelope", "EnvelopeFields"}
         return names | {alias for alias, name in aliases.items() if name in names}
 
     interface = {f"schema {name}": _schema_fields(schemas[aliases.get(name, name)]) for name in schemas}
     for path, operations in document["paths"].items():
         for method, operation in operations.items():
             body = operation.get("requestBody", {})
+            media_types = [*body.get("content", ()), *body.get("x-other-media-types", ())]
             successes = {status: each for status, each in operation["responses"].items() if status < "400"}
             interface[f"operation {operation['operationId']}"] = {
                 f"{method.upper()}:{path.rstrip('/') or '/'}",
                 *_operation_parameters(operation),
-                *(f"takes:{name}" for name in [*body.get("content", ()), *schema_names(body)]),
+                *(f"takes:{name}" for name in [*media_types, *schema_names(body)]),
                 *(f"returns:{name}" for name in [*successes, *schema_names(successes)]),
             }
     return interface

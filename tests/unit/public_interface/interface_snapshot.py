@@ -2,8 +2,8 @@
 
     python tests/unit/public_interface/interface_snapshot.py COMMIT...
 
-This writes ``releases/COMMIT.txt`` from the git history. Run it for each new release. Without a commit it takes the
-existing snapshots again, which is needed after a change to what they describe.
+This writes ``releases/COMMIT.txt`` and ``releases/behaviour/COMMIT.txt`` from the git history. Run it for each new
+release. Without a commit it takes the existing snapshots again, which is needed after a change to what they describe.
 
 A snapshot has one line for each subject, with its members: ``schema Ticket: author number url``. A member that starts
 with ``!`` is something that the caller must pass.
@@ -13,6 +13,7 @@ import os
 import subprocess
 import sys
 import tempfile
+from importlib import import_module
 from pathlib import Path
 
 RELEASES = Path(__file__).parent / "releases"
@@ -22,6 +23,8 @@ Interface = dict[str, set[str]]
 
 REQUIRED = "!"
 _DESCRIBE_WORKING_DIRECTORY = "--describe"
+_DESCRIBE_BEHAVIOUR = "--describe-behaviour"
+_BEFORE_1_0_0 = ("82a1854", "7970308", "5e6e166")
 
 
 def describe(checkout: Path, release: str = "") -> Interface:
@@ -37,6 +40,12 @@ def describe(checkout: Path, release: str = "") -> Interface:
 
     found = describe_openapi() | describe_commands(checkout) | describe_roles(checkout) | describe_python(checkout)
     return found | describe_store(checkout) if release in ("", RELEASE_WITH_PUBLIC_STORE) else found
+
+
+def describe_behaviour() -> Interface:
+    from tests.unit.public_interface.interface_behaviour import describe_access, describe_alerts  # noqa: PLC0415
+
+    return describe_access() | describe_alerts()
 
 
 def to_text(interface: Interface) -> str:
@@ -71,24 +80,30 @@ def _is_relaxed(member: str, members_today: set[str]) -> bool:
     return member.startswith(REQUIRED) or takes_any_value
 
 
-def take_snapshot(commit: str) -> None:
+def take_snapshot(commit: str, option: str, folder: Path) -> None:
     """Describe ``commit`` in a process of its own, which imports that commit's code."""
     with tempfile.TemporaryDirectory() as checkout:
         archive = subprocess.run(["git", "archive", commit], cwd=REPOSITORY, check=True, stdout=subprocess.PIPE)
         subprocess.run(["tar", "-x", "--anchored", "--exclude=tests", "-C", checkout], input=archive.stdout, check=True)
         described = subprocess.run(
-            [sys.executable, Path(__file__).resolve(), _DESCRIBE_WORKING_DIRECTORY, commit],
+            [sys.executable, Path(__file__).resolve(), option, commit],
             cwd=checkout,
             env=os.environ | {"PYTHONPATH": f"{checkout}:{REPOSITORY}"},
             check=True,
             stdout=subprocess.PIPE,
         )
-    (RELEASES / f"{commit}.txt").write_bytes(described.stdout)
+    (folder / f"{commit}.txt").write_bytes(described.stdout)
 
 
 if __name__ == "__main__":
     if sys.argv[1:2] == [_DESCRIBE_WORKING_DIRECTORY]:
         sys.stdout.write(to_text(describe(Path.cwd(), sys.argv[2])))
+    elif sys.argv[1:2] == [_DESCRIBE_BEHAVIOUR]:
+        # The database in memory imports this name, which 1.1.0 does not have.
+        vars(import_module("canopsis.errors")).setdefault("WriteConflict", AssertionError)
+        sys.stdout.write(to_text(describe_behaviour()))
     else:
         for release in sys.argv[1:] or sorted(path.stem for path in RELEASES.glob("*.txt")):
-            take_snapshot(release)
+            take_snapshot(release, _DESCRIBE_WORKING_DIRECTORY, RELEASES)
+            if release not in _BEFORE_1_0_0:
+                take_snapshot(release, _DESCRIBE_BEHAVIOUR, RELEASES / "behaviour")

@@ -13,10 +13,21 @@ from canopsis.api.reference.openapi import document
 from canopsis.core.rules.notification import USUAL, Escalation, NotificationRule, Telling
 from canopsis.errors import DeliveryError
 from canopsis.notifiers.notifier import tls_context
+from tests.unit.public_interface.interface_behaviour import Subscriber
 from tests.unit.public_interface.interface_parts import public_modules
-from tests.unit.public_interface.interface_snapshot import RELEASES, REPOSITORY, describe, find_breaks, from_text
+from tests.unit.public_interface.interface_snapshot import (
+    RELEASES,
+    REPOSITORY,
+    describe,
+    describe_behaviour,
+    find_breaks,
+    from_text,
+)
 
 ENDPOINTS = [endpoint for resource in RESOURCES for endpoint in resource.endpoints]
+
+OPENED_TO_TEAMS_IN_1_1_0 = ("/api/v1/rotas", "/api/v1/on-call")
+"""Since that release, a role with a team's scope reaches the team's rota. The upgrade steps warn of it."""
 
 
 @pytest.fixture(scope="module")
@@ -28,6 +39,29 @@ def current():
 def test_public_interface_of_every_release_is_preserved(release, current):
     breaks = find_breaks(from_text((RELEASES / f"{release}.txt").read_text()), current)
     assert not breaks, "\n".join(breaks)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("snapshot", sorted(RELEASES.glob("behaviour/*.txt")), ids=lambda path: path.stem)
+def test_subscribers_get_the_same_alerts_and_roles_keep_the_same_rights(snapshot):
+    released = from_text(snapshot.read_text())
+    is_1_0_0 = snapshot.stem == "fa69a03d"
+    for subject, members in released.items():
+        if is_1_0_0 and subject.split()[-1].startswith(OPENED_TO_TEAMS_IN_1_1_0):
+            members.discard("scope:denied")
+    breaks = find_breaks(released, describe_behaviour())
+    assert not breaks, "\n".join(breaks)
+
+
+def test_a_redelivered_storm_repeats_its_regroup_alerts_with_the_same_ids():
+    subscriber = Subscriber()
+    subscriber.send({"state": 2})
+    check = {"state": 2, "timestamp": subscriber.alerts[0][1]["timestamp"]}
+    storm = [check | {"resource": f"check{number}", "event_id": f"e{number}"} for number in range(60)]
+    subscriber.send(*storm)
+    subscriber.send(*storm)
+    ids = [body["event_id"] for _, body in subscriber.alerts if body["event_type"] == "regroup"]
+    assert (len(set(ids)), ids[:60]) == (60, ids[60:])
 
 
 @pytest.mark.parametrize(
