@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+from typing import Any
 
 import msgspec
 
@@ -22,3 +23,10 @@ _ENCODER = msgspec.json.Encoder(enc_hook=_encode_bson_value)
 def encode(value: object) -> bytes:
     """Encode a value as JSON, including the BSON types in database documents."""
     return _ENCODER.encode(value)
+
+
+def with_id(item: object) -> Any:  # noqa: ANN401 - it takes the place of the item in a response
+    """Return an item that has ``_id`` with the same value in ``id``. Any other item is returned unchanged."""
+    if isinstance(item, msgspec.Struct) and "_id" in item.__struct_encode_fields__:
+        item = msgspec.to_builtins(item, enc_hook=_encode_bson_value)
+    return {"id": item["_id"]} | item if isinstance(item, dict) and "_id" in item else item

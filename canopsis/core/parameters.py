@@ -127,6 +127,17 @@ def integer(description: str, low: int, high: int) -> Parameter:
     return Parameter(description, f"{low} to {high}", lambda value, _now: _parse_integer(value, low, high), schema)
 
 
+def cursor(max_length: int) -> Parameter:
+    """Declare the parameter ``after``. Its schema is that of ``next``, so that a typed client can pass that on."""
+    declared = text("Cursor: the `next` value of the previous page.", max_length)
+    return replace(declared, schema={**declared.schema, "type": ["integer", "string"]})
+
+
+def offset_cursor(high: int) -> Parameter:
+    """Declare the parameter ``after`` of a list whose ``next`` is the number of items to skip."""
+    return replace(cursor(18), allowed=f"0 to {high}", read=lambda value, _now: _parse_integer(value, 0, high))
+
+
 def choice(description: str, names: Sequence[str]) -> Parameter:
     known = {each: each for each in names}
     schema = {"type": "string", "enum": list(names)}

@@ -82,6 +82,8 @@ def _coerce_strings(value: object, types: Sequence[inspect.Type], read: _TextRea
     if isinstance(value, list):
         item_types = [found for each in types for found in _item(each)]
         return [_coerce_strings(item, item_types, read) for item in value]
+    if isinstance(value, int | float) and any(isinstance(wanted, inspect.DateTimeType) for wanted in types):
+        return as_iso(value)
     is_text_for_another_type = isinstance(value, str) and not any(isinstance(each, inspect.StrType) for each in types)
     is_whole_float = isinstance(value, float) and value.is_integer()
     if is_text_for_another_type or is_whole_float:

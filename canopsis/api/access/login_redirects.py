@@ -42,7 +42,7 @@ class LoginMethodInfo(msgspec.Struct):
     url: str
 
 
-@resource.get("/login", "List the login methods.", role=None, answer=LoginMethodInfo)
+@resource.get("/login", "List the login methods.", role=None, answer=LoginMethodInfo, paged=True)
 def list_login_methods(call: Call) -> Response:
     found = []
     for each in call.site.login_methods.logins:

@@ -34,7 +34,7 @@ class Right(msgspec.Struct):
     roles: list[BuiltInRole]
 
 
-@resource.get("/rights", "List the rights that a role can have.", role="admin", answer=Right)
+@resource.get("/rights", "List the rights that a role can have.", role="admin", answer=Right, paged=True)
 def rights(call: Call) -> Response:
     lowest = call.site.roles.lowest
     return many(

@@ -66,6 +66,7 @@ def declare(resource: Resource, thing: ItemLookup) -> None:
         verb="act",
         bounded=True,
         answer=TrackingReceiver,
+        paged=True,
     )
     def tracking_receivers(call: Call) -> Response:
         return many(_list_trackers(call))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Annotated
 
 import msgspec
@@ -15,7 +16,7 @@ from canopsis.api.http.responses import page_of, part_of
 from canopsis.core import parameters
 from canopsis.core.alarms.alarm import Step
 from canopsis.core.business_services.visibility import restrict_alarm
-from canopsis.errors import RequestError
+from canopsis.errors import InputError, RequestError
 from canopsis.store import alarms
 from canopsis.store.alarms import MAX_STEPS_PER_PAGE, AlarmQuery, ListedAlarm
 from canopsis.store.alarms import counts as groups
@@ -27,6 +28,12 @@ resource = Resource("alarms", service="alarms")
 ALARM = ItemLookup("alarm", "alarm_id", alarms.get, entity="entity_id")
 ALARM_WITH_STEPS = ItemLookup("alarm", "alarm_id", alarms.get_with_steps, entity="entity_id")
 
+_STEP_CURSOR = re.compile(r"(.*)/([0-9]{1,9})")
+"""The id of a part of the history, and the number of steps to skip in it.
+
+The newest part has no id and still grows, so its number is that of the alarm's steps that are left to read.
+"""
+
 
 class StepsQuery(msgspec.Struct, frozen=True):
     """Selects a page of an alarm's history."""
@@ -34,6 +41,8 @@ class StepsQuery(msgspec.Struct, frozen=True):
     older: Annotated[str | None, parameters.text("Cursor: the `older` value of the previous response.", limit=64)] = (
         None
     )
+    limit: Annotated[int | None, parameters.integer("Maximum number of steps; default: one part.", 1, 1000)] = None
+    after: Annotated[str, parameters.cursor(100)] = ""
 
 
 def _within_scope(call: Call, alarm: Document) -> Document:
@@ -78,12 +87,26 @@ def steps(call: Call) -> Response:
     alarm, older = ALARM.find(call), call.query.older
     counters = [step["value"] for step in alarm["steps"] if step["type"] == "statecounter"]
     own = [step for step in alarm["steps"] if step["type"] != "statecounter"]
+    total, skip = sum(counters) + len(own), 0
+    if call.query.after:
+        position = _STEP_CURSOR.fullmatch(call.query.after)
+        if position is None:
+            raise InputError("after", call.query.after, "the value of next from the previous page")
+        older = position[1] or None
+        skip = int(position[2]) if older else max(0, total - int(position[2]))
     begin, shown = (alarm.get("older", ""), own) if older is None else (older, [])
     found = call.ask(alarm_steps.read_older_steps, alarm["_id"], begin, MAX_STEPS_PER_PAGE - len(shown))
     if found is None:
         detail = f"the history of alarm {alarm['_id']} has no part {begin}; read the alarm again"
         raise RequestError(404, detail, {"field": "older", "value": begin})
-    return part_of([*found[0], *shown][::-1], sum(counters) + len(own), found[1] or None)
+    part, next_part = [*found[0], *shown][::-1], found[1] or None
+    end = skip + (call.query.limit or len(part))
+    cursor = None
+    if end < len(part):
+        cursor = f"{older}/{end}" if older else f"/{total - end}"
+    elif next_part:
+        cursor = f"{next_part}/{max(0, skip - len(part))}"
+    return part_of(part[skip:end], total, older=next_part, cursor=cursor)
 
 
 alarm_actions.declare(resource, ALARM)

@@ -61,6 +61,7 @@ resource.get(
     bounded=True,
     query=tree.WhatIfQuery,
     answer=tree.Consequence,
+    paged=True,
     answers={404: "There is no such host."},
 )(tree.what_if)
 
@@ -70,6 +71,7 @@ resource.get(
     bounded=True,
     query=sla.SlaQuery,
     answer=SlaFigures,
+    paged=True,
 )(sla.list_figures)
 
 resource.get(

@@ -16,6 +16,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import MERGE_PATCH, Deleted
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, respond_with_etag
+from canopsis.api.http.read_only import changed_fields, is_read_item, without_read_only
 from canopsis.api.http.responses import one
 from canopsis.core.entities.edits import EDITABLE_FIELDS, Edit, edit_of
 from canopsis.errors import InputError, RequestError
@@ -75,7 +76,7 @@ resource.item(PATH, "Show an entity.", ENTITY, answer=Entity)
     answers={201: "Created; `Location` has its URL.", 409: "This entity already exists; use PATCH to change it."},
 )
 def create_entity(call: Call) -> Response:
-    edit = edit_of(_raw_body(call, ("component", "resource", *EDITABLE_FIELDS)))
+    edit = edit_of(_check_fields(object_in(call.content), ("component", "resource", *EDITABLE_FIELDS)))
     if call.reaches(edit.id) and call.ask(entities.show, edit.id) is not None:
         members = {"field": "component", "value": edit.id, "allowed": "a new entity; use PATCH to change this one"}
         raise RequestError(409, f"entity {edit.id} already exists; use PATCH to change it", members)
@@ -95,9 +96,14 @@ def create_entity(call: Call) -> Response:
 def change_entity(call: Call) -> Response:
     found = ENTITY.find(call)
     check_preconditions(request, found)
-    return respond_with_etag(
-        request, _store(call, edit_of(_raw_body(call, EDITABLE_FIELDS) | {"entity_id": found["_id"]}, "update"), found)
-    )
+    sent = object_in(call.content)
+    if is_read_item(sent):
+        # An edit pins its fields against events, so it must hold only those that the client has changed.
+        sent = changed_fields(without_read_only(sent, response_type=Entity, body_type=EntityChange), found)
+        if isinstance(infos := sent.get("infos"), dict):
+            sent["infos"] = changed_fields(infos, found["infos"])
+    edit = edit_of(_check_fields(sent, EDITABLE_FIELDS) | {"entity_id": found["_id"]}, "update")
+    return respond_with_etag(request, _store(call, edit, found))
 
 
 @resource.delete(PATH, "Delete an entity; a host with its services.", role="admin", answer=Deleted, **_ITEM_OPTIONS)
@@ -112,12 +118,11 @@ def delete_entity(call: Call) -> Response:
     return one(Deleted(edit.id))
 
 
-def _raw_body(call: Call, fields: Sequence[str]) -> dict[str, object]:
-    """Return the JSON body as a dict, which distinguishes null from an omitted field.
+def _check_fields(sent: dict[str, object], fields: Sequence[str]) -> dict[str, object]:
+    """Return the body as a dict, which distinguishes null from an omitted field.
 
     Raises InputError for a key that is not in ``fields``.
     """
-    sent = object_in(call.content)
     for name in sent.keys() - fields:
         allowed = f"the fields {', '.join(fields)}; put other values in infos"
         raise InputError(name, sent[name], allowed, problem="there is no such field")

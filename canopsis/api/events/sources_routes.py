@@ -60,7 +60,7 @@ class SourceQuery(msgspec.Struct, frozen=True):
 _SEGMENTS = {"kind": "Kind of source.", "name": "Name of the source: the `connector_name` of its events."}
 
 
-@resource.get("/sources", "List the supported kinds of sources.", answer=SourceInfo, bounded=True)
+@resource.get("/sources", "List the supported kinds of sources.", answer=SourceInfo, paged=True, bounded=True)
 def list_source_kinds(_call: Call) -> Response:
     return many([SourceInfo(each.kind, each.summary, f"/api/v1/sources/{each.kind}/NAME") for each in _all_sources()])
 

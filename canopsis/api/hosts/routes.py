@@ -10,6 +10,7 @@ from flask import Response
 from canopsis.api.auth import Identity
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.paging import After
 from canopsis.api.http.responses import page_of
 from canopsis.api.maintenance.history import history_of, requested_range
 from canopsis.core.entities.scope import Scope, intersect_scopes
@@ -40,6 +41,7 @@ class TimelineQuery(msgspec.Struct, frozen=True):
     until: Annotated[float | None, moment("The end; default and latest: now.")] = msgspec.field(name="to", default=None)
     start: Annotated[int, integer("The number of rows to skip.", 0, 100_000)] = 0
     limit: Annotated[int, integer("The maximum number of rows.", 1, 50)] = 20
+    after: After = 0
 
 
 class StateInterval(msgspec.Struct):
@@ -102,8 +104,9 @@ def host_timeline(call: Call) -> Response:
     if not checks:
         detail = f"there is no host {query.host}; check the name"
         raise RequestError(404, detail, {"field": "host", "value": query.host})
-    end = query.start + query.limit
-    rows = [_row(call, entity, alarm, requested) for entity, alarm in checks[query.start : end]]
+    start = query.after or query.start
+    end = start + query.limit
+    rows = [_row(call, entity, alarm, requested) for entity, alarm in checks[start:end]]
     return page_of(Page(len(checks), [], next=end if end < len(checks) else None), rows)
 
 

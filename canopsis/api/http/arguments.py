@@ -14,7 +14,7 @@ from werkzeug.datastructures import MultiDict
 from canopsis.core.entities.scope import Scope
 from canopsis.core.facts import INFO_NAMES, is_info_name
 from canopsis.core.matching import search
-from canopsis.core.parameters import ANY_KEY, Parameter, choice, declared_name, integer, text, words
+from canopsis.core.parameters import ANY_KEY, Parameter, choice, cursor, declared_name, integer, offset_cursor, words
 from canopsis.core.schedules.durations import AmbiguousDurationError
 from canopsis.errors import InputError
 from canopsis.store.alarms import FilterOrTags
@@ -28,7 +28,8 @@ _MAX_CURSOR_LENGTH = 4096
 
 _LIMIT = replace(integer("Maximum number of results.", 0, MAX_LIMIT), name="limit", default=50)
 _START = replace(integer("Number of results to skip.", 0, MAX_SKIP), name="start", default=0)
-_AFTER = replace(text("Cursor: the `next` value of the previous page.", _MAX_CURSOR_LENGTH), name="after")
+_AFTER = replace(cursor(_MAX_CURSOR_LENGTH), name="after")
+_AFTER_OFFSET = replace(offset_cursor(MAX_SKIP), name="after")
 _TEXT = replace(words("All filters as one query, such as `state:critical component:web1 disk`."), name="q")
 _PAGING = "paging"
 _LITERAL = "literal"
@@ -48,7 +49,7 @@ def parameters_of(kind: type[msgspec.Struct] | None) -> Mapping[str, Parameter]:
     fields = msgspec.structs.fields(kind)
     found = {each.name: _parameter(each) for each in fields if each.name not in _INTERNAL_FIELDS}
     if issubclass(kind, Query) and kind.PAGED:
-        paging = *_sort_parameter(kind.LIST), _LIMIT, _START, *([_AFTER] if kind.LIST.by_key else [])
+        paging = *_sort_parameter(kind.LIST), _LIMIT, _START, _AFTER if kind.LIST.by_key else _AFTER_OFFSET
         found |= {each.name: each for each in paging}
     if issubclass(kind, Query) and search.TEXT_PARAMETER in found:
         found[_TEXT.name] = _TEXT
@@ -108,6 +109,8 @@ def read(
         values[known[search.NOT_PARAMETER]] = [each for text in texts for each in _parse_exclusion(kind, text, now)]
     if issubclass(kind, Query) and kind.PAGED:
         default = "" if kind.LIST.note else kind.LIST.default_sort
+        if not kind.LIST.by_key and "after" in values:
+            values["start"] = values.pop("after")
         page = values.pop("start", 0), values.pop("limit", 50), values.pop("sort", default)
         values[_PAGING] = Paging(*page, weigh, values.pop("after", ""), within)
     elif issubclass(kind, Query):

@@ -204,6 +204,7 @@ class Endpoint:
         key_parameter: A query parameter that can hold the API key, as in the API of another product.
         key_in_basic: Basic authentication with only a name or only a password holds the API key.
         source: The connector and the connector name of its events, as templates over its path and ``{user}``.
+        paged: The handler returns a complete list, which is then cut to the page that ``limit`` and ``after`` select.
     """
 
     method: str
@@ -236,6 +237,7 @@ class Endpoint:
     key_in_basic: bool = False
     bad_request: Mapping[str, Any] | None = None
     source: tuple[str, str] | None = None
+    paged: bool = False
 
     @property
     def parameters(self) -> tuple[Parameter, ...]:

@@ -15,6 +15,7 @@ from canopsis.api.http.body import JSON, Body, body_of, object_in, read_struct
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource, Shown, ShownAll, as_stored
 from canopsis.api.http.etags import check_preconditions, is_conditional, precondition_failed, respond_with_etag
+from canopsis.api.http.read_only import is_read_item, without_read_only
 from canopsis.api.http.responses import many, one, partial_success
 from canopsis.core.role import BuiltInRole
 from canopsis.errors import InputError, RequestError
@@ -23,6 +24,7 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.mongo.query import Page, Query
 
 MERGE_PATCH = "application/merge-patch+json"
+PATCH_BODY = Body({"$ref": "#/components/schemas/MergePatch"}, (MERGE_PATCH, JSON))
 KEY = "id"
 """The body field that holds an item's id, which also appears in its URL."""
 
@@ -153,7 +155,7 @@ class Crud(Generic[S, Q]):
     def declare(self, resource: Resource) -> None:
         """Register the list, read, create, update and delete endpoints on ``resource``."""
         noun, path = self.thing.noun, f"{self.path}/<{self.thing.segment}>"
-        body, part = body_of(self.kind), Body({"type": "object"}, (MERGE_PATCH, JSON))
+        body, part = body_of(self.kind), PATCH_BODY
         if self.limit is not None:
             body, part = replace(body, limit=self.limit), replace(part, limit=self.limit)
         full = replace(body, kind=with_optional_id(self.kind))
@@ -259,6 +261,8 @@ class Crud(Generic[S, Q]):
         ``found`` is the stored item that the body replaces, if any. With ``strict``, an ambiguous value is rejected,
         unless the stored item has it too: an item of an earlier release can still be disabled or edited.
         """
+        if is_read_item(sent):
+            sent = without_read_only(sent, response_type=self.answer, body_type=self.kind)
         parsed = self._parse(self.fill(call, sent, found))
         if strict and (ambiguities := self.ambiguities(parsed)):
             stored = {(each.value, each.allowed) for each in self._stored_ambiguities(found)}

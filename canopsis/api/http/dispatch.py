@@ -13,7 +13,7 @@ from canopsis.api.auth import Identity
 from canopsis.api.auth.csrf import require_same_site
 from canopsis.api.auth.providers.authkey import given_key
 from canopsis.api.auth.proxies import client_address
-from canopsis.api.http import audit, idempotency, rejections, visibility
+from canopsis.api.http import audit, idempotency, paging, rejections, visibility
 from canopsis.api.http.arguments import check_encoding, read_object
 from canopsis.api.http.arguments import read as read_query
 from canopsis.api.http.body import JSON, Content, read
@@ -55,7 +55,7 @@ def view_of(endpoint: Endpoint) -> Callable[..., Response]:
             with site.slots.held(holder):
                 is_keyed = endpoint.is_keyed and idempotency.HEADER in request.headers
                 response = idempotency.once(call, _run_handler) if is_keyed else _run_handler(call)
-                visibility.restrict(call, response)
+                _trim_response(call, response)
         except (InputError, RequestError) as error:
             if (endpoint.takes_events or endpoint.source) and rejections.is_rejection(error) and not rejected:
                 rejected.append((body, str(error)))
@@ -99,7 +99,7 @@ def call_operation(
         via=via,
     )
     response = _run_handler(call)
-    visibility.restrict(call, response)
+    _trim_response(call, response)
     return response
 
 
@@ -135,6 +135,13 @@ def _read_body_with_key(endpoint: Endpoint, site: Site, address: str) -> Content
 
 def _run_handler(call: Call) -> Response:
     return audit.handle_audited(call) if call.endpoint.leaves_entry else call.handle()
+
+
+def _trim_response(call: Call, response: Response) -> None:
+    # The scope comes first, so that neither the total nor a page counts what the caller may not see.
+    visibility.restrict(call, response)
+    if call.endpoint.paged:
+        paging.cut_to_page(response, after=call.query.after, limit=call.query.limit)
 
 
 def _admit(endpoint: Endpoint, site: Site) -> Admitted:

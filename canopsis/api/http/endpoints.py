@@ -14,6 +14,7 @@ from canopsis.api.http.arguments import parameters_of
 from canopsis.api.http.call import Call, Endpoint, Handler
 from canopsis.api.http.dispatch import view_of
 from canopsis.api.http.etags import respond_with_etag
+from canopsis.api.http.paging import with_paging
 from canopsis.api.http.responses import page_of
 from canopsis.core.entities.scope import Scope
 from canopsis.errors import RequestError
@@ -105,6 +106,8 @@ class Resource:
 
     def get(self, path: str, summary: str, **facts: Any) -> Callable[[Handler], Handler]:  # noqa: ANN401 - Endpoint's
         """Return a decorator that registers a GET handler. Keyword arguments set fields of ``Endpoint``."""
+        if facts.get("paged"):
+            facts["query"] = with_paging(facts.get("query"))
         return self._declare("GET", path, summary, facts)
 
     def post(self, path: str, summary: str, **facts: Any) -> Callable[[Handler], Handler]:  # noqa: ANN401 - Endpoint's

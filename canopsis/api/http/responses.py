@@ -8,7 +8,7 @@ from typing import Any
 import msgspec
 from flask import Response, request
 
-from canopsis.api.json_encoding import encode
+from canopsis.api.json_encoding import encode, with_id
 from canopsis.store.mongo.query import Page
 
 STREAMING_FLAG = "canopsis.endless"
@@ -44,7 +44,7 @@ def streaming_response(pieces: Iterable[bytes], media: str) -> Response:
 
 def many(data: Sequence[Any], status: int = 200) -> Response:
     """Return a JSON response with a complete, unpaginated list."""
-    return Response(list_body(data), status, content_type="application/json")
+    return Response(list_body([with_id(item) for item in data]), status, content_type="application/json")
 
 
 def list_body(data: Sequence[Any]) -> bytes:
@@ -69,7 +69,8 @@ def page_of(page: Page, data: Sequence[Any] | None = None) -> Response:
 
     In the body, ``next`` locates the next page, and ``"exact": false`` means that ``total`` is a lower bound.
     """
-    body: dict[str, Any] = {"total": page.total, "success": True, "data": page.data if data is None else data}
+    items = [with_id(item) for item in (page.data if data is None else data)]
+    body: dict[str, Any] = {"total": page.total, "success": True, "data": items}
     body |= page.counts
     if not page.exact:
         body["exact"] = False
@@ -78,9 +79,11 @@ def page_of(page: Page, data: Sequence[Any] | None = None) -> Response:
     return Response(encode(body), content_type="application/json")
 
 
-def part_of(data: Sequence[Any], total: int, older: str | None) -> Response:
-    """Return one page of a list that is read from newest to oldest. ``older`` is the next page's cursor, if any."""
+def part_of(data: Sequence[Any], total: int, *, older: str | None, cursor: str | None) -> Response:
+    """Return one page of a list that is read from newest to oldest. ``older`` names the next stored part."""
     body = {"total": total, "success": True, "data": data, "older": older}
+    if cursor is not None:
+        body["next"] = cursor
     return Response(encode(body), content_type="application/json")
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Annotated, Any
 
 import msgspec
@@ -11,13 +11,14 @@ from flask import Response
 from msgspec import Meta
 
 from canopsis.api.alarms.manual_pages import clear_page_alarm
-from canopsis.api.http.body import text
+from canopsis.api.http.body import object_in, read_struct, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
+from canopsis.api.http.read_only import is_read_item, without_read_only
 from canopsis.api.http.responses import one
 from canopsis.api.incidents.reading import find_incident, may_see_service, visible_part
 from canopsis.core.business_services import business_service
-from canopsis.core.incidents.incident import MAX_SERVICES, MAX_TITLE, Severity, StoredIncident
+from canopsis.core.incidents.incident import MAX_SERVICES, MAX_TITLE, MajorIncident, Severity, StoredIncident
 from canopsis.core.incidents.timeline import IncidentEntry
 from canopsis.core.status_pages.status_page import Phase
 from canopsis.errors import InputError, RequestError
@@ -83,7 +84,10 @@ def check_services(call: Call, service_ids: Sequence[str]) -> None:
 
 def change_incident(call: Call) -> Response:
     incident = find_incident(call)
-    sent: MajorIncidentChange = call.body
+    fields = object_in(call.content)
+    if is_read_item(fields):
+        fields = without_read_only(fields, response_type=MajorIncident, body_type=MajorIncidentChange)
+    sent = read_struct(fields, MajorIncidentChange)
     wanted = _validate_fields(call, incident, sent)
     changed = {name: value for name, value in wanted.items() if value != getattr(incident, name)}
     before = {name: getattr(incident, name) for name in ("phase", *changed)}
@@ -106,7 +110,8 @@ def _validate_fields(call: Call, incident: StoredIncident, sent: MajorIncidentCh
     fields: dict[str, Any] = {"severity": sent.severity or incident.severity}
     if sent.title is not None:
         fields["title"] = clean_title(sent.title)
-    if sent.began is not None:
+    # A datetime has only microseconds, so compare it with the stored time at that precision.
+    if sent.began is not None and sent.began != datetime.fromtimestamp(incident.began, UTC):
         fields["began"] = sent.began.timestamp()
         if not 0 <= incident.declared - fields["began"] <= _YEAR:
             raise InputError("began", sent.began.isoformat(), "a time in the year before the incident was declared")

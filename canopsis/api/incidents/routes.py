@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from canopsis.api.http.body import body_of
+from canopsis.api.http.body import MAX_BODY, body_of
 from canopsis.api.http.crud import Deleted
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.incidents import declaring, editing, publishing, reading, roles
@@ -46,7 +46,7 @@ resource.get(_ONE, "Show a major incident.", answer=MajorIncident, **_READ)(read
 resource.patch(
     _ONE,
     "Change, resolve or reopen a major incident.",
-    body=body_of(editing.MajorIncidentChange),
+    body=body_of(editing.MajorIncidentChange, limit=MAX_BODY),  # A client may send it back with all its alarms.
     answer=MajorIncident,
     answers=_MISSING | _ALARM_TAKEN,
     **_ACT,
@@ -66,6 +66,7 @@ resource.get(
     "List the timeline of a major incident, the oldest entry first.",
     query=reading.EntryQuery,
     answer=IncidentEntry,
+    paged=True,
     **_READ,
 )(reading.list_entries)
 

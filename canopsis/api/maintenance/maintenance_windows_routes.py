@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from itertools import islice
 from typing import Annotated, Any
 
 import msgspec
@@ -14,6 +13,7 @@ from canopsis.api.http.call import Call
 from canopsis.api.http.crud import with_optional_id
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.etags import respond_with_etag
+from canopsis.api.http.paging import After, take_page
 from canopsis.api.http.responses import CALENDAR, page_of
 from canopsis.api.maintenance import calendars, windows
 from canopsis.api.maintenance.preview import Preview, preview
@@ -24,7 +24,6 @@ from canopsis.core.maintenance.maintenance_window import DEFAULT_TYPE, MAX_COMME
 from canopsis.core.parameters import LATEST, integer, moment
 from canopsis.errors import InputError
 from canopsis.store.maintenance.windows import find_overlapping
-from canopsis.store.mongo.query import Page
 from canopsis.store.rules import without_metadata
 
 resource = Resource("maintenance_windows", service=SERVICE)
@@ -61,6 +60,7 @@ class PeriodQuery(msgspec.Struct, frozen=True):
     limit: Annotated[int, integer("Maximum number of periods; `exact` is false if there are more.", 1, MAX_PERIODS)] = (
         2000
     )
+    after: After = 0
 
 
 class WindowPeriod(msgspec.Struct):
@@ -127,11 +127,9 @@ def list_periods(call: Call) -> Response:
     if until < since:
         problem = "{value} is earlier than 'from'"
         raise InputError("to", until, "a time after from", problem=problem, advice="Choose a later time")
-    found = list(
-        islice(periods.between(call.ask(find_overlapping, since, until, call.scope), since, until), query.limit + 1)
-    )
-    data = [_period(periods.span_of(period), window) for period, window in found[: query.limit]]
-    return page_of(Page(len(data), [], exact=len(found) == len(data)), data)
+    overlapping = sorted(call.ask(find_overlapping, since, until, call.scope), key=lambda window: window["id"])
+    page, listed = take_page(periods.between(overlapping, since, until), after=query.after, limit=query.limit)
+    return page_of(page, [_period(periods.span_of(period), window) for period, window in listed])
 
 
 resource.get(

@@ -14,6 +14,7 @@ from canopsis.api.auth import Identity
 from canopsis.api.http.body import object_in
 from canopsis.api.http.call import Call
 from canopsis.api.http.responses import one
+from canopsis.api.json_encoding import with_id
 from canopsis.api.maintenance.windows import WINDOWS, find
 from canopsis.core.business_services import business_service
 from canopsis.core.entities.entity import business_service_entity, id_of
@@ -90,7 +91,7 @@ def preview(call: Call) -> Response:
     visible = call.site.roles.reach(cast(Identity, call.identity), "alarms:read")
     host_checks = [each.matches for each in call.rules(grouping_rule.KIND).rules if each.rule.by == "host"]
     found = call.ask(coverage.find_covered, window.selector(), TIME_LIMIT, visible, host_checks=host_checks)
-    hosts, worst = found.hosts(), msgspec.convert(found.worst, list[CoveredAlarm])
+    hosts, worst = found.hosts(), [with_id(msgspec.convert(alarm, CoveredAlarm)) for alarm in found.worst]
     periods = islice(schedule_of(document_of(window)).periods(call.now), MAX_PERIODS)
     return one(
         Preview(

@@ -17,6 +17,7 @@ from canopsis.api.rules.crud import crud_of
 from canopsis.core.alarms.change import display_name
 from canopsis.core.business_services import business_service
 from canopsis.core.entities.scope import Scope
+from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.maintenance.maintenance_window import KIND, MaintenanceWindow
 from canopsis.core.maintenance.periods import Span, end_current_period, schedule_of, span_of
 from canopsis.core.maintenance.scope_check import is_within_scope, parts_outside_scope
@@ -38,10 +39,18 @@ _Next = Annotated[Span | None, msgspec.Meta(description="The running period, or 
 def _fill(call: Call, sent: Mapping[str, Any], found: Document | None) -> Mapping[str, Any]:
     """Fill in a submitted window's empty id, start and requester from the stored window or from defaults."""
     given = {name: value for name, value in sent.items() if name not in (*KIND.filled, "id") or value not in (None, "")}
+    if isinstance(given.get("comments"), list):
+        given["comments"] = [_with_unix_time(comment) for comment in given["comments"]]
     defaults = {"id": f"mw-{display_name(call.backend.new_id()).lower()}", "requested_by": call.user}
     # A recurring window gets no default start, or it would recur at the time of day of this request.
     start = {} if sent.get("rrule") else {"start": datetime.fromtimestamp(int(call.now), UTC)}
     return defaults | start | {name: found[name] for name in KIND.filled if found and name in found} | given
+
+
+def _with_unix_time(comment: object) -> object:
+    if isinstance(comment, dict) and (seconds := parse_iso_timestamp(comment.get("t"))):
+        return comment | {"t": seconds}
+    return comment
 
 
 def _allow(call: Call, sent: MaintenanceWindow | None, found: Document | None) -> None:

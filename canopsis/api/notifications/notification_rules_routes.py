@@ -63,7 +63,9 @@ RULES = replace(crud_with_settings(KIND), allow=_allow)
 RULES.declare(resource)
 
 
-@resource.get("/notifiers", "List the kinds of notifiers, and their settings.", answer=NotifierInfo, bounded=True)
+@resource.get(
+    "/notifiers", "List the kinds of notifiers, and their settings.", answer=NotifierInfo, paged=True, bounded=True
+)
 def list_notifier_kinds(_call: Call) -> Response:
     found = notifiers().things.values()
     return many([NotifierInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in found])

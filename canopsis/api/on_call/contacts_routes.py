@@ -119,6 +119,7 @@ def make_contact_of_user(call: Call) -> Response:
     "List the rotas, teams, contacts and rules that name a contact.",
     segments=CONTACTS.thing.segments,
     answer=Dependent,
+    paged=True,
     answers={404: CONTACTS.thing.none},
 )
 def list_contact_references(call: Call) -> Response:

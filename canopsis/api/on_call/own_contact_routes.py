@@ -8,10 +8,11 @@ from typing import Annotated
 import msgspec
 from flask import Response
 
-from canopsis.api.http.body import JSON, Body, body_of, object_in, text
+from canopsis.api.http.body import body_of, object_in, text
 from canopsis.api.http.call import Call
-from canopsis.api.http.crud import MERGE_PATCH, merge_patch
+from canopsis.api.http.crud import PATCH_BODY, merge_patch
 from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.read_only import changed_fields
 from canopsis.api.http.responses import one
 from canopsis.api.notifications.references import demand_known, directory
 from canopsis.api.notifications.sample_message import QueuedTestMessage, queue_test
@@ -79,16 +80,19 @@ def show_own_contact(call: Call) -> Response:
     own=True,
     role="operator",
     bounded=True,
-    body=Body({"type": "object"}, (MERGE_PATCH, JSON)),
+    body=PATCH_BODY,
     answer=OwnContact,
     answers=_NO_CONTACT,
 )
 def change_own_contact(call: Call) -> Response:
     patch = object_in(call.content)
+    before, stored = find_own_contact(call)
+    if isinstance(contact := patch.get("contact"), dict):
+        # The client sends back what GET returned.
+        patch = changed_fields(contact, msgspec.to_builtins(before))
     for name in patch.keys() - set(OWN_FIELDS):
         raise InputError(name, patch[name], f"only {', '.join(OWN_FIELDS)}", problem="you cannot change this field")
 
-    before, stored = find_own_contact(call)
     person = parse_storable_rule(KIND, merge_patch(msgspec.to_builtins(before), patch))
     for index, channel in enumerate(person.channels):
         if not ADDRESS.fullmatch(channel.to):

@@ -52,6 +52,7 @@ class OwnShift(msgspec.Struct, kw_only=True):
     f"List up to {_MAX_PAGES} open alarms for which you were paged, the unhandled first.",
     own=True,
     answer=OwnPage,
+    paged=True,
 )
 def list_own_pages(call: Call) -> Response:
     person = call.ask(user_contacts.find_own, call.user)
@@ -79,6 +80,7 @@ def list_own_pages(call: Call) -> Response:
     f"List your running shifts and the next {_MAX_SHIFTS} within {_SHIFT_DAYS} days.",
     own=True,
     answer=OwnShift,
+    paged=True,
 )
 def list_own_shifts(call: Call) -> Response:
     person = call.ask(user_contacts.find_own, call.user)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
-from itertools import islice
 from typing import Annotated, Any
 
 import msgspec
@@ -14,6 +13,7 @@ from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.crud import Deleted
 from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.paging import After, take_page
 from canopsis.api.http.responses import CALENDAR, many, one, page_of
 from canopsis.api.on_call import absences, calendars, holidays
 from canopsis.api.on_call.rotas import (
@@ -68,12 +68,14 @@ class ShiftQuery(msgspec.Struct, frozen=True):
         msgspec.field(name="to", default=None)
     )
     limit: Annotated[int, integer("Maximum number of shifts; `exact` is false if there are more.", 1, 10_000)] = 1000
+    after: After = 0
 
 
 class PeopleQuery(msgspec.Struct, frozen=True):
     """Limits the list of people."""
 
     limit: Annotated[int, integer("Maximum number of people.", 1, 10_000)] = 1000
+    after: After = 0
 
 
 class NamedShift(shifts.Shift, frozen=True):
@@ -113,6 +115,7 @@ def list_on_call(call: Call) -> Response:
     "/inactive-contacts",
     "List the contacts whose user is disabled or deleted, and that rotas, teams or rules still name.",
     answer=InactiveContact,
+    paged=True,
 )
 def list_inactive_contacts(call: Call) -> Response:
     return many(call.ask(inactive_contacts.find_in_use, call.now))
@@ -124,13 +127,16 @@ def list_inactive_contacts(call: Call) -> Response:
 def list_on_call_people(call: Call) -> Response:
     inactive = call.ask(inactive_contacts.find_ids)
     people = [Person(each.id, each.name or each.id, each.id in inactive) for each in list_people(call)]
-    return page_of(Page(len(people), []), sorted(people, key=lambda each: each.name)[: call.query.limit])
+    people.sort(key=lambda person: (person.name, person.id))
+    page, listed = take_page(people, after=call.query.after, limit=call.query.limit)
+    return page_of(Page(len(people), [], next=page.next), listed)
 
 
 @resource.get(
     "/on-call-readiness",
     f"List the gaps of the next {readiness.DAYS} days, and the people on call who have no working channel.",
     answer=readiness.ReadinessFinding,
+    paged=True,
     bounded=True,
 )
 def check_readiness(call: Call) -> Response:
@@ -147,9 +153,9 @@ resource.post(
     answers={200: "The shifts, and who takes each."},
 )(absences.add_absence)
 
-resource.get("/absences", "List the absences that have not ended.", answer=absences.ShownAbsence, bounded=True)(
-    absences.list_absences
-)
+resource.get(
+    "/absences", "List the absences that have not ended.", answer=absences.ShownAbsence, paged=True, bounded=True
+)(absences.list_absences)
 
 resource.delete(
     "/absences/<absence_id>",
@@ -172,16 +178,21 @@ def list_shifts(call: Call) -> Response:
         advice = "Choose a time within 366 days after 'from'"
         raise InputError("to", until, allowed, problem="{value} is out of range", advice=advice)
     rota = rota_with_absences(call, ROTAS.thing.find(call))
-    found, names = list(islice(shifts.between(rota, since, until), query.limit + 1)), names_of(call, rota.contacts())
+    page, listed = take_page(shifts.between(rota, since, until), after=query.after, limit=query.limit)
+    names = names_of(call, rota.contacts())
     data = [
         NamedShift(each.start, each.stop, each.contacts, each.reason, [names.get(one, one) for one in each.contacts])
-        for each in found[: query.limit]
+        for each in listed
     ]
-    return page_of(Page(len(data), [], exact=len(found) == len(data)), data)
+    return page_of(page, data)
 
 
 @resource.get(
-    f"{_PATH}/overrides", "List the overrides of a rota that have not ended.", answer=ShownOverride, **_OF_ROTA
+    f"{_PATH}/overrides",
+    "List the overrides of a rota that have not ended.",
+    answer=ShownOverride,
+    paged=True,
+    **_OF_ROTA,
 )
 def list_overrides(call: Call) -> Response:
     found = overrides.not_ended(rota_of(ROTAS.thing.find(call)).overrides, call.now)

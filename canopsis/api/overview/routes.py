@@ -31,6 +31,7 @@ resource.listing(
     bounded=True,
     query=TrendQuery,
     answer=TrendHour,
+    paged=True,
 )
 def alarm_trend(call: Call) -> Response:
     return many(call.ask(problems.trend, call.query, call.now))

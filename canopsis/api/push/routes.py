@@ -68,7 +68,7 @@ def show_key(call: Call) -> Response:
     return one(PushKey(export_public_key(call.ask(push.ensure_key, generate_site_key))))
 
 
-@resource.get("/me/devices", "List the devices that get your pushes.", own=True, answer=PushDevice)
+@resource.get("/me/devices", "List the devices that get your pushes.", own=True, answer=PushDevice, paged=True)
 def list_devices(call: Call) -> Response:
     return many([_show_device(each) for each in call.ask(push.list_devices, call.user)])
 

@@ -65,6 +65,7 @@ resource.item("/changes/<change_id>", "Show a change.", CHANGE, answer=RecentCha
     segments=ALARM.segments,
     bounded=True,
     answer=RecentChange,
+    paged=True,
     answers={404: ALARM.none},
 )
 def list_changes_of_alarm(call: Call) -> Response:

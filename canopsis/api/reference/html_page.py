@@ -13,7 +13,7 @@ from canopsis.api.auth.providers import authkey
 from canopsis.api.http.call import Call, current_site
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.responses import root_of
-from canopsis.api.reference.openapi import document, schemes_of
+from canopsis.api.reference.openapi import OTHER_MEDIA_TYPES, document, schemes_of
 
 resource = Resource("reader", prefix="/api")
 
@@ -74,6 +74,7 @@ def _page(root: str) -> bytes:
 
 def _call_of(method: str, path: str, call: Mapping[str, Any]) -> dict[str, Any]:
     body = call.get("requestBody", {}).get("content", {})
+    body = body | {media: {"schema": {}} for media in call.get("requestBody", {}).get(OTHER_MEDIA_TYPES, ())}
     answers = [
         (status, answer["description"], [_describe_type(each["schema"]) for each in answer.get("content", {}).values()])
         for status, answer in call["responses"].items()

@@ -11,7 +11,7 @@ from canopsis.api.reference.names import FORMER_OPERATION_IDS, FORMER_SCHEMA_NAM
 Document = dict[str, Any]
 
 _REF_PREFIX = "#/components/schemas/"
-_HANDWRITTEN = ("Event", "Envelope", "Problem")
+_HANDWRITTEN = ("Event", "Envelope", "EnvelopeFields", "MergePatch", "Problem")
 """The schemas that are written by hand, and so already have their public names."""
 
 
@@ -27,9 +27,11 @@ def with_declared_names(document: Document) -> Document:
     renamed: Document = _with_references(document, names)
     schemas = {names[name]: schema for name, schema in renamed["components"]["schemas"].items()}
     for name, schema in schemas.items():
-        if "title" in schema:
-            # Some generators name a class after the title.
-            schema["title"] = name.rpartition(".")[2]
+        # Some generators name a class after the title, so it must be unique. An alias would repeat it.
+        if schema.pop("title", None) and name not in FORMER_SCHEMA_NAMES.values():
+            # In generated Python, these names would hide a local variable or an import.
+            is_ambiguous = name.lower() in schema.get("properties", ()) or name == "Mapping"
+            schema["title"] = f"{name}Item" if is_ambiguous else name
     for former, name in FORMER_SCHEMA_NAMES.items():
         if name in schemas:
             schemas[former] = {"$ref": _REF_PREFIX + name, "deprecated": True}

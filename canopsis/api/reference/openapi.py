@@ -13,7 +13,7 @@ from canopsis import __version__
 from canopsis.api import compression
 from canopsis.api.auth import Provider
 from canopsis.api.http import idempotency
-from canopsis.api.http.body import Body
+from canopsis.api.http.body import ANY, FORM, JSON, TEXT, Body
 from canopsis.api.http.call import Call, Endpoint, current_site
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.http.error_responses import MEDIA_TYPE
@@ -25,6 +25,11 @@ from canopsis.core.parameters import Parameter
 resource = Resource("openapi")
 
 Document = Schema
+
+OTHER_MEDIA_TYPES = "x-other-media-types"
+"""Lists the media types of a request body that are accepted, but that client generators reject in ``content``."""
+
+_BINARY: Document = {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}}
 
 
 @resource.get(
@@ -70,6 +75,12 @@ _KEY: Document = {
     "description": "A retry with the same key within 24 hours gets the first response and has no further effect.",
     "schema": {"type": "string", "pattern": f"^{idempotency.KEY.pattern}$"},
 }
+_IF_MATCH: Document = {
+    "name": "If-Match",
+    "in": "header",
+    "description": "The `ETag` that you read. If the item has changed since, nothing is written.",
+    "schema": {"type": "string"},
+}
 
 
 def _operation(endpoint: Endpoint, known: Schemas, schemes: Iterable[str]) -> Document:
@@ -81,6 +92,7 @@ def _operation(endpoint: Endpoint, known: Schemas, schemes: Iterable[str]) -> Do
             *_segments(endpoint),
             *map(_parameter, endpoint.parameters),
             *([_KEY] if endpoint.is_keyed else []),
+            *([_IF_MATCH] if HTTPStatus.PRECONDITION_FAILED in endpoint.answers else []),
         ],
         "responses": _responses(endpoint, known),
         "security": [{name: []} for name in schemes] if endpoint.role else [],
@@ -88,7 +100,8 @@ def _operation(endpoint: Endpoint, known: Schemas, schemes: Iterable[str]) -> Do
     if endpoint.role:
         operation |= {"x-role": endpoint.role, "x-right": endpoint.right, "x-bounded": endpoint.bounded}
     if endpoint.body:
-        operation["requestBody"] = _request_body(endpoint.body, known)
+        has_options = any(not parameter.get("required") for parameter in operation["parameters"])
+        operation["requestBody"] = _request_body(endpoint.body, known, has_options=has_options)
     return operation
 
 
@@ -122,12 +135,22 @@ def _parameter(parameter: Parameter) -> Document:
     return found | ({"style": "form", "explode": False} if parameter.many else {})
 
 
-def _request_body(body: Body, known: Schemas) -> Document:
+def _request_body(body: Body, known: Schemas, *, has_options: bool) -> Document:
     content: Document = {}
     schema = body.schema if body.kind is None else known.of(body.kind)
+    # A generated client cannot choose between a form and JSON that share a schema.
+    unsupported = (ANY, TEXT, FORM) if JSON in body.types else (ANY, TEXT)
+    other_types = [media for media in body.types if media in unsupported]
+    if JSON in body.types and not body.optional and not has_options:
+        # With a choice of media types and no optional argument, openapi-python-client 0.29 omits an import.
+        other_types = [media for media in body.types if media != JSON]
     for media in body.types:
-        content[media] = {"schema": schema} | ({"example": body.example} if body.example else {})
-    return {"required": not body.optional, "content": content}
+        if media not in other_types:
+            content[media] = {"schema": schema} | ({"example": body.example} if body.example else {})
+    described: Document = {"required": not body.optional, "content": content or _BINARY}
+    if "description" in schema:
+        described["description"] = schema["description"]
+    return described | ({OTHER_MEDIA_TYPES: other_types} if other_types else {})
 
 
 def _responses(endpoint: Endpoint, known: Schemas) -> Document:
@@ -181,4 +204,6 @@ def _response(endpoint: Endpoint, status: int, text: str, known: Schemas) -> Doc
         return {"description": text, "content": plain_text | custom_page | document}
     schema = known.of(endpoint.answer)
     shown = schema if endpoint.bare or endpoint.media else envelope(schema)
-    return {"description": text, "content": {endpoint.media or "application/json": {"schema": shown}}}
+    content = {endpoint.media or "application/json": {"schema": shown}}
+    # Client generators need one concrete media type.
+    return {"description": text, "content": content | _BINARY if endpoint.media == ANY else content}

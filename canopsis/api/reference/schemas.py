@@ -45,7 +45,19 @@ class Schemas:
             components["PerfData"]["properties"][name].pop("default")
         components["PerfData"]["properties"]["unit"]["anyOf"][0]["maxLength"] = MAX_UNIT
         known = {name: schema for name, schema in own.items() if name not in _COMPUTED}
-        self.components: Schema = {**components, "Event": _event(known), "Envelope": _ENVELOPE, "Problem": _PROBLEM}
+        bare_schemas = [self.of(endpoint.answer) for endpoint in endpoints if endpoint.bare]
+        for name, schema in components.items():
+            if "_id" in schema.get("properties", ()) and {"$ref": REF.format(name=name)} not in bare_schemas:
+                schema["properties"]["id"] = schema["properties"]["_id"] | {"description": "The same as `_id`."}
+                schema["required"].append("id")
+        self.components: Schema = components | {
+            "Event": _event(known),
+            "Envelope": _ENVELOPE,
+            "EnvelopeFields": _ENVELOPE_FIELDS,
+            "MergePatch": {"type": "object", "description": "RFC 7396: the fields to change. Null removes a field."},
+            "Problem": _PROBLEM,
+        }
+        _adapt_for_generators([*found, self.components])
 
     def of(self, kind: object) -> Schema:
         return next(schema for known, schema in self._schemas if known == kind)
@@ -53,12 +65,37 @@ class Schemas:
 
 def envelope(schema: Schema) -> Schema:
     """Return the schema of a response whose ``data`` list contains items of ``schema``."""
-    return {"allOf": [{"$ref": REF.format(name="Envelope")}], "properties": {"data": {"items": schema}}}
+    return {
+        "type": "object",
+        # Generators take an allOf with one member for a plain reference, and cannot narrow an inherited list.
+        "allOf": [{"$ref": REF.format(name="EnvelopeFields")}, {"required": ["data"]}],
+        "properties": {"data": {"type": "array", "items": schema}},
+        "required": ["data"],
+        "unevaluatedProperties": False,
+    }
+
+
+def _adapt_for_generators(node: object) -> None:
+    """Replace the constructs of msgspec that client generators cannot read with equivalent ones."""
+    if isinstance(node, list):
+        for child in node:
+            _adapt_for_generators(child)
+    elif isinstance(node, dict):
+        if node.get("items") is False:
+            del node["items"]  # A tuple also has maxItems.
+        elif node.get("type") == "array" and "prefixItems" not in node:
+            node.setdefault("items", {})
+        elif node.get("type") == "object" and "properties" not in node:
+            node.setdefault("additionalProperties", True)  # Otherwise TypeScript allows no key.
+        _adapt_for_generators(list(node.values()))
 
 
 def _event(own: Mapping[str, Schema]) -> Schema:
     properties: Schema = {**own, **dict.fromkeys(subject.REQUIRED, _NAME), **_OTHERS}
     properties["perf_data_array"] = own["perf_data_array"] | {"maxItems": MAX_ITEMS}
+    # A generated client sends every default. That of a snooze's duration would make an acknowledgement expire.
+    for name in {name for event_type in _FROM_SOURCES for name in event_type.fields}:
+        properties[name] = {key: value for key, value in properties[name].items() if key != "default"}
     return {
         "type": "object",
         "description": "An event; keys that are not listed are kept with it. See docs/event-format.md.",
@@ -99,7 +136,7 @@ _OTHERS: Schema = {
 }
 
 
-_ENVELOPE: Schema = {
+_ENVELOPE_FIELDS: Schema = {
     "type": "object",
     "properties": {
         "total": {
@@ -124,17 +161,25 @@ _ENVELOPE: Schema = {
             "type": "integer",
             "description": "Only in the safety check: how many of its alarms are not marked `unnotified`.",
         },
-        "exact": {"const": False, "description": "Present if counting stopped early: `total` is a minimum."},
+        "exact": {
+            "type": "boolean",
+            "const": False,
+            "description": "Present if counting stopped early: `total` is a minimum.",
+        },
         "next": {
             "type": ["integer", "string"],
-            "description": "Present if there is another page: pass it as `after`, or as `start` if it is a number.",
+            "description": "Present if there is another page: pass it as `after`.",
         },
         "older": {
             "type": ["string", "null"],
             "description": "Only in the steps of an alarm: the id of the previous part, if any.",
         },
-        "data": {"type": "array"},
     },
+    "required": ["total", "success"],
+}
+_ENVELOPE: Schema = {
+    "type": "object",
+    "properties": _ENVELOPE_FIELDS["properties"] | {"data": {"type": "array", "items": {}}},
     "required": ["total", "success", "data"],
     "additionalProperties": False,
 }
@@ -146,7 +191,7 @@ _PROBLEM: Schema = {
         "title": {"type": "string"},
         "status": {"type": "integer", "minimum": 400, "maximum": 599},
         "detail": {"type": "string"},
-        "success": {"const": False},
+        "success": {"type": "boolean", "const": False},
         "field": {"type": "string", "description": "The invalid field."},
         "value": {"description": "The value that was sent."},
         "allowed": {"type": "string", "description": "The allowed values."},

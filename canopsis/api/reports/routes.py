@@ -24,6 +24,7 @@ resource.get(
     subject=report.WORKLOAD,
     query=report.ReportQuery,
     answer=Workload,
+    paged=True,
 )(report.list_workloads)
 
 resource.get(

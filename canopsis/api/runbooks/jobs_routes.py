@@ -102,7 +102,7 @@ def check_job(call: Call) -> Response:
     return check_connection(partial(executor.check_connection, job.variables, executor.read(job.settings)))
 
 
-@resource.get("/runners", "List the kinds of runners, and their settings.", answer=RunnerInfo)
+@resource.get("/runners", "List the kinds of runners, and their settings.", answer=RunnerInfo, paged=True)
 def list_runners(_call: Call) -> Response:
     return many(
         [RunnerInfo(each.kind, each.summary, msgspec.json.schema(each.settings)) for each in EXECUTORS.values()]

@@ -9,9 +9,10 @@ import msgspec
 from flask import Response
 from msgspec import Meta, structs
 
-from canopsis.api.http.body import body_of
+from canopsis.api.http.body import SMALL_BODY, body_of, object_in, read_struct
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
+from canopsis.api.http.read_only import without_read_only
 from canopsis.api.http.responses import one
 from canopsis.api.notifications.references import demand_stored
 from canopsis.api.rules.crud import crud_of, stored_rule
@@ -108,11 +109,12 @@ def show_automation(call: Call) -> Response:
     "Stop or resume all automatic runs.",
     role="operator",
     verb="act",
-    body=body_of(AutomationChange),
+    body=body_of(AutomationChange, limit=SMALL_BODY),
     answer=AutomationStatus,
 )
 def switch_automation(call: Call) -> Response:
-    stopped = call.body.stopped
+    sent = without_read_only(object_in(call.content), response_type=AutomationStatus, body_type=AutomationChange)
+    stopped = read_struct(sent, AutomationChange).stopped
     if stopped != call.ask(automation.read).stopped:
         call.ask(automation.set_stopped, stopped=stopped, user=call.user, now=call.now)
     call.changes["after"] = {"stopped": stopped}

@@ -14,6 +14,7 @@ from canopsis.api.http.body import body_of
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import ItemLookup, Resource
 from canopsis.api.http.responses import many, one
+from canopsis.api.json_encoding import with_id
 from canopsis.api.runbooks.step_html import add_step_html, render_markdown
 from canopsis.core.alarms.alarm import Alarm
 from canopsis.core.alarms.alerts import subjects_of
@@ -85,6 +86,7 @@ resource.item("/runs/<run_id>", "Show a run with the output of its jobs.", RUN, 
     segments=ALARM.segments,
     bounded=True,
     answer=AlarmRunbook,
+    paged=True,
     answers={404: ALARM.none},
 )
 def list_runbooks_of_alarm(call: Call) -> Response:
@@ -113,8 +115,8 @@ def _describe(alarm: Alarm, runbook: Runbook | None, its_runs: Sequence[Run]) ->
         matches=runbook is not None,
         steps=steps,
         html=[render_markdown(step.text) for step in steps],
-        run=latest,
-        automatic_run=next((run for run in its_runs if run.is_automatic), None),
+        run=with_id(latest),
+        automatic_run=with_id(next((run for run in its_runs if run.is_automatic), None)),
     )
 
 

@@ -130,7 +130,7 @@ def status(call: Call) -> Response:
     )
 
 
-@resource.get("/silent-sources", "List the sources that have stopped sending.", answer=health.SilentSource)
+@resource.get("/silent-sources", "List the sources that have stopped sending.", answer=health.SilentSource, paged=True)
 def silent_sources(call: Call) -> Response:
     """List the event sources that have stopped sending. Every open browser polls this, so it avoids the broker."""
     return many(call.ask(entities.silent_sources))

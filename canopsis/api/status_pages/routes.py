@@ -107,6 +107,7 @@ def renew_link(call: Call) -> Response:
     f"{_ONE}/updates",
     f"List the last {status_pages.MAX_UPDATES} incident updates of a status page, the newest first.",
     answer=IncidentUpdate,
+    paged=True,
     answers=_MISSING,
     **_UPDATES,
 )

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 import msgspec
 
-from canopsis.api.json_encoding import encode
+from canopsis.api.json_encoding import encode, with_id
 from canopsis.core.business_services.visibility import restrict_alarm
 from canopsis.core.entities.scope import Scope
 from canopsis.core.matching import pattern
@@ -161,7 +161,7 @@ class History:
 
     def add(self, news: ChangedAlarms) -> None:
         """Store new alarm changes, and wake the threads that are waiting for them."""
-        texts = {alarm_id: encode(alarm) if alarm else b"" for alarm_id, alarm in news.alarms.items()}
+        texts = {alarm_id: encode(with_id(alarm)) if alarm else b"" for alarm_id, alarm in news.alarms.items()}
         with self._changed:
             self.position = news.position
             for alarm_id, text in texts.items():

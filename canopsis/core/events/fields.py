@@ -14,6 +14,7 @@ from typing import Any
 import msgspec
 
 from canopsis.core.events.extra_fields import MAX_FLOAT, fix_unicode_or_warn
+from canopsis.core.events.timestamps import parse_iso_timestamp
 from canopsis.core.events.warnings import Warnings
 from canopsis.core.schedules.durations import parse_duration
 from canopsis.core.status import STATES
@@ -262,15 +263,19 @@ def timestamp(value: object, now: float, warnings: Warnings) -> tuple[float, flo
     """
     if value is None or value == "":
         return now, None
-    seconds = value
-    if type(value) is str and len(value) <= MAX_NAME and _SECONDS.fullmatch(value.strip()):
-        seconds = float(value)
+    seconds = _parse_time(value) if type(value) is str else value
     if (type(seconds) is int or type(seconds) is float) and -MAX_FLOAT <= seconds <= MAX_FLOAT:
         if EARLIEST <= seconds <= now:
             return float(seconds), None
         return now, _report_implausible_time(float(seconds), now, warnings)
     warnings.add("timestamp", value, "is not a time: the time of receipt is taken", _TIMES)
     return now, None
+
+
+def _parse_time(text: str) -> float | None:
+    """Parse Unix seconds, or an ISO 8601 time with a zone. Return None for any other text."""
+    text = text.strip()
+    return float(text) if _SECONDS.fullmatch(text) else parse_iso_timestamp(text)
 
 
 def _report_implausible_time(seconds: float, now: float, warnings: Warnings) -> float | None:
@@ -291,7 +296,7 @@ def time_check(field: str) -> FieldCheck:
     """Return a validator for the start or expiry of an alert, which may be in the future. It gives None if invalid."""
 
     def check(value: object, warnings: Warnings) -> float | None:
-        seconds = float(value) if type(value) is str and _SECONDS.fullmatch(value.strip()) else value
+        seconds = _parse_time(value) if type(value) is str else value
         if (type(seconds) is int or type(seconds) is float) and EARLIEST <= seconds <= MAX_FLOAT:
             return float(seconds)
         warnings.add(field, value, "is left out", "seconds since the epoch (UTC)")

@@ -7,7 +7,7 @@ accepted, because ``03/04/2027`` is March in one country and April in another.
 from __future__ import annotations
 
 import re
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 _TYPED = re.compile(
     r"""
@@ -21,6 +21,8 @@ _TYPED = re.compile(
 )
 _UTC_NAMES = ("UTC", "GMT")
 _END_OF_DAY = 24
+_MIN_UNIX_TIME, _MAX_UNIX_TIME = 1e8, 1e10
+"""The years 1973 to 2286. Other numbers are more likely a duration, milliseconds or a date such as 20270304."""
 
 
 def parse_date(text: str) -> datetime:
@@ -48,7 +50,9 @@ def parse_date(text: str) -> datetime:
 
 
 def as_iso(value: object) -> object:
-    """Normalise a date string to RFC 3339. Any other value is returned unchanged, for later validation to reject."""
+    """Normalise a date string or a Unix time to RFC 3339. Any other value is returned unchanged."""
+    if isinstance(value, int | float) and _MIN_UNIX_TIME <= value < _MAX_UNIX_TIME:
+        return datetime.fromtimestamp(value, UTC).isoformat()
     if not isinstance(value, str):
         return value
     try:

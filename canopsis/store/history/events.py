@@ -64,6 +64,9 @@ UNRESUMABLE_SEARCH_SECONDS = 20.0
 SEARCH_SECONDS = 1.0
 """The time limit for one page of a search. The page then returns the results so far, with a cursor."""
 
+FIRST_MATCH_FACTOR = 10
+"""A search that has no match yet runs this many times longer, because an empty page looks like the end."""
+
 
 class StoredEvent(msgspec.Struct, kw_only=True):
     """A stored event, normalised and without its empty fields. Each type has additional fields."""
@@ -255,11 +258,13 @@ def _page(found: Iterator[_Candidate | _Cursor], scan: _Scan, matches: Matcher) 
     limit = scan.query.paging.limit
     data: list[Document] = []
     seconds = SEARCH_SECONDS if scan.query.paging.can_resume else UNRESUMABLE_SEARCH_SECONDS
-    end, size, count, last = time.monotonic() + seconds, 0, 0, scan.after
+    seconds_without_match = max(seconds, FIRST_MATCH_FACTOR * SEARCH_SECONDS)
+    started, size, count, last = time.monotonic(), 0, 0, scan.after
     for each in found:
         if isinstance(each, _Cursor):
             is_full = 0 < limit <= count
-            if time.monotonic() > end or is_full:
+            is_out_of_time = time.monotonic() - started > (seconds if count else seconds_without_match)
+            if is_out_of_time or is_full:
                 # Finding out whether more events match could take long.
                 return Page(count, data, exact=False, next=each.text())
             last = each

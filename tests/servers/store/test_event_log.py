@@ -154,6 +154,12 @@ def test_a_search_that_times_out_returns_a_cursor_to_continue(history, monkeypat
     assert walk(history, 5, entity_id="resource:host4/cpu", search="value 49") == ["e49"]
 
 
+def test_a_slow_search_continues_until_its_first_match(history, monkeypatch):
+    monkeypatch.setattr(events, "SEARCH_SECONDS", 1e-9)
+    monkeypatch.setattr(events, "FIRST_MATCH_FACTOR", 1e12)
+    assert [event["_id"] for event in events.listing(history, EventQuery(search="value 49")).data] == ["e49"]
+
+
 def test_a_slow_search_continues_for_a_client_that_cannot_follow_a_cursor(history, monkeypatch):
     monkeypatch.setattr(events, "SEARCH_SECONDS", 0.0)
     page = events.listing(history, EventQuery(search="value 49", paging=Paging(can_resume=False)))

@@ -45,7 +45,7 @@ EXAMPLES = {
     "notification-rule": ANY | {"to": ["ann@example.org"]},
     "contact": {"to": ["ann@example.org"]},
     "receiver": {"notifier": "log"},
-    "rota": {"members": ["item0"], "start": "2037-01-05T09:00:00Z"},
+    "rota": {"members": ["item0", "item1"], "start": "2037-01-05T09:00:00Z"},
     "team": {"members": ["item0"]},
     "report-schedule": {"to": ["ann@example.org"]},
     "job": {"runner": "ansible", "settings": {"playbook": "fix.yml"}},
@@ -129,8 +129,7 @@ def web(mongodb):
         database.close()
 
 
-def read_all_pages(web, path, query):
-    cursor_name = "after" if "after" in PARAMETERS[path] else "start"
+def read_all_pages(web, path, query, cursor_name="after"):
     url, items, cursor = path.replace("{entity_id}", "component:item0").replace("{rule_id}", "item0"), [], {}
     while True:
         response = web.call("GET", f"{url}?{urlencode(query | cursor)}", role="admin")
@@ -151,3 +150,42 @@ def test_the_pages_of_a_list_hold_each_item_once(web, path):
         # Only the plain list is read at every page size, to save time.
         for limit in (4,) if order or filters else PAGE_SIZES:
             assert read_all_pages(web, path, filters | order | {"limit": limit}) == expected, (filters, order, limit)
+
+
+def test_a_numeric_next_is_also_accepted_as_start(web):
+    path = "/api/v1/entities"
+    assert read_all_pages(web, path, {"limit": 4}, cursor_name="start") == read_all_pages(web, path, {})
+
+
+@pytest.mark.parametrize(
+    ("path", "filters"),
+    [
+        ("/api/v1/rights", {}),
+        ("/api/v1/notifiers", {}),
+        ("/api/v1/on-call-people", {}),
+        ("/api/v1/rotas/{rule_id}/shifts", {"to": "2038-06-01T00:00:00Z"}),
+        ("/api/v1/maintenance-periods", {"to": "2038-06-01T00:00:00Z"}),
+    ],
+)
+def test_a_computed_list_pages_like_a_stored_one(web, path, filters):
+    first_page = web.data("GET", f"{path.format(rule_id='item0')}?{urlencode(filters)}&limit=4", role="admin")
+    expected = read_all_pages(web, path, filters)
+    assert len(expected) > len(first_page) == 4
+    assert read_all_pages(web, path, filters | {"limit": 4}) == expected
+
+
+def test_the_pages_of_a_growing_history_hold_each_step_once(web):
+    site = Site(web.db)
+    site.now = web.now
+
+    def comment(numbers):
+        site.send(*(site.event("item8", event_type="comment", author="ann", output=str(number)) for number in numbers))
+
+    for first in range(0, 1500, 100):
+        comment(range(first, first + 100))
+    path = f"/api/v1/alarms/{site.alarm('item8')['_id']}/steps"
+    expected = read_all_pages(web, path, {})
+    first_page = web.call("GET", f"{path}?limit=7").json
+    comment(range(1500, 2700))
+    assert len(expected) == first_page["total"] > 1500
+    assert read_all_pages(web, path, {"limit": 300, "after": first_page["next"]}) == expected[7:]

@@ -145,7 +145,9 @@ def test_every_success_response_has_a_typed_data_schema(served):
         if status.startswith("2")
         for content in answer["content"].values()
     ]
-    assert [call for call, schema in answers if schema.get("properties") == {"data": {"items": {}}}] == []
+    assert [
+        call for call, schema in answers if schema.get("properties") == {"data": {"type": "array", "items": {}}}
+    ] == []
 
 
 def test_openapi_document_matches_its_own_response_schema(served):
