@@ -223,7 +223,23 @@ class SiteError(CanopsisError):
     """An operator's command failed. The message explains what happened and what to do next."""
 
 
-class KeyRejectedError(SiteError):
+class ApiError(SiteError):
+    """The API rejected a request.
+
+    Attributes:
+        status: The HTTP status.
+        detail: The server's explanation.
+        field: The invalid field, if there is one.
+    """
+
+    def __init__(self, *args: object, status: int = 0, detail: str = "", field: str = "") -> None:
+        super().__init__(*args)
+        self.status = status
+        self.detail = detail
+        self.field = field
+
+
+class KeyRejectedError(ApiError):
     """The API rejected the command's API key, which is set in ``etc/client.conf``."""
 
 

@@ -1,1 +1,1 @@
-"""The HTTP client that the command-line tools use to call the Canopsis API."""
+"""The HTTP client of the Canopsis API, for the commands and, through ``rest.py``, for users' programs."""

@@ -6,7 +6,7 @@ import json
 import random
 import time
 import uuid
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any
@@ -23,8 +23,6 @@ DEFAULT_RETRY_SECONDS = 30.0
 _PAUSE = 2.0
 _ACCEPTED_STATUSES = (HTTPStatus.ACCEPTED, HTTPStatus.MULTI_STATUS)
 _VALIDATED_STATUSES = (*_ACCEPTED_STATUSES, HTTPStatus.BAD_REQUEST, HTTPStatus.REQUEST_ENTITY_TOO_LARGE)
-_RETRY_STATUSES = (408, 429, 502, 503, 504)
-"""HTTP statuses that mean the API or its reverse proxy is temporarily unavailable."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,7 +86,7 @@ class Sender:
 
     def _post(self, events: Sequence[Event]) -> ApiResponse:
         response = self.post(f"{PREFIX}/events", _encode_events(events))
-        if response.status in _RETRY_STATUSES:
+        if response.is_unavailable:
             raise SiteAwayError(_unconfirmed_message(events, response))
         return response
 
@@ -96,27 +94,35 @@ class Sender:
         self, path: str, body: bytes, query: Mapping[str, object] | None = None, content_type: str = "application/json"
     ) -> ApiResponse:
         """POST an idempotent request with retries, and return the last response. Raises SiteAwayError and SiteError."""
+        return self.retry(lambda: self._api.call("POST", path, body, query=query, content_type=content_type))
+
+    def retry(self, request: Callable[[], ApiResponse]) -> ApiResponse:
+        """Repeat an idempotent request while the API is unavailable. Raises SiteAwayError and SiteError."""
         deadline = time.monotonic() + (DEFAULT_RETRY_SECONDS if self._patience is None else self._patience)
         while True:
             try:
-                response = self._api.call("POST", path, body, query=query, content_type=content_type)
+                response = request()
             except SiteAwayError:
                 if self._wait_for_retry(0.0, deadline):
                     continue
                 raise
-            if response.status not in _RETRY_STATUSES or not self._wait_for_retry(response.retry_after, deadline):
+            if not response.is_unavailable or not self._wait_for_retry(response.retry_after, deadline):
                 return response
 
     def _wait_for_retry(self, retry_after: float, deadline: float) -> bool:
-        """Sleep before a retry, for at least ``retry_after`` seconds. Return False if no retry should be made."""
-        pause, left = retry_after or _PAUSE, deadline - time.monotonic()
         may_retry = self._patience is not None or bool(retry_after)
-        if pause > left or not may_retry:
-            return False
-        # Add jitter, so that cron jobs that were rejected together do not all retry together.
-        pause *= random.uniform(1.0, 1.5)  # noqa: S311 - not cryptographic
-        time.sleep(min(pause, left))  # noqa: TID251 - a pause between retries
-        return True
+        return may_retry and wait_for_retry(retry_after, deadline)
+
+
+def wait_for_retry(retry_after: float, deadline: float) -> bool:
+    """Sleep before a retry, for at least ``retry_after`` seconds. Return False if that would pass the deadline."""
+    pause, left = retry_after or _PAUSE, deadline - time.monotonic()
+    if pause > left:
+        return False
+    # Add jitter, so that cron jobs that were rejected together do not all retry together.
+    pause *= random.uniform(1.0, 1.5)  # noqa: S311 - not cryptographic
+    time.sleep(min(pause, left))  # noqa: TID251 - a pause between retries
+    return True
 
 
 def _unconfirmed_message(events: Sequence[Event], response: ApiResponse) -> str:

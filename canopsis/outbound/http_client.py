@@ -15,7 +15,7 @@ import logging
 import ssl
 import time
 from collections.abc import Hashable, Iterator, Mapping
-from contextlib import closing, contextmanager, nullcontext, suppress
+from contextlib import ExitStack, closing, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
 from functools import lru_cache
 from http import HTTPStatus
@@ -32,6 +32,7 @@ from canopsis.outbound.proxy import NO_PROXY, ProxySettings
 
 if TYPE_CHECKING:
     from urllib3.connection import HTTPConnection
+    from urllib3.response import HTTPResponse
 
 # Its warnings quote the URL, which often holds a token.
 logging.getLogger("urllib3").setLevel(logging.ERROR)
@@ -111,6 +112,29 @@ class Client:
         if is_forwarded and response.status == HTTPStatus.PROXY_AUTHENTICATION_REQUIRED:
             raise HttpError(f"407 Proxy Authentication Required{self._route(url)}", sent=False)
         return response
+
+    def get_lines(self, url: str, headers: Mapping[str, str]) -> tuple[Response, Iterator[bytes]]:
+        """Send a GET, and return the response and the lines of its body as they arrive. Both raise HttpError.
+
+        A response with another status than 200 has its body in ``content``, and no lines.
+        """
+        connection = self.connect(url)
+        connection.timeout = self.timeout
+        target = urlsplit(url)._replace(scheme="", netloc="").geturl()
+        with self._http_errors(url, self.timeout, sent=True), _unwrapped_errors(), ExitStack() as cleanup:
+            cleanup.callback(connection.close)
+            connection.request("GET", target, headers=headers, preload_content=False)
+            response = cleanup.enter_context(closing(connection.getresponse()))
+            if response.status != HTTPStatus.OK:
+                return _to_response(response, response.read(self.max_bytes)), iter(())
+            return _to_response(response, b""), self._read_lines(url, response, cleanup.pop_all())
+
+    def _read_lines(self, url: str, response: HTTPResponse, cleanup: ExitStack) -> Iterator[bytes]:
+        with self._http_errors(url, self.timeout, sent=True), _unwrapped_errors(), cleanup:
+            rest = b""
+            while chunk := response.read1(1 << 16):
+                *lines, rest = (rest + chunk).split(b"\n")
+                yield from lines
 
     def connect(self, url: str) -> HTTPConnection:
         """Return an open connection, with the proxy's tunnel and the TLS handshake done. Raises HttpError."""
@@ -196,16 +220,7 @@ class Client:
         with closing(connection.getresponse()) as response:
             content = response.read(self.max_bytes)
             is_read_to_end = response.isclosed()
-        received = {name.lower(): value for name, value in response.headers.itermerged()}
-        result = Response(
-            status=response.status,
-            reason=response.reason or "",
-            content=content,
-            content_type=received.get("content-type", "text/plain").partition(";")[0].strip().lower(),
-            retry_after=seconds_to_wait(received.get("retry-after", ""), time.time()),
-            headers=received,
-        )
-        return result, is_read_to_end
+        return _to_response(response, content), is_read_to_end
 
     @contextmanager
     def _http_errors(self, url: str, timeout: float, *, sent: bool) -> Iterator[None]:
@@ -223,6 +238,18 @@ class Client:
     def _route(self, url: str) -> str:
         """Return a suffix for error messages that names the proxy, if the URL uses one."""
         return f" (through the proxy {host_of(self.proxy.url)})" if self.proxy.applies_to(url) else ""
+
+
+def _to_response(response: HTTPResponse, content: bytes) -> Response:
+    received = {name.lower(): value for name, value in response.headers.itermerged()}
+    return Response(
+        status=response.status,
+        reason=response.reason or "",
+        content=content,
+        content_type=received.get("content-type", "text/plain").partition(";")[0].strip().lower(),
+        retry_after=seconds_to_wait(received.get("retry-after", ""), time.time()),
+        headers=received,
+    )
 
 
 def host_of(url: str) -> str:
