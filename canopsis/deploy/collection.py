@@ -18,7 +18,8 @@ from canopsis.deploy.folder import inventory_files, samples
 from canopsis.deploy.home import CONFIG, PACKAGE, Site, run_ansible_program
 
 NAME = "canopsis.canopsis"
-MIN_ANSIBLE = "2.19.0"
+MIN_ANSIBLE = "2.14.0"
+"""What the modules for users' playbooks need. The preflight role checks for the newer release that deploys."""
 
 _ANSIBLE_PARTS = ("roles", "playbooks", "plugins")
 _HOST_SOURCES = ("build-install.sh", "packages", "requirements", "setup.cfg", "pyproject.toml", "README.md", "LICENSE")

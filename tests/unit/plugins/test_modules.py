@@ -32,6 +32,8 @@ EXPECTED = {
     "kernel",
     "smoke",
     "members",
+    "maintenance",
+    "wait_for_ok",
 }
 modules = pytest.mark.parametrize("name", MODULES)
 ModuleOf = Callable[[str], ModuleType]
