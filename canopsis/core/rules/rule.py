@@ -188,7 +188,8 @@ def with_zone_offsets(period: Mapping[str, Any], zone: str, *, recurs: bool) -> 
 
 def document_of(rule: ConfigObject) -> dict[str, Any]:
     """Convert a rule to the dict that is stored and shown. This is the inverse of ``parse``."""
-    document: dict[str, Any] = msgspec.to_builtins(rule, builtin_types=(datetime,))
+    # MongoDB returns a large integer as a subclass of int, which msgspec does not encode.
+    document: dict[str, Any] = msgspec.to_builtins(rule, builtin_types=(datetime,), enc_hook=int)
     return document
 
 

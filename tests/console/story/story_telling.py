@@ -29,7 +29,7 @@ _PAGE = """() => {
   };
 }"""
 
-_OF_THE_RUN = frozenset({"_id", "alarm_id", "notification_id", "event_id", "e", "display_name"})
+_OF_THE_RUN = frozenset({"_id", "id", "alarm_id", "notification_id", "event_id", "e", "display_name"})
 _OF_BATCHES = frozenset({"rev", "written_by", "older", "wake_at", "events_count", "last_event"})
 """These depend on where batches end, or live in memory between two writes."""
 

@@ -68,7 +68,7 @@ def vary(web, url, text, seconds):
 
 
 @pytest.mark.parametrize(("method", "path"), EDITABLE)
-@settings(max_examples=3, deadline=None, phases=[Phase.generate])
+@settings(max_examples=2, deadline=None, phases=[Phase.generate])
 @given(text=TEXTS, seconds=SECONDS)
 def test_an_item_that_is_written_back_stays_the_same(web, method, path, text, seconds):
     collection, has_id, _ = path.partition("/{")

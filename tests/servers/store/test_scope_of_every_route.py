@@ -222,7 +222,7 @@ def test_no_write_endpoint_accepts_an_object_outside_the_users_scope(site):
             continue
         # A valid body, so that the scope is what rejects the request.
         schema_name = re.search(r'schemas/([^"]+)', json.dumps(operation.get("requestBody")))
-        fields = DOCUMENT["components"]["schemas"][schema_name[1]]["properties"] if schema_name else ()
+        fields = DOCUMENT["components"]["schemas"][schema_name[1]].get("properties", ()) if schema_name else ()
         body = {name: value for name, value in values.items() if name in fields}
         if "hosts" in fields:
             body = {"hosts": ["web1"]} | PERIOD

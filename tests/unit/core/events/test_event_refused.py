@@ -161,7 +161,7 @@ DECORATION: dict[str, tuple[dict[str, Any], str]] = {
     "year 0": ({"timestamp": -62167219200}, "timestamp"),
     "two days ahead": ({"timestamp": NOW + 2 * 86400}, "timestamp"),
     "milliseconds": ({"timestamp": 1_700_000_000_000}, "timestamp"),
-    "a date": ({"timestamp": "2023-11-14T22:13:20Z"}, "timestamp"),
+    "a date without a zone": ({"timestamp": "2023-11-14T22:13:20"}, "timestamp"),
     "time is a list": ({"timestamp": [1]}, "timestamp"),
     "event id is a list": ({"event_id": ["a"]}, "event_id"),
     "event id is negative": ({"event_id": -5}, "event_id"),

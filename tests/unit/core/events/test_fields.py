@@ -241,6 +241,13 @@ def test_out_of_range_timestamp_is_replaced_and_the_original_is_kept(sent, why):
     assert "a clock may be 60 s ahead" in warning
 
 
+def test_the_times_of_an_event_can_be_iso_8601():
+    warnings = Warnings()
+    assert fields.timestamp("2020-09-13T14:26:40+02:00", NOW, warnings) == (1_600_000_000.0, None)
+    assert fields.alert_ends("2020-09-13T12:26:40Z", warnings) == 1_600_000_000.0
+    assert warnings.texts() == []
+
+
 @pytest.mark.parametrize("value", [None, "", 0, "0", 0.0, -0.0])
 def test_unset_timestamp_defaults_to_the_time_of_receipt(value):
     warnings = Warnings()
@@ -251,7 +258,7 @@ def test_unset_timestamp_defaults_to_the_time_of_receipt(value):
 @pytest.mark.parametrize(
     "value",
     [
-        "2023-11-14T22:13:20Z",
+        "2023-11-14T22:13:20",
         "1" * 5000,
         "nan",
         float("nan"),
