@@ -18,12 +18,13 @@ from canopsis.core.notifications import receiver, rule
 from canopsis.core.notifications.ack_links import AckLink, parse_link_id, verify_token
 from canopsis.core.notifications.digest_summary import hash_problem
 from canopsis.core.on_call import contact, team
-from canopsis.core.push import push_contact_id
+from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.errors import CanopsisError, RequestError
 from canopsis.store import alarms, display_names, rules
 from canopsis.store.access import users
 from canopsis.store.access.users import User
-from canopsis.store.notifications import ack_links, notices
+from canopsis.store.notifications import ack_links
+from canopsis.store.notifications.recurrence import find_current_alarm
 from canopsis.translations import Texts
 
 RIGHT = "alarms:act"
@@ -102,12 +103,16 @@ def authorize(call: Call, link: AckLink) -> Grant:
     if call.now >= link.expires:
         raise LinkError(HTTPStatus.GONE, "expired")
     _check_recipient_exists(call, link)
-    user = _find_user(call, link)
+    return authorize_user(call, link, _find_user(call, link))
+
+
+def authorize_user(call: Call, link: AckLink, user: User | None) -> Grant:
+    """Return those of a link's alarms that a user may act on. Raises LinkError, StoreError."""
     scope = None if user is None else _scope_of(call, user)
     if link.listed:
         return _authorize_digest(call, link, user=user, scope=scope)
 
-    alarm = _find_open_alarm(call, link.alarm_id)
+    alarm = find_open_alarm(call, link.alarm_id)
     # A team can be paged about a root cause that belongs to another team. It then acts only on its own related alarms.
     group = [alarm] if scope is None or scope.holds(alarm.entity_id) else []
     group += call.ask(alarms.followers, [alarm.id], scope, members.MAX_ALARMS_PER_ACTION - 1)
@@ -158,28 +163,19 @@ def _authorize_digest(call: Call, link: AckLink, *, user: User | None, scope: Sc
     )
 
 
-def _find_open_alarm(call: Call, alarm_id: str) -> Alarm:
+def find_open_alarm(call: Call, alarm_id: str) -> Alarm:
     """Return a link's alarm if it is open, or else the new alarm of the same recurring problem. Raises LinkError."""
-    document = call.ask(alarms.get, alarm_id)
-    if document is None:
+    alarm = call.ask(find_current_alarm, alarm_id)
+    if alarm is None or not alarm.open:
         raise LinkError(HTTPStatus.CONFLICT, "resolved")
-    alarm = msgspec.convert(document, Alarm)
-    if alarm.open:
-        return alarm
-
-    successor = call.ask(alarms.open_alarms, [alarm.entity_id]).get(alarm.entity_id)
-    if successor is not None:
-        for notice in call.ask(notices.of_alarms, [successor.id]):
-            if notice.is_recurring and notice.began_at < (alarm.resolved or 0.0):
-                return successor
-    raise LinkError(HTTPStatus.CONFLICT, "resolved")
+    return alarm
 
 
 def _check_recipient_exists(call: Call, link: AckLink) -> None:
     needed = [(contact.KIND.name, link.contact)] if link.contact else []
     if link.destination.startswith("rule:"):
         needed.append((rule.KIND.name, link.destination.removeprefix("rule:")))
-    elif "@" not in link.destination and not push_contact_id(link.destination):
+    elif "@" not in link.destination and not account_contact_id(link.destination):
         needed.append((receiver.KIND.name, receiver.split_destination(link.destination)[0]))
     for kind, name in needed:
         if stored_rule(call, kind, name) is None:

@@ -12,8 +12,8 @@ from typing import Any, Literal
 
 from flask import request
 
-from canopsis.api.ack_links.access import RIGHT, Grant, LinkError, authorize, recipient_of
-from canopsis.api.ack_links.texts import ENGLISH
+from canopsis.api.ack_links.access import RIGHT, Grant, LinkError, authorize, authorize_user, recipient_of
+from canopsis.api.ack_links.texts import ENGLISH, format_duration
 from canopsis.api.alarms.actions import event_of
 from canopsis.api.auth.audit_entry import entry_of
 from canopsis.api.events import intake as event_intake
@@ -25,7 +25,9 @@ from canopsis.core.notifications.ack_links import AckLink, LinkUse
 from canopsis.core.notifications.context import FROM_MESSAGE
 from canopsis.errors import RequestError, StoreError, TransportError
 from canopsis.store.access import audit
+from canopsis.store.access.users import User
 from canopsis.store.notifications import ack_links
+from canopsis.translations import Texts
 
 ActionName = Literal["ack", "snooze"]
 
@@ -80,21 +82,24 @@ def _is_pending(alarm: Alarm, action: ActionName, link: AckLink) -> bool:
     return action == "ack" or alarm.snooze is None
 
 
-def perform(call: Call, link: AckLink, choice: Choice) -> Grant:
-    """Queue the action and mark the link as used. Every attempt is audited. Raises LinkError, StoreError."""
+def perform(call: Call, link: AckLink, choice: Choice, *, user: User | None = None) -> Grant:
+    """Queue the action and mark the link as used. Every attempt is audited. Raises LinkError, StoreError.
+
+    ``user`` acts in place of the link's recipient. The caller must have authenticated them.
+    """
     details = {"action": choice.action, "alarm_id": link.alarm_id, FROM_MESSAGE: link.destination}
     entry = entry_of(
         request,
         call.site.settings.trusted_proxies,
         id=call.backend.new_id(),
         at=datetime.fromtimestamp(call.now, UTC),
-        user=recipient_of(link),
-        via="link",
+        user=user.name if user else recipient_of(link),
+        via=call.via or "link",
         right=RIGHT,
         after=details,
     )
     try:
-        grant = authorize(call, link)
+        grant = authorize_user(call, link, user) if user else authorize(call, link)
         entry.user = author = grant.author(choice.typed_name)
         entry.after = details | {"alarm_id": grant.link.alarm_id}
         events = [_build_event(call, part, alarm, choice) for part, alarm in select_alarms(grant, choice.action)]
@@ -119,6 +124,13 @@ def perform(call: Call, link: AckLink, choice: Choice) -> Grant:
     except StoreError as error:
         _LOG.warning("the action of link %s is queued, but could not be recorded: %s", link.id, error)
     return grant
+
+
+def describe_result(grant: Grant, choice: Choice, texts: Texts) -> str:
+    result = texts[f"done_{choice.action}"].format(
+        author=grant.get_name(grant.author(choice.typed_name)), duration=format_duration(choice.duration, texts)
+    )
+    return f"{result} {texts['digest_changed'].format(count=grant.changed_count)}" if grant.changed_count else result
 
 
 def _build_event(call: Call, grant: Grant, alarm: Alarm, choice: Choice) -> dict[str, Any]:

@@ -13,9 +13,9 @@ from flask import Response, request
 
 from canopsis.api.access.login_logout import StatusMessage
 from canopsis.api.ack_links.access import Grant, LinkError, authorize, load_link
-from canopsis.api.ack_links.actions import Choice, perform, select_alarms
+from canopsis.api.ack_links.actions import Choice, describe_result, perform, select_alarms
 from canopsis.api.ack_links.page import render_page
-from canopsis.api.ack_links.texts import ENGLISH, format_duration
+from canopsis.api.ack_links.texts import ENGLISH
 from canopsis.api.http.body import FORM, JSON, SMALL_BODY, body_of, object_in, read_struct, text
 from canopsis.api.http.call import Call
 from canopsis.api.http.endpoints import Resource
@@ -138,7 +138,7 @@ def act(call: Call) -> Response:
             return _error_page(error, link)
         return _plain_response(error.status, error.explain(texts))
 
-    result = _describe_result(grant, choice, texts)
+    result = describe_result(grant, choice, texts)
     if wants_page:
         return render_page(HTTPStatus.OK, grant=grant, alarm_id=grant.alarms[0].id, now=call.now, result=result)
     return _plain_response(HTTPStatus.OK, result)
@@ -187,14 +187,7 @@ def _acknowledge(call: Call, choice: Choice, texts: Texts) -> tuple[HTTPStatus, 
             grant = perform(call, load_link(call, call.path["token"]), choice)
     except LinkError as error:
         return error.status, error.explain(texts)
-    return HTTPStatus.OK, _describe_result(grant, choice, texts)
-
-
-def _describe_result(grant: Grant, choice: Choice, texts: Texts) -> str:
-    result = texts[f"done_{choice.action}"].format(
-        author=grant.get_name(grant.author(choice.typed_name)), duration=format_duration(choice.duration, texts)
-    )
-    return f"{result} {texts['digest_changed'].format(count=grant.changed_count)}" if grant.changed_count else result
+    return HTTPStatus.OK, describe_result(grant, choice, texts)
 
 
 @contextmanager

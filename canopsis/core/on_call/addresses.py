@@ -20,6 +20,9 @@ MAX_ADDRESSES = 50
 
 MANAGER, MEMBERS = "manager", "members"
 
+ACCOUNT_KINDS = ("push", "slack")
+"""The kinds of address that reach a contact through their user account, and so need no receiver."""
+
 _ROTA = re.compile(rf"rota:({ID.pattern})(?:/([1-9]))?")
 _TEAM = re.compile(rf"(?:team:({ID.pattern})|alarm:team(?=/))(?:/([1-9])|/({MANAGER}|{MEMBERS}))?")
 _ALARM_ROLES = ("team", "owner", "assignee")
@@ -34,7 +37,7 @@ class Address(NamedTuple):
         role: ``manager`` or ``members`` of a team; empty for whoever is on call.
     """
 
-    kind: Literal["receiver", "mail", "contact", "rota", "team", "alarm", "push"]
+    kind: Literal["receiver", "mail", "contact", "rota", "team", "alarm", "push", "slack"]
     name: str
     place: int = 1
     role: str = ""
@@ -51,6 +54,8 @@ def address_of(text: str, field: str = "to") -> Address:
         return Address("contact", name)
     if kind == "push" and ID.fullmatch(name):
         return Address("push", name)
+    if kind == "slack" and ID.fullmatch(name):
+        return Address("slack", name)
     if kind == "alarm" and name in _ALARM_ROLES:
         return Address("alarm", name)
     if found := _ROTA.fullmatch(text):
@@ -58,6 +63,12 @@ def address_of(text: str, field: str = "to") -> Address:
     if found := _TEAM.fullmatch(text):
         return Address("team" if found[1] else "alarm", found[1] or "team", int(found[2] or 1), found[3] or "")
     raise InputError(field, text, ADDRESSES_DESCRIPTION.removeprefix("One per line: ").removesuffix("."))
+
+
+def account_contact_id(text: str) -> str:
+    """Return the contact of an address such as ``push:alice`` or ``slack:alice``, or "" for any other address."""
+    kind, _, name = text.partition(":")
+    return name if kind in ACCOUNT_KINDS else ""
 
 
 def check_addresses(texts: Sequence[str], field: str) -> None:
