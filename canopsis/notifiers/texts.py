@@ -21,7 +21,7 @@ OPEN = "Open in Canopsis"
 
 UNSEEN = "\N{ZERO WIDTH SPACE}"
 
-_ICONS = {"ok": "🟢", "warning": "🟠", "critical": "🔴", "unknown": "🟣", "digest": "📋"}
+ICONS = {"ok": "🟢", "warning": "🟠", "critical": "🔴", "unknown": "🟣", "digest": "📋"}
 _COLORS = {"ok": "#1a7439", "warning": "#925400", "critical": "#c4231c", "unknown": "#6b3fb8", "digest": "#4a5260"}
 _MENTION = re.compile(r"(?<![A-Za-z0-9])@(?=\w)|<(?=[!@#])")
 
@@ -55,7 +55,7 @@ def subject_of(message: Message) -> str:
 
 def headline_of(message: Message) -> str:
     """Return the subject, prefixed with an emoji in the colour of the alarm's state."""
-    return f"{_ICONS[tone_of(message)]} {subject_of(message)}"
+    return f"{ICONS[tone_of(message)]} {subject_of(message)}"
 
 
 def content_of(message: Message) -> str:

@@ -7,6 +7,7 @@ from html import escape
 from typing import Annotated, Any
 
 from canopsis.core.notifications.message import Message
+from canopsis.core.notifications.message_content import MessageContent
 from canopsis.notifiers.buttons import ACKNOWLEDGE, Button, buttons_of, post_with_fallback
 from canopsis.notifiers.http_call import HttpSettings, check_url, request
 from canopsis.notifiers.notifier import Notifier, Receipt, secret_url, setting
@@ -17,6 +18,8 @@ _MAX_HEADER = 150
 _MAX_SECTION = 3000
 _MAX_FIELD = 2000
 _MAX_FIELDS = 10
+
+Block = dict[str, Any]
 
 
 class SlackSettings(HttpSettings, frozen=True):
@@ -39,31 +42,54 @@ def deliver(message: Message, settings: SlackSettings) -> Receipt:
 
 
 def _build_post(message: Message, settings: SlackSettings, *, with_buttons: bool) -> dict[str, Any]:
-    headline, content, buttons = headline_of(message), message.content, buttons_of(message)
-    is_header_cut = _size(headline) > _MAX_HEADER
-
-    blocks: list[dict[str, Any]] = [{"type": "header", "text": _plain_text(headline, _MAX_HEADER)}]
-    blocks += _sections(message.subject if is_header_cut else "", content.reason, content.output)
-    fields = [_plain_text(f"{label}: {value}", _MAX_FIELD) for label, value in content.facts]
-    for start in range(0, len(fields), _MAX_FIELDS):
-        blocks.append({"type": "section", "fields": fields[start : start + _MAX_FIELDS]})
-    blocks += _sections(content.next_step, "\n".join(content.list_lines))
-
+    blocks, buttons = content_blocks(message), buttons_of(message)
     footer = [settings.mention] if settings.mention and message.needs_attention else []
     if not with_buttons:
-        footer += [f"<{_escape(url)}|{label}>" for label, url in buttons]
+        footer += [f"<{escape_markup(url)}|{label}>" for label, url in buttons]
     # One section each, because a section's length is limited and URLs can be long.
-    blocks += [
-        {"type": "section", "text": {"type": "mrkdwn", "text": text}} for text in footer if len(text) <= _MAX_SECTION
-    ]
+    blocks += markup_sections(*footer)
     if with_buttons and buttons:
         blocks.append({"type": "actions", "elements": [_button(button) for button in buttons]})
 
     # When a message has blocks, Slack uses the text for push notifications.
-    return {"text": _escape(without_mentions(headline)), "blocks": blocks, "unfurl_links": False}
+    return {"text": preview_text(headline_of(message)), "blocks": blocks, "unfurl_links": False}
 
 
-def _sections(*texts: str) -> list[dict[str, Any]]:
+def preview_text(text: str) -> str:
+    """Return a value for a message's ``text`` field that mentions nobody."""
+    return escape_markup(fitted(without_mentions(text), _MAX_SECTION, _size))
+
+
+def content_blocks(message: Message) -> list[Block]:
+    headline = headline_of(message)
+    is_header_cut = _size(headline) > _MAX_HEADER
+    return [
+        header_block(headline),
+        *plain_sections(message.subject if is_header_cut else ""),
+        *body_blocks(message.content),
+    ]
+
+
+def header_block(text: str) -> Block:
+    return {"type": "header", "text": _plain_text(text, _MAX_HEADER)}
+
+
+def body_blocks(content: MessageContent) -> list[Block]:
+    blocks = plain_sections(content.reason, content.output)
+    fields = [_plain_text(f"{label}: {value}", _MAX_FIELD) for label, value in content.facts]
+    for start in range(0, len(fields), _MAX_FIELDS):
+        blocks.append({"type": "section", "fields": fields[start : start + _MAX_FIELDS]})
+    return blocks + plain_sections(content.next_step, "\n".join(content.list_lines))
+
+
+def markup_sections(*texts: str) -> list[Block]:
+    """Return a section for each text that fits in one. Cutting a text would break its links."""
+    return [
+        {"type": "section", "text": {"type": "mrkdwn", "text": text}} for text in texts if 0 < len(text) <= _MAX_SECTION
+    ]
+
+
+def plain_sections(*texts: str) -> list[Block]:
     return [{"type": "section", "text": _plain_text(text, _MAX_SECTION)} for text in texts if text]
 
 
@@ -73,15 +99,15 @@ def _button(button: Button) -> dict[str, Any]:
 
 
 def _plain_text(text: str, limit: int) -> dict[str, Any]:
-    return {"type": "plain_text", "text": _escape(fitted(text, limit, _size)), "emoji": False}
+    return {"type": "plain_text", "text": escape_markup(fitted(text, limit, _size)), "emoji": False}
 
 
-def _escape(text: str) -> str:
+def escape_markup(text: str) -> str:
     return escape(text, quote=False)
 
 
 def _size(text: str) -> int:
-    return utf16_size(_escape(text))
+    return utf16_size(escape_markup(text))
 
 
 NOTIFIER = Notifier("slack", "Slack, by an incoming webhook.", SlackSettings, deliver)
