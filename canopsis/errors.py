@@ -143,6 +143,14 @@ class DeliveryError(CanopsisError):
         super().__init__(reason)
 
 
+class SlackError(DeliveryError):
+    """Slack responded with ``ok: false``. ``code`` is its name for the error, such as ``not_in_channel``."""
+
+    def __init__(self, reason: str, *, code: str, again: bool) -> None:
+        super().__init__(reason, again=again)
+        self.code = code
+
+
 class SendingLimitError(DeliveryError):
     """A mail account has used up its quota for now."""
 

@@ -36,8 +36,10 @@ class LoadedExtensions(Generic[T]):
 
 
 def in_package(package: str, attribute: str, kind: type[T]) -> Iterator[T]:
-    """Import every module under a package, and yield its ``attribute`` if that is an instance of ``kind``."""
+    """Import every public module under a package, and yield its ``attribute`` if that is an instance of ``kind``."""
     for found in pkgutil.walk_packages(importlib.import_module(package).__path__, f"{package}."):
+        if found.name.rpartition(".")[2].startswith("_"):
+            continue
         extension = getattr(importlib.import_module(found.name), attribute, None)
         if isinstance(extension, kind):
             yield extension

@@ -64,6 +64,7 @@ COMMANDS_BY_TASK = {
         "config": SubCommand("config", "show, check, explain, export, plan or apply the configuration"),
         "rules": SubCommand("rules", "list, show, apply, delete or try rules"),
         "receivers": SubCommand("receivers", "list, change or test receivers: chats, pagers, phones"),
+        "slack": SubCommand("slack", "set up and test the Slack app, and link accounts"),
         "jobs": SubCommand("jobs", "manage the jobs that runbooks start"),
         "entities": SubCommand("entities", "list, change, import or export hosts and services"),
         "business-services": SubCommand("business_services", "show, change or import business services"),

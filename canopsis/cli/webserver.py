@@ -13,9 +13,11 @@ from dataclasses import replace
 from flask import Flask
 
 from canopsis.api.assembly import STREAM_RESOURCES, assemble_app, create_backend, create_stream, preload_routes
+from canopsis.api.http.call import EXTENSION
 from canopsis.api.http.endpoints import Resource
 from canopsis.api.server.access_log import MaskingFormatter
 from canopsis.api.settings import WebSettings
+from canopsis.api.slack.listener import SlackListener
 from canopsis.core.health import Process, processes
 from canopsis.engines import registry
 from canopsis.errors import CanopsisError, ConfigError
@@ -54,9 +56,12 @@ def create_app(web: WebSettings, store: StoreSettings, amqp: AmqpSettings) -> Fl
 def application(create: Create = create_app) -> Flask:
     """Return the Flask application of this site. Exit with an error message if the configuration is invalid."""
     try:
-        return make(Prefix.find(), create)
+        app = make(Prefix.find(), create)
     except CanopsisError as error:
         sys.exit(f"error: {error}")
+    if create is create_app and "slack" in app.extensions[EXTENSION].settings.services:
+        SlackListener(app).start()
+    return app
 
 
 def stream() -> Flask:

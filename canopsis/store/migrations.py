@@ -66,6 +66,8 @@ from canopsis.store.schema import (
 )
 from canopsis.store.schema import VERSION as VERSION  # noqa: PLC0414 - playbooks read it here in every release
 from canopsis.store.schema import version as version  # noqa: PLC0414 - playbooks read it here in every release
+from canopsis.store.slack import accounts as slack_accounts
+from canopsis.store.slack import threads as slack_threads
 from canopsis.store.status_pages import announcements, subscribers
 
 _LOCK = "migration"
@@ -106,6 +108,9 @@ COLLECTIONS: dict[str, Sequence[IndexModel]] = {
     ack_links.KEYS: (),
     push.COLLECTION: (),
     push.KEYS: (),
+    slack_accounts.COLLECTION: slack_accounts.INDEXES,
+    slack_accounts.CODES: slack_accounts.CODE_INDEXES,
+    slack_threads.COLLECTION: slack_threads.INDEXES,
     recent_changes.COLLECTION: recent_changes.INDEXES,
     change_feed.COLLECTION: change_feed.INDEXES,
     notices.COLLECTION: notices.INDEXES,

@@ -10,10 +10,12 @@ from canopsis.core.on_call import absences, contact, rota
 from canopsis.core.on_call.overrides import not_ended
 from canopsis.core.push import push_address
 from canopsis.core.rules.rule_set import build_rule_set
+from canopsis.core.slack import slack_address
 from canopsis.store import inactive_contacts, push, rules
 from canopsis.store.live_rules import parse_usable
 from canopsis.store.mongo.client import Store
 from canopsis.store.notifications import failures
+from canopsis.store.slack import accounts as slack_accounts
 
 
 def check_rotas(db: Store, now: float, rota_ids: Collection[str] | None = None) -> list[ReadinessFinding]:
@@ -31,10 +33,12 @@ def check_rotas(db: Store, now: float, rota_ids: Collection[str] | None = None) 
     device_owners = push.find_users_with_devices(db)
     people = by_kind[contact.KIND.name].values()
     without_device = {push_address(each.id) for each in people if each.user_name not in device_owners}
+    slack_users = {account.user for account in slack_accounts.list_accounts(db)}
+    without_slack = {slack_address(person.id) for person in people if person.user_name not in slack_users}
     check = ReadinessCheck(
         directory=directory.Directory.of(by_kind, inactive=inactive_contacts.find_ids(db)),
         receivers=by_kind[receiver.KIND.name],
-        broken=failures.find_failing_names(db, now) | without_device,
+        broken=failures.find_failing_names(db, now) | without_device | without_slack,
         has_mail_server=rules.get(db, mail_server.KIND.name, mail_server.DEFAULT) is not None,
         absences=list(by_kind[absences.KIND.name].values()),
     )

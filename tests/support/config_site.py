@@ -121,6 +121,14 @@ EVERY_KIND: list[dict[str, Any]] = [
     },
     {"kind": "job", "id": "fix", "runner": "ansible", "settings": {"playbook": "fix.yml"}},
     {"kind": "mcp-settings", "id": "default", "enabled": True},
+    {
+        "kind": "slack-settings",
+        "id": "default",
+        "bot_token": "xoxb-1",
+        "app_token": "xapp-1",
+        "url": "https://slack.invalid/api/",
+        "ca_file": "/missing.pem",  # Without it, the web server would try to connect.
+    },
     {"kind": "report-settings", "id": "default", "timezone": "Europe/Paris", "site_info": "location"},
     {"kind": "report-schedule", "id": "monday", "to": ["lead@example.org"], "team": "web", "formats": ["pdf", "csv"]},
     {"kind": "role", "id": "web-team", "rights": ["*:read", "alarms:act"], "perimeter": ["web*"]},

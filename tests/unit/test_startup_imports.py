@@ -14,7 +14,7 @@ MIGRATIONS = "canopsis.store.migrations"
 RULES = {"re2", "minijinja"}
 DELIVERY = "canopsis.engines.notification_sender.delivery"
 WHOLE_API = {"canopsis.api.app", "canopsis.executors"}
-OPTIONAL = {"apprise", "cryptography", "fpdf", "icalendar", "joserfc", "ldap3", "markdown_it"}
+OPTIONAL = {"apprise", "cryptography", "fpdf", "icalendar", "joserfc", "ldap3", "markdown_it", "slack_sdk"}
 LARGE = {"flask", "supervisor", MIGRATIONS, DELIVERY, *DRIVERS, *RULES, *WHOLE_API, *OPTIONAL}
 
 ENGINES = """

@@ -20,8 +20,12 @@ class ConnectionCheck(msgspec.Struct):
 
 
 def check_connection(connect: Callable[[], None]) -> Response:
+    return one(try_connection(connect))
+
+
+def try_connection(connect: Callable[[], None]) -> ConnectionCheck:
     try:
         connect()
     except (DeliveryError, JobError) as error:
-        return one(ConnectionCheck(works=False, error=str(error)))
-    return one(ConnectionCheck(works=True, error=""))
+        return ConnectionCheck(works=False, error=str(error))
+    return ConnectionCheck(works=True, error="")

@@ -7,11 +7,12 @@ from functools import partial
 
 from canopsis.api.http.call import Call
 from canopsis.api.rules.crud import stored_rule, stored_rules
+from canopsis.core import slack
 from canopsis.core.config_as_code.items import MUTUALLY_REFERRING_KINDS
 from canopsis.core.notifications import mail_server, notification_settings, receiver
 from canopsis.core.notifications.directory import KINDS, Directory
 from canopsis.core.on_call import contact, rota, team
-from canopsis.core.on_call.addresses import address_of
+from canopsis.core.on_call.addresses import ACCOUNT_KINDS, address_of
 from canopsis.core.reports import report_schedule
 from canopsis.core.rules import notification
 from canopsis.core.rules.rule import parse
@@ -104,7 +105,7 @@ def _reference_of(text: str, field: str = "to") -> Reference | None:
     address = address_of(text, field)
     if address.kind == "mail":
         return mail_server.KIND.name, mail_server.DEFAULT
-    if address.kind == "push":
+    if address.kind in ACCOUNT_KINDS:
         return contact.KIND.name, address.name
     return None if address.kind == "alarm" else (address.kind, address.name)
 
@@ -126,6 +127,8 @@ def _settings_references(item: Document) -> Iterator[Reference]:
     settings = item.get("settings", {})
     if item.get("notifier") == mail.NOTIFIER.kind and not settings.get("host"):
         yield mail_server.KIND.name, settings.get("server") or mail_server.DEFAULT
+    if item.get("notifier") == slack.NOTIFIER_KIND:
+        yield slack.KIND.name, slack.DEFAULT
 
 
 def _rule_references(rule: Document) -> Iterator[Reference]:

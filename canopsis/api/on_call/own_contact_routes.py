@@ -25,12 +25,14 @@ from canopsis.core.on_call.addresses import ADDRESS, address_of
 from canopsis.core.on_call.contact import KIND, OWN_FIELDS, Contact
 from canopsis.core.push import push_address
 from canopsis.core.rules.rule import parse
+from canopsis.core.slack import slack_address
 from canopsis.errors import InputError, RequestError
 from canopsis.store import notifications, rules, user_contacts
 from canopsis.store.access import users
 from canopsis.store.live_rules import parse_usable
 from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications.outbox import State
+from canopsis.store.slack import accounts as slack_accounts
 
 resource = Resource("own_contact", service="own_contact")
 
@@ -158,7 +160,7 @@ def find_own_contact(call: Call) -> tuple[Contact, Document | None]:
 
 
 def _list_choices(call: Call, person: Contact) -> list[ChannelChoice]:
-    """Return the contact's own addresses, the receivers that send to each contact's phone number, and push."""
+    """Return the contact's own addresses, the receivers that send to each contact's phone, Slack and push."""
     receivers = dict(parse_usable(receiver.KIND, stored_rules(call, receiver.KIND.name)[receiver.KIND.name]))
     shared = sorted(name for name, each in receivers.items() if each.needs_phone)
     choices = []
@@ -167,6 +169,9 @@ def _list_choices(call: Call, person: Contact) -> list[ChannelChoice]:
             choices.append(ChannelChoice(address, found.notifier, found.description, found.needs_phone))
         elif address_of(address).kind == "mail":
             choices.append(ChannelChoice(address, "mail"))
+    direct_messages = slack_address(person.id)
+    if direct_messages in person.addresses().values() or call.ask(slack_accounts.list_accounts, [call.user]):
+        choices.append(ChannelChoice(direct_messages, "slack_app", "Slack"))
     return [*choices, ChannelChoice(push_address(person.id), "push")]
 
 

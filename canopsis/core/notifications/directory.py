@@ -12,12 +12,11 @@ from typing import Any, NamedTuple
 from canopsis.core.notifications import notification_settings, receiver
 from canopsis.core.notifications.verdicts import Verdict
 from canopsis.core.on_call import absences, contact, rota, shifts, team
-from canopsis.core.on_call.addresses import Address, address_of
+from canopsis.core.on_call.addresses import ACCOUNT_KINDS, Address, account_contact_id, address_of
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.rota import Rota
 from canopsis.core.on_call.shifts import Shift
 from canopsis.core.on_call.team import Team
-from canopsis.core.push import push_contact_id
 
 KINDS = (receiver.KIND, contact.KIND, rota.KIND, team.KIND, absences.KIND, notification_settings.KIND)
 """The kinds of configuration objects that are needed to resolve recipients."""
@@ -189,7 +188,7 @@ class Directory:
 
     def destination_name(self, text: str, person: Contact | None) -> str | None:
         """Return the outbox destination of an address of ``person``, or None if it forwards or leads nowhere."""
-        if contact_id := push_contact_id(text):
+        if contact_id := account_contact_id(text):
             return text if contact_id in self.contacts and contact_id not in self.inactive else None
         if text in self.phone_receivers:
             return receiver.phone_destination(text, person.id) if person is not None and person.phone else None
@@ -208,11 +207,11 @@ class Directory:
             seen.add((name or text, via_rota))
 
             address = _parse_address(text)
-            if name is not None and address.kind == "push":
+            if name is not None and address.kind in ACCOUNT_KINDS:
                 _add_destination(audience, name, self.contacts[address.name], via_rota=via_rota)
             elif name is not None:
                 _add_destination(audience, name, person, via_rota=via_rota)
-            elif address.kind in ("contact", "push") and address.name in self.inactive:
+            elif address.kind in ("contact", *ACCOUNT_KINDS) and address.name in self.inactive:
                 audience.missing.append(Verdict("inactive", text))
             elif address.kind == "contact" and address.name in self.contacts:
                 person = self.contacts[address.name]

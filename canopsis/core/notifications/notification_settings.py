@@ -8,8 +8,8 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.on_call.addresses import MAX_ADDRESSES, address_of
-from canopsis.core.push import SERVICE_PATTERN, push_contact_id
+from canopsis.core.on_call.addresses import MAX_ADDRESSES, account_contact_id, address_of
+from canopsis.core.push import SERVICE_PATTERN
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.errors import InputError
 
@@ -68,7 +68,7 @@ class NotificationSettings(ConfigObject, kw_only=True):
             field = f"fallback[{index}]"
             if text.startswith("alarm:"):
                 raise InputError(field, text, f"an address that does not depend on the alarm: {_FALLBACK_HINT}")
-            if push_contact_id(text):
+            if account_contact_id(text):
                 raise InputError(field, text, _FALLBACK_HINT, problem="{value} does not work while Canopsis is down")
             try:
                 address_of(text)

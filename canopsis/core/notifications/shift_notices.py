@@ -24,7 +24,7 @@ from canopsis.core.schedules.zones import zone_of
 
 OUTBOX_PREFIX = "shifts:"
 
-QUIET_NOTIFIERS = ("mail", "slack", "mattermost", "teams", "telegram", "ntfy", "pushover", "log")
+QUIET_NOTIFIERS = ("mail", "slack", "slack_app", "mattermost", "teams", "telegram", "ntfy", "pushover", "log")
 """The notifiers that carry shift notices. The others ring a phone, open an incident or feed a program."""
 
 _MAX_RECORD_AGE = 86_400

@@ -7,9 +7,13 @@ from typing import Annotated
 
 from msgspec import Meta, field
 
-from canopsis.core.on_call.addresses import ADDRESSES_DESCRIPTION, MAX_ADDRESSES, check_addresses
+from canopsis.core.on_call.addresses import (
+    ADDRESSES_DESCRIPTION,
+    MAX_ADDRESSES,
+    account_contact_id,
+    check_addresses,
+)
 from canopsis.core.on_call.channels import MAX_CHANNELS, Channel, check_direct_address
-from canopsis.core.push import push_address, push_contact_id
 from canopsis.core.rules.rule import ConfigKind, ConfigObject
 from canopsis.core.schedules.durations import ambiguity_of, seconds_of
 from canopsis.core.schedules.zones import zone_of
@@ -87,7 +91,7 @@ class Contact(ConfigObject, kw_only=True):
     def check(self) -> None:
         super().check()
         check_addresses(self.to, "to")
-        self._check_push_addresses()
+        self._check_account_addresses()
         self.reminder_leads()
         if self.timezone:
             zone_of(self.timezone)
@@ -101,15 +105,15 @@ class Contact(ConfigObject, kw_only=True):
             if name not in OWN_FIELDS:
                 raise InputError(f"own_fields[{index}]", name, ", ".join(OWN_FIELDS))
 
-    def _check_push_addresses(self) -> None:
-        own = push_address(self.id)
+    def _check_account_addresses(self) -> None:
         for index, text in enumerate(self.to):
-            # The watchdog pages ``to`` without the database, which holds the devices.
-            if push_contact_id(text):
+            # The watchdog pages ``to`` without the database, which holds the devices and the Slack accounts.
+            if account_contact_id(text):
                 problem, advice = "{value} cannot be a default address", "Put it in channels"
-                raise InputError(f"to[{index}]", text, "any address but push", problem=problem, advice=advice)
+                raise InputError(f"to[{index}]", text, "any address but push and slack", problem=problem, advice=advice)
         for index, channel in enumerate(self.channels):
-            if push_contact_id(channel.to) and channel.to != own:
+            own = f"{channel.to.partition(':')[0]}:{self.id}"
+            if account_contact_id(channel.to) and channel.to != own:
                 raise InputError(f"channels[{index}].to", channel.to, own, problem="{value} is somebody else's")
 
 

@@ -8,7 +8,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import Meta
 
-from canopsis.core.on_call.addresses import address_of
+from canopsis.core.on_call.addresses import ACCOUNT_KINDS, address_of
 
 UserState = Literal["disabled", "deleted"]
 
@@ -62,5 +62,6 @@ def _references(by_kind: Mapping[str, Mapping[str, Any]], now: float) -> Iterato
 
 def _named_by(addresses: Iterable[str]) -> set[Dependent]:
     return {
-        Dependent("contact" if each.kind == "push" else each.kind, each.name) for each in map(address_of, addresses)
+        Dependent("contact" if each.kind in ACCOUNT_KINDS else each.kind, each.name)
+        for each in map(address_of, addresses)
     }

@@ -8,6 +8,7 @@ from typing import Any
 
 from msgspec import structs
 
+from canopsis.core.on_call.addresses import ACCOUNT_KINDS
 from canopsis.core.on_call.rota import Override, Rota
 from canopsis.core.rules.rule import document_of, parse
 
@@ -35,8 +36,9 @@ def replace_contact(kind: str, item: Mapping[str, Any], *, old: str, new: str, n
 
 def _replace_addresses(item: Mapping[str, Any], old: str, new: str) -> dict[str, Any]:
     changed = dict(item)
+    old_addresses = {f"{kind}:{old}" for kind in ("contact", *ACCOUNT_KINDS)}
     for field in item.keys() & {"to", "fallback", "announce"}:
-        addresses = (f"contact:{new}" if each in (f"contact:{old}", f"push:{old}") else each for each in item[field])
+        addresses = (f"contact:{new}" if each in old_addresses else each for each in item[field])
         changed[field] = list(dict.fromkeys(addresses))
     return changed
 

@@ -30,6 +30,7 @@ _MODULES = (
     "rules.table",
     "runbooks.job",
     "runbooks.runbook",
+    "slack",
     "entities.heartbeat",
     "maintenance.maintenance_window",
 )

@@ -10,16 +10,17 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from math import inf
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
+from canopsis.core import slack
 from canopsis.core.notifications.context import index_person_names, with_names
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.receiver import DEFAULT_PER_MINUTE, Receiver, find_receiver
 from canopsis.core.notifications.rule import DEFAULT_RULE, CompiledRule
 from canopsis.core.notifications.write_back import WINDOW
+from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.core.on_call.contact import Contact
 from canopsis.core.on_call.team import Team
-from canopsis.core.push import push_contact_id
 from canopsis.engines.notification_sender import reports, safety_summary, shift_notices, tickets
 from canopsis.engines.notification_sender.digests import Digests, message_of
 from canopsis.engines.notification_sender.links import LinkBuilder
@@ -37,6 +38,9 @@ from canopsis.store.mongo.operations import Document
 from canopsis.store.notifications import ClaimedNotification, Delivery, Lane, lanes
 from canopsis.store.notifications.digests import DigestCandidate
 from canopsis.store.notifications.lanes import LaneLock
+
+if TYPE_CHECKING:
+    from canopsis.engines.notification_sender.slack.sender import SlackSender
 
 RENEW_SECONDS = 3.0
 
@@ -63,6 +67,7 @@ class SenderSnapshot:
     receivers: Mapping[str, Receiver]
     contacts: Mapping[str, Contact]
     teams: Mapping[str, Team]
+    declared: Mapping[str, Mapping[str, Any]]
     links: LinkBuilder
     outbox: BatchedOutbox
     resolving: ResolvingAlarms
@@ -194,8 +199,8 @@ class DeliveryTurn:
         """Resolve the receiver's notifier and settings. Raises DeliveryError if they are missing or invalid."""
         if shift_notices.is_shift_notice(self.lane.name):
             return _Channel(shift_notices.build_relay(self._snapshot.receiver, self._stored), Settings(), None)
-        if self.lane.field == "receiver" and (contact_id := push_contact_id(self.lane.name)):
-            return self._resolve_push_channel(contact_id)
+        if self.lane.field == "receiver" and (contact_id := account_contact_id(self.lane.name)):
+            return self._resolve_account_channel(contact_id)
         receiver = self._receiver()
         # A rule with a notifier sends every change, so its private receiver has no limit.
         per_minute = receiver.rate_limit if self.lane.field == "receiver" else None
@@ -204,26 +209,41 @@ class DeliveryTurn:
             settings = notifier.read(receiver.settings)
         except InputError as error:
             raise DeliveryError(str(error), again=False) from None
+        if notifier.kind == slack.NOTIFIER_KIND:
+            notifier = replace(notifier, deliver=self._build_slack_sender().deliver)
         try:
             return _Channel(notifier, settings.completed(self._stored), per_minute)
         except InputError as error:
             # The message itself is valid. It is sent once the missing site setting has been added.
             raise DeliveryError(str(error), again=True) from None
 
-    def _resolve_push_channel(self, contact_id: str) -> _Channel:
-        # Its cryptography takes memory and start-up time, which a site without push need not spend.
-        from canopsis.engines.notification_sender.push import PushSender  # noqa: PLC0415
-
+    def _resolve_account_channel(self, contact_id: str) -> _Channel:
         snapshot = self._snapshot
         person = snapshot.contacts.get(contact_id)
         if person is None:
             # A contact that was just created is in the next snapshot.
             is_new = self._stored("contact", contact_id) is not None
             raise DeliveryError(f"there is no usable contact {contact_id}", again=is_new)
+        if self.lane.name == slack.slack_address(contact_id):
+            slack_sender = self._build_slack_sender()
+            notifier = replace(notifier_of(slack.NOTIFIER_KIND), deliver=slack_sender.deliver)
+            return _Channel(notifier, slack_sender.find_direct_destination(person), DEFAULT_PER_MINUTE)
+
+        # Its cryptography takes memory and start-up time, which a site without push need not spend.
+        from canopsis.engines.notification_sender.push import PushSender  # noqa: PLC0415
+
         sender = PushSender(
             person=person, receivers=snapshot.receivers, links=snapshot.links, ctx=snapshot.ctx, now=snapshot.now
         )
         return _Channel(Notifier("push", "Web Push.", Settings, sender.deliver), Settings(), DEFAULT_PER_MINUTE)
+
+    def _build_slack_sender(self) -> SlackSender:
+        from canopsis.engines.notification_sender.slack.sender import SlackSender  # noqa: PLC0415 - loaded on first use
+
+        snapshot = self._snapshot
+        return SlackSender(
+            name=self.lane.name, declared=snapshot.declared, person_names=snapshot.person_names, ctx=snapshot.ctx
+        )
 
     def _stored(self, kind: str, name: str) -> Document | None:
         return self._ask(rules.get_all, kind, [name]).get(name)

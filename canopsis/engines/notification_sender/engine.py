@@ -7,7 +7,9 @@ receiver. A thread delivers from one lane for a few seconds (a "turn"); the peri
 from __future__ import annotations
 
 import time
+from typing import TYPE_CHECKING
 
+from canopsis.core import slack
 from canopsis.core.notifications import directory, notification_settings, receiver
 from canopsis.core.notifications.rule import KIND
 from canopsis.core.on_call import contact, team
@@ -25,6 +27,9 @@ from canopsis.runtime.contract import Context, Effects, Engine
 from canopsis.store import notifications
 from canopsis.store.live_rules import LiveDeclared, LiveRules
 
+if TYPE_CHECKING:
+    from canopsis.engines.notification_sender.slack.editor import ThreadEditor
+
 
 class NotificationSender(Engine):
     """An engine that consumes no events. It periodically starts delivery for each receiver with due messages."""
@@ -34,7 +39,8 @@ class NotificationSender(Engine):
         self._threads = DeliveryPool(options.threads, options.mail_threads)
         self._subscribers = SubscriberMailer(self.failed_items, self._threads.is_sending_mail)
         self._rules = LiveRules(KIND)
-        self._directory = LiveDeclared(directory.KINDS)
+        self._directory = LiveDeclared((*directory.KINDS, slack.KIND))
+        self._slack_editor: ThreadEditor | None = None
         self._changes = ChangeLookup()
         self._resolving = ResolvingAlarms()
         self._dispatcher = Dispatcher(self._rules, self._directory, self.failed_items)
@@ -54,6 +60,8 @@ class NotificationSender(Engine):
         """Wait for running deliveries to record their results, so that the next sender does not repeat them."""
         self._threads.close()
         self._subscribers.close()
+        if self._slack_editor is not None:
+            self._slack_editor.close()
 
     @property
     def is_idle(self) -> bool:
@@ -76,6 +84,7 @@ class NotificationSender(Engine):
             receivers=declared[receiver.KIND.name],
             contacts=declared[contact.KIND.name],
             teams=declared[team.KIND.name],
+            declared=declared,
             links=links,
             outbox=BatchedOutbox(ctx, self._resolving),
             resolving=self._resolving,
@@ -83,3 +92,8 @@ class NotificationSender(Engine):
         )
         self._threads.offer(due, snapshot)
         self._subscribers.start(snapshot)
+        if slack_settings := declared[slack.KIND.name].get(slack.DEFAULT):
+            from canopsis.engines.notification_sender.slack import editor  # noqa: PLC0415 - loaded on first use
+
+            self._slack_editor = self._slack_editor or editor.ThreadEditor()
+            self._slack_editor.start(slack_settings, snapshot.person_names, ctx)

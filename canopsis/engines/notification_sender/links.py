@@ -13,7 +13,7 @@ from canopsis.core.notifications.ack_links import LIFETIME, PATH, AckLink, deriv
 from canopsis.core.notifications.digest_summary import find_acknowledgeable
 from canopsis.core.notifications.message import Message
 from canopsis.core.notifications.notification_settings import NotificationSettings
-from canopsis.core.push import push_contact_id
+from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.engines.notification_sender.options import SenderOptions
 from canopsis.notifiers import mail
 from canopsis.runtime.contract import Context
@@ -61,7 +61,7 @@ class LinkBuilder:
     def _build_digest_link(self, digest: Message, destination: str, now: float) -> str:
         alarms = find_acknowledgeable(digest.folded)
         listed = tuple(alarm.listed for alarm in alarms if alarm.listed)
-        contacts = {push_contact_id(destination) or alarm.contact for alarm in alarms}
+        contacts = {account_contact_id(destination) or alarm.contact for alarm in alarms}
         # A link acts with the name and the rights of one person.
         if not listed or len(contacts) > 1:
             return ""
@@ -93,7 +93,7 @@ class LinkBuilder:
             id=derive_link_id(message.id, destination),
             alarm_id=message.alert["alarm_id"],
             destination=destination,
-            contact=push_contact_id(destination) or message.context.contact,
+            contact=account_contact_id(destination) or message.context.contact,
             expires=now + LIFETIME,
         )
         return self._save_and_sign(link)

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from typing import Any
 
+from canopsis.core import slack
 from canopsis.core.notifications import directory, mail_server, notification_settings, receiver
 from canopsis.core.notifications.directory import Audience, Directory
 from canopsis.core.notifications.message import FiledTicket, Message
@@ -18,7 +19,7 @@ from canopsis.errors import CanopsisError, DeliveryError, bounded
 from canopsis.notifiers.notifier import Receipt, TicketReceipt, notifier_of
 from canopsis.store.live_rules import parse_usable
 
-KINDS = (*directory.KINDS, mail_server.KIND)
+KINDS = (*directory.KINDS, mail_server.KIND, slack.KIND)
 
 INACTIVE = "inactive-contact"
 """The key under which ``Documents`` lists the contacts whose user is disabled or deleted, each as ``{"id": …}``."""
@@ -52,6 +53,8 @@ def select_needed(documents: Documents) -> dict[str, list[dict[str, Any]]]:
         # Who is on call depends on the time of the outage.
         kinds = {INACTIVE, *(kind.name for kind in KINDS)}
         addresses.update(text for person in documents[contact.KIND.name] for text in person.get("to", ()))
+    notifiers = {target.get("notifier") for target in documents.get(receiver_kind, ()) if target.get("id") in addresses}
+    kinds = kinds | {slack.KIND.name} if slack.NOTIFIER_KIND in notifiers else kinds - {slack.KIND.name}
     return {
         kind: [dict(each) for each in documents.get(kind, ()) if kind != receiver_kind or each.get("id") in addresses]
         for kind in sorted(kinds)

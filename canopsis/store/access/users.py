@@ -25,6 +25,7 @@ from canopsis.store import push, user_contacts, views
 from canopsis.store.access import sessions
 from canopsis.store.mongo.client import Store, store_errors
 from canopsis.store.mongo.operations import Document
+from canopsis.store.slack import accounts as slack_accounts
 
 COLLECTION = "users"
 
@@ -159,6 +160,7 @@ def change(
             _replace(db, found, new, session)
         if old is not None and new is None:
             user_contacts.mark_user_deleted(db, name, session)
+            db[slack_accounts.COLLECTION].delete_one({"user": name}, session=session)
             db[push.COLLECTION].delete_one({"_id": name}, session=session)
         if old is None or new is None or old.enabled != new.enabled:
             user_contacts.invalidate_caches(db, session)

@@ -8,7 +8,7 @@ from pymongo import ASCENDING, DESCENDING
 
 from canopsis.core.health import FailingDestination
 from canopsis.core.notifications.receiver import split_destination
-from canopsis.core.push import push_contact_id
+from canopsis.core.on_call.addresses import account_contact_id
 from canopsis.core.reports.report_schedule import OUTBOX_PREFIX
 from canopsis.store import rules
 from canopsis.store.mongo.client import Store, store_errors
@@ -89,19 +89,19 @@ def _label_if_configured(db: Store, lane: Lane) -> str | None:
 
     is_mail = "@" in lane.name
     address, phone_owner = split_destination(lane.name)
-    is_push = bool(push_contact_id(address))
-    if not is_mail and not is_push and rules.get(db, "receiver", address) is None:
+    is_account = bool(account_contact_id(address))
+    if not is_mail and not is_account and rules.get(db, "receiver", address) is None:
         return None
     kinds = ["contact", "notification-rule", "notification-settings"]
     naming = {"kind": {"$in": kinds}, "$or": [{field: address} for field in _ADDRESS_FIELDS]}
     if phone_owner:
         naming |= {"id": {"$in": [phone_owner]}}
     items = list(db[rules.COLLECTION].find(naming, ["kind", "id", "rule.name"]).sort("id"))
-    if (is_mail or is_push or phone_owner) and not items:
+    if (is_mail or is_account or phone_owner) and not items:
         return None
     people = ", ".join(each["rule"].get("name") or each["id"] for each in items if each["kind"] == "contact")
-    if is_push:
-        return f"push to {people or push_contact_id(address)}"
+    if is_account:
+        return f"{address.partition(':')[0]} to {people or account_contact_id(address)}"
     return f"{'mail to' if is_mail else 'receiver'} {address}" + (f" ({people})" if people else "")
 
 

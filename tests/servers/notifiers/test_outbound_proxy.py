@@ -9,19 +9,23 @@ import ssl
 import subprocess
 import threading
 from base64 import b64encode
-from contextlib import nullcontext, suppress
+from contextlib import closing, nullcontext, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from unittest import mock
 from urllib.parse import urlsplit
 
 import pytest
+from flask import Flask
 
 from canopsis.api.auth.providers.fetch import fetch
 from canopsis.api.login_settings import ServerSettings
+from canopsis.api.slack.connection import check_app_token
+from canopsis.core.slack import SlackSettings
 from canopsis.outbound.proxy import NO_PROXY, ProxySettings, set_site_proxy
 from tests.support.messages import PROBLEM, failure, send
 from tests.support.receiver import Receiver
 from tests.support.servers import HOST, free_port
+from tests.support.slack import Workspace
 
 NAME = "hooks.example.test"
 USER, PASSWORD = "canopsis", "p@ss:wörd/1"
@@ -141,6 +145,14 @@ def test_a_receiver_is_reached_through_the_proxy_and_never_sees_its_login(proxy,
     assert proxy.methods == ["CONNECT" if scheme == "https" else "POST"]
     assert receiver.headers[0]["Host"] == f"{NAME}:{receiver.port}"
     assert CREDENTIALS not in str(receiver.headers)
+
+
+def test_the_slack_app_uses_the_proxy_for_its_api_and_its_websocket(proxy, certificate):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(*certificate)
+    with closing(Workspace(NAME, context)) as slack:
+        check_app_token(SlackSettings(id="default", ca_file=certificate[0], **slack.settings), Flask(__name__))
+    assert proxy.methods == ["CONNECT", "CONNECT"]
 
 
 @pytest.mark.filterwarnings("ignore::urllib3.exceptions.InsecureRequestWarning")

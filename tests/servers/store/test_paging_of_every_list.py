@@ -58,7 +58,12 @@ EXAMPLES = {
     "maintenance-window": {"hosts": ["nothing"], "start": "2038-01-05T09:00:00Z", "stop": "2038-01-05T10:00:00Z"},
     "silence-rule": ANY | {"after": "1h"},
 }
-SINGLE_ITEM = ("/api/v1/mcp-settings", "/api/v1/notification-settings", "/api/v1/report-settings")
+SINGLE_ITEM = (
+    "/api/v1/mcp-settings",
+    "/api/v1/notification-settings",
+    "/api/v1/report-settings",
+    "/api/v1/slack-settings",
+)
 
 FILTERS = {
     "/api/v1/alarms": [{}, {"show": "all"}, {"show": "resolved"}, {"fold": "true"}],

@@ -1,0 +1,160 @@
+"""Handles a click or a command from Slack as the linked Canopsis user. Each handler returns a private reply."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from datetime import UTC, datetime
+from hashlib import blake2b
+from http import HTTPStatus
+from typing import Any
+
+import msgspec
+
+from canopsis.api.ack_links.access import LinkError, find_open_alarm
+from canopsis.api.ack_links.actions import Choice, describe_result, perform
+from canopsis.api.ack_links.texts import ENGLISH
+from canopsis.api.auth import Identity
+from canopsis.api.http.body import Content
+from canopsis.api.http.call import Call, current_site
+from canopsis.api.http.dispatch import call_operation
+from canopsis.api.http.endpoints import PREFIX
+from canopsis.core.notifications.ack_links import AckLink
+from canopsis.core.notifications.wording import format_time
+from canopsis.core.slack import COMMAND, ButtonTarget
+from canopsis.errors import InputError, RequestError, StoreError, TransportError
+from canopsis.store.access import users
+from canopsis.store.access.users import User
+from canopsis.store.coordination import idempotency_keys
+from canopsis.store.coordination.idempotency_keys import StoredResponse
+from canopsis.store.notifications import ack_links
+from canopsis.store.slack import accounts
+
+VIA = "slack"
+
+_MAX_ROTAS = 20
+_UNCONFIRMED = "Canopsis could not confirm the request. If nothing changes, try again in a moment."
+_TEXTS = {**ENGLISH, "unavailable": _UNCONFIRMED, "expired": "This message is too old. Log in to Canopsis instead."}
+
+
+def handle_click(payload: Mapping[str, Any]) -> str:
+    """Perform the action of a ``block_actions`` payload. Return "" if this click has been handled before."""
+    action, slack_id = payload["actions"][0], payload["user"]["id"]
+    identifiers = [slack_id, action["block_id"], action["action_id"], action["action_ts"]]
+    click_id = blake2b(msgspec.json.encode(identifiers), digest_size=16).hexdigest()
+    call = _build_call()
+    try:
+        if not _claim_click(call, click_id):
+            return ""
+        user = _find_user(call, slack_id, payload["user"].get("username", slack_id))
+        call = _as_user(call, user)
+        target = msgspec.json.decode(action["block_id"], type=ButtonTarget)
+        match action["action_id"]:
+            case "ack":
+                choice = Choice("ack")
+            case "snooze" if action["selected_option"]:
+                choice = Choice("snooze", float(action["selected_option"]["value"]))
+            case "escalate" | "resolve" as name:
+                return _escalate_or_resolve(call, name, target)
+            case _:
+                return ""
+        grant = perform(call, _build_link(call, target, click_id), choice, user=user)
+        return describe_result(grant, choice, _TEXTS)
+    except (LinkError, RequestError, InputError, StoreError, TransportError) as error:
+        return _explain(error)
+
+
+def handle_command(payload: Mapping[str, Any]) -> str:
+    """List who is on call in the rotas whose id or description contains the command's text."""
+    call, wanted = _build_call(), payload["text"].strip().casefold()
+    try:
+        call = _as_user(call, _find_user(call, payload["user_id"], payload.get("user_name", payload["user_id"])))
+        response = call_operation(call, "GET", f"{PREFIX}/on-call", path={}, query={"limit": 1000}, via=VIA)
+    except (LinkError, RequestError, InputError, StoreError) as error:
+        return _explain(error)
+
+    duties = msgspec.json.decode(response.data)["data"]
+    lines = [_describe_duty(duty) for duty in duties if wanted in f"{duty['rota']} {duty['description']}".casefold()]
+    if not lines:
+        return f"No rota matches {wanted}. Type {COMMAND} to list all." if duties else "There are no rotas yet."
+    if len(lines) > _MAX_ROTAS:
+        lines[_MAX_ROTAS:] = [f"And {len(lines) - _MAX_ROTAS} more. Add the name of a rota to the command."]
+    return "\n".join(lines)
+
+
+def _build_call() -> Call:
+    site = current_site()
+    # A call needs an endpoint, but this one only carries the user to other operations.
+    endpoint = next(endpoint for endpoint in site.endpoints if endpoint.service == "slack")
+    return Call(site=site, endpoint=endpoint, identity=None, query=None, path={}, content=Content(), via=VIA)
+
+
+def _as_user(call: Call, user: User) -> Call:
+    return replace(call, identity=Identity(user.name, tuple(user.roles), "session"))
+
+
+def _claim_click(call: Call, click_id: str) -> bool:
+    if call.ask(idempotency_keys.begin, click_id, VIA, datetime.fromtimestamp(call.now, UTC)) is not None:
+        return False
+    # The click counts as done before it is. After a crash, Slack shows it as failed, and the person clicks again.
+    call.ask(idempotency_keys.keep, click_id, StoredResponse(VIA, int(HTTPStatus.ACCEPTED)))
+    return True
+
+
+def _find_user(call: Call, slack_id: str, slack_name: str) -> User:
+    """Return the enabled user of a Slack account. Raises RequestError, with a link code if there is no user."""
+    login = call.ask(accounts.find_user, slack_id)
+    user = call.ask(users.get, login) if login else None
+    if user is None:
+        code = call.ask(accounts.issue_code, slack_id=slack_id, slack_name=slack_name, now=call.now)
+        raise RequestError(
+            401,
+            "your Slack account is not linked to Canopsis. In Canopsis, open My paging, choose Link my Slack account "
+            f"and enter {code} within {accounts.CODE_MINUTES} minutes. Then try again.",
+        )
+    if not user.enabled:
+        raise LinkError(HTTPStatus.FORBIDDEN, "user_disabled", name=user.name)
+    return user
+
+
+def _build_link(call: Call, target: ButtonTarget, click_id: str) -> AckLink:
+    """Return an unsaved link, so that a button covers the same alarms as the link in any other message."""
+    if not target.link_id:
+        return AckLink(id=click_id, alarm_id=target.alarm_id, destination=target.destination, expires=call.now)
+    digest_link = call.ask(ack_links.get, target.link_id)
+    if digest_link is None:
+        raise LinkError(HTTPStatus.GONE, "expired")
+    return msgspec.structs.replace(digest_link, id=click_id)
+
+
+def _escalate_or_resolve(call: Call, action: str, target: ButtonTarget) -> str:
+    route, path = f"{PREFIX}/alarms/<alarm_id>/{action}", {"alarm_id": find_open_alarm(call, target.alarm_id).id}
+    try:
+        response = call_operation(call, "POST", route, path=path, query={}, body={}, via=VIA)
+    except RequestError as error:
+        # The API reports an alarm outside the user's scope as missing.
+        if error.status in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND):
+            raise LinkError(HTTPStatus.FORBIDDEN, "not_allowed", name=call.user) from None
+        raise
+    [result] = msgspec.json.decode(response.data)["data"]
+    return f"Escalated to {', '.join(result['recipients'])}." if action == "escalate" else "Resolved."
+
+
+def _describe_duty(duty: Mapping[str, Any]) -> str:
+    line = f"{duty['rota']}: {_describe_person(duty['first'])}"
+    if duty["until"]:
+        line += f" until {format_time(duty['until'], None)}, then {_describe_person(duty['next'])}"
+    return f"{line}. Second on call: {_describe_person(duty['second'])}." if duty["second"] else f"{line}."
+
+
+def _describe_person(person: Mapping[str, Any] | None) -> str:
+    if person is None:
+        return "nobody"
+    return f"{person['name']} (disabled, so not paged)" if person.get("inactive") else str(person["name"])
+
+
+def _explain(error: Exception) -> str:
+    if isinstance(error, LinkError):
+        return error.explain(_TEXTS)
+    is_rejection = isinstance(error, InputError) or (isinstance(error, RequestError) and error.status < 500)
+    return f"Nothing was done: {error}" if is_rejection else _UNCONFIRMED

@@ -1,0 +1,1 @@
+"""The messages of the Slack app. Only a site that has the app imports this package."""
